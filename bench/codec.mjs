@@ -5,10 +5,10 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 const compiled = pathToFileURL(`${resolve(process.argv[2] ?? 'target/js')}/`);
-const { MemoryWindow } = await import(new URL('codec/memory.js', compiled));
-const { DocumentEncoder } = await import(new URL('codec/encoder.js', compiled));
-const { Decoder } = await import(new URL('codec/decoder.js', compiled));
-const { requestShape } = await import(new URL('codec/request-shapes.js', compiled));
+const { MemoryWindow } = await import(new URL('base/codec/memory.js', compiled));
+const { DocumentEncoder } = await import(new URL('base/codec/encoder.js', compiled));
+const { Decoder } = await import(new URL('base/codec/decoder.js', compiled));
+const { requestShape } = await import(new URL('base/codec/request-shapes.js', compiled));
 
 const memory = new WebAssembly.Memory({ initial: 64 });
 const window = new MemoryWindow(memory);

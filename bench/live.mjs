@@ -21,7 +21,7 @@ export async function measureLive({ rounds }) {
 /** A hundred live queries of a hundred items each, in memory, while a thousand writes pass; and the same writes without them. */
 async function many(rounds) {
   const { Snowglobe } = await import('../target/js/entries/node.js');
-  const { engineModule } = await import('../target/js/engine/engine.js');
+  const { engineModule } = await import('../target/js/database/engine/engine.js');
   const { memory } = await engineModule();
   const { db, close } = await snowglobeSubject(Snowglobe, QUERIES * COLLECTION_SIZE);
   const doc = db.documentClient();

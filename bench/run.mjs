@@ -217,7 +217,7 @@ async function inConsole() {
  */
 async function memory() {
   const { Snowglobe } = await import('../target/js/entries/node.js');
-  const { engineModule } = await import('../target/js/engine/engine.js');
+  const { engineModule } = await import('../target/js/database/engine/engine.js');
   const memoryBytes = async () => (await engineModule()).memory.buffer.byteLength;
   const small = await snowglobeSubject(Snowglobe, 1_000, { name: '1,000 items' });
   const before = await memoryBytes();

@@ -2,7 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 // The modules that the package is bundled from, because they expose the wasm instance.
-import { engineModule } from '../target/js/engine/engine.js';
+import { engineModule } from '../target/js/database/engine/engine.js';
 import { Snowglobe } from '../target/js/entries/node.js';
 import { mix } from './clients.mjs';
 import { printTable, printTarget, ratio } from './report.mjs';

@@ -2,8 +2,8 @@
 
 import { env } from 'cloudflare:workers';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
-import { partitionHash } from '../target/js/cloudflare/partition-hash.js';
-import { JsonView } from '../target/js/cloudflare/request-view.js';
+import { partitionHash } from '../target/js/integrations/cloudflare/partition-hash.js';
+import { JsonView } from '../target/js/integrations/cloudflare/request-view.js';
 import { observed, rpcsOf, shardStates, untilIdle } from '../tests/runtimes/connect/shards.mjs';
 import { seededRandom } from './clients.mjs';
 import { item } from './documents.mjs';

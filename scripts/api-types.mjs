@@ -1,11 +1,11 @@
-// Writes pkg-config/src/types/api.ts: the operations' shapes, taken from the AWS SDK's own declarations, so that users get exact types
+// Writes pkg-config/src/base/types/api.ts: the operations' shapes, taken from the AWS SDK's own declarations, so that users get exact types
 // without having the SDK installed. `node scripts/api-types.mjs` writes the file, `--check` fails when it is out of date.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
 const root = dirname(createRequire(import.meta.url).resolve('@aws-sdk/client-dynamodb/package.json'));
-const target = new URL('../pkg-config/src/types/api.ts', import.meta.url);
+const target = new URL('../pkg-config/src/base/types/api.ts', import.meta.url);
 const version = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version;
 
 const declarations = (file) =>
@@ -50,7 +50,7 @@ ${operations.map((name) => `  ${name}: { input: ${shape(name, 'Input')}; output:
 `;
 if (process.argv.includes('--check')) {
   if (readFileSync(target, 'utf8') !== text) {
-    console.error('pkg-config/src/types/api.ts differs from the installed SDK: run node scripts/api-types.mjs');
+    console.error('pkg-config/src/base/types/api.ts differs from the installed SDK: run node scripts/api-types.mjs');
     process.exit(1);
   }
 } else {

@@ -1,5 +1,5 @@
 // Writes the input shapes of every operation from AWS's service models: all of each shape to src/request/shapes/model.rs, and where
-// attribute values are in it to pkg-config/src/codec/request-shapes.ts.
+// attribute values are in it to pkg-config/src/base/codec/request-shapes.ts.
 //
 //   node scripts/shapes.mjs DYNAMODB/service-2.json STREAMS/service-2.json && npm run format
 //
@@ -116,7 +116,7 @@ const requests = models.flatMap(({ operations, shapes }) =>
 const constants = [...holders].flatMap(([name, text]) => (text === undefined ? [] : [`const ${name} = ${text};`]));
 
 write(
-  'pkg-config/src/codec/request-shapes.ts',
+  'pkg-config/src/base/codec/request-shapes.ts',
   `// Where the attribute values are in each operation's request. Written by scripts/shapes.mjs from AWS's service models; not edited by hand.
 import { each, plainShape, type Shape, shape } from './shapes.js';
 

@@ -1,8 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The package's public surface. An entry per host says where the wasm module is and re-exports this.
-import { installEngine } from './engine/engine.js';
-import { instantiate } from './engine/wasm.js';
-import './database/reactivity.js';
+import { installEngine } from './database/engine/engine.js';
+import { instantiate } from './database/engine/wasm.js';
+import './api/reactivity.js';
 
 installEngine(async () => {
   const instance = await instantiate();
@@ -20,17 +20,42 @@ installEngine(async () => {
   };
 });
 
-export type { ArchiveSource, RestoreProgress } from './archive/local-restore.js';
+export type { SalvageReport, StorageJob, StorageProblem, StorageStats } from './api/maintenance.js';
+export { Regions } from './api/regions.js';
+export {
+  type ConnectedSnowglobe,
+  type CreateFromOptions,
+  type DeleteOptions,
+  type LazySnowglobe,
+  type OpenOptions,
+  Snowglobe,
+} from './api/snowglobe.js';
+export type * from './api/status/types.js';
 export { type ClockOption, type VirtualClockOption, virtualEpochMs } from './base/clock.js';
+export { DocumentSet, type DocumentSetType } from './base/codec/document-set.js';
+export { NumberValue, type NumberValueInput } from './base/codec/number-value.js';
+export type { MarshallOptions, UnmarshallOptions } from './base/codec/options.js';
 export * from './base/errors.js';
 export type { RestorePointOptions } from './base/restore-point.js';
 export { StorageError, type StorageErrorReason } from './base/storage-error.js';
-export type { AbortSignalLike, CallOptions } from './client/caller.js';
-export type { DocumentClientOptions } from './client/client-options.js';
-export { DocumentClient } from './client/document-client.js';
-export type { HttpRequest, HttpResponse, SdkHttpRequest, SdkRequestHandler } from './client/http.js';
-export type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from './client/live-query.js';
-export type { OperationName, Operations } from './client/operations.js';
+export type * as Api from './base/types/api.js';
+export type {
+  ClusterDescription,
+  Contributor,
+  Contributors,
+  PartitionDescription,
+  ReplicaDescription,
+} from './base/types/cluster.js';
+export type * from './base/types/document.js';
+export type * as StreamsApi from './base/types/streams.js';
+export type { KinesisChange, StreamEvent, StreamEventRecord } from './base/types/streams.js';
+export type { ArchiveSource, RestoreProgress } from './database/archive/local-restore.js';
+export type { AbortSignalLike, CallOptions } from './database/client/caller.js';
+export type { DocumentClientOptions } from './database/client/client-options.js';
+export { DocumentClient } from './database/client/document-client.js';
+export type { HttpRequest, HttpResponse, SdkHttpRequest, SdkRequestHandler } from './database/client/http.js';
+export type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from './database/client/live-query.js';
+export type { OperationName, Operations } from './database/client/operations.js';
 export {
   type PageCommand,
   type PaginationConfiguration,
@@ -38,10 +63,10 @@ export {
   paginateListTables,
   paginateQuery,
   paginateScan,
-} from './client/paginators.js';
-export { type Callback, DynamoRequest, type WithResponse } from './client/request.js';
-export { RequestResponse } from './client/response.js';
-export type { SdkClientConfig } from './client/sdk-config.js';
+} from './database/client/paginators.js';
+export { type Callback, DynamoRequest, type WithResponse } from './database/client/request.js';
+export { RequestResponse } from './database/client/response.js';
+export type { SdkClientConfig } from './database/client/sdk-config.js';
 export type {
   IndexOf,
   ItemOf,
@@ -50,12 +75,45 @@ export type {
   TypedDocumentClient,
   TypedGetInput,
   TypedQueryInput,
-} from './client/typed-client.js';
-export type { ShakeClusterOptions } from './cluster/chaos.js';
-export { Cluster, type CutOptions } from './cluster/cluster.js';
-export type { ClusterEvent, ClusterEventHandler, ClusterEventName } from './cluster/events.js';
-export { type Fault, type FaultError, type FaultOptions, Faults, type KeyTrouble } from './cluster/faults.js';
-export type { ClusterTarget } from './cluster/targets.js';
+} from './database/client/typed-client.js';
+export { type ModuleAddresses, provideFiles } from './database/engine/module-files.js';
+export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './database/engine/module-source.js';
+export type { Loss as SalvageLoss } from './database/engine/stored-format.js';
+export type {
+  ArchiveOptions,
+  ClusterOptions,
+  Credentials,
+  KeySecret,
+  NetworkOptions,
+  Progress,
+  ProgressHandler,
+  StorageOption,
+  ThresholdOptions,
+} from './database/options/options.js';
+export type { StorageEvent, StorageEventHandler } from './database/owner/storage-events.js';
+export type { VersionChangeEvent, VersionChangeHandler } from './database/owner/version-change.js';
+export type { StorageAdapter, StorageOperation } from './database/storage/adapter.js';
+export type { Bucket, BucketOption, BucketsOption } from './database/storage/bucket.js';
+export type { EncryptionKey } from './database/storage/encryption/encrypted-storage.js';
+export { MemoryStorage } from './database/storage/memory.js';
+export type { BatchResponse, FailedBatch } from './database/streams/delivery.js';
+export type { FilterPattern, FilterRule } from './database/streams/filter.js';
+export {
+  type DeliverySettings,
+  type HandlerAnswer,
+  type KinesisHandler,
+  type KinesisOptions,
+  type StreamHandler,
+  Streams,
+  type SubscribeOptions,
+} from './database/streams/streams.js';
+export { StreamSubscription } from './database/streams/subscription.js';
+export type { TemplateTable } from './database/template/create.js';
+export type { ShakeClusterOptions } from './emulator/cluster/chaos.js';
+export { Cluster, type CutOptions } from './emulator/cluster/cluster.js';
+export type { ClusterEvent, ClusterEventHandler, ClusterEventName } from './emulator/cluster/events.js';
+export { type Fault, type FaultError, type FaultOptions, Faults, type KeyTrouble } from './emulator/cluster/faults.js';
+export type { ClusterTarget } from './emulator/cluster/targets.js';
 export type {
   ClusterMessage,
   ClusterNetwork,
@@ -64,25 +122,8 @@ export type {
   ClusterView,
   ClusterViewHandler,
   WatchOptions,
-} from './cluster/watch.js';
-export { DocumentSet, type DocumentSetType } from './codec/document-set.js';
-export { NumberValue, type NumberValueInput } from './codec/number-value.js';
-export type { MarshallOptions, UnmarshallOptions } from './codec/options.js';
-export type { SalvageReport, StorageJob, StorageProblem, StorageStats } from './database/maintenance.js';
-export { Regions } from './database/regions.js';
-export {
-  type ConnectedSnowglobe,
-  type CreateFromOptions,
-  type DeleteOptions,
-  type LazySnowglobe,
-  type OpenOptions,
-  Snowglobe,
-} from './database/snowglobe.js';
-export type * from './database/status/types.js';
-export { type ModuleAddresses, provideFiles } from './engine/module-files.js';
-export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './engine/module-source.js';
-export type { Loss as SalvageLoss } from './engine/stored-format.js';
-export type { AutoscaleOptions, Autoscaling, CapacityTarget, KnownTarget } from './metrics/autoscale.js';
+} from './emulator/cluster/watch.js';
+export type { AutoscaleOptions, Autoscaling, CapacityTarget, KnownTarget } from './emulator/metrics/autoscale.js';
 export {
   type HeatMinute,
   type HeatQuery,
@@ -95,56 +136,15 @@ export {
   type MetricSpan,
   type MetricStatistic,
   Metrics,
-} from './metrics/metrics.js';
-export type { Replay, ReplayedMinute, ReplayQuery, TriedCapacity } from './metrics/replay.js';
-export type { LoggedKeyValue, LoggedRequest, LoggedTable, RequestLogPage } from './metrics/request-log.js';
-export type {
-  ArchiveOptions,
-  ClusterOptions,
-  Credentials,
-  KeySecret,
-  NetworkOptions,
-  Progress,
-  ProgressHandler,
-  StorageOption,
-  ThresholdOptions,
-} from './options/options.js';
-export type { StorageEvent, StorageEventHandler } from './persistence/storage-events.js';
-export type { VersionChangeEvent, VersionChangeHandler } from './persistence/version-change.js';
-export type { RegionNetworkOptions } from './regions/region-network.js';
-export type { ConnectOptions } from './remote/connection.js';
-export type { Opening } from './remote/opening-server.js';
-export type { Port } from './remote/transport.js';
-export type { StorageAdapter, StorageOperation } from './storage/adapter.js';
-export type { Bucket, BucketOption, BucketsOption } from './storage/bucket.js';
-export { DenoKvStorage } from './storage/deno-kv.js';
-export { DirectoryStorage } from './storage/directory.js';
-export { DurableObjectStorage } from './storage/durable-object.js';
-export type { EncryptionKey } from './storage/encryption/encrypted-storage.js';
-export { MemoryStorage } from './storage/memory.js';
-export { R2Storage } from './storage/r2.js';
-export { S3Storage, type S3StorageOptions } from './storage/s3.js';
-export type { BatchResponse, FailedBatch } from './streams/delivery.js';
-export type { FilterPattern, FilterRule } from './streams/filter.js';
-export {
-  type DeliverySettings,
-  type HandlerAnswer,
-  type KinesisHandler,
-  type KinesisOptions,
-  type StreamHandler,
-  Streams,
-  type SubscribeOptions,
-} from './streams/streams.js';
-export { StreamSubscription } from './streams/subscription.js';
-export type { TemplateTable } from './template/create.js';
-export type * as Api from './types/api.js';
-export type {
-  ClusterDescription,
-  Contributor,
-  Contributors,
-  PartitionDescription,
-  ReplicaDescription,
-} from './types/cluster.js';
-export type * from './types/document.js';
-export type * as StreamsApi from './types/streams.js';
-export type { KinesisChange, StreamEvent, StreamEventRecord } from './types/streams.js';
+} from './emulator/metrics/metrics.js';
+export type { Replay, ReplayedMinute, ReplayQuery, TriedCapacity } from './emulator/metrics/replay.js';
+export type { LoggedKeyValue, LoggedRequest, LoggedTable, RequestLogPage } from './emulator/metrics/request-log.js';
+export type { RegionNetworkOptions } from './emulator/regions/region-network.js';
+export { DirectoryStorage } from './hosts/directory/directory.js';
+export { DurableObjectStorage } from './hosts/durable-object/durable-object.js';
+export { DenoKvStorage } from './hosts/object-stores/deno-kv.js';
+export { R2Storage } from './hosts/object-stores/r2.js';
+export { S3Storage, type S3StorageOptions } from './hosts/object-stores/s3.js';
+export type { ConnectOptions } from './hosts/remote/connection.js';
+export type { Opening } from './hosts/remote/opening-server.js';
+export type { Port } from './hosts/remote/transport.js';

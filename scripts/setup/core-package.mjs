@@ -41,7 +41,7 @@ function edition(glueCode, names) {
   return {
     name: 'core-edition',
     transform(code, id) {
-      if (id === join(compiled, 'engine', 'glue.js')) return glueCode;
+      if (id === join(compiled, 'database', 'engine', 'glue.js')) return glueCode;
       const text = code.replace(/^import \{[^}]*\} from '[./\w]*\/edition\.js';$/m, '');
       return id === join(compiled, 'index.js') ? text.replace(/^export \{([^}]*)\} from (.*)$/gm, exported) : text;
     },

@@ -45,7 +45,7 @@ const FEATURES = [
 const LINKER = [`--features=${FEATURES.join(',')}`, '--no-check-features'].flatMap((flag) => ['-C', `link-arg=${flag}`]);
 
 /**
- * Two functions of the glue that it keeps to itself, for a module of two parts, which is instantiated by pkg-config/src/engine/wasm.ts.
+ * Two functions of the glue that it keeps to itself, for a module of two parts, which is instantiated by pkg-config/src/database/engine/wasm.ts.
  * TypeScript and the bundler fail if a version of wasm-bindgen lacks one.
  */
 const INNER_EXPORTS = {

@@ -20,29 +20,29 @@ const ENTRIES = [
 /** The published bundles, each with the module that it starts from. */
 const BUNDLES = {
   'index.js': 'index.js',
-  'cli.js': 'cli/main.js',
-  'sync.js': 'sync/replica/open.js',
-  'sync-browser.js': 'sync/replica/open.js',
-  'schema.js': 'client/typed-template.js',
-  'console.js': 'console/console.js',
-  'testing.js': 'testing/testing.js',
-  'react.js': 'react/react.js',
-  'live.js': 'live/live.js',
-  'cloudflare.js': 'cloudflare/cloudflare.js',
+  'cli.js': 'tools/cli/main.js',
+  'sync.js': 'integrations/sync/replica/open.js',
+  'sync-browser.js': 'integrations/sync/replica/open.js',
+  'schema.js': 'database/client/typed-template.js',
+  'console.js': 'tools/console/console.js',
+  'testing.js': 'tools/testing/testing.js',
+  'react.js': 'integrations/react/react.js',
+  'live.js': 'database/live/live.js',
+  'cloudflare.js': 'integrations/cloudflare/cloudflare.js',
   'sync-server.js': 'entries/sync-server.js',
   'sync-server-workerd.js': 'entries/sync-server.js',
-  'template.js': 'template/template.js',
-  'transfers.js': 'transfers/transfers.js',
-  'encryption.js': 'storage/encryption/encrypted-storage.js',
-  'rehearsal.js': 'rehearsal/rehearsal.js',
+  'template.js': 'database/template/template.js',
+  'transfers.js': 'api/transfers-module.js',
+  'encryption.js': 'database/storage/encryption/encrypted-storage.js',
+  'rehearsal.js': 'tools/rehearsal/rehearsal.js',
 };
 /** The bundles that others import on first use. */
 const LAZY = ['template.js', 'transfers.js', 'encryption.js', 'rehearsal.js'];
 /** Chunks of the index, loaded on first use. They import shared modules from the index, which therefore exports more than the package does. */
 const CHUNKS = {
-  'open-persistent.js': 'database/open-persistent.js',
-  'joined-regions.js': 'regions/joined-regions.js',
-  'archive.js': 'archive/module.js',
+  'open-persistent.js': 'api/open-persistent.js',
+  'joined-regions.js': 'emulator/regions/joined-regions.js',
+  'archive.js': 'api/archive-module.js',
 };
 /** Callers test for its class with `instanceof`, so lazy bundles import it from the index instead of copying it. */
 const SHARED = 'base/storage-error.js';
@@ -55,8 +55,8 @@ async function compile() {
   const [command, args] = nodeTool('typescript/bin/tsc', '--project', inRoot('tsconfig.json'), '--noEmitOnError');
   await run('package: compile TypeScript', command, args, { log: 'typescript', hint: 'fix the type errors above.' });
   for (const file of [wasmFile, join(glue, 'snowglobe_wasm.d.ts')]) copyInto(compiled, basename(file), file);
-  writeFileSync(join(compiled, 'engine', 'glue.js'), await glueFactory(readFileSync(glueFile, 'utf8')));
-  copyInto(compiled, 'engine/glue.d.ts', inRoot('pkg-config', 'src', 'engine', 'glue.d.ts'));
+  writeFileSync(join(compiled, 'database', 'engine', 'glue.js'), await glueFactory(readFileSync(glueFile, 'utf8')));
+  copyInto(compiled, 'database/engine/glue.d.ts', inRoot('pkg-config', 'src', 'database', 'engine', 'glue.d.ts'));
   // Sources that TypeScript cannot read (Deno's entry) are JavaScript already.
   const sources = inRoot('pkg-config', 'src');
   for (const file of filesUnder('pkg-config/src').filter((name) => /\.jsx?$/.test(name))) {
@@ -65,7 +65,7 @@ async function compile() {
 }
 
 /**
- * wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/engine/wasm.ts.
+ * wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/database/engine/wasm.ts.
  * The glue is a fifth of the index, so it is minified. The parentheses make V8 parse the function once instead of twice.
  */
 export async function glueFactory(source) {

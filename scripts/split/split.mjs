@@ -20,7 +20,7 @@ import { constant, described, EMPTY_BLOCK, I32, KIND, MUTABLE, number, OPCODE, p
 import { calls, reachedFromOutside } from './calls.mjs';
 import { pruned } from './prune.mjs';
 
-/** What the loader provides to a primary, and to one that is split again; pkg-config/src/engine/wasm.ts says it too. */
+/** What the loader provides to a primary, and to one that is split again; pkg-config/src/database/engine/wasm.ts says it too. */
 const LOADER = { module: 'snowglobe:parts', name: 'load' };
 const LOADER_OF_REST = { ...LOADER, name: 'loadRest' };
 const FUNCTION_TABLE = 0;

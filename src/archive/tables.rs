@@ -9,7 +9,7 @@ use crate::store::value::Encoding;
 use crate::table::{FillScope, Recovery, Table, TableId, settled};
 use std::rc::Rc;
 
-/// The reserved subscriptions of `pkg-config/src/engine/schema-version.ts`.
+/// The reserved subscriptions of `pkg-config/src/database/engine/schema-version.ts`.
 const VERSION_SOURCES: [&[u8]; 2] = [b"#version", b"#upgrade"];
 
 /// Whether a record changes the [`Tables`] of a log.

@@ -1,4 +1,4 @@
-//! What a [`Database`](super::Database) and its host exchange. `pkg-config/src/engine/stored-format.ts` has the same types.
+//! What a [`Database`](super::Database) and its host exchange. `pkg-config/src/database/engine/stored-format.ts` has the same types.
 
 use crate::executor::Patience;
 use crate::persistence::Mode;

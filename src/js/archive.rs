@@ -1,4 +1,4 @@
-//! Reads archives for the package. `pkg-config/src/engine/archive-format.ts` documents the interface.
+//! Reads archives for the package. `pkg-config/src/database/engine/archive-format.ts` documents the interface.
 
 #![allow(clippy::missing_errors_doc, reason = "every error is damage, or full memory")]
 

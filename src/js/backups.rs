@@ -1,4 +1,4 @@
-//! The exports by which the host runs backup requests and exports on the archive (`pkg-config/src/archive/operations.ts`).
+//! The exports by which the host runs backup requests and exports on the archive (`pkg-config/src/database/archive/operations.ts`).
 
 use super::engine::Engine;
 use super::transfers::{ExportJob, describe};

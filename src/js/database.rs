@@ -1,4 +1,4 @@
-//! The storage interface of a [`Database`](crate::database::Database), which `pkg-config/src/persistence/driver.ts` drives.
+//! The storage interface of a [`Database`](crate::database::Database), which `pkg-config/src/database/owner/driver.ts` drives.
 
 #![allow(missing_docs, reason = "the enums repeat those of `database`")]
 

@@ -1,4 +1,4 @@
-//! The engine's part of `status()` (`pkg-config/src/database/status`).
+//! The engine's part of `status()` (`pkg-config/src/api/status`).
 
 use super::engine::Engine;
 use crate::executor::MemoryEstimate;

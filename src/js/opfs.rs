@@ -1,4 +1,4 @@
-//! The single-file store on a `FileSystemSyncAccessHandle`, as pkg-config/src/storage/opfs.ts uses it.
+//! The single-file store on a `FileSystemSyncAccessHandle`, as pkg-config/src/hosts/browser/opfs.ts uses it.
 
 use crate::opfs::{Error, File, Store};
 use js_sys::{Array, Reflect, Uint8Array};

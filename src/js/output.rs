@@ -1,4 +1,4 @@
-//! Passes the actions and events of a database to `pkg-config/src/persistence/output.ts`, which builds their objects. Building them from
+//! Passes the actions and events of a database to `pkg-config/src/database/owner/output.ts`, which builds their objects. Building them from
 //! here would cross the boundary for each field, twice per commit.
 
 use super::paging::figures;

@@ -1,4 +1,4 @@
-//! The exports for restore jobs (`pkg-config/src/archive/restore-target.ts`). Their rows and commands are operations of `Engine::call`.
+//! The exports for restore jobs (`pkg-config/src/database/archive/restore-target.ts`). Their rows and commands are operations of `Engine::call`.
 
 use super::engine::Engine;
 use crate::executor::restore::batch_bounds;

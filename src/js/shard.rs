@@ -1,4 +1,4 @@
-//! The exports by which the package carries a shard's messages (`pkg-config/src/cloudflare`).
+//! The exports by which the package carries a shard's messages (`pkg-config/src/integrations/cloudflare`).
 
 use super::engine::Engine;
 use super::to_js;

@@ -1,4 +1,4 @@
-//! The exports for `pkg-config/src/archive/backlog.ts`.
+//! The exports for `pkg-config/src/database/archive/backlog.ts`.
 
 use super::engine::Engine;
 use crate::persistence::shipment;

@@ -1,4 +1,4 @@
-//! The commands by which the package keeps the positions of named subscriptions (`pkg-config/src/streams/positions.ts`).
+//! The commands by which the package keeps the positions of named subscriptions (`pkg-config/src/database/streams/positions.ts`).
 
 use super::engine::Engine;
 use crate::persistence::SubscriptionKey;

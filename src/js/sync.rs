@@ -1,4 +1,4 @@
-//! The hooks of `snowglobe/sync`: see `pkg-config/src/engine/replica-hooks.ts`.
+//! The hooks of `snowglobe/sync`: see `pkg-config/src/database/engine/replica-hooks.ts`.
 
 use super::engine::Engine;
 use crate::database::Database;

@@ -6,10 +6,10 @@ import { time } from '../js/cloudflare/simulated-object.mjs';
 import { itemOf, PLAIN, range, TableName } from '../js/cloudflare/spread-support.mjs';
 import { load } from '../js/support/compiled.mjs';
 
-const { engineModule } = await load('engine/engine.js');
-const { openBucket } = await load('archive/bucket.js');
-const { CutReader } = await load('archive/cut-reader.js');
-const { findRestorePoint } = await load('archive/discovery.js');
+const { engineModule } = await load('database/engine/engine.js');
+const { openBucket } = await load('api/archive-bucket.js');
+const { CutReader } = await load('database/archive/cut-reader.js');
+const { findRestorePoint } = await load('database/archive/discovery.js');
 
 export const KEY = new Uint8Array(32).fill(7);
 export const IDS = range(0, 12);

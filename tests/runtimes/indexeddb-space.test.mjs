@@ -14,7 +14,7 @@ async function countCompactions() {
     if (ms === PAUSE_MS) endPause = work;
     return ms === PAUSE_MS || ms === CLOSE_MS_MAX ? -1 : setTimeout(work, ms);
   };
-  const { IndexedDbStorage } = await import('/storage/indexeddb.js');
+  const { IndexedDbStorage } = await import('/hosts/browser/indexeddb.js');
   let [compactions, onCompaction] = [0];
   indexedDB.deleteDatabase = (name) => {
     compactions += 1;

@@ -7,7 +7,7 @@ import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 
 /** Runs in a page: opens `store`, and notes its `connections`. */
 async function openStore() {
-  const { IndexedDbStorage } = await import('/storage/indexeddb.js');
+  const { IndexedDbStorage } = await import('/hosts/browser/indexeddb.js');
   const open = IDBFactory.prototype.open;
   const connections = [];
   IDBFactory.prototype.open = function (...given) {
@@ -74,7 +74,7 @@ inEachBrowser('IndexedDB', (browser) => {
 
   inPage('it behaves as every storage', async (page, t) => {
     const run = async (wanted) => {
-      const { storageTests } = await import('/testing/storage-tests.js');
+      const { storageTests } = await import('/tools/testing/storage-tests.js');
       const tests = storageTests(() => IndexedDbStorage.open('own'));
       await tests.find(({ name }) => name === wanted).run();
     };

@@ -113,10 +113,10 @@ inEachBrowser('OPFS', (browser) => {
   browser.test('the adapter passes the conformance suite, and shrinks its file in the background', async (t) => {
     const tab = await browser.open(await siteOf(t, compiled));
     const passed = await inWorker(tab, async () => {
-      const { provideModule } = await import('/engine/module-source.js');
-      const { instantiate } = await import('/engine/wasm.js');
-      const { OpfsStorage } = await import('/storage/opfs.js');
-      const { storageTests } = await import('/testing/storage-tests.js');
+      const { provideModule } = await import('/database/engine/module-source.js');
+      const { instantiate } = await import('/database/engine/wasm.js');
+      const { OpfsStorage } = await import('/hosts/browser/opfs.js');
+      const { storageTests } = await import('/tools/testing/storage-tests.js');
       provideModule(() => '/snowglobe_wasm_bg.wasm');
       const tests = storageTests(() => OpfsStorage.open('own', instantiate));
       for (const { run } of tests) await run();

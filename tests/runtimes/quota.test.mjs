@@ -42,7 +42,7 @@ const PAGES = {
 
 /** Runs in a page. Without a reserve, as an earlier release leaves it, not even the fence's keys fit. */
 async function exhaustAdapter() {
-  const { IndexedDbStorage } = await import('/storage/indexeddb.js');
+  const { IndexedDbStorage } = await import('/hosts/browser/indexeddb.js');
   const random = (length) => new Uint8Array(length).map(() => Math.random() * 256);
   const lock = { release() {} };
   const former = await IndexedDbStorage.open('test', lock);

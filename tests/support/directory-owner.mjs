@@ -59,7 +59,7 @@ export function editLock(directory, changes) {
 
 /** Stops an owner, takes its directory as if from another container, and lets it continue. */
 export async function checkTakeover(t, runtime, directory) {
-  const [{ Folder }, { realHost }] = [await load('storage/folder.js'), await load('storage/folder-host.js')];
+  const [{ Folder }, { realHost }] = [await load('hosts/directory/folder.js'), await load('hosts/directory/folder-host.js')];
   const host = await realHost();
   const elsewhere = { ...host, identity: { ...host.identity, host: 'elsewhere', system: 'another container' } };
   const owner = await startOwner(t, runtime, directory);

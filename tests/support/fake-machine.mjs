@@ -1,4 +1,4 @@
-// Machines and processes on a fake volume. A process is the `FolderHost` of pkg-config/src/storage/folder-host.ts. It enforces these rules:
+// Machines and processes on a fake volume. A process is the `FolderHost` of pkg-config/src/hosts/directory/folder-host.ts. It enforces these rules:
 //
 // - `stat` is cached for 30 s (Microsoft, "Use mountOptions settings in Azure Files": actimeo=30). Opening or changing a file refreshes its
 //   attributes (Linux, nfs(5), "Close-to-open cache consistency"). A local volume has no such cache.

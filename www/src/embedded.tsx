@@ -4,7 +4,7 @@ import sans from '@fontsource-variable/atkinson-hyperlegible-next/files/atkinson
 import './style/tokens.css';
 import './style/base.css';
 import { render } from 'preact';
-import type { EmbeddedConsole } from '../../pkg-config/src/console/embedded.js';
+import type { EmbeddedConsole } from '../../pkg-config/src/tools/console/embedded.js';
 import { App } from './app.js';
 import { attach, detach } from './state/page-connection.js';
 import { isCollapsed } from './state/visibility.js';

@@ -1,8 +1,8 @@
 // AWS's exceptions as classes, for `err instanceof` and `err.name` in applications written for the AWS SDK. Each class has the
 // SDK's shape id, so the SDK's own classes recognise these errors too. They also have the fields of SDK v2 errors, such as
 // `code`, `statusCode` and `retryable`.
-import type { AttributeValue, CancellationReason, ThrottlingReason } from '../types/api.js';
-import type { ErrorMetadata } from '../types/document.js';
+import type { AttributeValue, CancellationReason, ThrottlingReason } from './types/api.js';
+import type { ErrorMetadata } from './types/document.js';
 
 export type { ErrorMetadata };
 

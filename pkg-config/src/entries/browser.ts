@@ -1,13 +1,13 @@
 // The entry for pages, workers, service workers and unknown hosts. When the first database is opened, the module is fetched from beside this file.
 // Bundlers that know `new URL(..., import.meta.url)` copy it along. With others, the application serves the file and calls `provideModule`.
 
-import * as archive from '../archive/module.js';
-import * as storing from '../database/open-persistent.js';
+import * as archive from '../api/archive-module.js';
+import * as storing from '../api/open-persistent.js';
+import * as transfers from '../api/transfers-module.js';
+import * as encryption from '../database/storage/encryption/encrypted-storage.js';
+import * as template from '../database/template/template.js';
+import * as regions from '../emulator/regions/joined-regions.js';
 import { provideFiles } from '../index.js';
-import * as regions from '../regions/joined-regions.js';
-import * as encryption from '../storage/encryption/encrypted-storage.js';
-import * as template from '../template/template.js';
-import * as transfers from '../transfers/transfers.js';
 
 storing.provideLazyModules({ storing, regions, encryption, template, transfers, archive });
 

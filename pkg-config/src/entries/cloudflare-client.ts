@@ -11,4 +11,4 @@ export {
   type Shard,
   type ShardStatus,
   type StatusProblem,
-} from '../cloudflare/cloudflare.js';
+} from '../integrations/cloudflare/cloudflare.js';

@@ -1,6 +1,10 @@
 // `snowglobe/cloudflare`. The class is in the entry, because only workerd can import its base class.
 import { DurableObject } from 'cloudflare:workers';
-import type { DocumentClient } from '../client/document-client.js';
+import type { Snowglobe } from '../api/snowglobe.js';
+import type { GetInput, QueryInput, ScanInput } from '../base/types/document.js';
+import type { StreamEvent } from '../base/types/streams.js';
+import type { DocumentClient } from '../database/client/document-client.js';
+import type { HandlerAnswer, SubscribeOptions } from '../database/streams/streams.js';
 import {
   type DestroyOptions,
   ObjectHost,
@@ -9,13 +13,9 @@ import {
   type SpreadOptions,
   type SyncOptions,
   watchRemovals,
-} from '../cloudflare/cloudflare.js';
-import type { HibernatingSocket, ObjectState } from '../cloudflare/platform.js';
-import type { Snowglobe } from '../database/snowglobe.js';
-import type { HandlerAnswer, SubscribeOptions } from '../streams/streams.js';
-import type { SyncUser } from '../sync/server/types.js';
-import type { GetInput, QueryInput, ScanInput } from '../types/document.js';
-import type { StreamEvent } from '../types/streams.js';
+} from '../integrations/cloudflare/cloudflare.js';
+import type { HibernatingSocket, ObjectState } from '../integrations/cloudflare/platform.js';
+import type { SyncUser } from '../integrations/sync/server/types.js';
 import './workerd.js';
 
 export * from './cloudflare-client.js';

@@ -1,10 +1,10 @@
 // The root of the bundle of `snowglobe/core` for pages and workers, which lies beside its module. As in browser.ts, storage and encryption
 // are imported statically. Only the readers of CloudFormation, Terraform and YAML are left to a dynamic import.
 
-import { provideLazyModules } from '../database/lazy-modules.js';
-import * as storing from '../database/open-persistent.js';
+import { provideLazyModules } from '../api/lazy-modules.js';
+import * as storing from '../api/open-persistent.js';
+import * as encryption from '../database/storage/encryption/encrypted-storage.js';
 import { provideFiles } from '../index.js';
-import * as encryption from '../storage/encryption/encrypted-storage.js';
 
 provideLazyModules({ storing, encryption });
 

@@ -1,10 +1,11 @@
 // `snowglobe/sync/server`. It loads an engine only when `validate` needs the result of an expression.
-import { createServer } from '../sync/server/server.js';
-import type { SyncServer, SyncServerOptions, SyncUser } from '../sync/server/types.js';
-import type { Attributes } from '../types/document.js';
 
-export { syncTable } from '../sync/server/tables.js';
-export type { SyncChange, SyncPartition, SyncServer, SyncServerOptions, SyncUser } from '../sync/server/types.js';
+import type { Attributes } from '../base/types/document.js';
+import { createServer } from '../integrations/sync/server/server.js';
+import type { SyncServer, SyncServerOptions, SyncUser } from '../integrations/sync/server/types.js';
+
+export { syncTable } from '../integrations/sync/server/tables.js';
+export type { SyncChange, SyncPartition, SyncServer, SyncServerOptions, SyncUser } from '../integrations/sync/server/types.js';
 
 /** Creates the server for replicas of `snowglobe/sync` (preview). The database must have {@link syncTable}. */
 export function createSyncServer<User extends SyncUser = SyncUser & Attributes>(

@@ -28,4 +28,4 @@ if (typeof process === 'object' && process.versions?.node !== undefined && proce
   host[Symbol.for('snowglobe.require')] = createRequire(import.meta.url);
 }
 
-export * from '../testing/testing.js';
+export * from '../tools/testing/testing.js';

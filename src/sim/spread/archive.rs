@@ -1,4 +1,4 @@
-//! Stands in for the archive of `pkg-config/src/archive`: it chooses cuts from everything that the shards have stored, and restores them.
+//! Stands in for the archive of `pkg-config/src/database/archive`: it chooses cuts from everything that the shards have stored, and restores them.
 
 use super::host::ROOT;
 use crate::archive::{Bounds, Change, ShardReader, describe_base, describe_log};

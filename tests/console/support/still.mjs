@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { inRoot } from '../../../scripts/lib/paths.mjs';
 import { movieItems, moviesTable } from '../../../scripts/sample/movies.mjs';
-import { serve } from '../../../target/js/cli/listener/server.js';
 import { Snowglobe } from '../../../target/js/entries/node.js';
+import { serve } from '../../../target/js/tools/cli/listener/server.js';
 
 const MINUTE = 60_000;
 const BEGIN = Date.UTC(2030, 0, 1, 12);

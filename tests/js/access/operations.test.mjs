@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
-import { operationNames } from '../../../target/js/client/operations.js';
+import { operationNames } from '../../../target/js/database/client/operations.js';
 import { ACCOUNT, denying, fruit, KEY } from './support.mjs';
 
 const options = { storage: 'memory', account: ACCOUNT, credentials: { KEY: KEY.secretAccessKey } };

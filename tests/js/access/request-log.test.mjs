@@ -1,8 +1,8 @@
 // The request log over HTTP shows a caller only what the tables' policies let it read.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { serve } from '../../../target/js/cli/listener/server.js';
 import { Snowglobe } from '../../../target/js/entries/node.js';
+import { serve } from '../../../target/js/tools/cli/listener/server.js';
 import { ACCOUNT, denying, fruit, operation, send, signed } from './support.mjs';
 
 const path = '/_snowglobe/requests';

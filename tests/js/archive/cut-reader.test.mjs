@@ -9,10 +9,10 @@ import { load } from '../support/compiled.mjs';
 import { ADD_INDEX, range, TableName, temporaryDirectory } from '../support/layouts.mjs';
 
 const { Snowglobe } = await load('entries/node.js');
-const { engineModule } = await load('engine/engine.js');
-const { openBucket } = await load('archive/bucket.js');
-const { CutReader } = await load('archive/cut-reader.js');
-const { findRestorePoint } = await load('archive/discovery.js');
+const { engineModule } = await load('database/engine/engine.js');
+const { openBucket } = await load('api/archive-bucket.js');
+const { CutReader } = await load('database/archive/cut-reader.js');
+const { findRestorePoint } = await load('database/archive/discovery.js');
 
 const TEXT = incompressibleString(4_000, 1);
 const PITR = { TableName, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } };

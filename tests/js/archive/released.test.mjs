@@ -10,8 +10,8 @@ import { itemOf, PLAIN, TableName } from '../cloudflare/spread-support.mjs';
 import { load } from '../support/compiled.mjs';
 import { ttlStatus } from './restore-support.mjs';
 
-const { supersededKey } = await load('archive/shipping-state.js');
-const { verifyArchive } = await load('archive/verification.js');
+const { supersededKey } = await load('database/archive/shipping-state.js');
+const { verifyArchive } = await load('database/archive/verification.js');
 
 const itemsOf = (version) => IDS.map((id) => itemOf(id, { version }));
 const restoredItems = (shop, options) =>

@@ -8,7 +8,7 @@ import { load } from '../support/compiled.mjs';
 import { put, range, TableName } from '../support/layouts.mjs';
 
 export const { Snowglobe } = await load('entries/node.js');
-const { Folder } = await load('storage/folder.js');
+const { Folder } = await load('hosts/directory/folder.js');
 
 export const DAY_MS = 86_400_000;
 export const never = () => new Promise(() => {});

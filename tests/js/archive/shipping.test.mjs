@@ -12,7 +12,7 @@ import { load } from '../support/compiled.mjs';
 import { encryptionKey, put, temporaryDirectory } from '../support/layouts.mjs';
 import { DAY_MS, down, never, Site, Snowglobe } from './shipping-support.mjs';
 
-const { HELD_BYTES_MAX } = await load('archive/shipper.js');
+const { HELD_BYTES_MAX } = await load('database/archive/shipper.js');
 
 const IN_GAP = { name: 'InvalidRestoreTimeException' };
 const open = (t, options) => new Site(t).open(options);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
-import { accessOf } from '../../../target/js/client/operations.js';
+import { accessOf } from '../../../target/js/database/client/operations.js';
 
 test('the client and the engine agree on which operations never write', async () => {
   const db = await Snowglobe.open({ storage: 'memory' });

@@ -15,9 +15,9 @@ import { serveDatabase, startServer } from '../../support/server.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
-const { parseCommand } = await load('cli/serve/options.js');
-const { archiveStorage } = await load('cli/archive/location.js');
-const { bucketUrl } = await load('cli/archive/s3.js');
+const { parseCommand } = await load('tools/cli/serve/options.js');
+const { archiveStorage } = await load('tools/cli/archive/location.js');
+const { bucketUrl } = await load('tools/cli/archive/s3.js');
 
 const { TableName } = ID_TABLE;
 const DAY_MS = 86_400_000;

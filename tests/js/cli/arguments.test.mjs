@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 
-const { parseKeyFile } = await load('cli/keys.js');
-const { parseTime } = await load('cli/archive/time.js');
+const { parseKeyFile } = await load('tools/cli/keys.js');
+const { parseTime } = await load('tools/cli/archive/time.js');
 
 const KEY = Buffer.from(Array.from({ length: 32 }, (_, at) => 255 - at * 7));
 const OTHER = Buffer.alloc(32, 1);

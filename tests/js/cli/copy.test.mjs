@@ -286,14 +286,14 @@ test('refuses what cannot be copied, with a word on it', async () => {
     assert.equal(result.code, code, args.join(' '));
   }
   // Nothing is sent here: the address alone is looked at.
-  const { validateTarget } = await load('cli/copy.js');
+  const { validateTarget } = await load('tools/cli/copy.js');
   for (const address of ['aws', 'https://dynamodb.eu-west-1.amazonaws.com', 'https://123.ddb.eu-west-1.api.aws']) {
     assert.throws(() => validateTarget(new URL('http://127.0.0.1:8000'), address), /copy does not write to AWS/);
   }
 });
 
 test('names and values of a filter become placeholders', async () => {
-  const { parseFilter } = await load('cli/filter.js');
+  const { parseFilter } = await load('tools/cli/filter.js');
   assert.deepEqual(parseFilter("size(tags[0].`a b`) >= 2 AND size != 'it''s' and ok = true"), {
     FilterExpression: 'size(#n0[0].#n1) >= :v0 AND #n2 <> :v1 and #n3 = :v2',
     ExpressionAttributeNames: { '#n0': 'tags', '#n1': 'a b', '#n2': 'size', '#n3': 'ok' },

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 
-const { batchCommand } = await load('cli/forks/windows-command.js');
+const { batchCommand } = await load('tools/cli/forks/windows-command.js');
 
 const NODE = 'C:\\Program Files\\nodejs';
 const FILES = [`${NODE}\\npm`, `${NODE}\\npm.cmd`, `${NODE}\\node.exe`, 'C:\\later\\node.cmd', 'C:\\later\\npm.exe'];

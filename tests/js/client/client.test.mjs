@@ -7,7 +7,7 @@ import * as lib from '@aws-sdk/lib-dynamodb';
 import { load } from '../support/compiled.mjs';
 import { get, open, put } from '../support/fake-database.mjs';
 
-const { paginateListTables, paginateQuery, paginateScan } = await load('client/paginators.js');
+const { paginateListTables, paginateQuery, paginateScan } = await load('database/client/paginators.js');
 const errors = await load('base/errors.js');
 
 test('version 3 habits: promises, metadata, callbacks, options', async () => {

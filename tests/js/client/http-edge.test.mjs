@@ -9,7 +9,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { Snowglobe } from 'snowglobe';
 import { load } from '../support/compiled.mjs';
 
-const { serve } = await load('cli/listener/server.js');
+const { serve } = await load('tools/cli/listener/server.js');
 const { crc32 } = await load('base/checksum.js');
 
 const TableName = 'Edge';

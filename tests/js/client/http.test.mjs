@@ -11,9 +11,9 @@ import { DynamoDBDocumentClient, GetCommand } from '@aws-sdk/lib-dynamodb';
 import { load } from '../support/compiled.mjs';
 import { fakeModule } from '../support/fake-engine.mjs';
 
-const { Snowglobe } = await load('database/snowglobe.js');
-const { installEngine } = await load('engine/engine.js');
-const { serve } = await load('cli/listener/server.js');
+const { Snowglobe } = await load('api/snowglobe.js');
+const { installEngine } = await load('database/engine/engine.js');
+const { serve } = await load('tools/cli/listener/server.js');
 const { bodyBytesMax } = await load('base/bytes.js');
 
 const module = fakeModule();

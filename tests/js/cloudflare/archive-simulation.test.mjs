@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 import { History } from './archive-simulation.mjs';
 
-const { Timeline } = await load('archive/timeline.js');
+const { Timeline } = await load('database/archive/timeline.js');
 
 const { SEED, SEEDS = SEED === undefined ? 5 : 1 } = process.env;
 const seeds = Array.from({ length: Number(SEEDS) }, (_, n) => Number(SEED ?? 1) + n);

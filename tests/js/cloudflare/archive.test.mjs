@@ -10,8 +10,8 @@ import { ArchivedShop, DAY_MS, restore } from './archive-support.mjs';
 import { sleep, time } from './simulated-object.mjs';
 import { itemOf, PLAIN, range, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
-const { journalPrefix } = await load('storage/keys.js');
-const { registry } = await load('durable-object/registry.js');
+const { journalPrefix } = await load('database/storage/keys.js');
+const { registry } = await load('hosts/durable-object/registry.js');
 
 console.warn = console.error = () => {};
 

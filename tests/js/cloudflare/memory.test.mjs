@@ -12,7 +12,7 @@ const template = { ...PLAIN, StreamSpecification: undefined };
 const text = incompressibleString(400_000);
 const puts = (ids) => ids.map((id) => ({ PutRequest: { Item: itemOf(id, { text }) } }));
 
-const { memory } = await (await load('engine/engine.js')).engineModule();
+const { memory } = await (await load('database/engine/engine.js')).engineModule();
 
 test('an object keeps neither a large request nor a large response', async () => {
   const ids = range(0, 10);

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
-import { partitionHash } from '../../../target/js/cloudflare/partition-hash.js';
-import { FlatView, JsonView } from '../../../target/js/cloudflare/request-view.js';
+import { partitionHash } from '../../../target/js/integrations/cloudflare/partition-hash.js';
+import { FlatView, JsonView } from '../../../target/js/integrations/cloudflare/request-view.js';
 import { attribute, KEYS_ONLY, key } from '../../support/definitions.mjs';
 import { writeValue } from '../support/flat.mjs';
 import { generator, randomText } from '../support/random.mjs';

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { connect } from 'snowglobe/cloudflare/client';
-import { partitionHash } from '../../../target/js/cloudflare/partition-hash.js';
-import * as protocol from '../../../target/js/cloudflare/protocol.js';
-import { JsonView } from '../../../target/js/cloudflare/request-view.js';
-import { MapCache } from '../../../target/js/cloudflare/router.js';
-import { needsRouting, parseHint, ShardMap, shardName } from '../../../target/js/cloudflare/shard-map.js';
+import { partitionHash } from '../../../target/js/integrations/cloudflare/partition-hash.js';
+import * as protocol from '../../../target/js/integrations/cloudflare/protocol.js';
+import { JsonView } from '../../../target/js/integrations/cloudflare/request-view.js';
+import { MapCache } from '../../../target/js/integrations/cloudflare/router.js';
+import { needsRouting, parseHint, ShardMap, shardName } from '../../../target/js/integrations/cloudflare/shard-map.js';
 import { writeTree } from '../support/flat.mjs';
 import { FRAMES_V1 } from './frames-v1.mjs';
 

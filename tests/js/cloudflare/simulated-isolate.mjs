@@ -47,12 +47,12 @@ async function buildOf(importModule) {
   globalThis.WebSocketPair = class {};
   await importModule('base/workerd.js').finally(() => delete globalThis.WebSocketPair);
   await importModule('entries/node.js');
-  const { lazyModule } = await importModule('database/lazy-modules.js');
-  const { engineModule } = await importModule('engine/engine.js');
+  const { lazyModule } = await importModule('api/lazy-modules.js');
+  const { engineModule } = await importModule('database/engine/engine.js');
   await Promise.all([engineModule(), ...['storing', 'template', 'encryption'].map(lazyModule)]);
   // An earlier release lacks it.
   await (async () => lazyModule('archive'))().catch(() => {});
-  return { ...(await importModule('cloudflare/cloudflare.js')), engineModule };
+  return { ...(await importModule('integrations/cloudflare/cloudflare.js')), engineModule };
 }
 
 /** Loads the `target/js` directory of another checkout. */

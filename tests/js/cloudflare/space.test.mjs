@@ -6,7 +6,7 @@ import { beforeEach, test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 import { PLAIN, range, Shop, TableName } from './spread-support.mjs';
 
-const { DurableObjectStorage } = await load('storage/durable-object.js');
+const { DurableObjectStorage } = await load('hosts/durable-object/durable-object.js');
 
 const MB = 2 ** 20;
 const DAY_MS = 86_400_000;

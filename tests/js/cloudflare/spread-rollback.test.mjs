@@ -6,7 +6,7 @@ import { loadFixture } from '../../released/spread.mjs';
 import { load } from '../support/compiled.mjs';
 import { INDEXED, itemOf, PLAIN, range, Shop, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
-const { successFrame } = await load('cloudflare/protocol.js');
+const { successFrame } = await load('integrations/cloudflare/protocol.js');
 
 const IDS = range(0, 30);
 const verify = (shop, object = shop.root) => shop.inside(object, ({ instance }) => instance.db.verify());

@@ -21,7 +21,7 @@ export const INDEXED = {
   GlobalSecondaryIndexes: [{ IndexName: 'ByGroup', KeySchema: [key('group')], Projection: ALL }],
 };
 
-const { parseResponse, requestFrame } = await load('cloudflare/protocol.js');
+const { parseResponse, requestFrame } = await load('integrations/cloudflare/protocol.js');
 
 export const range = (from, to) => Array.from({ length: to - from }, (_, n) => from + n);
 export const itemOf = (id, more) => ({ id, group: id % 7, text: 'x'.repeat(200), ...more });

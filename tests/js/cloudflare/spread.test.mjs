@@ -8,7 +8,7 @@ import { time } from './simulated-object.mjs';
 import { INDEXED, itemOf, PLAIN, range, Shop, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
 const { DurableObjectStorage, Snowglobe } = await load('index.js');
-const { registry } = await load('durable-object/registry.js');
+const { registry } = await load('hosts/durable-object/registry.js');
 
 let messages;
 beforeEach((t) => {
@@ -154,7 +154,7 @@ test('this.db reaches all shards from any of them, also after it was closed', as
   assert.deepEqual(await shop.inside(child, ({ instance }) => instance.db.verify()), []);
   const { segments, storedBytes, cachedBytes } = await shop.inside(child, ({ instance }) => instance.db.storageStats());
   assert.ok(segments >= shop.stored.length && storedBytes > 0);
-  const { storageStats } = await import('../../../target/js/database/maintenance.js');
+  const { storageStats } = await import('../../../target/js/api/maintenance.js');
   const ownStats = ({ instance }) => instance.database.backend.control('database.storageStats', [], storageStats);
   const own = await Promise.all(shop.stored.map((object) => shop.inside(object, ownStats)));
   assert.equal(cachedBytes, Math.max(...own.map((stats) => stats.cachedBytes)), 'shards may share their cache');

@@ -8,7 +8,7 @@ import { load } from '../support/compiled.mjs';
 import { time } from './simulated-object.mjs';
 import { INDEXED, itemOf, PLAIN, range, Shop, TableName } from './spread-support.mjs';
 
-const { registry } = await load('durable-object/registry.js');
+const { registry } = await load('hosts/durable-object/registry.js');
 
 let messages;
 beforeEach((t) => {

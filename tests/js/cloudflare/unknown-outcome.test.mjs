@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { connect } from 'snowglobe/cloudflare/client';
-import { failureFrame, withRouting } from '../../../target/js/cloudflare/protocol.js';
+import { failureFrame, withRouting } from '../../../target/js/integrations/cloudflare/protocol.js';
 import { LIMIT_ERRORS } from './simulated-limits.mjs';
 
 const LOST = new Error('Network connection lost');

@@ -313,7 +313,7 @@ describe('what goes wrong in a cluster, and what becomes of it', () => {
   }
 
   test('every event has a test', async () => {
-    const { clusterEventNames } = await load('cluster/events.js');
+    const { clusterEventNames } = await load('emulator/cluster/events.js');
     const others = ['tableCreated', 'tableDeleted', 'indexFilled', 'staleRead', 'throttled', 'messageLost'];
     assert.deepEqual([...Object.keys(scenarios), ...others].sort(), [...clusterEventNames].sort());
   });

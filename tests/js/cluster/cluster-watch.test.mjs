@@ -345,7 +345,7 @@ describe('over HTTP', () => {
 
   test('whoever comes just after something has happened is told of it once', async (t) => {
     const db = await Snowglobe.open({ storage: 'memory' });
-    const { serve } = await load('cli/listener/server.js');
+    const { serve } = await load('tools/cli/listener/server.js');
     const server = await serve(db.httpEndpoint(), { port: 0, watch: db.cluster });
     t.after(async () => {
       await server.stop();

@@ -8,11 +8,11 @@ import { load } from '../support/compiled.mjs';
 import { writeTree } from '../support/flat.mjs';
 import { generator, randomItem, randomNumber } from '../support/random.mjs';
 
-const { MemoryWindow } = await load('codec/memory.js');
-const { Decoder } = await load('codec/decoder.js');
-const { NumberValue } = await load('codec/number-value.js');
-const { NamePlace } = await load('codec/names.js');
-const { RecordReaders } = await load('codec/record-reader.js');
+const { MemoryWindow } = await load('base/codec/memory.js');
+const { Decoder } = await load('base/codec/decoder.js');
+const { NumberValue } = await load('base/codec/number-value.js');
+const { NamePlace } = await load('base/codec/names.js');
+const { RecordReaders } = await load('base/codec/record-reader.js');
 
 const window = new MemoryWindow(new WebAssembly.Memory({ initial: 512 }));
 function decoder(form, options) {

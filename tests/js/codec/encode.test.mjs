@@ -6,12 +6,12 @@ import { load } from '../support/compiled.mjs';
 import { read } from '../support/flat.mjs';
 import { generator, randomItem, randomNumber } from '../support/random.mjs';
 
-const { MemoryWindow } = await load('codec/memory.js');
-const { DocumentEncoder } = await load('codec/encoder.js');
-const { JsonEncoder } = await load('codec/json-encoder.js');
-const { requestShape } = await load('codec/request-shapes.js');
-const { NumberValue } = await load('codec/number-value.js');
-const { DocumentSet } = await load('codec/document-set.js');
+const { MemoryWindow } = await load('base/codec/memory.js');
+const { DocumentEncoder } = await load('base/codec/encoder.js');
+const { JsonEncoder } = await load('base/codec/json-encoder.js');
+const { requestShape } = await load('base/codec/request-shapes.js');
+const { NumberValue } = await load('base/codec/number-value.js');
+const { DocumentSet } = await load('base/codec/document-set.js');
 
 /** A memory that grows and an area that moves, as the module's may. */
 function area() {

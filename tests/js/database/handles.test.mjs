@@ -13,7 +13,7 @@ import * as full from 'snowglobe';
 import * as client from 'snowglobe/connect';
 import * as core from 'snowglobe/core';
 import { deferred } from '../../../target/js/base/deferred.js';
-import { operationNames } from '../../../target/js/client/operations.js';
+import { operationNames } from '../../../target/js/database/client/operations.js';
 import { attribute, key } from '../../support/definitions.mjs';
 
 const { Snowglobe, MemoryStorage } = full;

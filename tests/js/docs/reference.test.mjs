@@ -32,7 +32,7 @@ async function known(attempt) {
 }
 
 test('operations.md lists every operation, and each is implemented', async () => {
-  const { operationNames } = await load('client/operations.js');
+  const { operationNames } = await load('database/client/operations.js');
   const documented = await rows('operations');
   const db = await Snowglobe.open({ storage: 'memory' });
   for (const name of operationNames) {
@@ -46,7 +46,7 @@ test('operations.md lists every operation, and each is implemented', async () =>
 
 test('options.md and cli.md have every option of a database and of the command', async () => {
   const documented = new Map([...(await rows('options')), ...(await rows('cli'))]);
-  const { checkNetwork } = await load('options/options.js');
+  const { checkNetwork } = await load('database/options/options.js');
   const unknown = { unknown: 1 };
   const cluster = await known(() => Snowglobe.open({ cluster: unknown }));
   const network = await known(() => checkNetwork(unknown));
@@ -97,7 +97,7 @@ test('cluster.md has every method', async () => {
 });
 
 test('cluster.md has every event', async () => {
-  const { clusterEventNames } = await load('cluster/events.js');
+  const { clusterEventNames } = await load('emulator/cluster/events.js');
   const documented = await rows('cluster');
   assert.deepEqual(
     clusterEventNames.filter((name) => !documented.has(name)),
@@ -136,7 +136,7 @@ test('rehearsals.md has every member of a plan and every kind of request', async
   const items = await known(() => rehearse({ tables, load: [], items: { Movie: unknown } }));
   const line = await known(() => rehearse({ tables, load: [unknown] }));
   const prices = await known(() => rehearse({ tables, load: [], prices: unknown }));
-  const { REQUESTS } = await load('rehearsal/plan.js');
+  const { REQUESTS } = await load('tools/rehearsal/plan.js');
   assert.deepEqual(
     [...members, ...items, ...line, ...prices, ...REQUESTS].filter((name) => !documented.has(name)),
     [],
@@ -156,8 +156,8 @@ test('streams.md has every option of a subscription', async () => {
 
 for (const [name, file, declaration] of [
   ['errors', 'base/storage-error.ts', 'type StorageErrorReason ='],
-  ['errors', 'persistence/storage-events.ts', '  state:'],
-  ['health', 'database/status/types.ts', 'readonly code:'],
+  ['errors', 'database/owner/storage-events.ts', '  state:'],
+  ['health', 'api/status/types.ts', 'readonly code:'],
 ]) {
   test(`${name}.md has a meaning and an action for each value in ${file}`, async () => {
     const [union] = (await read(`pkg-config/src/${file}`)).split(declaration)[1].split(';');

@@ -12,7 +12,7 @@ async function windowOn(memory, hasBuffer) {
   const { Buffer } = globalThis;
   if (!hasBuffer) delete globalThis.Buffer;
   try {
-    const { MemoryWindow } = await load(`codec/memory.js?${hasBuffer ? 'buffer' : 'plain'}`);
+    const { MemoryWindow } = await load(`base/codec/memory.js?${hasBuffer ? 'buffer' : 'plain'}`);
     return new MemoryWindow(memory);
   } finally {
     globalThis.Buffer = Buffer;

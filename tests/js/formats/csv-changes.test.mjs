@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 import { readAll, tableWith } from '../support/item-files.mjs';
 
-const { StrictCsvReader } = await load('formats/csv-strict.js');
+const { StrictCsvReader } = await load('base/formats/csv-strict.js');
 
 /** The first item's attribute `x`, followed by the reports. */
 async function read(text, options) {

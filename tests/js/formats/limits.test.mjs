@@ -5,8 +5,8 @@ import { gzipSync } from 'node:zlib';
 import { load } from '../support/compiled.mjs';
 import { readAll, tableWith, writeAll } from '../support/item-files.mjs';
 
-const { readItems } = await load('formats/read-items.js');
-const { decompress } = await load('formats/compression.js');
+const { readItems } = await load('base/formats/read-items.js');
+const { decompress } = await load('base/formats/compression.js');
 
 const table = tableWith({ id: 'S' });
 

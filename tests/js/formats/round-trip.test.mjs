@@ -5,7 +5,7 @@ import { load } from '../support/compiled.mjs';
 import { readAll, tableWith, writeAll } from '../support/item-files.mjs';
 import { generator } from '../support/random.mjs';
 
-const { CsvParser } = await load('formats/csv-parser.js');
+const { CsvParser } = await load('base/formats/csv-parser.js');
 
 const SEEDS = Number(process.env.ROUND_TRIP_SEEDS ?? 250);
 const FORMATS = ['csv', 'json', 'jsonl', 'dynamodb'];

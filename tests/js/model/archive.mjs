@@ -18,7 +18,7 @@ export class ArchiveModel {
 
   /** Not at import, because a simulated host has to replace its globals before the package loads. */
   static async load() {
-    ArchiveModel.#limits = (await load('archive/shipper.js')).HELD_BYTES_MAX;
+    ArchiveModel.#limits = (await load('database/archive/shipper.js')).HELD_BYTES_MAX;
   }
 
   #world;

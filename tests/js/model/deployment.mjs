@@ -38,7 +38,7 @@ export class Deployment {
   /** Loads the wasm module, and whatever else a seed needs. That is real I/O, which virtual time would not wait for. */
   static async load() {
     Deployment.entry = await load('entries/node.js');
-    const { engineModule } = await load('engine/engine.js');
+    const { engineModule } = await load('database/engine/engine.js');
     await engineModule();
   }
 

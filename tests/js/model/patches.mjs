@@ -30,19 +30,23 @@ globalThis.modelImports = imports;
 globalThis.modelBuiltin = async (name) => createRequire(import.meta.url)(name);
 
 const JOURNAL_LIMITS = [
-  { file: 'persistence/persistence.js', find: 'rootBatch:', replace: 'journalDivisor: modelSwitches.journalDivisor, $&' },
-  { file: 'shared/engines.js', find: 'rootBatch:', replace: 'journalDivisor: Math.min(modelSwitches.journalDivisor, 32), $&' },
+  { file: 'database/owner/persistence.js', find: 'rootBatch:', replace: 'journalDivisor: modelSwitches.journalDivisor, $&' },
+  {
+    file: 'database/shared-log/engines.js',
+    find: 'rootBatch:',
+    replace: 'journalDivisor: Math.min(modelSwitches.journalDivisor, 32), $&',
+  },
 ];
 
 const READ_FAULTS = [
-  { file: 'storage/read-deadline.js', find: 'start()', replace: 'modelSwitches.read(key, start, this.isCheck)' },
+  { file: 'database/storage/read-deadline.js', find: 'start()', replace: 'modelSwitches.read(key, start, this.isCheck)' },
   {
-    file: 'durable-object/guarded-storage.js',
+    file: 'hosts/durable-object/guarded-storage.js',
     find: 'this.#checks = new ReadDeadline(settings);',
     replace: '$& this.#checks.isCheck = true;',
   },
   {
-    file: 'persistence/segments.js',
+    file: 'database/owner/segments.js',
     find: 'offset, target) => {',
     replace: '$& if (modelSwitches.readFaults?.failsDirectRead()) return false;',
   },
@@ -52,7 +56,11 @@ const READ_FAULTS = [
 const NEXT_TURN = { file: 'base/next-turn.js', find: 'hostIdle()', replace: 'new Promise((resolve) => setTimeout(resolve))' };
 
 /** A miss of this cache takes more microtasks, so each seed begins with an empty one. */
-const DIGESTS = { file: 'cloudflare/schema.js', find: 'digests = new Map()', replace: 'digests = modelSwitches.digests' };
+const DIGESTS = {
+  file: 'integrations/cloudflare/schema.js',
+  find: 'digests = new Map()',
+  replace: 'digests = modelSwitches.digests',
+};
 
 /** For deployments/sliced.mjs. Most live updates have several parts. */
 const TIME_SLICES = [
@@ -60,12 +68,12 @@ const TIME_SLICES = [
   { file: 'base/time-slice.js', find: 'nextSlice() {', replace: '$& return modelSwitches.slices?.().nextSlice();' },
   { file: 'base/time-slice.js', find: 'endPause() {', replace: '$& return modelSwitches.slices?.().endPause();' },
   { file: 'base/time-slice.js', find: 'finishBacklogs() {', replace: '$& return modelSwitches.slices().finishBacklogs();' },
-  { file: 'engine/slice-queue.js', find: 'isUnlimited()', replace: 'modelSwitches.slices().$&' },
-  { file: 'engine/slice-queue.js', find: 'backlogs.has', replace: 'modelSwitches.slices().$&' },
-  { file: 'engine/slice-queue.js', find: 'backlogs.add', replace: 'modelSwitches.slices().$&' },
-  { file: 'engine/slice-queue.js', find: 'backlogs.delete', replace: 'modelSwitches.slices().$&' },
-  { file: 'engine/subscribers.js', find: '1024 * 1024', replace: '300' },
-  { file: 'engine/subscribers.js', find: '256 * 1024', replace: '100' },
+  { file: 'database/engine/slice-queue.js', find: 'isUnlimited()', replace: 'modelSwitches.slices().$&' },
+  { file: 'database/engine/slice-queue.js', find: 'backlogs.has', replace: 'modelSwitches.slices().$&' },
+  { file: 'database/engine/slice-queue.js', find: 'backlogs.add', replace: 'modelSwitches.slices().$&' },
+  { file: 'database/engine/slice-queue.js', find: 'backlogs.delete', replace: 'modelSwitches.slices().$&' },
+  { file: 'database/engine/subscribers.js', find: '1024 * 1024', replace: '300' },
+  { file: 'database/engine/subscribers.js', find: '256 * 1024', replace: '100' },
 ];
 
 const patternOf = (text) => new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replace(/\s+/g, '\\s+'), 'g');

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
-import { MessageQueue } from '../../../target/js/regions/message-queue.js';
+import { MessageQueue } from '../../../target/js/emulator/regions/message-queue.js';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { AppendingStorage, CrashingStorage } from '../../support/storage.mjs';
 

@@ -7,8 +7,8 @@ import { Snowglobe } from 'snowglobe';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
-const { controlMethods } = await load('engine/control.js');
-const { PROTOCOL } = await load('remote/protocol.js');
+const { controlMethods } = await load('database/engine/control.js');
+const { PROTOCOL } = await load('hosts/remote/protocol.js');
 const { TableName } = ID_TABLE;
 
 const cyclic = {};

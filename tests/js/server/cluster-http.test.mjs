@@ -11,7 +11,7 @@ import { Snowglobe } from 'snowglobe';
 import { startServer } from '../../support/server.mjs';
 import { load } from '../support/compiled.mjs';
 
-const { serve } = await load('cli/listener/server.js');
+const { serve } = await load('tools/cli/listener/server.js');
 
 const TableName = 'Counter';
 const TABLE = {

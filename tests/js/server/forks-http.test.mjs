@@ -7,8 +7,8 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { Snowglobe } from 'snowglobe';
-import { Forks } from '../../../target/js/cli/forks/forks.js';
-import { serve } from '../../../target/js/cli/listener/server.js';
+import { Forks } from '../../../target/js/tools/cli/forks/forks.js';
+import { serve } from '../../../target/js/tools/cli/listener/server.js';
 import { startServer } from '../../support/server.mjs';
 import { fruit, KEY, operation, send, withHeaders } from '../access/support.mjs';
 

@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { Snowglobe } from 'snowglobe';
-import { serve } from '../../../target/js/cli/listener/server.js';
-import { LiveQueries } from '../../../target/js/server/live.js';
+import { serve } from '../../../target/js/tools/cli/listener/server.js';
+import { LiveQueries } from '../../../target/js/tools/server/live.js';
 import { fruit } from '../access/support.mjs';
 
 const { TableName } = fruit;

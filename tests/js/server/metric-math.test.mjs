@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
 
-const { callCloudWatch } = await load('server/cloudwatch.js');
+const { callCloudWatch } = await load('tools/server/cloudwatch.js');
 
 const MINUTE = 60_000;
 const _ = undefined;

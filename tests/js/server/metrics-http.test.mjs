@@ -218,7 +218,7 @@ for (const [name, protocol] of [
 }
 
 test('CBOR is read and written as RFC 8949 has it', async () => {
-  const { readCbor, writeCbor } = await load('server/cbor.js');
+  const { readCbor, writeCbor } = await load('tools/server/cbor.js');
   const value = {
     numbers: [0, 23, 24, 255, 256, 65_536, 2 ** 32, Number.MAX_SAFE_INTEGER, -1, -25, -(2 ** 33), 0.5, 1e300],
     texts: ['', 'ü', 'x'.repeat(300)],

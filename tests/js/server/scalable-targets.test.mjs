@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { load } from '../support/compiled.mjs';
 
-const { answerScaling } = await load('server/autoscaling.js');
+const { answerScaling } = await load('tools/server/autoscaling.js');
 
 const TableName = 'fruit';
 const WRITES = {

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { Snowglobe } from 'snowglobe';
-import { sdkRequestHandler } from '../../../target/js/client/http.js';
-import { DelayedTables } from '../../../target/js/server/table-delays.js';
+import { sdkRequestHandler } from '../../../target/js/database/client/http.js';
+import { DelayedTables } from '../../../target/js/tools/server/table-delays.js';
 import { fruit } from '../access/support.mjs';
 
 const { TableName } = fruit;

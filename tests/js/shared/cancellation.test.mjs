@@ -22,9 +22,9 @@ const INCREMENT = { UpdateExpression: 'ADD n :one', ExpressionAttributeValues: {
 const HANG_MS = 20_000;
 
 // Imports are real I/O, which simulated time does not wait for.
-await load('transfers/transfers.js');
+await load('api/transfers-module.js');
 await host.until(Snowglobe.open({ storage: new MemoryStorage(), encryptionKey: KEY }).then((db) => db.close()));
-const { memory } = await (await load('engine/engine.js')).engineModule();
+const { memory } = await (await load('database/engine/engine.js')).engineModule();
 
 // Nor does it wait for the thread pool, in which the real stream compresses an export.
 globalThis.CompressionStream = class extends TransformStream {

@@ -11,7 +11,7 @@ import { customAdapter, denoKv, r2Binding, S3_URL, s3Fetch } from './hosts/servi
 
 // Imported after the host is installed.
 const { DenoKvStorage, R2Storage, S3Storage, Snowglobe } = await import('snowglobe');
-const { unwrapKey } = await load('storage/encryption/wrapped-key.js');
+const { unwrapKey } = await load('database/storage/encryption/wrapped-key.js');
 
 const { TableName } = ID_TABLE;
 const KEYS = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte));

@@ -16,9 +16,9 @@ performance.now = () => host.elapsed + blockedMs;
 // Imported after the virtual timers are installed.
 const { ID_TABLE } = await import('../../support/storage.mjs');
 const { Snowglobe } = await load('entries/node.js');
-const { Folder } = await load('storage/folder.js');
-const { lockOf } = await load('storage/revocable-lock.js');
-const { putDeferred } = await load('storage/values.js');
+const { Folder } = await load('hosts/directory/folder.js');
+const { lockOf } = await load('database/storage/revocable-lock.js');
+const { putDeferred } = await load('database/storage/values.js');
 
 const [ROOT, LOCK, LOG] = ['/data', '/data/LOCK', '/data/entries/db/log'];
 const TAKEN = { reason: 'taken' };

@@ -9,11 +9,11 @@ import { ID_TABLE, until } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
-const { registry } = await load('durable-object/registry.js');
-const { GuardedStorage } = await load('durable-object/guarded-storage.js');
-const { Lease, Workload } = await load('durable-object/lease.js');
-const { settingsOf } = await load('options/options.js');
-const { engineModule } = await load('engine/engine.js');
+const { registry } = await load('hosts/durable-object/registry.js');
+const { GuardedStorage } = await load('hosts/durable-object/guarded-storage.js');
+const { Lease, Workload } = await load('hosts/durable-object/lease.js');
+const { settingsOf } = await load('database/options/options.js');
+const { engineModule } = await load('database/engine/engine.js');
 const { TableName } = ID_TABLE;
 
 /** A `ctx.storage` over `data`. Another one over the same data is that of the object's next instance. */
@@ -413,7 +413,7 @@ test('a reload starts over if its engine is evicted just before it is used', asy
   const shop = await create(hostStorage());
   await shop.put(1);
   await evict();
-  const { Lease } = await load('durable-object/lease.js');
+  const { Lease } = await load('hosts/durable-object/lease.js');
   const { mock } = t.mock.method(Lease.prototype, 'markSaved', function (engine) {
     mock.restore();
     this.markSaved(engine);

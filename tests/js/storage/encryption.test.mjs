@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe, StorageError } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
-import { EncryptedStorage } from '../../../target/js/storage/encryption/encrypted-storage.js';
+import { EncryptedStorage } from '../../../target/js/database/storage/encryption/encrypted-storage.js';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import {
   AppendingStorage,

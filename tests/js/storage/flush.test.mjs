@@ -13,8 +13,8 @@ import { load } from '../support/compiled.mjs';
 
 const { TableName } = movieTable;
 
-const { Folder } = await load('storage/folder.js');
-const { realHost } = await load('storage/folder-host.js');
+const { Folder } = await load('hosts/directory/folder.js');
+const { realHost } = await load('hosts/directory/folder-host.js');
 
 /** The storage as it is on a system: on Linux, a write flushes, too. */
 const storageOn = async (platform, directory) =>

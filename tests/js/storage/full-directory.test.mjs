@@ -10,8 +10,8 @@ import { openFilling } from '../../support/full-storage.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { Snowglobe } = await load('entries/node.js');
-const { Folder } = await load('storage/folder.js');
-const { lockOf } = await load('storage/revocable-lock.js');
+const { Folder } = await load('hosts/directory/folder.js');
+const { lockOf } = await load('database/storage/revocable-lock.js');
 
 const [FULL, BUSY, TAKEN] = ['full', 'busy', 'taken'].map((reason) => ({ reason }));
 const blocks = (count) => new Uint8Array(count * 4096).fill(count);

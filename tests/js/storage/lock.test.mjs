@@ -11,9 +11,9 @@ import { generator } from '../support/random.mjs';
 
 // Imported after the virtual timers are installed.
 const { takeReleasedLock } = await import('../../released/lock/released-lock.mjs');
-const { Folder } = await load('storage/folder.js');
-const { FolderLock } = await load('storage/folder-lock.js');
-const { lockOf } = await load('storage/revocable-lock.js');
+const { Folder } = await load('hosts/directory/folder.js');
+const { FolderLock } = await load('hosts/directory/folder-lock.js');
+const { lockOf } = await load('database/storage/revocable-lock.js');
 
 const [ROOT, LOCK] = ['/data', '/data/LOCK'];
 const [BUSY, TAKEN] = [{ reason: 'busy' }, { reason: 'taken' }];

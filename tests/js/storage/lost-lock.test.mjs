@@ -117,7 +117,10 @@ test('a storage that was closed with its last database locks the directory when 
 });
 
 test('on a slow file system, checks stop blocking the event loop', async (t) => {
-  const [{ FolderLock }, { realHost }] = [await load('storage/folder-lock.js'), await load('storage/folder-host.js')];
+  const [{ FolderLock }, { realHost }] = [
+    await load('hosts/directory/folder-lock.js'),
+    await load('hosts/directory/folder-host.js'),
+  ];
   const directory = temporary(t);
   fs.mkdirSync(join(directory, 'entries'), recursive);
   const readSync = t.mock.fn((...args) => {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { DirectoryStorage, MemoryStorage } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
-import { rangeReader } from '../../../target/js/storage/values.js';
+import { rangeReader } from '../../../target/js/database/storage/values.js';
 
 const of = (...bytes) => Uint8Array.of(...bytes);
 

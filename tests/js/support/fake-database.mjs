@@ -2,8 +2,8 @@
 import { load } from './compiled.mjs';
 import { fakeModule } from './fake-engine.mjs';
 
-export const { Snowglobe } = await load('database/snowglobe.js');
-const { installEngine } = await load('engine/engine.js');
+export const { Snowglobe } = await load('api/snowglobe.js');
+const { installEngine } = await load('database/engine/engine.js');
 
 const module = fakeModule();
 installEngine(() => module);

@@ -1,9 +1,9 @@
 // Reads and writes item files in memory.
 import { load } from './compiled.mjs';
 
-const { readItems } = await load('formats/read-items.js');
-const { CsvItemWriter } = await load('formats/csv-writer.js');
-const { JsonItemWriter } = await load('formats/write-items.js');
+const { readItems } = await load('base/formats/read-items.js');
+const { CsvItemWriter } = await load('base/formats/csv-writer.js');
+const { JsonItemWriter } = await load('base/formats/write-items.js');
 
 /** A table named Tab with these key attributes, such as `{ id: 'S' }`. */
 export const tableWith = (keys) => ({ name: 'Tab', keys: Object.keys(keys), types: new Map(Object.entries(keys)) });

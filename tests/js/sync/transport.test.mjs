@@ -18,8 +18,8 @@ globalThis.setTimeout = (work, ms) => {
   return timer;
 };
 globalThis.clearTimeout = (timer) => timers.delete(timer);
-const { linkOf } = await import('../../../target/js/sync/replica/transport.js');
-const { Scheduler } = await import('../../../target/js/sync/replica/scheduler.js');
+const { linkOf } = await import('../../../target/js/integrations/sync/replica/transport.js');
+const { Scheduler } = await import('../../../target/js/integrations/sync/replica/scheduler.js');
 Object.assign(globalThis, real);
 
 async function advance(ms) {

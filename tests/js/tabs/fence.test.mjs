@@ -6,9 +6,9 @@ import { browserOf, install } from '../../support/fake-browser.mjs';
 import { load } from '../support/compiled.mjs';
 
 install();
-const { IndexedDbConnection } = await load('storage/indexeddb-connection.js');
-const { Fence } = await load('storage/indexeddb-fence.js');
-const { IndexedDbStorage } = await load('storage/indexeddb.js');
+const { IndexedDbConnection } = await load('hosts/browser/indexeddb-connection.js');
+const { Fence } = await load('hosts/browser/indexeddb-fence.js');
+const { IndexedDbStorage } = await load('hosts/browser/indexeddb.js');
 
 test('a write that is retried after a freeze needs a new lease, because its mark may be gone', async () => {
   const browser = browserOf(1);

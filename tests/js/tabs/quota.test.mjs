@@ -8,7 +8,7 @@ import { ids, NOTES, put } from '../../support/life-cycle.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { Snowglobe } = await loadPackage();
-const { IndexedDbStorage } = await load('storage/indexeddb.js');
+const { IndexedDbStorage } = await load('hosts/browser/indexeddb.js');
 
 const ONE = Uint8Array.of(1);
 const [FULL, TAKEN] = [{ reason: 'full' }, { reason: 'taken' }];

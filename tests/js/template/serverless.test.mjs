@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { describe, test } from 'node:test';
-import { parseVariables } from '../../../target/js/template/variable-syntax.js';
+import { parseVariables } from '../../../target/js/database/template/variable-syntax.js';
 import { generator } from '../support/random.mjs';
 import { database, KEYED, namesOf, project, recordWarnings } from './support.mjs';
 

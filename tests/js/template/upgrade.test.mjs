@@ -6,7 +6,7 @@ import { ALL, attribute, KEYS_ONLY, key } from '../../support/definitions.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { Snowglobe } = await load('entries/node.js');
-const { lintTemplate, readDefinitions, upgradeTable } = await load('template/template.js');
+const { lintTemplate, readDefinitions, upgradeTable } = await load('database/template/template.js');
 
 const TableName = 'Orders';
 const plain = { TableName, BillingMode: 'PAY_PER_REQUEST', AttributeDefinitions: [attribute('id')], KeySchema: [key('id')] };

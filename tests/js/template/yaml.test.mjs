@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { parseYaml } from '../../../target/js/formats/yaml.js';
+import { parseYaml } from '../../../target/js/base/formats/yaml.js';
 import { generator } from '../support/random.mjs';
 import { database, KEYED, namesOf, project, recordWarnings } from './support.mjs';
 

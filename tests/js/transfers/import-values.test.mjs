@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
-import { IonReader } from '../../../target/js/formats/ion-items.js';
+import { IonReader } from '../../../target/js/base/formats/ion-items.js';
 import { damage, randomIonRecord } from '../support/ion-text.mjs';
 import { generator } from '../support/random.mjs';
 

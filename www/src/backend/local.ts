@@ -1,5 +1,5 @@
 import type { DatabaseStatus, Snowglobe } from 'snowglobe';
-import { fromBase64, toBase64 } from '../../../pkg-config/src/codec/base64-json.js';
+import { fromBase64, toBase64 } from '../../../pkg-config/src/base/codec/base64-json.js';
 import type { Document, Item } from './backend.js';
 import { BasicBackend } from './basic.js';
 import { answer, headersOf, UNSIGNED } from './exchange.js';

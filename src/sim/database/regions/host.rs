@@ -1,4 +1,4 @@
-//! One process with several stored regions and the links between them. It makes the calls that `pkg-config/src/regions` makes.
+//! One process with several stored regions and the links between them. It makes the calls that `pkg-config/src/emulator/regions` makes.
 
 use super::super::dice::Dice;
 use super::super::node::Node;

@@ -7,7 +7,7 @@ export const common = {
 
 export default {
   'garbage collection keeps the unshipped journal': {
-    file: 'archive/backlog.js',
+    file: 'database/archive/backlog.js',
     find: 'return group > batch',
     replace: '$& || CANARY',
     seed: 0,

@@ -2,21 +2,21 @@
 
 export default {
   'an engine with unstored relaxed writes is not evicted': {
-    file: 'durable-object/registry.js',
+    file: 'hosts/durable-object/registry.js',
     find: '&& !lease.hasUnstoredWrites',
     replace: '&& (CANARY || !lease.hasUnstoredWrites)',
     with: ['relaxed'],
     seed: 0,
   },
   'an engine is idle only when it has stored everything': {
-    file: 'durable-object/lease.js',
+    file: 'hosts/durable-object/lease.js',
     find: 'this.handles.size === 1 && this.#isSaved',
     replace: 'this.handles.size === 1 && (CANARY || this.#isSaved)',
     with: ['relaxed'],
     seed: 0,
   },
   'a write that an eviction has interrupted is not executed again': {
-    file: 'durable-object/reloading-backend.js',
+    file: 'hosts/durable-object/reloading-backend.js',
     find: 'error.mayHaveWritten',
     replace: '!CANARY && $&',
     without: ['relaxed'],

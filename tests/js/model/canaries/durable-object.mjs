@@ -2,40 +2,40 @@
 
 export default {
   'an alarm is stored with each stream record': {
-    file: 'cloudflare/stream-trigger.js',
+    file: 'integrations/cloudflare/stream-trigger.js',
     find: 'this.#alarm.require(Date.now() + RECOVERY_MS);',
     replace: 'if (!CANARY) $&',
     seed: 0,
   },
   'an alarm run sets the alarm for the next expiry': {
-    file: 'cloudflare/maintenance.js',
+    file: 'integrations/cloudflare/maintenance.js',
     find: 'return Math.max(this.#deadline, this.#notBefore);',
     replace: 'if (CANARY) return NEVER; $&',
     seed: 1,
   },
   'onAlarm() is retried after it has failed': {
-    file: 'cloudflare/alarm.js',
+    file: 'integrations/cloudflare/alarm.js',
     find: 'await this.#store(next);',
     replace: 'await this.#store(CANARY ? undefined : next);',
     with: ['alarms'],
     seed: 3,
   },
   'an engine is dropped when its latest write was rolled back': {
-    file: 'durable-object/guarded-storage.js',
+    file: 'hosts/durable-object/guarded-storage.js',
     find: 'this.#epoch === this.#intactEpoch',
     replace: 'CANARY || $&',
     with: ['rollbacks'],
     seed: 5,
   },
   'onStream() gets only committed records': {
-    file: 'cloudflare/stream-trigger.js',
+    file: 'integrations/cloudflare/stream-trigger.js',
     find: '(await outsideTransactions(this.#storage, isCommitted))',
     replace: 'CANARY || $&',
     with: ['rollbacks'],
     seed: 5,
   },
   'connect() does not retry a write without a token': {
-    file: 'cloudflare/channel.js',
+    file: 'integrations/cloudflare/channel.js',
     find: "isRead(operation, request) ? 'read' : 'none'",
     replace: "CANARY ? 'read' : $&",
     with: ['lostMessages'],

@@ -1,9 +1,9 @@
 // The rules by which owners without a lock fence each other. patches.mjs describes the format.
 
-const LOG = 'persistence/owner-log.js';
-const FENCING = 'persistence/fencing.js';
-const PERSISTENCE = 'persistence/persistence.js';
-const RECOVERY = 'persistence/recovery.js';
+const LOG = 'database/owner/owner-log.js';
+const FENCING = 'database/owner/fencing.js';
+const PERSISTENCE = 'database/owner/persistence.js';
+const RECOVERY = 'database/owner/recovery.js';
 
 export const common = {
   with: ['interruptions', 'manyInterruptions', 'restores'],

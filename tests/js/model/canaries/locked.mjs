@@ -1,11 +1,11 @@
 // The safety rules of a single owner's commit path. patches.mjs describes the format. A canary for a rule in src/database overrides
 // the engine's decision; those that cannot are in tests/cluster/database.rs and tests/database_sim.rs.
 
-const DRIVER = 'persistence/driver.js';
-const LOG = 'persistence/owner-log.js';
-const JOURNAL = 'persistence/journal.js';
-const PERSISTENCE = 'persistence/persistence.js';
-const SESSION = 'engine/session.js';
+const DRIVER = 'database/owner/driver.js';
+const LOG = 'database/owner/owner-log.js';
+const JOURNAL = 'database/owner/journal.js';
+const PERSISTENCE = 'database/owner/persistence.js';
+const SESSION = 'database/engine/session.js';
 
 export const common = {
   with: ['interruptions', 'manyInterruptions', 'restores', 'crashes', 'outages', 'shortJournal', 'compactions'],
@@ -26,7 +26,7 @@ export const common = {
 
 export default {
   'a full storage releases its reserve': {
-    file: 'persistence/reserve.js',
+    file: 'database/owner/reserve.js',
     find: 'async resize(bytes) {',
     replace: '$& if (CANARY && bytes === 0) return 0;',
     with: ['quotas'],
@@ -114,7 +114,7 @@ export default {
   },
   'call order: a copy has all earlier writes': {
     with: ['callOrder'],
-    file: 'database/copies.js',
+    file: 'api/copies.js',
     find: 'session.inOrder(',
     replace: '(CANARY ? { inOrder: (run) => run() } : session).inOrder(',
     seed: 6,

@@ -2,7 +2,7 @@
 
 export default {
   'a tab recognizes a file that was created again': {
-    file: 'storage/opfs.js',
+    file: 'hosts/browser/opfs.js',
     find: '(await this.get(INSTANCE_KEY))?.join()',
     replace: 'CANARY ? undefined : $&',
     with: ['freezes', 'pageCache'],

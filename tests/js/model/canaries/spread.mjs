@@ -2,14 +2,14 @@
 
 export default {
   'a message leaves only when the state that it shows is stored': {
-    file: 'cloudflare/spread/carrier.js',
+    file: 'integrations/cloudflare/spread/carrier.js',
     find: "await session.whenStored('write');",
     replace: 'if (!CANARY) $&',
     with: ['startsSplit', 'resets', 'outages', 'fatalOutages', 'transactions'],
     seed: 7,
   },
   "a child's handler waits for its parent's": {
-    file: 'cloudflare/spread/spread.js',
+    file: 'integrations/cloudflare/spread/spread.js',
     find: 'this.#handover?.mayChildrenStart() ?? true',
     replace: 'CANARY || ($&)',
     with: ['slowHandlers'],

@@ -1,6 +1,6 @@
 // The safety rules of the tabs' commit path and life cycle. patches.mjs describes the format.
 
-const FENCE = 'storage/indexeddb-fence.js';
+const FENCE = 'hosts/browser/indexeddb-fence.js';
 const FAILOVERS = {
   with: ['freezes', 'pageCache', 'crashes', 'webLocks'],
   without: ['relaxed', 'upgrades', 'checkpoints', 'observers'],
@@ -26,7 +26,7 @@ export default {
     seed: 28,
   },
   'a response from memory needs a lease': {
-    file: 'remote/failover.js',
+    file: 'hosts/remote/failover.js',
     find: 'ownership.whenConfirmed()',
     replace: 'CANARY ? undefined : $&',
     ...FAILOVERS,
@@ -40,21 +40,21 @@ export default {
     seed: 19,
   },
   'a resent request is looked up in the deduplication cache': {
-    file: 'remote/server.js',
+    file: 'hosts/remote/server.js',
     find: '{ client, number, acknowledged, isRetry } :',
     replace: '{ client, number, acknowledged, isRetry: isRetry && !CANARY } :',
     ...FAILOVERS,
     seed: 2,
   },
   'a cached response is kept until its client has it': {
-    file: 'remote/client.js',
+    file: 'hosts/remote/client.js',
     find: 'acknowledged: oldest - 1',
     replace: 'acknowledged: (CANARY ? number : oldest) - 1',
     ...FAILOVERS,
     seed: 9,
   },
   'a former leader resends its own write only if nothing was stored': {
-    file: 'remote/failover.js',
+    file: 'hosts/remote/failover.js',
     find: '!error.mayHaveWritten ||',
     replace: 'CANARY || $&',
     with: ['freezes', 'pageCache', 'lostConnections'],
@@ -62,7 +62,7 @@ export default {
     seed: 10,
   },
   'a forced close is followed by an ownership check': {
-    file: 'storage/indexeddb-connection.js',
+    file: 'hosts/browser/indexeddb-connection.js',
     find: 'connection.onclose =',
     replace: '$& CANARY ? null :',
     with: ['idleClearing', 'webLocks'],
@@ -70,14 +70,14 @@ export default {
     seed: 0,
   },
   'a deletion is committed before it is announced': {
-    file: 'tabs/deletion.js',
+    file: 'hosts/browser/tabs/deletion.js',
     find: 'async function commit(database) {',
     replace: '$& if (CANARY) return false;',
     ...FAILOVERS,
     seed: 0,
   },
   "an upgrade's target is stored with its first change": {
-    file: 'database/migration.js',
+    file: 'api/migration.js',
     find: 'if (isUnchanged)',
     replace: 'if (isUnchanged || CANARY)',
     with: ['upgrades'],

@@ -4,25 +4,25 @@ export default {
   'a settled task is not queued again': {
     patches: [
       {
-        file: 'shared/backend.js',
+        file: 'database/shared-log/backend.js',
         find: '#takeOver() {',
         replace:
           "$& if (CANARY) for (const { pending } of [...this.#running.keys()]) pending.reject(this.serviceError('InternalServerError', 500, ''));",
       },
-      { file: 'shared/backend.js', find: 'this.#running.get(task) === interruption', replace: 'CANARY || $&' },
+      { file: 'database/shared-log/backend.js', find: 'this.#running.get(task) === interruption', replace: 'CANARY || $&' },
     ],
     with: ['cancellations'],
     seed: 2,
   },
   'the writes of a cancelled commit are in doubt': {
-    file: 'shared/rounds.js',
+    file: 'database/shared-log/rounds.js',
     find: 'this.#inFlight?.through ?? 0',
     replace: 'CANARY ? 0 : $&',
     with: ['cancellations'],
     seed: 2,
   },
   'the successor has a log of its own': {
-    file: 'shared/rounds.js',
+    file: 'database/shared-log/rounds.js',
     find: 'store.log.copy()',
     replace: 'CANARY ? store.log : $&',
     with: ['cancellations'],

@@ -18,7 +18,7 @@ export default class Directory extends Deployment {
 
   static async load() {
     await Deployment.load();
-    Directory.modules = { ...(await load('entries/node.js')), ...(await load('storage/folder.js')) };
+    Directory.modules = { ...(await load('entries/node.js')), ...(await load('hosts/directory/folder.js')) };
   }
 
   steps = {

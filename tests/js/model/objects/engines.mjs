@@ -4,7 +4,7 @@ import '../../cloudflare/simulated-isolate.mjs';
 import { load } from '../../support/compiled.mjs';
 import { host } from '../host.mjs';
 
-const { registry } = await load('durable-object/registry.js');
+const { registry } = await load('hosts/durable-object/registry.js');
 
 /** The registry takes a busy engine for stalled after this time. */
 const STALLED_MS = 30_000;

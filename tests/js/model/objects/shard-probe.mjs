@@ -5,7 +5,7 @@ import { load } from '../../support/compiled.mjs';
 import { tick } from '../register.mjs';
 import { clientOf } from '../steps.mjs';
 
-const { partitionHash } = await load('cloudflare/partition-hash.js');
+const { partitionHash } = await load('integrations/cloudflare/partition-hash.js');
 
 function keyIn({ from, to }) {
   for (let number = 0; ; number += 1) {

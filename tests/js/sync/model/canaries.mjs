@@ -3,7 +3,7 @@
 const canary = (guarantee, seed, file, find, replace, features) => ({
   failsWith: `guarantee ${guarantee}`,
   seed,
-  file: `sync/${file}.js`,
+  file: `integrations/sync/${file}.js`,
   find,
   replace,
   with: features?.split(','),

@@ -17,9 +17,9 @@ const COVERAGE_SEEDS_MAX = 256;
 /** They apply to every seed. */
 const PATCHES = [
   // Smaller limits give a few small writes several pages and writers.
-  { file: 'sync/protocol.js', find: 'const MESSAGE_BYTES_MAX', replace: 'let MESSAGE_BYTES_MAX' },
+  { file: 'integrations/sync/protocol.js', find: 'const MESSAGE_BYTES_MAX', replace: 'let MESSAGE_BYTES_MAX' },
   {
-    file: 'sync/protocol.js',
+    file: 'integrations/sync/protocol.js',
     find: 'export const WRITER_WRITES_MAX',
     replace: `modelSwitches.setLimits = (config) => ({ messageBytes: MESSAGE_BYTES_MAX, writerWrites: WRITER_WRITES_MAX } = config); export let WRITER_WRITES_MAX`,
   },
@@ -33,7 +33,11 @@ if (patchErrors.has('always')) throw patchErrors.get('always');
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);
 globalThis.setImmediate = (call) => setTimeout(call);
 switches.core = await import('snowglobe/core');
-const product = { ...switches.core, ...(await load('sync/replica/open.js')), ...(await load('entries/sync-server.js')) };
+const product = {
+  ...switches.core,
+  ...(await load('integrations/sync/replica/open.js')),
+  ...(await load('entries/sync-server.js')),
+};
 for (const module of imports) await module;
 await host.until(product.Snowglobe.open({ storage: 'memory', template: templateOf(1) }).then((db) => db.close()));
 

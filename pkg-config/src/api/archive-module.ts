@@ -1,0 +1,18 @@
+// The entry of the lazy module `archive`. Other code imports only the archive's types, and reaches the rest by `lazyModule('archive')`.
+
+import { restoresOf as restoresWith } from '../database/archive/restores.js';
+import type { Session } from '../database/engine/session.js';
+import type { Settings } from '../database/options/options.js';
+import { openBucket } from './archive-bucket.js';
+
+export { Archive } from '../database/archive/archive.js';
+export { listArchives } from '../database/archive/discovery.js';
+export { ignoreDamage } from '../database/archive/errors.js';
+export { prepareRestore } from '../database/archive/local-restore.js';
+export { ArchiveOperation } from '../database/archive/operations.js';
+export { erase, eraseShard, prune } from '../database/archive/retention.js';
+export { deleteArchived, Shipper } from '../database/archive/shipper.js';
+export { supersededKey } from '../database/archive/shipping-state.js';
+export { openBucket };
+
+export const restoresOf = (session: Session, settings: Settings) => restoresWith(session, { ...settings, openBucket });

@@ -1,0 +1,125 @@
+// `connect()` of `snowglobe/connect`: a handle on a database in another thread. It imports nothing of the engine.
+import { isWebKit } from '../base/page-lifecycle.js';
+import { Handle, type HandleTarget, handleMethods } from '../database/client/handle.js';
+import type { Opened } from '../database/client/lazy-channel.js';
+import { defineOperations, type Operations } from '../database/client/operations.js';
+import { SYNC_STATUS } from '../database/engine/replica-hooks.js';
+import { type ConnectOptions, connect as openConnection } from '../hosts/remote/connection.js';
+import { randomId } from '../hosts/remote/protocol.js';
+import { RestartableWorker } from '../hosts/remote/restartable-worker.js';
+import type { Port } from '../hosts/remote/transport.js';
+import type { Snowglobe } from './snowglobe.js';
+
+type Members = 'documentClient' | 'clientConfig' | 'requestHandler' | 'fetch' | 'live' | 'on' | 'close';
+
+/** A handle on a database that another thread serves. `Snowglobe.connect()` also has streams, forks and the simulator. */
+export interface SnowglobeConnection
+  extends Operations,
+    AsyncDisposable,
+    Pick<Snowglobe, Members | (typeof handleMethods)[number]> {
+  /** Starts connecting. Resolves with this handle when the database is open, or rejects with the opening error. */
+  ready(): Promise<this>;
+}
+
+const syncMethods = ['subscribe', 'unsubscribe', 'now', 'status', 'pending', 'rejected', 'dismiss'];
+
+interface Target extends HandleTarget {
+  sync(method: string, argument: unknown): Promise<unknown>;
+}
+
+class ConnectionHandle extends Handle<Target> {
+  readonly sync = Object.fromEntries(
+    syncMethods.map((name) => [name, (argument: unknown) => this.channel.invoke((db) => db.sync(name, argument))]),
+  );
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  static {
+    defineOperations(ConnectionHandle.prototype, (handle) => handle.json);
+  }
+}
+
+/**
+ * Returns a handle on the database that a worker serves. It connects at the first request, live query or `ready()`, and queues requests
+ * until the database is open. A function is only called then, and the worker that it returns is terminated by `close()`. In WebKit,
+ * it is called again when the page returns from the back/forward cache.
+ */
+export function connect(port: Port | (() => Port | Promise<Port>), options?: ConnectOptions): SnowglobeConnection;
+/** For a worker that serves a replica, `connect<Replica>()` also declares `db.sync` and the event `sync`. */
+export function connect<Served extends { sync: unknown; on: unknown }>(
+  port: Port | (() => Port | Promise<Port>),
+  options?: ConnectOptions,
+): SnowglobeConnection & Pick<Served, 'sync' | 'on'>;
+export function connect(port: Port | (() => Port | Promise<Port>), options?: ConnectOptions): SnowglobeConnection {
+  let shared = {};
+  const open = async (signal: AbortSignal): Promise<Opened<Target>> => {
+    const first = typeof port === 'function' ? await port() : port;
+    const restartable =
+      typeof port === 'function' && isWebKit() && globalThis.Worker && first instanceof Worker
+        ? new RestartableWorker(first, port)
+        : undefined;
+    const target = restartable ?? first;
+    const worker = target === port ? undefined : (target as { terminate?(): unknown } | undefined);
+    const connection = await openConnection(target, { clock: 'real', seed: randomId() }, options, signal, restartable).catch(
+      async (error) => {
+        await worker?.terminate?.();
+        throw error;
+      },
+    );
+    const { backend, events, versionChange } = connection;
+    shared = connection.options;
+    let closing: Promise<void> | undefined;
+    const disconnect = (): Promise<void> => {
+      closing ??= backend
+        .drain(true)
+        .then(() => worker?.terminate && backend.flushDrained())
+        .finally(connection.close);
+      return closing;
+    };
+    // The worker stays, because it may still be storing its last writes.
+    versionChange.onFire = () => void disconnect().catch(() => {});
+    if (versionChange.event !== undefined) versionChange.onFire();
+    const methods = handleMethods.map((name) => [
+      name,
+      (...args: unknown[]) => backend.control(`database.${name}`, name === 'changeKey' ? args : [], () => {}),
+    ]);
+    const sync = async (method: string, argument: unknown) =>
+      backend.control('database.sync', [method, argument, true], () => {});
+    // The worker converts the updates, so that pages without a replica do not download the conversions.
+    const onSync = (handler: ((status: unknown) => void) | undefined) => {
+      let last: string | undefined;
+      const close = backend.subscribe(SYNC_STATUS, new Uint8Array(), {
+        read:
+          ({ window, length }) =>
+          () => {
+            const json = new TextDecoder().decode(window.current().subarray(0, length));
+            if (json !== (last ?? json))
+              sync('update', json).then(
+                (status) => handler?.(status),
+                () => {},
+              );
+            last = json;
+          },
+        fail() {},
+      });
+      return () => {
+        handler = undefined;
+        close();
+      };
+    };
+    const db: Target = {
+      sync,
+      ...Object.fromEntries(methods),
+      on: (event: 'storage' | 'versionchange' | 'sync', handler: () => void) =>
+        event === 'versionchange' ? versionChange.on(handler) : event === 'sync' ? onSync(handler) : events.on(event, handler),
+      close: () => disconnect().finally(() => worker?.terminate?.()),
+    };
+    return { db, backend, events };
+  };
+  const handle = new ConnectionHandle(open, () => shared);
+  // A running worker reports a failed start only once.
+  if ('terminate' in Object(port)) void handle.ready();
+  return handle as unknown as SnowglobeConnection;
+}

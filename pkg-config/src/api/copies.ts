@@ -1,0 +1,187 @@
+// Copies of a session's database: forks, views of the past and snapshots. None of them shows a change that is not stored.
+
+import { breather } from '../base/breather.js';
+import { joined } from '../base/bytes.js';
+import type { Clock } from '../base/clock.js';
+import { isTrap } from '../base/errors.js';
+import type { Backend } from '../database/engine/backend.js';
+import type { Engine } from '../database/engine/engine.js';
+import { Loader, loaders } from '../database/engine/loader.js';
+import { Pending } from '../database/engine/pending.js';
+import { schemaState, setSchemaState } from '../database/engine/schema-version.js';
+import type { Session } from '../database/engine/session.js';
+import type { LocalDatabase } from '../database/owner/local-database.js';
+import { inMemory } from './open.js';
+import { preamblesOf } from './snapshot-preamble.js';
+
+export interface Copy {
+  readonly local: LocalDatabase;
+  readonly clock: Clock;
+}
+
+/** Takes a copy, and returns it once its state is stored. If that fails, the copy is of the last stored state. */
+async function storedCopy<Taken extends { free(): void } | undefined>(
+  session: Session,
+  take: (engine: Engine) => Taken,
+): Promise<Taken> {
+  for (;;) {
+    session.check();
+    const taken = session.inOrder(() => {
+      const state = session.storageState();
+      if (state?.isTaken === true) throw session.unavailable(state.error);
+      const copy = session.use(take);
+      return { copy, stored: session.whenStored('state') };
+    });
+    const { copy, stored } = taken instanceof Pending ? await taken.promise() : taken;
+    try {
+      await stored;
+      return copy;
+    } catch {
+      if (!session.hasFailed) copy?.free();
+    }
+  }
+}
+
+/** Lets a copy read the stored rows of its origin. Returns its loader, if there are any. */
+export function shareStorage({ loader }: Session, copy: Engine): Loader | undefined {
+  if (loader !== undefined) loaders.set(copy, new Loader(copy, loader.source));
+  return loaders.get(copy);
+}
+
+/** Loads the stored rows of a copy if they fit in memory, because it may outlive its origin. */
+async function pin(copy: Engine): Promise<void> {
+  const loader = loaders.get(copy);
+  await loader?.until(() => {
+    loader.throwIfUnavailable();
+    return copy.pin() || undefined;
+  });
+}
+
+async function pinned(session: Session, copy: Engine): Promise<LocalDatabase> {
+  shareStorage(session, copy);
+  try {
+    await pin(copy);
+  } catch (error) {
+    if (!isTrap(error)) copy.free();
+    session.check();
+    throw error;
+  }
+  return inMemory(session.module, copy);
+}
+
+/** The views of each session that read on demand. One that the application has dropped must not retain stored data. */
+const lazyViews = /* @__PURE__ */ new WeakMap<Session, WeakRef<Engine>[]>();
+
+/** Lets a view read on demand, and loads it only if it is still open when its origin closes. */
+function pinnedAtClose(session: Session, view: Engine): LocalDatabase {
+  shareStorage(session, view);
+  const isOpen = (engine?: Engine): engine is Engine => engine !== undefined && !loaders.get(engine)!.isStopped;
+  const views = [...(lazyViews.get(session) ?? []).filter((other) => isOpen(other.deref())), new WeakRef(view)];
+  lazyViews.set(session, views);
+  session.beforeClose = async () => {
+    for (const reference of views) {
+      const engine = reference.deref();
+      // The view's own reads report a failure.
+      if (isOpen(engine) && !session.hasFailed) await pin(engine).catch(() => {});
+    }
+  };
+  return inMemory(session.module, view);
+}
+
+/** A fork of an engine, with its schema version. */
+export function forkEngine(engine: Engine): Engine {
+  const [fork, state] = [engine.fork(), schemaState(engine)];
+  if (state.target > 0) setSchemaState(fork, state);
+  return fork;
+}
+
+export async function forkOf(session: Session): Promise<Copy> {
+  const clock = session.clock.fork();
+  return {
+    local: await session.holdStorage(async () => pinned(session, await storedCopy(session, forkEngine))),
+    clock,
+  };
+}
+
+/**
+ * @param isPermanent whether the session keeps its storage until it is closed. An eviction or a failover leaves no time to load the view.
+ * @throws RangeError if the time is in the future, or outside the PITR history of every table
+ */
+export async function pastOf(session: Session, ms: number, isPermanent: boolean): Promise<Copy> {
+  const time = new Date(ms).toISOString();
+  if (ms > session.time()) throw new RangeError(`${time} is in the future: db.at() requires a past time`);
+  const engine = await storedCopy(session, (present) => present.at(Math.floor(ms / 1000)));
+  if (engine === undefined) {
+    throw new RangeError(
+      `No table has history for ${time}; the database's time is ${new Date(session.time()).toISOString()}. ` +
+        'History starts when point-in-time recovery is enabled, or when the database is opened with the option history',
+    );
+  }
+  const clock = session.clock.fork();
+  const isLazy = isPermanent && session.isOpen && session.loader !== undefined && typeof WeakRef === 'function';
+  return { local: isLazy ? pinnedAtClose(session, engine) : await session.holdStorage(() => pinned(session, engine)), clock };
+}
+
+/** Takes a snapshot. Its chunks are read on demand, and `end` releases it. */
+async function beginSnapshot(session: Session) {
+  let first: Uint8Array[] = [];
+  const job = await storedCopy(session, (engine) => {
+    first = preamblesOf(schemaState(engine));
+    return engine.startSnapshot();
+  });
+  const breathe = breather();
+  let isEnded = false;
+  return {
+    /** Empty after the last. */
+    async next(): Promise<Uint8Array> {
+      const chunk = first.shift() ?? (await session.useLoaded(() => (isEnded ? new Uint8Array(0) : job.nextPiece())));
+      await breathe(chunk.length);
+      return chunk;
+    },
+    end(): void {
+      if (!isEnded && !session.hasFailed) job.free();
+      isEnded = true;
+    },
+  };
+}
+
+export async function snapshotOf(session: Session): Promise<Uint8Array> {
+  const { next, end } = await beginSnapshot(session);
+  const chunks: Uint8Array[] = [];
+  try {
+    for (let chunk = await next(); chunk.length > 0; chunk = await next()) chunks.push(chunk);
+  } finally {
+    end();
+  }
+  return joined(chunks);
+}
+
+/** The owner of a remote database sends the whole snapshot at once. */
+export function snapshotStreamOf(backend: Backend): ReadableStream<Uint8Array> {
+  const begun = (async () => {
+    const taken = (await backend.control('database.snapshot', [], beginSnapshot)) as
+      | Uint8Array
+      | Awaited<ReturnType<typeof beginSnapshot>>;
+    if ('next' in taken) return taken;
+    const chunks = [taken];
+    return { next: async () => chunks.pop() ?? new Uint8Array(0), end() {} };
+  })();
+  return new ReadableStream({
+    start: () => begun,
+    async pull(controller) {
+      const { next, end } = await begun;
+      const chunk = await next().catch((error) => {
+        end();
+        throw error;
+      });
+      if (chunk.length > 0) return controller.enqueue(chunk);
+      end();
+      controller.close();
+    },
+    cancel: () =>
+      begun.then(
+        ({ end }) => end(),
+        () => {},
+      ),
+  });
+}

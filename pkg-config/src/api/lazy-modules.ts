@@ -1,0 +1,33 @@
+// The modules that an in-memory database does not need. Node imports each on first use, which keeps start-up short. The browser entry
+// imports them all statically: service workers have no `import()`, and a page cannot retry a failed one.
+
+import { isCore, isPageBuild } from '../base/edition.js';
+import type * as archive from './archive-module.js';
+
+type ArchiveModule = typeof archive;
+
+/** Stands for an import that this bundle never needs, so that it is left out. */
+const absent = undefined as never;
+
+/** Every dynamic import of code that may run in a browser belongs here. */
+const importers = {
+  storing: isPageBuild ? absent : () => import('./open-persistent.js'),
+  regions: isCore ? absent : () => import('../emulator/regions/joined-regions.js'),
+  encryption: isPageBuild ? absent : () => import('../database/storage/encryption/encrypted-storage.js'),
+  template: () => import('../database/template/template.js'),
+  transfers: isCore ? absent : () => import('./transfers-module.js'),
+  // Through `storing`, so that the code that both use stays in that chunk.
+  archive: isCore ? absent : async (): Promise<ArchiveModule> => (await lazyModule('storing')).importArchive(),
+};
+
+export type LazyModules = { readonly [Name in keyof typeof importers]: Awaited<ReturnType<(typeof importers)[Name]>> };
+
+let provided: Partial<LazyModules> = {};
+
+export function provideLazyModules(modules: Partial<LazyModules>): void {
+  provided = modules;
+}
+
+export function lazyModule<Name extends keyof LazyModules>(name: Name): Promise<LazyModules[Name]> {
+  return Promise.resolve(provided[name] ?? importers[name]()) as Promise<LazyModules[Name]>;
+}

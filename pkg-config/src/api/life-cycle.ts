@@ -1,0 +1,184 @@
+// The life cycle of a database around its opening: the upgrade of its schema, and its deletion.
+
+import { isVirtual } from '../base/clock.js';
+import { isCore, isPageBuild } from '../base/edition.js';
+import { missingFeature } from '../base/missing-feature.js';
+import { nodeModule } from '../base/node-modules.js';
+import { StorageError } from '../base/storage-error.js';
+import { blockingJob, jobState, storedJobs } from '../database/engine/restore-state.js';
+import { newerVersionError } from '../database/engine/schema-version.js';
+import { hasSchema, type Settings } from '../database/options/options.js';
+import { deleteStored } from '../database/owner/deletion.js';
+import { abandonedStores } from '../database/owner/persistence.js';
+import { borrow } from '../database/owner/sharing.js';
+import { isStorageAdapter, type StorageAdapter } from '../database/storage/adapter.js';
+import { ENTRIES } from '../database/storage/file-names.js';
+import { MemoryStorage } from '../database/storage/memory.js';
+import { ReadDeadline } from '../database/storage/read-deadline.js';
+import { rejectMissingFeatures } from '../database/template/core-support.js';
+import { noIndexedDb, refusalOf } from '../hosts/browser/indexeddb-connection.js';
+import { deleteShared } from '../hosts/browser/tabs/deletion.js';
+import { deleteFromOpfs } from '../hosts/browser/tabs/opfs-site.js';
+import { DirectoryStorage } from '../hosts/directory/directory.js';
+import { lazyModule } from './lazy-modules.js';
+import { isNameOpen, Location, outdate } from './locations.js';
+import { migrate, readTemplate } from './migration.js';
+import type { DatabaseHandle } from './open.js';
+import { OpeningProgress } from './opening-progress.js';
+
+/** A replica always belongs to `snowglobe/core`, whose open databases a deletion by `snowglobe` does not know. Browsers notify their tabs. */
+const CLOSE_REPLICAS = 'snowglobe.closeReplicas';
+
+const closeForDeletion = (settings: Settings) =>
+  Location.use(settings, true, async (location) => location?.closeOutdated(null));
+
+/**
+ * Opens a database, and migrates it before other tabs can use it. If another tab or process takes over meanwhile, it starts again, once:
+ * two upgrades that block their threads would displace each other forever.
+ */
+export function openMigrated(settings: Settings, open: (settings: Settings) => Promise<DatabaseHandle>, isRestore: boolean) {
+  const { version } = settings;
+  return Location.use(settings, hasSchema(settings), async (location) => {
+    const tables = await readTemplate(settings);
+    if (isCore) rejectMissingFeatures(tables);
+    if (version !== undefined && !isRestore && !settings.readOnly)
+      await location?.closeOutdated(version, settings.replica?.user);
+    const progress = settings.onProgress && tables.length > 0 ? new OpeningProgress(settings.onProgress) : undefined;
+    for (let mayRetry = !isRestore; ; mayRetry = false) {
+      const handle = await open(progress === undefined ? settings : { ...settings, onProgress: progress.onLoad });
+      closeWhenCleared(settings, handle);
+      try {
+        if (!isCore && !isPageBuild) resumeRestores(settings, handle);
+        if (hasSchema(settings)) await migrate(handle, settings, tables, progress);
+        progress?.complete();
+      } catch (error) {
+        const { opened, db, versionChange } = handle;
+        const { backend, isUpgradeInterrupted } = opened;
+        const wasTakenOver = isUpgradeInterrupted || (backend.isOpen && backend.storageState()?.isTaken);
+        await db.close().catch(() => {});
+        const { event } = versionChange;
+        if (event?.newVersion === null) {
+          throw new StorageError('emptied', `the database "${settings.name}" was deleted while it was being opened`);
+        }
+        if (event !== undefined && version !== undefined) {
+          throw newerVersionError(settings.name, { version: event.newVersion, target: event.newVersion }, version);
+        }
+        if (mayRetry && (wasTakenOver || event !== undefined)) continue;
+        throw error;
+      }
+      location?.add(handle);
+      settings.replica?.onOpen();
+      handle.serve();
+      resumeTtl(settings, handle);
+      if (isCore && !isPageBuild && settings.replica) Reflect.set(globalThis, Symbol.for(CLOSE_REPLICAS), closeForDeletion);
+      if (settings.persistentStorage) requestPersistence(settings);
+      return handle.db;
+    }
+  });
+}
+
+/** Continues the restores of single tables. @throws StorageError if the restore of the whole database is incomplete */
+function resumeRestores(settings: Settings, { opened: { backend } }: DatabaseHandle): void {
+  const job = backend.session?.isOpen ? backend.session.use(blockingJob) : undefined;
+  if (job !== undefined) {
+    const { failure } = backend.session!.use((engine) => jobState(engine, job));
+    const state = failure === undefined ? 'is incomplete: repeat the restore to resume it' : `has failed: ${failure.message}`;
+    throw new StorageError('damaged', `the restore of the database "${settings.name}" from "${job.from}" ${state}`);
+  }
+  if (settings.readOnly) return;
+  let known: unknown;
+  const resume = (): void => {
+    const { session } = backend;
+    if (session === known || session?.isOpen !== true) return;
+    known = session;
+    if (session.use(storedJobs).length === 0) return;
+    void lazyModule('archive').then(({ restoresOf }) => restoresOf(session, settings).runInBackground());
+  };
+  resume();
+  // A Durable Object's engine may be evicted and loaded again.
+  if (settings.archive !== undefined && backend.session !== backend) backend.onChange(resume, false);
+}
+
+/** For a single owner; other backends schedule their own work. An opening alone must not migrate the stored format. */
+function resumeTtl({ clock }: Settings, { opened: { backend } }: DatabaseHandle): void {
+  const { session } = backend;
+  if (session === backend && session.persistence?.isLegacy === false && !isVirtual(clock)) session.resumeTtl();
+}
+
+/** Lets a deletion close a database that was opened in another way. */
+export function register(settings: Settings, handle: DatabaseHandle): void {
+  closeWhenCleared(settings, handle);
+  void Location.use(settings, false, async (location) => location?.add(handle));
+}
+
+/** For a browser's storage without tabs, such as that of regions. A tab has its own signal. */
+function closeWhenCleared({ storage }: Settings, handle: DatabaseHandle): void {
+  const { events, versionChange } = handle.opened;
+  if (typeof storage !== 'string' || versionChange !== undefined) return;
+  events.listen(({ reason }) => reason === 'emptied' && void outdate(handle, null));
+}
+
+/** Not awaited, because Firefox asks the user. Workers have no such method. */
+function requestPersistence({ storage }: Settings): void {
+  if (typeof storage !== 'string' || storage === 'memory') return;
+  globalThis.navigator?.storage?.persist?.().catch(() => {});
+}
+
+/** @throws StorageError if the storage cannot be used, or the database stays open elsewhere */
+export function deleteDatabase(settings: Settings): Promise<void> {
+  return Location.use(settings, true, (location) => {
+    const remove = () => deleteAt(location, settings);
+    return location?.deleting(remove) ?? remove();
+  });
+}
+
+async function deleteAt(location: Location | undefined, settings: Settings): Promise<void> {
+  const { name, storage } = settings;
+  const closeAll = async (): Promise<void> => {
+    await location?.closeOutdated(null);
+    if (!isCore) await Reflect.get(globalThis, Symbol.for(CLOSE_REPLICAS))?.(settings);
+    await abandonedStores();
+  };
+  if (storage === 'opfs') return deleteFromOpfs(name, () => location!.closeOutdated(null));
+  if (typeof storage === 'string') return deleteFromBrowser(name, storage);
+  if (isStorageAdapter(storage)) {
+    return borrow(storage, async () => {
+      await closeAll();
+      await deleteFrom(new ReadDeadline(settings).around(storage), settings, mayHaveOwners(storage, name));
+    });
+  }
+  await closeAll();
+  await deleteFromDirectory(settings, storage.directory);
+}
+
+function deleteFrom(storage: StorageAdapter, settings: Settings, mayHaveOwners: boolean): Promise<void> {
+  const remove = () => deleteStored(storage, settings.name, mayHaveOwners);
+  if (isCore || settings.archive === undefined) return remove();
+  return lazyModule('archive').then(({ deleteArchived, openBucket }) => deleteArchived(settings, storage, openBucket, remove));
+}
+
+/** Only this thread can reach a MemoryStorage, though perhaps through another adapter that wraps it. */
+function mayHaveOwners(storage: StorageAdapter, name: string): boolean {
+  return storage.isExclusive !== true && (!(storage instanceof MemoryStorage) || isNameOpen(name));
+}
+
+async function deleteFromBrowser(name: string, storage: 'auto' | 'memory' | 'indexeddb'): Promise<void> {
+  if (storage === 'memory') return;
+  if ('indexedDB' in globalThis) {
+    await deleteShared(name).catch((error) => Promise.reject(refusalOf(name, error)));
+  } else if (storage === 'indexeddb') throw noIndexedDb();
+}
+
+async function deleteFromDirectory(settings: Settings, directory: string): Promise<void> {
+  if (isPageBuild) throw missingFeature('directories in its build for browsers');
+  const { stat } = await nodeModule('node:fs/promises');
+  const { join } = await nodeModule('node:path');
+  // Opening would create it.
+  const isMissing = await stat(join(directory, ENTRIES)).then(
+    () => false,
+    ({ code }) => code === 'ENOENT',
+  );
+  if (isMissing) return;
+  const folder = await DirectoryStorage.open(directory);
+  await deleteFrom(folder, settings, false).finally(() => folder.close());
+}

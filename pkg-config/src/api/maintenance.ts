@@ -1,0 +1,99 @@
+// Verification, compaction and statistics of a session's stored data.
+import type { Session } from '../database/engine/session.js';
+import type { Loss } from '../database/engine/stored-format.js';
+
+/** A fault that `db.verify()` has found. */
+export interface StorageProblem {
+  readonly table: string;
+  /** The affected part: `items`, `index NAME`, `TTL index`, `stream`, `PITR history` or `backup NAME`. */
+  readonly part: string;
+  readonly message: string;
+}
+
+/** The result of `Snowglobe.salvage()`. Nothing was lost if it has no `losses` and no `damagedJournal`. */
+export interface SalvageReport {
+  /** The data lost in damaged blocks. */
+  readonly losses: readonly Loss[];
+  /** The key of the value in or after which the journal was cut off. The writes from its first damaged or missing batch on are lost. */
+  readonly damagedJournal?: string;
+  /** The keys of the values in which a flipped bit was corrected. Absent if there are none. */
+  readonly repaired?: readonly string[];
+  /** The values that could not be read or decrypted. If a failure was temporary, another salvage loses less. */
+  readonly skipped: readonly { readonly key: string; readonly error: unknown }[];
+}
+
+/** An incomplete background job. */
+export interface StorageJob {
+  /** `'merge'` merges sorted runs, `'backfill'` builds an index or a restored table, and `'ttl'` deletes expired items. */
+  readonly kind: 'merge' | 'backfill' | 'ttl';
+  /** `'retrying'` after a failure, and `'failed'` after five in a row. Both are retried with exponential backoff. */
+  readonly state: 'running' | 'retrying' | 'failed';
+  readonly table: string;
+  readonly index?: string;
+  /** The work so far: bytes for a merge, and items otherwise. */
+  readonly done: number;
+  /** An estimate of all its work, or 0 if that is unknown. */
+  readonly total: number;
+  /** The number of consecutive failures. */
+  readonly failures: number;
+}
+
+const JOB_KINDS = ['merge', 'backfill', 'ttl'] as const;
+const JOB_STATES = ['running', 'retrying', 'failed'] as const;
+
+/** The result of `db.storageStats()`. The counters start when the database is loaded. */
+export interface StorageStats {
+  /** The size of all segments, including obsolete ones that are not deleted yet. It excludes the journal. */
+  readonly storedBytes: number;
+  /** The number of segments in use. */
+  readonly segments: number;
+  /** The number of sorted runs, in all tables, indexes and logs. */
+  readonly runs: number;
+  /** The current size of the block cache. */
+  readonly cachedBytes: number;
+  /** Accesses to blocks that were in memory. */
+  readonly cacheHits: number;
+  /** Reads from the storage. */
+  readonly cacheMisses: number;
+  /** The total length of those reads. */
+  readonly readBytes: number;
+  /** The incomplete background jobs. Absent if there are none. */
+  readonly jobs?: readonly StorageJob[];
+}
+
+export async function verify(session: Session): Promise<StorageProblem[]> {
+  const job = session.use((engine) => engine.startVerification());
+  const segments: string[] = [];
+  try {
+    const problems = await session.useLoaded(() => {
+      const found = job.run() as StorageProblem[] | undefined;
+      // A storage that fails to read proves nothing about the data.
+      session.loader?.throwIfUnavailable();
+      const { segment } = (session.loader?.failure ?? {}) as { segment?: string };
+      if (segment !== undefined) segments.push(segment);
+      return found;
+    });
+    // Each part is read up to its first damage. Concurrent requests may add segments, and then their order proves nothing.
+    if (segments.length !== problems.length) return problems;
+    return problems.map((problem, at) => ({ ...problem, message: `${problem.message}, first in ${segments[at]}` }));
+  } finally {
+    if (!session.hasFailed) job.free();
+  }
+}
+
+export async function compact(session: Session): Promise<void> {
+  // Logs and tokens expire by the time of the engine.
+  session.inspect(() => {});
+  await session.flush();
+  await session.persistence?.compact();
+}
+
+export const storageStats = (session: Session): StorageStats =>
+  session.use((engine) => {
+    const jobs: StorageJob[] = [];
+    engine.listJobs({
+      add: (kind, state, table, index, [done = 0, total = 0, failures = 0]) =>
+        jobs.push({ kind: JOB_KINDS[kind]!, state: JOB_STATES[state]!, table, ...(index && { index }), done, total, failures }),
+    });
+    return { ...(engine.storageStats() as StorageStats), ...(jobs.length > 0 && { jobs }) };
+  });

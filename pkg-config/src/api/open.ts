@@ -1,0 +1,115 @@
+// Opens the backend that the settings ask for. Storages, tabs and ports are in `open-persistent.ts`, which is imported on first use: most
+// tests use databases in memory, and should not wait for it.
+
+import { type Clock, makeClock } from '../base/clock.js';
+import type { Backend } from '../database/engine/backend.js';
+import { type Engine, type EngineModule, engineModule } from '../database/engine/engine.js';
+import { Session } from '../database/engine/session.js';
+import { engineOptions, type Settings } from '../database/options/options.js';
+import { changeKeyOf, type LocalDatabase } from '../database/owner/local-database.js';
+import { StorageEvents } from '../database/owner/storage-events.js';
+import type { VersionChangeSignal } from '../database/owner/version-change.js';
+import type { SharedBackend } from '../database/shared-log/backend.js';
+import type { EncryptedStorage, MasterKey } from '../database/storage/encryption/encrypted-storage.js';
+import type { MutexFactory } from '../database/streams/mutex.js';
+import type { Restartable, Served } from '../hosts/remote/server.js';
+import { lazyModule } from './lazy-modules.js';
+import type { StorageProblem, StorageStats } from './maintenance.js';
+import type { ControlObjects } from './missing-controls.js';
+import type { DatabaseStatus } from './status/types.js';
+
+/** A backend, with the resources that belong to it. */
+export interface OpenDatabase {
+  readonly backend: Backend;
+  readonly events: StorageEvents;
+  /** The same backend, if it is on a shared store. */
+  readonly shared?: SharedBackend;
+  /** Set where the database may have other instances. */
+  readonly mutex?: MutexFactory;
+  /** Set where other threads may upgrade or delete the database. */
+  readonly versionChange?: VersionChangeSignal;
+  /** Whether another tab or instance has taken over during an upgrade. */
+  readonly isUpgradeInterrupted?: boolean;
+  /** Set where other tabs may use the database: they are served from now on. */
+  serve?(served: Served): void;
+  stopServing?(): void;
+  /** Set likewise. Handles the request to close for an upgrade, or with null for a deletion. */
+  outdate?(newVersion: number | null): Promise<void>;
+  /** Set if the storage must be released while this worker's page is frozen. */
+  readonly setFrozen?: ((isFrozen: boolean) => void) | undefined;
+  readonly restartable?: Restartable | undefined;
+  /** Set where a reload may lack changes that the previous engine had. `listener` is called after such a reload. */
+  onRewind?(listener: () => void): void;
+  /** Called only while the backend has a session. */
+  changeKey?(key: MasterKey): Promise<void>;
+  /** Set while an encrypted database is loaded in this thread. */
+  readonly encryption?: EncryptedStorage | undefined;
+  /** Set if the host has more to report than the backend. */
+  readonly status?: (() => Promise<DatabaseStatus>) | undefined;
+  /** Set where the host may cancel a caller of `close()`. Each later caller then closes the database again. */
+  readonly isCloseCancellable?: boolean;
+  close(): Promise<void>;
+}
+
+/** The parts of a spread database that differ from those of its backend, which is one shard. */
+export interface AllShards {
+  /** @throws Error if the method at this path from `db` is not supported */
+  readonly checkMethod: (method: string) => void;
+  readonly controls: ControlObjects;
+  verify(): Promise<StorageProblem[]>;
+  compact(): Promise<unknown>;
+  flushArchive?(): Promise<unknown>;
+  storageStats(): Promise<StorageStats>;
+}
+
+/** The interface of an open database for upgrades and deletion. */
+export interface DatabaseHandle {
+  readonly db: { version(): Promise<number>; close(): Promise<void> };
+  readonly opened: OpenDatabase;
+  readonly versionChange: VersionChangeSignal;
+  /** Set for a replica. */
+  readonly user?: string | undefined;
+  /** Lets other tabs use the database. */
+  serve(): void;
+  onClosed?: () => void;
+}
+
+export const isInMemory = ({ storage }: Settings): boolean =>
+  storage === 'memory' || (storage === 'auto' && !('indexedDB' in globalThis));
+
+/** @throws Error if this host has no storage of the requested kind, or if the stored data cannot be read */
+export async function openDatabase(settings: Settings, seed: number | undefined): Promise<OpenDatabase> {
+  if (isInMemory(settings) && !settings.readOnly) return withSession(await openInMemory(settings), settings);
+  const { openStored } = await lazyModule('storing');
+  return openStored(settings, seed);
+}
+
+export function withSession(local: LocalDatabase, settings: Settings, clock?: Clock): OpenDatabase {
+  const { engine, module, persistence, encryption, events } = local;
+  const ids = { seed: settings.seed, sequence: 0 };
+  const backend = new Session(engine, module, clock ?? makeClock(settings.clock, engine.now()), ids, persistence);
+  const changeKey = async (key: MasterKey): Promise<void> => {
+    // The database may have been deleted, and its successor has another data key.
+    await persistence?.confirmOwnership();
+    await changeKeyOf(encryption, key);
+  };
+  return { backend, events, encryption, changeKey, close: () => backend.close() };
+}
+
+export const inMemory = (module: EngineModule, engine: Engine): LocalDatabase => ({
+  module,
+  engine,
+  events: new StorageEvents(),
+});
+
+/** @throws TypeError if there is an encryption key */
+export async function openInMemory(settings: Settings): Promise<LocalDatabase> {
+  const module = await engineModule();
+  rejectKey(settings);
+  return inMemory(module, new module.Engine(engineOptions(settings)));
+}
+
+export function rejectKey({ encryptionKey }: Settings): void {
+  if (encryptionKey === undefined) return;
+  throw new TypeError('encryptionKey cannot be used with a database in memory: set storage, or omit the key');
+}

@@ -1,0 +1,689 @@
+// The public class of a database. It composes the features over one backend.
+
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
+import { type Clock, idleClock, isVirtual } from '../base/clock.js';
+import { binaryBytes } from '../base/codec/binary.js';
+import { isCore, isPageBuild } from '../base/edition.js';
+import { missingFeature } from '../base/missing-feature.js';
+import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../base/types/api.js';
+import { isWorkerd } from '../base/workerd.js';
+import type { ArchiveSource } from '../database/archive/local-restore.js';
+import { type Caller, jsonCaller } from '../database/client/caller.js';
+import type { DocumentClientOptions } from '../database/client/client-options.js';
+import { type ClientConfig, DocumentClient } from '../database/client/document-client.js';
+import { Handle } from '../database/client/handle.js';
+import { answerFetch, HttpEndpoint, type SdkRequestHandler, sdkRequestHandler } from '../database/client/http.js';
+import {
+  type LiveErrorHandler,
+  type LiveHandler,
+  type LiveItem,
+  type LiveItems,
+  openLive,
+} from '../database/client/live-query.js';
+import { defineOperations, type Operations } from '../database/client/operations.js';
+import { type SdkClientConfig, sdkClientConfig } from '../database/client/sdk-config.js';
+import { withStatusRoute } from '../database/client/status-route.js';
+import type { TableTypes, TypedDocumentClient } from '../database/client/typed-client.js';
+import type { Backend } from '../database/engine/backend.js';
+import type { Controls } from '../database/engine/control.js';
+import { type Engine, engineModule } from '../database/engine/engine.js';
+import { preferWholeModule } from '../database/engine/module-files.js';
+import { schemaVersion } from '../database/engine/schema-version.js';
+import type { Session } from '../database/engine/session.js';
+import type { StoredEngine } from '../database/engine/stored-format.js';
+import { type Around, worldOf } from '../database/engine/test-hook.js';
+import {
+  checkedKey,
+  type DatabaseOptions,
+  hasSchema,
+  type SchemaOptions,
+  type Settings,
+  settingsOf,
+} from '../database/options/options.js';
+import type { StorageEventHandler } from '../database/owner/storage-events.js';
+import { type VersionChangeHandler, VersionChangeSignal } from '../database/owner/version-change.js';
+import type { EncryptionKey } from '../database/storage/encryption/encrypted-storage.js';
+import { type PositionCommand, Positions } from '../database/streams/positions.js';
+import { deliveringSince, Streams } from '../database/streams/streams.js';
+import { sleep, streamsAdvanced } from '../database/streams/waits.js';
+import type { TemplateTable } from '../database/template/create.js';
+import type { Parameters } from '../database/template/open-names.js';
+import { Cluster } from '../emulator/cluster/cluster.js';
+import { type Fault, FaultControls, Faults } from '../emulator/cluster/faults.js';
+import { type AutoscaleOptions, type Autoscaling, autoscaleRequest, autoscalingOf } from '../emulator/metrics/autoscale.js';
+import { Metrics } from '../emulator/metrics/metrics.js';
+import type { Member } from '../emulator/regions/joined-regions.js';
+import { inheritedOptions, sharedOptions } from '../hosts/browser/tabs/options.js';
+import type { ConnectOptions } from '../hosts/remote/connection.js';
+import { type Opening, serveOpening } from '../hosts/remote/opening-server.js';
+import { nextOwnerId } from '../hosts/remote/protocol.js';
+import { DatabaseServer, type Served } from '../hosts/remote/server.js';
+import { isPort, type Port } from '../hosts/remote/transport.js';
+import { runLocalBackups } from './backups.js';
+import { type Copy, forkEngine, forkOf, pastOf, shareStorage, snapshotOf, snapshotStreamOf } from './copies.js';
+import { LazyDatabase } from './lazy.js';
+import { lazyModule } from './lazy-modules.js';
+import { compact, type SalvageReport, type StorageProblem, type StorageStats, storageStats, verify } from './maintenance.js';
+import { coreControls } from './missing-controls.js';
+import {
+  type AllShards,
+  type DatabaseHandle,
+  inMemory,
+  isInMemory,
+  type OpenDatabase,
+  openDatabase,
+  withSession,
+} from './open.js';
+import { Regions } from './regions.js';
+import type { SnapshotSource } from './snapshot-reader.js';
+import { stalledJobWatcher } from './stalled-jobs.js';
+import type { DatabaseStatus } from './status/types.js';
+import { runTransfers } from './transfers.js';
+
+type Item = Record<string, AttributeValue>;
+
+/** Options of {@link Snowglobe.open}. All are optional. */
+export interface OpenOptions extends DatabaseOptions, SchemaOptions<Snowglobe> {}
+
+/** Identifies the database for {@link Snowglobe.delete}, with the defaults of {@link Snowglobe.open}. */
+export type DeleteOptions = Pick<OpenOptions, 'name' | 'storage' | 'readTimeoutMs' | 'archive'>;
+
+/** The options of {@link Snowglobe.createFrom}. */
+export interface CreateFromOptions {
+  /** Values that the template does not resolve: parameters without a default, imports, and names that only AWS knows. */
+  parameters?: Parameters;
+}
+
+/** The same methods, returning promises. */
+type Promised<Methods> = {
+  [Name in keyof Methods]: Methods[Name] extends (...args: infer Args) => infer Result
+    ? (...args: Args) => Promise<Result extends Fault ? Omit<Fault, 'strikes'> & { readonly strikes: Promise<number> } : Result>
+    : never;
+};
+
+/** A database that another thread owns. The methods whose results only the owner knows return promises. */
+export type ConnectedSnowglobe = {
+  readonly cluster: Promised<Pick<Cluster, 'contributors' | 'leaderOf'>>;
+  readonly faults: Promised<Pick<Faults, 'next' | 'loseKey'>>;
+  readonly metrics: Promised<Metrics>;
+} & Snowglobe;
+
+/** A database that opens on first use: see {@link Snowglobe.lazy}. */
+export type LazySnowglobe = Snowglobe & {
+  /** Starts the opening. Resolves with this handle when the database is open, or rejects with the opening error. */
+  ready(): Promise<LazySnowglobe>;
+};
+
+// The methods of the operations are generated from their names below.
+/** A DynamoDB region in this process. Every operation of the API is a method that takes and returns DynamoDB JSON. */
+export interface Snowglobe extends Operations {}
+
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: see above.
+export class Snowglobe {
+  /** The simulated cluster: partitions, replicas, events, network, time and faults. */
+  readonly cluster: Cluster;
+  /** Fault injection for selected requests: errors, throttling and delays. */
+  readonly faults: Faults;
+  /** The CloudWatch metrics of the last three hours. */
+  readonly metrics: Metrics;
+  /** Subscriptions to DynamoDB Streams and Kinesis destinations. */
+  readonly streams: Streams;
+  private readonly backend: Backend;
+  private readonly endpoint: HttpEndpoint;
+  private readonly json: Caller;
+  private readonly positions: Positions;
+  private readonly servers = new Set<DatabaseServer>();
+  private readonly handle: DatabaseHandle;
+  private closing: Promise<void> | undefined;
+
+  private constructor(
+    private readonly opened: OpenDatabase,
+    private readonly settings: Settings,
+    private readonly shards?: AllShards,
+  ) {
+    // The constructor is private to TypeScript only.
+    if (opened?.backend === undefined) throw new TypeError('Open a database with `await Snowglobe.open()`');
+    const { backend } = opened;
+    this.backend = backend;
+    const controls = isCore
+      ? coreControls(backend)
+      : (shards?.controls ?? {
+          cluster: new Cluster(backend, settings.cluster.thresholds?.heartbeatMs),
+          faults: new Faults(backend),
+          metrics: new Metrics(backend),
+        });
+    ({ cluster: this.cluster, faults: this.faults, metrics: this.metrics } = controls);
+    this.endpoint = new HttpEndpoint(backend, settings.readTimeoutMs);
+    this.json = jsonCaller(backend);
+    this.positions = new Positions(backend);
+    this.streams = new Streams(backend, this.json, this.positions, shards?.checkMethod, opened.mutex);
+    const watchJobs = stalledJobWatcher(opened.events);
+    const attachReplica = settings.replica?.extend(this);
+    backend.onSession((session) => {
+      attachReplica?.(session as never);
+      watchJobs(session);
+      if (!isCore) runTransfers(session, settings.buckets);
+      if (!isCore) runLocalBackups(session, settings);
+    });
+    opened.onRewind?.(() => this.streams.rewind());
+    const { versionChange = new VersionChangeSignal() } = opened;
+    this.handle = { db: this, opened, versionChange, user: settings.replica?.user, serve: () => opened.serve?.(this.served()) };
+    // A call of `close()` reports the error.
+    versionChange.onFire = () => void this.close().catch(() => {});
+    if (versionChange.event !== undefined) versionChange.onFire();
+  }
+
+  /** @throws Error if the engine is not in this thread, or was evicted */
+  private get session(): Session {
+    const { session } = this.backend;
+    if (session !== undefined) return session;
+    throw new Error('A local database is required: pass `await db.fork()` instead');
+  }
+
+  /** The backend and controls exposed to clients in other threads. */
+  private served(): Served {
+    const { backend, cluster, metrics } = this;
+    const database: Controls['database'] = {
+      flush: (isLast?: boolean) => {
+        if (isLast === true) this.opened.stopServing?.();
+        return this.flush();
+      },
+      flushArchive: (options: { restart?: boolean }) => this.flushArchive(options),
+      snapshot: () => this.snapshot(),
+      at: async (ms: number) => {
+        const past = await this.at(ms);
+        return past.snapshot().finally(() => past.close());
+      },
+      changeKey: (key: EncryptionKey) => this.changeKey(key),
+      verify: () => this.verify(),
+      compact: () => this.compact(),
+      storageStats: () => this.storageStats(),
+      status: () => this.status(),
+      version: () => this.version(),
+      position: (command: PositionCommand) => this.positions.runForClient(command),
+      streamsAdvanced: () => streamsAdvanced(backend),
+      sleep: (ms: number) => sleep(backend, ms),
+      sync: this.settings.replica?.serve(this) ?? (() => Promise.reject(new TypeError('The database is not a replica'))),
+    };
+    const controls = { cluster, metrics, faults: isCore ? (this.faults as never) : new FaultControls(backend), database };
+    return { backend, controls, events: this.opened.events, views: cluster['views'] };
+  }
+
+  /**
+   * Opens a database, with the data that its storage has under this name. It resolves after the template and the upgrade were applied.
+   *
+   * @throws TypeError for invalid options; StorageError; what `upgrade` throws
+   */
+  static async open(options?: OpenOptions): Promise<Snowglobe> {
+    const settings = settingsOf(options, true);
+    const open = async (used = settings) => new Snowglobe(await openDatabase(used, options?.seed), settings);
+    if (isInMemory(settings) && !hasSchema(settings)) return open();
+    const migrated = () => Snowglobe.migrated(settings, open, false);
+    if (isPageBuild || !isWorkerd) return migrated();
+    const { openInWorker } = await lazyModule('storing');
+    const wrap = (opened: OpenDatabase) => new Snowglobe(opened, settings);
+    return (await openInWorker(settings, options, async () => (await migrated()).handle, wrap)) as Snowglobe;
+  }
+
+  /**
+   * Returns a handle synchronously, without any I/O. It opens the database at the first request, live query or `ready()`. Requests are
+   * queued until it is open and upgraded, or rejected with the opening error. Until then, `httpEndpoint()` and the synchronous methods of
+   * `cluster`, `faults` and `metrics` throw.
+   */
+  static lazy(options?: OpenOptions): LazySnowglobe {
+    return new LazyDatabase(Snowglobe, options) as unknown as LazySnowglobe;
+  }
+
+  private static async migrated(
+    settings: Settings,
+    open: (settings: Settings) => Promise<Snowglobe>,
+    isRestore: boolean,
+  ): Promise<Snowglobe> {
+    if (!isInMemory(settings)) preferWholeModule();
+    // The module loads concurrently. If that fails, `open` reports it.
+    engineModule().catch(() => {});
+    const { openMigrated } = await lazyModule('storing');
+    return (await openMigrated(settings, async (used) => (await open(used)).handle, isRestore)) as Snowglobe;
+  }
+
+  /**
+   * Deletes a stored database, after closing it in this thread and in all tabs. It needs no encryption key, and a missing database is not
+   * an error. If it is interrupted, the database is either intact or deleted.
+   *
+   * @throws TypeError for invalid options; StorageError `busy` if another process has the directory open
+   */
+  static async delete(options?: DeleteOptions): Promise<void> {
+    const settings = settingsOf(options);
+    const { deleteDatabase } = await lazyModule('storing');
+    await deleteDatabase(settings);
+  }
+
+  /**
+   * Opens one database per region, connected by a simulated network, for global tables. In a shared storage, each has its own name, such
+   * as `shop@eu-west-1`.
+   *
+   * @throws TypeError for invalid options
+   */
+  static async openRegions(regions: readonly string[], options: OpenOptions = {}): Promise<Regions> {
+    if (isCore) throw missingFeature('Snowglobe.openRegions()');
+    const [{ openRegions }, opener] = await Promise.all([lazyModule('regions'), lazyModule('storing')]);
+    const memberOf = (database: Snowglobe): Member<Snowglobe> => {
+      const { settings, session, endpoint } = database;
+      const fork = (around: Around, clock: Clock) => memberOf(database.forkForTests(around, clock));
+      return { name: settings.region, database, session, endpoint, fork };
+    };
+    const joined = await openRegions(regions, options, opener, (local, settings, clock) => {
+      const database = new Snowglobe(withSession(local, settings, clock), settings);
+      opener.register(settings, database.handle);
+      return memberOf(database);
+    });
+    return new Regions(joined);
+  }
+
+  /**
+   * Restores a snapshot: in memory, or in the storage that the options name. That storage must not have a database of the same name.
+   * The database gets the snapshot's version, and then `template`, `version` and `upgrade` apply as in {@link Snowglobe.open}.
+   *
+   * With `{ archive }`, it restores a state of an archived database into one without items. After an interruption, the same call resumes.
+   *
+   * @throws TypeError for invalid options; SnapshotError if the bytes are not a complete snapshot; StorageError;
+   * InvalidRestoreTimeException
+   */
+  static async restore(bytes: SnapshotSource | ArchiveSource, options?: OpenOptions): Promise<Snowglobe> {
+    const given = settingsOf(options);
+    const settings: Settings = options?.storage === undefined ? { ...given, storage: 'memory' } : given;
+    if ('archive' in Object(bytes)) {
+      if (isCore || isPageBuild) throw missingFeature('archive');
+      const { restoreArchived } = await lazyModule('storing');
+      const open = async () => new Snowglobe(await restoreArchived(settings, options?.seed, bytes as ArchiveSource), settings);
+      return Snowglobe.migrated(settings, open, true);
+    }
+    // The bytes may come from another realm, such as a test runner's file system.
+    const isStream = 'getReader' in Object(bytes) || Symbol.asyncIterator in Object(bytes);
+    const snapshot = isStream
+      ? (bytes as SnapshotSource)
+      : typeof bytes === 'object' && bytes !== null
+        ? binaryBytes(bytes)
+        : undefined;
+    if (snapshot === undefined)
+      throw new TypeError('Snowglobe.restore() expects the bytes that db.snapshot() returned, or a stream of them');
+    const { restoreDatabase } = await lazyModule('storing');
+    const restore = async () => new Snowglobe(await restoreDatabase(settings, options?.seed, snapshot), settings);
+    return Snowglobe.migrated(settings, restore, true);
+  }
+
+  /**
+   * Copies the readable data of a damaged database into a new one, and reports what is lost. The original is not changed. `source` has the
+   * options that open it, and `target` another `name`, another `storage` or both.
+   *
+   * @throws TypeError for invalid options; StorageError `damaged` if no state can be recovered; Error if the target exists
+   */
+  static async salvage(source: OpenOptions, target: Pick<OpenOptions, 'name' | 'storage'>): Promise<SalvageReport> {
+    if (isCore) throw missingFeature('Snowglobe.salvage()');
+    // The copy has another history, so it starts its own archive when it is opened with the option.
+    const from = { ...settingsOf(source, true), archive: undefined };
+    expect(isRecord(target), 'target', target, 'an object with name or storage');
+    rejectUnknown('target option', target, ['name', 'storage']);
+    const { name = from.name, storage = from.storage } = target;
+    const { archive: _, ...options } = source ?? {};
+    const to = settingsOf({ ...options, name, storage, readOnly: false });
+    if (isInMemory(from) || isInMemory(to))
+      throw new TypeError('Snowglobe.salvage() cannot use a database in memory: set storage');
+    const { salvageDatabase } = await lazyModule('storing');
+    return salvageDatabase(from, to);
+  }
+
+  /** Returns a document client that is also an `instanceof` the given class, such as `DynamoDBDocument` of lib-dynamodb. */
+  documentClient<Class extends object>(
+    options: DocumentClientOptions & { instanceOf: { readonly prototype: Class } },
+  ): DocumentClient & Class;
+  /** Returns a document client whose requests may omit the fields that `params` supplies. */
+  documentClient<Bound extends string>(
+    options: DocumentClientOptions & { params: Record<Bound, unknown> },
+  ): DocumentClient<Bound>;
+  /** Returns a document client, which takes and returns plain JavaScript values. */
+  documentClient(options?: DocumentClientOptions): DocumentClient;
+  /** Returns a document client that checks table names, items and keys: `db.documentClient<{ Note: { Item: Note; Key: 'id' } }>()`. */
+  documentClient<Tables extends TableTypes<Tables>>(options?: DocumentClientOptions): TypedDocumentClient<Tables>;
+  // Repeated: a call without a type argument takes the first overload that fits, and `ReturnType` takes the last.
+  /** Returns a document client, which takes and returns plain JavaScript values. */
+  documentClient(options?: DocumentClientOptions): DocumentClient;
+  documentClient(options?: DocumentClientOptions): object {
+    return new DocumentClient(this.backend, this.config(), options);
+  }
+
+  private config(): ClientConfig {
+    const { region } = this.settings;
+    return { region: async () => region, requestHandler: this.requestHandler() };
+  }
+
+  /**
+   * Returns a request handler that connects an unmodified AWS SDK v3 client without a network: `new DynamoDBClient({ requestHandler })`.
+   */
+  requestHandler(): SdkRequestHandler {
+    return sdkRequestHandler(this.endpoint);
+  }
+
+  /** Returns the options for an AWS SDK client: `new DynamoDBClient(db.clientConfig())`. */
+  clientConfig(): SdkClientConfig {
+    return sdkClientConfig(this.settings, this.requestHandler());
+  }
+
+  /** Returns the handler of HTTP requests, for use in a server. */
+  httpEndpoint(): HttpEndpoint {
+    return this.endpoint;
+  }
+
+  /**
+   * Opens a live query: calls `handler` with an item in DynamoDB JSON, initially and whenever it changes. Returns a function that
+   * unsubscribes. An error ends the query and goes to `failed`, or else is reported as uncaught. `doc.live()` does the same with plain
+   * values.
+   */
+  live(query: GetItemInput, handler: LiveHandler<LiveItem<Item>>, failed?: LiveErrorHandler): () => void;
+  /** Opens a live query for all items of a Query or a Scan. */
+  live(query: QueryInput | ScanInput, handler: LiveHandler<LiveItems<Item>>, failed?: LiveErrorHandler): () => void;
+  live(query: unknown, handler: LiveHandler<never>, failed?: LiveErrorHandler): () => void {
+    return openLive(this.json, query, handler, failed);
+  }
+
+  /**
+   * Serves the database to another thread, which calls `Snowglobe.connect(port)`. Returns a function that stops serving.
+   *
+   * @throws TypeError unless `port` is a MessagePort, a worker, or the global scope inside a worker
+   */
+  serve(port: Port): () => void {
+    if (!isPort(port)) throw new TypeError('db.serve() expects a MessagePort, a worker, or the global scope inside a worker');
+    this.backend.check();
+    const server = new DatabaseServer(this.served(), port, {
+      owner: nextOwnerId(),
+      options: sharedOptions(this.settings, undefined),
+      hasFailover: false,
+      setFrozen: this.opened.setFrozen,
+      restartable: this.opened.restartable,
+      isClosing: () => this.closing !== undefined,
+      onEnd: () => this.servers.delete(server),
+    });
+    this.servers.add(server);
+    server.welcome();
+    return () => server.leave();
+  }
+
+  /**
+   * Serves a database as soon as it is open: `Snowglobe.serve(Snowglobe.open(options), globalThis)` in a worker. If the opening fails,
+   * every `connect()` on the other side rejects with its error. Returns a function that stops serving, and leaves the database open.
+   *
+   * @throws TypeError for invalid arguments
+   */
+  static serve(opening: Opening<Snowglobe>, port: Port): () => void {
+    return serveOpening(opening, port);
+  }
+
+  /**
+   * Connects to a database that another thread serves with `serve()`. It has all methods of a local database, but those of
+   * `cluster`, `faults` and `metrics` that run in the owner return promises.
+   *
+   * @throws TypeError if `port` is no port; the error of the opening; Error if the port closes, the owner has another protocol version, or `timeoutMs` passes
+   */
+  static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
+    const { connect } = await lazyModule('storing');
+    const connection = await connect(port, settingsOf({ storage: 'memory' }), options);
+    return new Snowglobe(connection, settingsOf(inheritedOptions(connection.options))) as ConnectedSnowglobe;
+  }
+
+  /** Handles a web request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. */
+  async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
+    return answerFetch(isCore ? this.endpoint : withStatusRoute(this.endpoint, this), input, init);
+  }
+
+  /**
+   * Returns an independent copy of this database in memory. Its clock starts at this database's time. It has no faults, subscriptions or
+   * event handlers.
+   */
+  async fork(): Promise<Snowglobe> {
+    this.shards?.checkMethod('fork');
+    return this.openCopy(await (isCore ? this.snapshot() : this.backend.control('database.snapshot', [], forkOf)));
+  }
+
+  /** Opens a copy in memory. The owner of a remote database sends a snapshot in its place. */
+  private async openCopy(copy: Copy | Uint8Array): Promise<Snowglobe> {
+    const settings: Settings = {
+      ...this.settings,
+      storage: 'memory',
+      archive: undefined,
+      encryptionKey: undefined,
+      version: undefined,
+      replica: undefined,
+    };
+    if ('local' in copy) return new Snowglobe(withSession(copy.local, settings, copy.clock), settings);
+    const now = isCore || this.backend.hasCoreOwner ? this.backend.time() : this.cluster.describe().now;
+    const { restoreDatabase } = await lazyModule('storing');
+    const restored = new Snowglobe(await restoreDatabase(settings, undefined, copy), settings);
+    // A virtual clock with a start time restarts there.
+    if (isVirtual(settings.clock)) restored.session.advanceTo(now);
+    return restored;
+  }
+
+  /**
+   * Returns a read-only view of the database at a past time. It has the current tables that can be restored to that second: those with
+   * point-in-time recovery (PITR), or all with the option `history`.
+   */
+  async at(time: Date | number): Promise<Snowglobe> {
+    if (isCore) throw missingFeature('db.at()');
+    this.shards?.checkMethod('at');
+    const ms = typeof time === 'number' ? time : time?.getTime?.();
+    if (!Number.isFinite(ms)) throw new TypeError(`db.at() expects a Date or epoch milliseconds, not ${String(time)}`);
+    const copy = await this.backend.control('database.at', [ms], (session) => pastOf(session, ms, session === this.backend));
+    const past = await this.openCopy(copy);
+    // A snapshot does not record that it is read-only.
+    if (!('local' in copy))
+      past.session.use((engine) => (engine as Engine & StoredEngine).refuseWrites('this is a point-in-time view'));
+    return past;
+  }
+
+  /** A copy as {@link fork} makes it, for `snowglobe/testing`, which controls its time and its network. */
+  [worldOf](around: Around): Snowglobe {
+    return this.forkForTests(around);
+  }
+
+  private forkForTests(around: Around, jointClock?: Clock): Snowglobe {
+    if (isCore) throw missingFeature('shake()');
+    const { session } = this;
+    session.runQueue();
+    const engine = around(session.use(forkEngine));
+    shareStorage(session, engine);
+    engine.setNetwork({});
+    const settings: Settings = { ...this.settings, storage: 'memory', archive: undefined, clock: 'virtual' };
+    const clock = jointClock ?? idleClock(Math.max(session.clock.now(), engine.now()));
+    return new Snowglobe(withSession(inMemory(session.module, engine), settings, clock), settings);
+  }
+
+  /** Returns a snapshot of the whole database, for {@link Snowglobe.restore}. */
+  async snapshot(): Promise<Uint8Array> {
+    this.shards?.checkMethod('snapshot');
+    return this.backend.control('database.snapshot', [], snapshotOf);
+  }
+
+  /**
+   * Returns the same bytes as a stream, so that the database need not fit in memory. The snapshot is taken by this call. Read the stream to
+   * its end or cancel it: until then, the storage retains the data that it needs.
+   */
+  snapshotStream(): ReadableStream<Uint8Array> {
+    this.shards?.checkMethod('snapshotStream');
+    return snapshotStreamOf(this.backend);
+  }
+
+  /**
+   * Creates the tables of a template, given as an object, a string, or the path of a file or of a `cdk.out` directory. It accepts
+   * CloudFormation, SAM and CDK templates, serverless.yml, Terraform plans and states, NoSQL Workbench models and saved DescribeTable
+   * responses. Existing tables are left unchanged.
+   *
+   * @throws Error that lists the template's unresolved values; TypeError for invalid options
+   */
+  async createFrom(template: string | URL | object, options: CreateFromOptions = {}): Promise<TemplateTable[]> {
+    expect(isRecord(options), 'options', options, 'an object');
+    rejectUnknown('option', options, ['parameters']);
+    const { parameters = {} } = options;
+    expect(isRecord(parameters), 'parameters', parameters, 'an object with a value for each name');
+    const { region, account = '000000000000', clock } = this.settings;
+    const wait = async (): Promise<void> => {
+      if (clock === 'real') await new Promise((resolve) => setTimeout(resolve, 50));
+      else await this.cluster.advance(1_000);
+    };
+    const call = (name: string, input: unknown): Promise<object> => this.run(name, input);
+    const { createFrom } = await lazyModule('template');
+    return createFrom({ call, wait }, { region, account }, template, parameters);
+  }
+
+  /**
+   * Configures auto scaling of a table's or a GSI's provisioned capacity, as Application Auto Scaling does. Returns the resulting
+   * settings. Without `read` and `write`, it changes nothing.
+   *
+   * @throws TypeError for invalid options; ResourceNotFoundException if there is no such table or index
+   */
+  async autoscale(options: AutoscaleOptions): Promise<Autoscaling> {
+    if (isCore) throw missingFeature('db.autoscale()');
+    this.shards?.checkMethod('autoscale');
+    const answer = await this.run('UpdateTableReplicaAutoScaling', autoscaleRequest(options));
+    return autoscalingOf(answer, options.IndexName);
+  }
+
+  /** Returns the stored schema version, or 0 if the database has never been opened with the option `version`. */
+  async version(): Promise<number> {
+    this.shards?.checkMethod('version');
+    return this.backend.control('database.version', [], (session) => session.use(schemaVersion));
+  }
+
+  /**
+   * Calls `handler` when the database has been closed because another tab, worker or caller upgrades or deletes it. Returns a function that
+   * unsubscribes.
+   */
+  on(event: 'versionchange', handler: VersionChangeHandler): () => void;
+  /**
+   * Calls `handler` when the storage fails and when it recovers. Returns a function that unsubscribes. Without a handler, failures are
+   * logged.
+   */
+  on(event: 'storage', handler: StorageEventHandler): () => void;
+  on(event: 'storage' | 'versionchange', handler: (event: never) => void): () => void {
+    if (event === 'versionchange') return this.handle.versionChange.on(handler as VersionChangeHandler);
+    return this.opened.events.on(event, handler as StorageEventHandler);
+  }
+
+  /**
+   * Rotates the key of an encrypted database, without rewriting its data. If this is interrupted, either the old or the new key opens the
+   * database.
+   *
+   * @throws TypeError for an invalid key; Error if the database is not encrypted
+   */
+  async changeKey(key: EncryptionKey): Promise<void> {
+    this.shards?.checkMethod('changeKey');
+    const checked = checkedKey(key);
+    this.backend.check();
+    await this.backend.control('database.changeKey', [checked], () => this.opened.changeKey?.(checked));
+  }
+
+  /**
+   * Reads every stored block, and compares each index with its table. Returns the problems, or an empty array. Requests continue meanwhile.
+   *
+   * @throws what the storage throws, if it fails to read
+   */
+  async verify(): Promise<StorageProblem[]> {
+    return this.shards?.verify() ?? this.backend.control('database.verify', [], verify);
+  }
+
+  /** Merges the stored data and deletes what is obsolete. It also migrates an earlier storage format. Requests continue meanwhile. */
+  async compact(): Promise<void> {
+    await (this.shards?.compact() ?? this.backend.control('database.compact', [], compact));
+  }
+
+  /** Returns the size of the stored data and the counters of the block cache. They are all 0 for a database in memory. */
+  async storageStats(): Promise<StorageStats> {
+    return this.shards?.storageStats() ?? this.backend.control('database.storageStats', [], storageStats);
+  }
+
+  /**
+   * Returns the health of the database: a verdict, its problems with the recommended actions, and the figures of each shard. A failing
+   * storage, shard or bucket is part of the result.
+   *
+   * @throws DatabaseClosedError
+   */
+  async status(): Promise<DatabaseStatus> {
+    const { backend, opened, settings, streams } = this;
+    if (this.closing !== undefined) backend.check();
+    const { databaseStatus } = await lazyModule('storing');
+    return opened.status?.() ?? databaseStatus({ opened, settings, deliveringSince: deliveringSince(streams) });
+  }
+
+  /** Resolves when every acknowledged write is stored. */
+  flush(): Promise<void> {
+    return this.backend.flush();
+  }
+
+  /**
+   * Resolves when every acknowledged write can be restored from the archive. If the archive is damaged or has another history,
+   * `restart` uploads a new one beside it.
+   *
+   * @throws TypeError without the option `archive`; StorageError if an upload fails, with the reason `taken` for another history
+   */
+  async flushArchive(options: { restart?: boolean } = {}): Promise<void> {
+    if (isCore) throw missingFeature('db.flushArchive()');
+    expect(isRecord(options), 'options', options, 'an object');
+    rejectUnknown('option', options, ['restart']);
+    const { restart = false } = options;
+    expect(
+      restart === false || (restart === true && !this.shards),
+      'restart',
+      restart,
+      'a boolean, and false with static spread',
+    );
+    this.backend.check();
+    const flush = async (session: Session): Promise<void> => {
+      const shipper = session.persistence?.shipper;
+      if (shipper === undefined) throw new TypeError('db.flushArchive() requires the option archive');
+      await session.track(shipper.flush({ restart }));
+    };
+    await (this.shards?.flushArchive?.() ?? this.backend.control('database.flushArchive', [options], flush));
+  }
+
+  /** Completes the requests in flight, stores the data and closes the database. Later calls fail. It is idempotent. */
+  close(): Promise<void> {
+    if (this.opened.isCloseCancellable) this.closing = undefined;
+    this.closing ??= this.shutDown().finally(() => this.handle.onClosed?.());
+    return this.closing;
+  }
+
+  private async shutDown(): Promise<void> {
+    this.streams.close();
+    const { versionChange } = this.handle;
+    const leave = (): void => {
+      for (const server of [...this.servers]) versionChange.notify(() => server.leave(versionChange.event));
+    };
+    // A client may terminate this worker as soon as it is notified. An upgrade holds its notifications itself.
+    const mustFlush = this.settings.durability === 'relaxed' && this.backend.session !== undefined && !versionChange.event;
+    if (!mustFlush) leave();
+    try {
+      await this.backend.drain(typeof this.settings.clock !== 'function');
+      this.cluster.close();
+      await this.streams.finish();
+      await this.opened.close().catch((error) => {
+        // A deleted database has no writes to lose.
+        if (versionChange.event?.newVersion !== null) throw error;
+      });
+    } finally {
+      if (mustFlush) leave();
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Runs an operation by name, in DynamoDB JSON. */
+  private run(name: string, input: unknown): Promise<object> {
+    return this.json.call(this.json.operation(name), input);
+  }
+
+  static {
+    defineOperations(Snowglobe.prototype, (database) => database.json);
+    Object.setPrototypeOf(Handle.prototype, Snowglobe.prototype);
+  }
+}

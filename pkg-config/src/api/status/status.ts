@@ -1,0 +1,119 @@
+// `db.status()`: the checks that every deployment has. None queues behind requests, and each has a timeout.
+import { isCore } from '../../base/edition.js';
+import { elapsedMs } from '../../base/host-timers.js';
+import { isFull as isFullError } from '../../base/storage-error.js';
+import type { Session } from '../../database/engine/session.js';
+import type { Settings } from '../../database/options/options.js';
+import { storageStats } from '../maintenance.js';
+import type { OpenDatabase } from '../open.js';
+import { checkArchive, checkRestores } from './archive.js';
+import {
+  CHECK_TIMEOUT_MS,
+  type Draft,
+  describeError,
+  Report,
+  SHARD_TIMEOUT_MS,
+  seconds,
+  unreachable,
+  withTimeout,
+} from './report.js';
+import { hostSpace } from './space.js';
+import type { DatabaseStatus, ResourceUsage } from './types.js';
+
+const STREAM_LAG_MS = 5 * 60_000;
+/** A tenth of a large disk is plenty for a small database. */
+const AMPLE_BYTES = 2 ** 28;
+const FREE_SPACE = 'Provide more space, or delete data that no backup, PITR or stream retains';
+
+export interface StatusSource {
+  readonly opened: OpenDatabase;
+  readonly settings: Settings;
+  /** The time of the oldest record that the handlers of this instance are working on; Infinity if there is none. */
+  readonly deliveringSince: number;
+  /** Set in any shard but the root. */
+  readonly isChild?: boolean;
+}
+
+export async function databaseStatus(source: StatusSource): Promise<DatabaseStatus> {
+  const { backend } = source.opened;
+  const { name } = source.settings;
+  const run = async (session: Session) => (await inspect(source, session)).status;
+  try {
+    const { session } = backend;
+    return await withTimeout(SHARD_TIMEOUT_MS, session ? run(session) : backend.control('database.status', [], run));
+  } catch (error) {
+    // The owner runs an earlier release.
+    if (describeError(error).startsWith('Unknown control method')) return new Report(name).status;
+    return unreachable(name, error, 'Open the database again');
+  }
+}
+
+/** The engine is read before the first `await`, because it may be evicted or replaced afterwards. */
+export async function inspect(source: StatusSource, session: Session): Promise<Report> {
+  const report = new Report(source.settings.name);
+  const [storedBytes = 0, isFull, limitBytes = 0, isMemoryFull] = session.use((engine) => engine.resources());
+  const { jobs = [] } = storageStats(session);
+  const usesPreviousKey = source.opened.encryption?.needsPreviousKey === true;
+  Object.assign(report.shard, {
+    storedBytes,
+    space: { usedBytes: storedBytes, isFull: isFull === 1 },
+    memory: { usedBytes: session.module.memory.buffer.byteLength, limitBytes, isFull: isMemoryFull === 1 },
+    oldestMs: report.oldestMs,
+    jobs,
+    usesPreviousKey,
+  });
+  if (isMemoryFull) report.add('critical', 'memoryFull', 'The memory is full', 'Delete data, or raise memoryLimitBytes');
+  for (const { kind, table, index, failures } of jobs) {
+    if (failures === 0) continue;
+    report.add('warning', 'jobFailed', `The ${kind} job of ${table}${index ? `/${index}` : ''} has failed`, 'Call db.verify()');
+  }
+  if (!isCore) checkRestores(report, session);
+  await Promise.all([
+    !isCore && checkArchive(report, session, !source.isChild),
+    checkStreams(report, source, session),
+    session.persistence && checkStorage(report, source),
+  ]);
+  if (report.shard.usesPreviousKey)
+    report.add('warning', 'previousKey', 'A previous key is still in use', 'Keep it in encryptionKey');
+  return report;
+}
+
+async function checkStorage(report: Report, { opened: { backend, events }, settings }: StatusSource): Promise<void> {
+  const [host, probeError] = await Promise.all([
+    withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
+    withTimeout(CHECK_TIMEOUT_MS, backend.probeStorage()).catch(describeError),
+  ]);
+  const { fault, error, readError, isTaken, writingSince = Number.NaN } = backend.storageState()!;
+  const writingMs = elapsedMs() - writingSince;
+  const failure =
+    fault ?? readError ?? (writingMs >= SHARD_TIMEOUT_MS ? `No response within ${seconds(writingMs)}` : probeError);
+  const space = Object.assign(report.shard.space!, host) as Draft<ResourceUsage>;
+  const isOverflow = isFullError(error);
+  space.isFull ||= isOverflow;
+  if (failure !== undefined && !isOverflow)
+    report.add('critical', 'storageFailing', describeError(failure), isTaken ? 'Open the database again' : 'Check the storage');
+  if (events.growth) report.add('warning', 'checkpointFailing', describeError(events.growth), 'Check the storage');
+  if (space.isFull) report.add('critical', 'storageFull', 'The storage is full', FREE_SPACE);
+  else if (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
+    report.add('warning', 'spaceLow', 'The storage is almost full', FREE_SPACE);
+}
+
+async function checkStreams(report: Report, { opened, deliveringSince }: StatusSource, session: Session): Promise<void> {
+  const now = session.time();
+  const named = isCore ? undefined : await oldestUnhandled(opened, session);
+  const ageMs = Math.max(now - Math.min(deliveringSince, named?.since ?? now), 0);
+  report.oldestMs.streamRecord = ageMs;
+  if (ageMs < STREAM_LAG_MS) return;
+  const subject = named && now - named.since >= STREAM_LAG_MS ? named.subject : 'A subscription';
+  report.add('warning', 'streamLag', `${subject} is ${seconds(ageMs)} behind`, 'Check its handler, or remove the subscription');
+}
+
+/** Stored positions also cover the subscriptions of other tabs and instances, and those that nobody has opened. */
+async function oldestUnhandled({ shared }: OpenDatabase, session: Session) {
+  if (session.feeds().length === 0) return undefined;
+  const read = (current: Session) => current.useLoaded((engine) => engine.oldestUnhandled());
+  // In a Worker, only a task of a shared store may load blocks.
+  const oldest = shared?.control('database.status', [], read) ?? read(session);
+  const [since, source, name] = await withTimeout(CHECK_TIMEOUT_MS, oldest).catch(() => []);
+  return since === undefined ? undefined : { since: Number(since), subject: `The subscription '${name}' to '${source}'` };
+}

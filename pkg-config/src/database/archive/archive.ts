@@ -1,0 +1,232 @@
+// The archive of one incarnation of a database: its cuts, its window and its backups. It caches only data keys.
+
+import { StorageError } from '../../base/storage-error.js';
+import { type MasterKey, unwrapKey } from '../storage/encryption/wrapped-key.js';
+import { type ArchiveBucket, mapConcurrently } from './bucket.js';
+import { type Choice, chooseCut, floorOf } from './cut.js';
+import {
+  type ArchiveDamage,
+  ignoreDamage,
+  invalidRestoreTime,
+  isArchiveDamage,
+  isoTime,
+  withRestorableTime,
+} from './errors.js';
+import { isRestoringAt, timeAt } from './headers.js';
+import {
+  archivePrefix,
+  backupKey,
+  dataKeyKey,
+  destroyedKey,
+  numbered,
+  numbersOf,
+  shardsPrefix,
+  unescaped,
+  windowPrefix,
+} from './layout.js';
+import { ShardHistory } from './shard-history.js';
+import { Timeline } from './timeline.js';
+import { type ArchiveId, type Cut, type Position, type RestorableWindow, ROOT_SHARD } from './types.js';
+import { ArchiveValue, type DataKeySource, encodeValue } from './value.js';
+
+export const LATEST = Number.POSITIVE_INFINITY;
+/** The damaged values that the search for a restorable time steps over. */
+const DAMAGES_MAX = 64;
+
+export interface PinnedCut extends Cut {
+  /** If set, retention deletes the backup after this time. */
+  readonly expiresAt?: number;
+}
+
+export interface ArchivedBackup {
+  readonly cut: PinnedCut;
+  /** Opaque here, and encrypted with the root's data key. */
+  readonly description: Uint8Array;
+}
+
+export function isDuringRestore({ points }: Choice): boolean {
+  const { header, group } = points.get(ROOT_SHARD)!;
+  return isRestoringAt(header, group);
+}
+
+export class Archive {
+  readonly id: ArchiveId;
+  readonly #dataKeys = new Map<number, Uint8Array>();
+
+  /** Only the bodies of encrypted values need `keys`. */
+  constructor(
+    readonly bucket: ArchiveBucket,
+    { source, incarnation }: ArchiveId,
+    readonly keys: readonly MasterKey[] = [],
+  ) {
+    this.id = { source, incarnation };
+  }
+
+  timeline(shard: number): Timeline {
+    return new Timeline(this.bucket, { ...this.id, shard });
+  }
+
+  /** All that have uploaded anything, including the children of incomplete splits. */
+  async shards(): Promise<number[]> {
+    const names = (await this.bucket.names(shardsPrefix(this.id))).filter((name) => /^\d+$/.test(name));
+    return [...new Set([ROOT_SHARD, ...names.map(Number)])].sort((a, b) => a - b);
+  }
+
+  dataKey(shard: number): DataKeySource {
+    return async () => {
+      const key = this.#dataKeys.get(shard) ?? (await this.#unwrap(shard));
+      this.#dataKeys.set(shard, key);
+      return key;
+    };
+  }
+
+  async #unwrap(shard: number): Promise<Uint8Array> {
+    const value = await ArchiveValue.open(this.bucket, dataKeyKey({ ...this.id, shard }));
+    for (const masterKey of this.keys) {
+      const unwrapped = await unwrapKey(await value.body(), masterKey);
+      if (unwrapped !== undefined) return unwrapped.key;
+    }
+    const problem = this.keys.length === 0 ? ': pass its encryption key' : ` with a different key, in "${value.key}"`;
+    throw new StorageError('key', `the archive of the database "${this.id.source}" is encrypted${problem}`);
+  }
+
+  /** The cut before which nothing is restorable, if one was recorded. Its time is in its key, so damage only costs its positions. */
+  async windowStart(): Promise<Cut | undefined> {
+    const time = numbersOf(await this.bucket.list(windowPrefix(this.id))).at(-1);
+    if (time === undefined) return undefined;
+    const value = await ArchiveValue.find<Cut>(this.bucket, numbered(windowPrefix(this.id), time)).catch(ignoreDamage);
+    return { time, positions: value?.header.positions ?? [] };
+  }
+
+  /** Moves the start of the window forward to a cut. */
+  async startWindow({ positions }: Cut): Promise<void> {
+    const timeOf = async ({ shard, log, group }: Position) => timeAt((await this.timeline(shard).end(log)).header, group);
+    const key = numbered(windowPrefix(this.id), Math.max(...(await mapConcurrently(positions, timeOf))));
+    const stored = await this.bucket.list(windowPrefix(this.id));
+    if (stored.every((other) => other < key)) await this.bucket.create(key, await encodeValue(key, { positions }));
+    await this.bucket.remove(stored.filter((other) => other < key));
+  }
+
+  /** The latest cut up to a time, even if that is in a gap. Undefined if there is none in the window. */
+  async choose(at = LATEST): Promise<Choice | undefined> {
+    const start = await this.windowStart();
+    return start !== undefined && at < start.time ? undefined : chooseCut((shard) => this.timeline(shard), start, at);
+  }
+
+  /** The cut for a restore, by default the latest. @throws InvalidRestoreTimeException; ArchiveDamage */
+  async chooseCut(at = LATEST): Promise<Cut> {
+    return this.accept(await this.choose(at), at);
+  }
+
+  /** @throws InvalidRestoreTimeException unless the choice restores that time */
+  async accept(choice: Choice | undefined, at: number): Promise<Cut> {
+    const name = `the database "${this.id.source}"`;
+    if (choice === undefined) {
+      const window = at === LATEST ? undefined : await this.window();
+      if (window === undefined) throw invalidRestoreTime(`The first upload of ${name} is incomplete, so it cannot be restored`);
+      throw invalidRestoreTime(`The earliest restorable time of ${name} is ${isoTime(window.earliest)}`);
+    }
+    if (choice.gap !== undefined && at !== LATEST) {
+      const { from, to } = choice.gap;
+      throw invalidRestoreTime(
+        `The archive of ${name} has a gap from ${isoTime(from)} to ${isoTime(to)}: choose a time outside it`,
+      );
+    }
+    if (isDuringRestore(choice)) throw invalidRestoreTime(`At that time, ${name} was being restored: choose another time`);
+    return choice.cut;
+  }
+
+  /** Undefined until the first upload is complete. */
+  async window(): Promise<RestorableWindow | undefined> {
+    const start = await this.windowStart();
+    const choice = await chooseCut((shard) => this.timeline(shard), start, LATEST);
+    if (choice === undefined) return undefined;
+    let earliest = start?.time ?? 0;
+    const founders = new Set(start === undefined ? [ROOT_SHARD] : []);
+    for (const shard of founders) {
+      const first = await this.timeline(shard).start(0);
+      earliest = Math.max(earliest, first?.header.times[0] ?? 0);
+      for (const [, other] of first?.header.needs ?? []) founders.add(other);
+    }
+    const gaps = [...choice.points.values()].flatMap(({ header }) => header.gaps).filter(({ to }) => to > earliest);
+    return { earliest, latest: Math.max(choice.cut.time, earliest), gaps: gaps.sort((a, b) => a.from - b.from) };
+  }
+
+  /** Checks that the values of a cut exist. It does not read them. @throws ArchiveDamage */
+  async check({ positions }: Cut): Promise<void> {
+    await mapConcurrently(positions, (position) => this.timeline(position.shard).check(position));
+  }
+
+  /** `baseName` is that of an earlier call, for a restore that resumes. */
+  history(position: Position, baseName?: string): Promise<ShardHistory> {
+    return ShardHistory.open(this.timeline(position.shard), this.dataKey(position.shard), position, baseName);
+  }
+
+  /** Adds the latest restorable time to an `ArchiveDamage`. Any other error is returned as it is. */
+  async explain(error: unknown): Promise<unknown> {
+    const isOwn = isArchiveDamage(error) && error.key.startsWith(archivePrefix(this.id));
+    return isOwn ? withRestorableTime(error, await this.#timeBefore(error)) : error;
+  }
+
+  async #timeBefore({ key: first }: ArchiveDamage): Promise<number | undefined> {
+    const start = await this.windowStart();
+    for (let [key, limit, count] = [first, LATEST, 0]; count < DAMAGES_MAX; count += 1) {
+      try {
+        const shard = Number(key.slice(archivePrefix(this.id).length).split('/')[0]);
+        const before = Number.isNaN(shard) ? undefined : await this.timeline(shard).timeBefore(key, floorOf(start, shard));
+        const time = before ?? (shard > ROOT_SHARD ? await this.#timeWithout(shard, start) : undefined);
+        if (time === undefined) return undefined;
+        limit = Math.min(time, limit - 1);
+        let choice = await this.choose(limit);
+        for (; choice?.gap !== undefined; choice = await this.choose(limit)) limit = Math.min(choice.gap.from, limit) - 1;
+        if (choice === undefined || isDuringRestore(choice)) return undefined;
+        await this.check(choice.cut);
+        return limit;
+      } catch (error) {
+        ignoreDamage(error);
+        key = (error as ArchiveDamage).key;
+      }
+    }
+    return undefined;
+  }
+
+  /** The last time before a shard joined the database. */
+  async #timeWithout(excluded: number, start: Cut | undefined): Promise<number | undefined> {
+    const others = (shard: number) => (shard === excluded ? undefined : this.timeline(shard));
+    return (await chooseCut(others, start, LATEST))?.cut.time;
+  }
+
+  /** Retention keeps its cut until it is deleted. An existing backup of that name stays. */
+  async putBackup(name: string, { cut, description }: ArchivedBackup): Promise<void> {
+    const key = backupKey(this.id, name);
+    const dataKey = this.keys.length > 0 ? await this.dataKey(ROOT_SHARD)() : undefined;
+    await this.bucket.create(key, await encodeValue(key, cut, description, dataKey));
+  }
+
+  async backup(name: string): Promise<ArchivedBackup | undefined> {
+    const value = await ArchiveValue.find<Cut>(this.bucket, backupKey(this.id, name), 'whole');
+    return value && { cut: value.header, description: await value.body(this.dataKey(ROOT_SHARD)) };
+  }
+
+  /** It needs no key. */
+  async backupCut(name: string): Promise<PinnedCut | undefined> {
+    return (await ArchiveValue.find<Cut>(this.bucket, backupKey(this.id, name)))?.header;
+  }
+
+  async backupNames(): Promise<string[]> {
+    return (await this.bucket.names(backupKey(this.id, ''))).filter((name) => name !== '').map(unescaped);
+  }
+
+  deleteBackup(name: string): Promise<void> {
+    return this.bucket.remove([backupKey(this.id, name)]);
+  }
+
+  /** Retention erases the archive `days` after this time. */
+  async markDestroyed(time: number): Promise<void> {
+    await this.bucket.put(destroyedKey(this.id), await encodeValue(destroyedKey(this.id), { time }));
+  }
+
+  async destroyedAt(): Promise<number | undefined> {
+    return (await ArchiveValue.find<{ time: number }>(this.bucket, destroyedKey(this.id)))?.header.time;
+  }
+}

@@ -1,0 +1,319 @@
+// The restore jobs of one engine: a single owner, or the root of a spread database.
+//
+// A job is stored before its tables are created, and removed after they are activated. Its cursor follows the rows that it covers. Rows are
+// after-images, so repeating them from an earlier cursor gives the same result.
+import { DynamoDBServiceException } from '../../base/errors.js';
+import { backgroundTimeout, delay } from '../../base/host-timers.js';
+import { StorageError } from '../../base/storage-error.js';
+import {
+  addJob,
+  hasExpired,
+  hasWork,
+  type JobHeader,
+  type JobState,
+  jobState,
+  removeJob,
+  retriedErrors,
+  setJobState,
+  setRestoredTables,
+  storedJobs,
+  unfilledTables,
+} from '../engine/restore-state.js';
+import { setSchemaState } from '../engine/schema-version.js';
+import type { Session } from '../engine/session.js';
+import { masterKeys, type Settings } from '../options/options.js';
+import { Archive } from './archive.js';
+import type { BucketOpener } from './bucket.js';
+import { type CutCursor, CutReader } from './cut-reader.js';
+import { findRestorePoint, type RestorePoint } from './discovery.js';
+import { command, writePiece } from './restore-target.js';
+import type { ArchiveId, Cut } from './types.js';
+
+const RETRY_MS = { first: 50, max: 60_000 };
+/** The retry limit of a foreground call. Its backoff totals about six seconds. */
+const ATTEMPTS_MAX = 8;
+
+export interface Job extends JobHeader, ArchiveId {
+  readonly cut: Cut;
+  readonly selector?: { readonly table: number; readonly second?: number };
+}
+
+export interface DatabaseRequest {
+  readonly from: string;
+  readonly source: string;
+  readonly at?: number | undefined;
+  readonly incarnation?: string | undefined;
+}
+
+export interface TableRequest extends ArchiveId, Required<Pick<Job, 'cut' | 'selector' | 'at'>> {
+  /** The records of the table to create. */
+  readonly definition: Uint8Array;
+}
+
+/** A host that schedules the jobs itself. */
+export interface RestoreHost {
+  /** Called before a new job is stored, and again once it can run. */
+  onJob(): void;
+  /** Runs `activate`, which makes a restored database available. */
+  aroundActivation?(activate: () => Promise<void>): Promise<void>;
+}
+
+const retryMs = (failures: number): number => Math.min(RETRY_MS.first * 2 ** failures, RETRY_MS.max);
+const isThrottled = (error: unknown): boolean => (error as Error).name === 'ThrottlingException';
+
+const isFull = (error: unknown): boolean => [error, Object(error).cause].some((one) => Object(one).reason === 'full');
+
+/** Whether no retry and no change of the options can help. */
+const isFinal = (error: unknown): boolean =>
+  error instanceof DynamoDBServiceException
+    ? error.$fault === 'client' && !isThrottled(error)
+    : error instanceof StorageError && error.reason === 'damaged';
+
+const isTransient = (error: unknown): boolean =>
+  error instanceof StorageError
+    ? ['failed', 'busy'].includes(error.reason)
+    : error instanceof DynamoDBServiceException && !isFinal(error) && !isFull(error);
+
+export async function withRetries<Result>(call: () => Promise<Result>, mayRetry = isTransient): Promise<Result> {
+  for (let failures = 0; ; failures += 1) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!mayRetry(error) || failures + 1 === ATTEMPTS_MAX) throw error;
+      await delay(retryMs(failures));
+    }
+  }
+}
+
+/** `archive` is the one to read. */
+export type RestoreSettings = Settings & { readonly openBucket: BucketOpener };
+
+function bucketOf({ archive, openBucket }: RestoreSettings) {
+  if (archive === undefined) throw new TypeError('A restore needs the option archive');
+  return openBucket(archive.storage);
+}
+
+export const locate = (
+  settings: RestoreSettings,
+  { source, at, incarnation }: DatabaseRequest,
+  except?: string,
+): Promise<RestorePoint> =>
+  withRetries(() => findRestorePoint(bucketOf(settings), source, { at, incarnation, except, keys: masterKeys(settings) }));
+
+const requestKey = ({ source, at, incarnation }: DatabaseRequest): string => JSON.stringify([source, at, incarnation]);
+
+export class Restores {
+  host: RestoreHost = { onJob: () => this.runInBackground() };
+  readonly #session: Session;
+  readonly #settings: RestoreSettings;
+  /** The jobs whose tables are being created. */
+  readonly #starting = new Set<number>();
+  /** The open source of a job, and the piece at its stored cursor if that was read ahead. */
+  #source: { readonly job: number; readonly reader: CutReader; ahead?: ReturnType<CutReader['next']> } | undefined;
+  #failures = 0;
+  #isScheduled = false;
+
+  constructor(session: Session, settings: RestoreSettings) {
+    this.#session = session;
+    this.#settings = settings;
+  }
+
+  get #unfinished(): Job[] {
+    return this.#session.use((engine) => storedJobs<Job>(engine).filter((job) => hasWork(engine, job)));
+  }
+
+  /** The unfinished job of an earlier call with the same arguments. */
+  jobFor(request: DatabaseRequest): Job | undefined {
+    return this.#unfinished.find((job) => job.request === requestKey(request) && this.#tables(job).length > 0);
+  }
+
+  /**
+   * Replaces any unfinished restore of the database. It resolves once the job and its tables are stored.
+   *
+   * @throws ValidationException if the database has items; the errors of `findRestorePoint()`
+   */
+  async restoreDatabase(request: DatabaseRequest, known?: RestorePoint): Promise<Job> {
+    const session = this.#session;
+    const { archive, cut } =
+      known ?? (await locate(this.#settings, request, await session.persistence?.shipper?.incarnation()));
+    const reader = await withRetries(() => CutReader.open(session.module, archive, cut)).catch(async (error) => {
+      throw await archive.explain(error);
+    });
+    const { definitions, schema, tables } = reader;
+    reader.close();
+    const job = await this.#start(
+      { ...archive.id, cut, from: request.from, at: cut.time, request: requestKey(request) },
+      definitions,
+    );
+    // Without tables, it has no further step.
+    if (tables.length === 0) session.change((engine) => setSchemaState(engine, schema));
+    return job;
+  }
+
+  /** Resolves once the job and its CREATING table are stored. @throws TableAlreadyExistsException */
+  async restoreTable({ source, incarnation, cut, selector, at, definition }: TableRequest): Promise<void> {
+    await this.#start({ source, incarnation, cut, selector, at, from: source }, definition);
+  }
+
+  async #start(description: Omit<Job, 'id'>, definitions: Uint8Array): Promise<Job> {
+    const session = this.#session;
+    const job = { id: crypto.getRandomValues(new Uint32Array(1))[0]!, ...description };
+    this.#starting.add(job.id);
+    this.host.onJob();
+    try {
+      session.use((engine) => addJob(engine, job));
+      await withRetries(
+        () => command(session, job.id, job.request === undefined ? 'beginTable' : 'beginDatabase', definitions),
+        isThrottled,
+      );
+      this.#removeObsolete(job);
+      return job;
+    } catch (error) {
+      // If this fails too, or the tables exist, the next step continues.
+      if (session.isOpen && this.#tables(job).length === 0) await this.#end(job).catch(() => {});
+      throw error;
+    } finally {
+      this.#starting.delete(job.id);
+      this.host.onJob();
+    }
+  }
+
+  /** Forgets the failures that have expired, and the jobs that `successor` replaces. */
+  #removeObsolete(successor: Job): void {
+    const [name] = this.#tables(successor);
+    if (name === undefined && successor.request === undefined) return;
+    this.#session.change((engine) => {
+      for (const job of storedJobs(engine)) {
+        if (job.id === successor.id || this.#starting.has(job.id) || unfilledTables(engine, job).length > 0) continue;
+        const isReplaced = successor.request !== undefined || jobState(engine, job).failure?.table === name;
+        if (isReplaced || hasExpired(engine, job)) removeJob(engine, job);
+      }
+    });
+  }
+
+  /** Takes steps up to a time, and returns the wait before the next call: infinite without work. It never rejects. Calls must not overlap. */
+  async run(until: number): Promise<number> {
+    const { engine } = this.#session;
+    try {
+      do {
+        const jobs = this.#unfinished.filter(({ id }) => !this.#starting.has(id));
+        // One that keeps failing must not block the others.
+        const job = jobs[this.#failures % jobs.length];
+        if (job === undefined) return Number.POSITIVE_INFINITY;
+        await this.step(job);
+        this.#failures = 0;
+        retriedErrors.delete(engine);
+      } while (Date.now() < until);
+      return 0;
+    } catch (error) {
+      this.close();
+      if (!this.#session.isOpen || isThrottled(error)) return RETRY_MS.first;
+      const { message } = error as Error;
+      if (message !== retriedErrors.get(engine))
+        console.error(`snowglobe: a restore has failed${isFinal(error) ? '' : ', and will be retried'}`, error);
+      if (!isFinal(error)) retriedErrors.set(engine, message);
+      return retryMs(this.#failures++);
+    }
+  }
+
+  /** Runs the jobs until the session ends. */
+  runInBackground(waitMs = 0): void {
+    if (this.#isScheduled || !this.#session.isOpen) return;
+    this.#isScheduled = true;
+    backgroundTimeout(async () => {
+      const nextMs = await this.run(Number.POSITIVE_INFINITY);
+      this.#isScheduled = false;
+      if (this.#session.isOpen && this.#unfinished.length > 0)
+        this.runInBackground(Number.isFinite(nextMs) ? nextMs : RETRY_MS.first);
+    }, waitMs);
+  }
+
+  /** Advances a job by one piece, and returns whether it has ended. A final error is stored before it is thrown. */
+  async step(job: Job): Promise<boolean> {
+    const session = this.#session;
+    const { cursor, progress, failure } = session.use((engine) => jobState<CutCursor>(engine, job));
+    const [table] = this.#tables(job);
+    if (failure !== undefined) await command(session, job.id, 'discard');
+    else if (table === undefined) await this.#end(job);
+    if (failure !== undefined || table === undefined) return true;
+    const archive = new Archive(bucketOf(this.#settings), job, masterKeys(this.#settings));
+    try {
+      return await this.#copy(job, archive, cursor);
+    } catch (cause) {
+      if (!isThrottled(cause)) this.close();
+      // Another restore may have replaced it.
+      if (this.#tables(job).length === 0) return false;
+      // A single table would take all space from those that serve.
+      const lacksRoom = job.request === undefined && isFull(cause) && this.#failures + 1 >= ATTEMPTS_MAX;
+      if (!isFinal(cause) && !lacksRoom) throw cause;
+      const error = (await archive.explain(cause)) as Error;
+      this.#store(job, { progress, failure: { time: session.time(), message: error.message, table } });
+      await (job.request === undefined ? command(session, job.id, 'discard') : session.flush());
+      this.#failures = 0;
+      throw error;
+    }
+  }
+
+  async #copy(job: Job, archive: Archive, cursor: CutCursor | undefined): Promise<boolean> {
+    const session = this.#session;
+    if (this.#source?.job !== job.id) this.close();
+    this.#source ??= { job: job.id, reader: await CutReader.open(session.module, archive, job.cut, job.selector) };
+    const source = this.#source;
+    const piece = await (source.ahead ?? source.reader.next(cursor));
+    if (piece === undefined) {
+      await this.#finish(job, source.reader);
+      return true;
+    }
+    const [written, ahead] = [writePiece(session, job.id, piece.rows), source.reader.next(piece.cursor)];
+    await Promise.allSettled([written, ahead]);
+    await written;
+    source.ahead = ahead;
+    this.#store(job, { cursor: piece.cursor, progress: piece.progress });
+    return false;
+  }
+
+  async #finish(job: Job, { schema }: CutReader): Promise<void> {
+    const session = this.#session;
+    const activate = async (): Promise<void> => {
+      const remove = async () => session.change((engine) => unfilledTables(engine, job).length > 0 || removeJob(engine, job));
+      // Before the first split, the command takes effect at once, and both are in one commit.
+      await Promise.all([command(session, job.id, 'finish'), remove()]);
+      await remove();
+    };
+    this.close();
+    if (job.request === undefined || this.#tables(job).length === 0) return activate();
+    this.#removeObsolete(job);
+    session.change((engine) => {
+      setSchemaState(engine, schema);
+      setRestoredTables(engine, unfilledTables(engine, job));
+    });
+    await (this.host.aroundActivation?.(activate) ?? activate());
+  }
+
+  /** Removes a job that has finished or never began. The latter may have suspended the application's tables. */
+  async #end(job: Job): Promise<void> {
+    await command(this.#session, job.id, 'discard');
+    this.#session.change((engine) => removeJob(engine, job));
+  }
+
+  #store(job: Job, state: JobState): void {
+    if (this.#tables(job).length > 0) this.#session.change((engine) => setJobState(engine, job, state));
+  }
+
+  #tables(job: Job): string[] {
+    return this.#session.use((engine) => unfilledTables(engine, job));
+  }
+
+  /** Frees the open source. */
+  close(): void {
+    if (!this.#session.hasFailed) this.#source?.reader.close();
+    this.#source = undefined;
+  }
+}
+
+const instances = new WeakMap<Session, Restores>();
+
+export function restoresOf(session: Session, settings: RestoreSettings): Restores {
+  if (!instances.has(session)) instances.set(session, new Restores(session, settings));
+  return instances.get(session)!;
+}

@@ -1,0 +1,430 @@
+// Ships one loaded database or shard to its archive: when uploads run, their retries, and their end. No commit waits for it.
+
+import { DatabaseClosedError } from '../../base/errors.js';
+import { backgroundTimeout, clearHostTimeout, deadlineTimer } from '../../base/host-timers.js';
+import { isFull, StorageError } from '../../base/storage-error.js';
+import type { ActionOf, Batches, DatabaseEvent, Retained } from '../engine/stored-format.js';
+import { type ArchiveSettings, masterKeys, type Settings } from '../options/options.js';
+import { messageOf } from '../owner/driver.js';
+import type { StoredDatabase } from '../owner/local-database.js';
+import type { LogObserver } from '../owner/log-observer.js';
+import type { Found } from '../owner/recovery.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { archiveKey } from '../storage/keys.js';
+import { Archive } from './archive.js';
+import { Backlog, RESTART_ADVICE } from './backlog.js';
+import type { ArchiveBucket, BucketOpener } from './bucket.js';
+import { isArchiveConflict, isArchiveDamage } from './errors.js';
+import { archivePrefix } from './layout.js';
+import { LOG_BYTES, Primary } from './primary.js';
+import { prune } from './retention.js';
+import { DAY_MS, readState, type ShippingState } from './shipping-state.js';
+import { type Position, ROOT_SHARD, type ShardId } from './types.js';
+import { Uploader } from './uploader.js';
+
+// These layers are below this one.
+declare module '../engine/session-persistence.js' {
+  interface SessionPersistence {
+    readonly shipper?: Shipper;
+  }
+}
+declare module '../owner/local-database.js' {
+  interface StoredDatabase {
+    readonly shipper?: Shipper;
+  }
+}
+
+/** The unshipped journal that is retained. A Durable Object has its keys in memory, and reads the values to list them. */
+export const HELD_BYTES_MAX = { directory: 2 ** 30, object: 128 * 2 ** 20 };
+const RETRY_MS_MIN = 1_000;
+const RETRY_MS_MAX = 60_000;
+/** How long closing waits for the bucket. */
+const CLOSE_MS = 5_000;
+const PRUNE_DELETES = 1_000;
+const NEVER = Number.POSITIVE_INFINITY;
+
+export interface ShipperStatus {
+  readonly intervalMs: number;
+  readonly unshippedBytes: number;
+  readonly unshippedSince?: number;
+  readonly error?: string;
+  /** Set after a conflict. */
+  readonly isStopped?: true;
+  readonly isKeyPending?: true;
+  /** The latest one. It has no end until a new base is uploaded. */
+  readonly gap?: NonNullable<ShippingState['gap']>;
+}
+
+export class Shipper implements LogObserver {
+  readonly #options: ArchiveSettings;
+  /** Only for uploads, because it is closed with them. */
+  readonly #bucket: ArchiveBucket;
+  readonly #uploader: Uploader;
+  #id: ShardId | undefined;
+  /** The last batch whose write has begun. */
+  #sent = 0;
+  /** The batches up to this one are due. Later ones become due at {@link #dueAt}. */
+  #target = -1;
+  #dueAt = NEVER;
+  /** The end of the log is marked once it has this batch. */
+  #headAt = NEVER;
+  #mayPrune = false;
+  #step: Promise<void> | undefined;
+  #timer: { readonly time: number; readonly id: ReturnType<typeof backgroundTimeout> } | undefined;
+  #isStarted = false;
+  #ended: Error | undefined;
+
+  private constructor(
+    private readonly settings: Settings,
+    private readonly primary: Primary,
+    private readonly backlog: Backlog,
+    private readonly openBucket: BucketOpener,
+  ) {
+    this.#options = settings.archive!;
+    this.#bucket = openBucket(this.#options.storage);
+    this.#uploader = new Uploader(primary, backlog, this.#bucket, this.#options.days);
+  }
+
+  /** Must precede the database's first write. It does not call the bucket. `storage` is the one below any encryption. */
+  static async attach(
+    settings: Settings,
+    database: StoredDatabase,
+    storage: StorageAdapter,
+    found: Omit<Found<unknown>, 'refused'>,
+    { openBucket, hasCostlyListing }: { readonly openBucket: BucketOpener; readonly hasCostlyListing: boolean },
+  ) {
+    let state = await readState(storage, settings.name);
+    // An earlier release leaves this key when it deletes a database.
+    if (found.engine === undefined && (state?.progress?.group || state?.chains.at(-1)?.group)) {
+      await storage.delete(archiveKey(settings.name));
+      state = undefined;
+    }
+    const primary = new Primary(database, storage, settings, found.keys, hasCostlyListing);
+    const bytesMax = HELD_BYTES_MAX[hasCostlyListing ? 'object' : 'directory'];
+    const shipper = new Shipper(settings, primary, new Backlog(primary, found, state, bytesMax), openBucket);
+    Object.assign(database.persistence, { shipper }).parts.log.observer = shipper;
+    return shipper;
+  }
+
+  /** Called at the end of the opening. */
+  start(): StoredDatabase {
+    const { backlog } = this;
+    const [{ state }, { encryption }] = [backlog, this.primary.database];
+    backlog.start();
+    if (encryption !== undefined) encryption.onRewrap = () => this.#schedule();
+    this.#isStarted = true;
+    if (this.settings.archiveHost === undefined) {
+      state.failure &&= { ...state.failure, retryAt: 0 };
+      // Even without a backlog: the option may name another bucket now.
+      if (!backlog.isEmpty || state.progress !== undefined) this.#dueAt = Date.now();
+      this.#schedule();
+    } else if (!backlog.isEmpty) {
+      // The time of the first unshipped commit is not stored, but it has followed the last upload.
+      const since = backlog.shipped < 0 ? 0 : Math.min(state.since!, state.uploadedAt!);
+      this.#dueAt = Math.max(since + this.#options.intervalMs, Date.now());
+    }
+    return { ...this.primary.database, shipper: this };
+  }
+
+  /** When {@link run} has work, in epoch milliseconds. */
+  get nextTime(): number {
+    if (!this.#isActive) return NEVER;
+    return Math.max(this.#hasWork ? Date.now() : this.#dueAt, this.backlog.state.failure?.retryAt ?? 0);
+  }
+
+  get #isActive(): boolean {
+    return this.#isStarted && this.#ended === undefined && this.backlog.state.conflict === undefined;
+  }
+
+  get #hasWork(): boolean {
+    const { extra, failure } = this.backlog.state;
+    return !this.#uploader.hasShipped(this.#target) || extra !== undefined || failure !== undefined || this.#mayPrune;
+  }
+
+  /** Does the work that is due: one step, and more until that time. It never rejects. */
+  async run(until: number): Promise<void> {
+    while (this.nextTime <= Date.now()) {
+      await this.#nextStep().catch(() => {});
+      if (Date.now() >= until) return;
+    }
+  }
+
+  /**
+   * Resolves when all acknowledged writes are restorable; with `base`, from a base alone. It does not wait for a backoff. `restart`
+   * begins a new incarnation.
+   */
+  async flush({ base = false, restart = false } = {}): Promise<Position> {
+    const { backlog, primary } = this;
+    if (this.#ended !== undefined) throw this.#ended;
+    // With strict durability, the acknowledged writes can be archived even while the storage rejects writes.
+    await primary.database.persistence.save().catch((error) => {
+      if (base || this.settings.durability !== 'strict') throw error;
+    });
+    const target = backlog.stored;
+    if (restart) await this.#restart(target);
+    this.#uploader.audit();
+    await this.#ship(target);
+    while (base && backlog.state.base!.group < target) {
+      if (backlog.root!.group < target) await primary.checkpoint();
+      else {
+        backlog.addExtra();
+        await this.#nextStep();
+      }
+    }
+    return { shard: this.#id!.shard, ...backlog.state.progress! };
+  }
+
+  async #restart(target: number): Promise<void> {
+    await this.#ship(target).catch((error) => this.backlog.state.conflict ?? Promise.reject(error));
+    while (this.#step !== undefined) await this.#step.catch(() => {});
+    this.backlog.beginIncarnation();
+    this.#id = undefined;
+  }
+
+  async #ship(target: number): Promise<void> {
+    // A failure of that step may predate this call.
+    await this.#step?.catch(() => {});
+    this.#uploader.recheck();
+    this.#target = Math.max(this.#target, target);
+    do {
+      this.#headAt = Math.min(this.#headAt, target);
+      await this.#nextStep();
+    } while (!this.#uploader.hasShipped(target));
+  }
+
+  #nextStep(): Promise<void> {
+    if (!this.#isActive) return Promise.reject(this.#ended ?? new StorageError('taken', this.backlog.state.conflict!));
+    this.#step ??= this.#attempt().finally(() => {
+      this.#step = undefined;
+      this.#schedule();
+    });
+    return this.#step;
+  }
+
+  async #attempt(): Promise<void> {
+    const { backlog } = this;
+    const { state } = backlog;
+    if (this.#dueAt <= Date.now()) this.#takeDue();
+    try {
+      const [id, { progress }] = [await this.identity(), state];
+      if (this.#mayPrune) await this.#prune(id);
+      const step = () => this.#uploader.step(id, this.#target);
+      const hasBase = state.extra !== undefined || state.chains.some(({ generation }) => generation > 0);
+      await (this.settings.archiveHost?.admit(hasBase ? LOG_BYTES : backlog.bytes, step) ?? step());
+      if (backlog.shipped >= this.#headAt) {
+        this.#headAt = NEVER;
+        await this.#uploader.markHead();
+      }
+      if (state.progress !== progress) this.#allowPruning();
+      if (backlog.shipped < 0 || backlog.isEmpty) this.#takeDue();
+      if (state.failure === undefined) return;
+      state.failure = undefined;
+      await backlog.save();
+    } catch (error) {
+      if (this.#ended !== undefined) throw this.#ended;
+      if (isArchiveConflict(error)) backlog.stop(error.message);
+      else this.#noteFailure(error);
+      await backlog.save();
+      throw state.conflict === undefined ? error : new StorageError('taken', state.conflict);
+    }
+  }
+
+  #takeDue(): void {
+    const { stored } = this.backlog;
+    this.#target = stored;
+    // The alarm has to cover a write in flight.
+    this.#dueAt = this.#sent > stored ? Date.now() + Math.max(this.#options.intervalMs, RETRY_MS_MIN) : NEVER;
+  }
+
+  #noteFailure(error: unknown): void {
+    const { state } = this.backlog;
+    const [message, count] = [messageOf(error), state.failure?.count ?? 0];
+    if (count === 0)
+      console.warn(`snowglobe: an upload of the database "${this.settings.name}" has failed, and is retried: ${message}`);
+    state.failure = { message, count: count + 1, retryAt: Date.now() + Math.min(RETRY_MS_MIN * 2 ** count, RETRY_MS_MAX) };
+    if (isFull(error)) this.#allowPruning();
+  }
+
+  #allowPruning(): void {
+    this.#mayPrune = this.settings.archiveHost === undefined && this.primary.now >= this.backlog.state.pruneAt;
+  }
+
+  /** A failure must not stop the uploads. */
+  async #prune(id: ShardId): Promise<void> {
+    const [{ source }, { state }] = [id, this.backlog];
+    const { now } = this.primary;
+    try {
+      if (!(await prune(this.#bucket, source, { now, days: this.#options.days, deletesMax: PRUNE_DELETES })).isDone) return;
+      state.damage = undefined;
+    } catch (error) {
+      if (this.#ended !== undefined) throw error;
+      if (isArchiveDamage(error) && error.key.startsWith(archivePrefix(id)))
+        state.damage = `${error.message}. ${RESTART_ADVICE}`;
+      console.warn(`snowglobe: the archive of the database "${source}" could not be pruned: ${messageOf(error)}`);
+    }
+    this.#mayPrune = false;
+    this.#uploader.audit();
+    state.pruneAt = now + DAY_MS;
+    await this.backlog.save();
+  }
+
+  #schedule(): void {
+    const [time, host] = [this.nextTime, this.settings.archiveHost];
+    if (host !== undefined) {
+      if (time !== NEVER) host.onDue(time);
+      return;
+    }
+    const isIdle = time === NEVER || this.#step !== undefined;
+    if (this.#timer !== undefined && !isIdle && this.#timer.time <= time) return;
+    if (this.#timer !== undefined) clearHostTimeout(this.#timer.id);
+    // The clock may have been set back.
+    const ms = Math.min(Math.max(time - Date.now(), 0), Math.max(this.#options.intervalMs, RETRY_MS_MAX));
+    this.#timer = isIdle ? undefined : { time, id: backgroundTimeout(() => this.#onTimer(time), ms) };
+  }
+
+  #onTimer(time: number): void {
+    this.#timer = undefined;
+    // A flush may have done the work, or begun a backoff.
+    if (this.nextTime > Math.max(time, Date.now() + 1)) this.#schedule();
+    else {
+      if (this.#dueAt <= time) this.#takeDue();
+      this.#nextStep().catch(() => {});
+    }
+  }
+
+  #setDue(ms: number): void {
+    const time = Date.now() + ms;
+    if (time >= this.#dueAt) return;
+    this.#dueAt = time;
+    this.#schedule();
+  }
+
+  beforeWrite(batch: number): void {
+    this.#sent = batch;
+    this.backlog.beforeWrite();
+    this.#setDue(this.#options.intervalMs);
+    if (this.settings.archiveHost !== undefined) this.#schedule();
+  }
+
+  onBatches(stored: Batches): void {
+    const { backlog } = this;
+    backlog.onBatches(stored);
+    // The bytes of an upload in flight still count.
+    this.#setDue(backlog.bytes >= LOG_BYTES * (backlog.shipped < this.#target ? 2 : 1) ? 0 : this.#options.intervalMs);
+  }
+
+  onRoot(stored: ActionOf<'commitRoot'>): void {
+    this.backlog.onRoot(stored);
+    if (stored.commits) this.#setDue(0);
+  }
+
+  heldFrom(retained: Retained): number {
+    return this.backlog.heldFrom(retained);
+  }
+
+  onEvent(event: DatabaseEvent, error: unknown): void {
+    this.primary.onEvent(event, error);
+    if (event.kind === 'outage' && event.isFinal) this.#abort(error as Error);
+  }
+
+  /** This database's own, once it is stored. It does not call the bucket. */
+  incarnation(): Promise<string> {
+    return this.backlog.incarnation();
+  }
+
+  async identity(): Promise<ShardId> {
+    if (this.#id === undefined) {
+      const {
+        source = this.settings.name,
+        shard = ROOT_SHARD,
+        incarnation,
+      } = (await this.settings.archiveHost?.identity()) ?? {};
+      const id = { source, shard, incarnation: incarnation ?? (await this.incarnation()) };
+      this.#id ??= id;
+    }
+    return this.#id;
+  }
+
+  async bucket(): Promise<ArchiveBucket> {
+    return this.openBucket(this.#options.storage);
+  }
+
+  /** A new view of the bucket, which stays usable after {@link stop}. */
+  async archive(): Promise<Archive> {
+    const { encryption } = this.primary.database;
+    const keys = new Set([...(encryption ? [encryption.masterKey] : []), ...masterKeys(this.settings)]);
+    return new Archive(await this.bucket(), await this.identity(), [...keys]);
+  }
+
+  status(): ShipperStatus {
+    const { state, bytes, isEmpty } = this.backlog;
+    const error = state.conflict ?? state.failure?.message ?? state.damage;
+    return {
+      intervalMs: this.#options.intervalMs,
+      unshippedBytes: bytes,
+      ...(!isEmpty && { unshippedSince: state.since! }),
+      ...(error !== undefined && { error }),
+      ...(state.conflict !== undefined && { isStopped: true }),
+      ...(this.#uploader.isKeyPending && { isKeyPending: true }),
+      ...(state.gap && { gap: state.gap }),
+    };
+  }
+
+  /** Uploads what it can. The next opening uploads the rest. */
+  close(): Promise<void> {
+    return this.#endAfter(async () => {
+      if (!this.backlog.isEmpty || this.#sent > 0) await this.#ship(this.backlog.stored);
+      while (this.#hasWork || this.#dueAt <= Date.now()) await this.#nextStep();
+    });
+  }
+
+  /** Resolves when no upload is in flight, unless the bucket hangs. None follows. */
+  async stop(): Promise<void> {
+    this.#ended ??= new DatabaseClosedError();
+    await this.#endAfter(async () => this.#step);
+    await this.backlog.close();
+  }
+
+  abandon(): Promise<void> {
+    this.#abort(new DatabaseClosedError());
+    return this.backlog.close();
+  }
+
+  async #endAfter(work: () => Promise<void>): Promise<void> {
+    await new Promise<void>((resolve) => {
+      const cancel = deadlineTimer(resolve, CLOSE_MS);
+      work()
+        .finally(cancel)
+        .then(resolve, () => resolve());
+    });
+    this.#abort(new DatabaseClosedError());
+  }
+
+  #abort(reason: Error): void {
+    this.#ended ??= reason;
+    this.#bucket.close(reason);
+    this.primary.cancel(reason);
+    this.#schedule();
+  }
+}
+
+/** Lets retention expire the archive of a database that `remove` deletes. A failing bucket does not prevent the deletion. */
+export async function deleteArchived(
+  { name, archive }: Settings,
+  storage: StorageAdapter,
+  openBucket: BucketOpener,
+  remove: () => Promise<void>,
+) {
+  const state = await readState(storage, name);
+  await remove();
+  // After a conflict, the incarnation may belong to a database that is still in use.
+  if (state?.progress === undefined || state.conflict !== undefined) return;
+  const bucket = openBucket(archive!.storage);
+  const cancel = deadlineTimer(() => bucket.close(new StorageError('failed', 'the archive did not respond')), CLOSE_MS);
+  await new Archive(bucket, { source: name, incarnation: state.incarnation })
+    .markDestroyed(Date.now())
+    .catch((error) =>
+      console.warn(`snowglobe: the archive of the deleted database "${name}" will not expire: ${messageOf(error)}`),
+    );
+  cancel();
+}

@@ -1,0 +1,109 @@
+// The types of `db.documentClient<Tables>()`: a document client whose table names, items and keys are checked at compile time.
+import type * as types from '../../base/types/document.js';
+import type { DocumentClient, Rest } from './document-client.js';
+import type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from './live-query.js';
+import type { DynamoRequest } from './request.js';
+
+/** For each table name, the type of its items and the names of its key attributes: `{ Note: { Item: Note; Key: 'book' | 'id' } }`. */
+export type TableTypes<Tables> = {
+  [Name in keyof Tables]: Tables[Name] extends { Item: infer Item extends object }
+    ? { Item: Item; Key: keyof Item }
+    : { Item: object; Key: string };
+};
+
+/** The items of a table. */
+export type ItemOf<Tables, Name extends keyof Tables> = Tables[Name] extends { Item: infer Item } ? Item : never;
+
+/** The primary key of a table. For a union of item types, it is the key of any of them. */
+export type KeyOf<Tables, Name extends keyof Tables> = Tables[Name] extends { Item: infer Item; Key: infer Key }
+  ? Item extends unknown
+    ? Required<Pick<Item, Key & keyof Item>>
+    : never
+  : never;
+
+// Through the property, a function that is generic in `Tables` can pass any name. A bare conditional type would accept none.
+/** The names of a table's secondary indexes. It is any string unless the tables are those of `TablesOf`. */
+export type IndexOf<Tables, Name extends keyof Tables> = (Tables[Name] extends { '~index': infer Index extends string }
+  ? { name: Index }
+  : { name: string })['name'];
+
+type Narrowed<Input, Fields> = Omit<Input, keyof Fields> & Fields;
+export type Named<Input, Name, Index> = Narrowed<Input, { TableName: Name; IndexName?: Index | undefined }>;
+type WithKey<Input, Tables, Name extends keyof Tables> = Narrowed<Input, { TableName: Name; Key: KeyOf<Tables, Name> }>;
+type WithItem<Input, Tables, Name extends keyof Tables> = Narrowed<Input, { TableName: Name; Item: ItemOf<Tables, Name> }>;
+type WithAnyKey<Input, Tables> = { [Name in keyof Tables]: WithKey<NonNullable<Input>, Tables, Name> }[keyof Tables];
+type WithAnyItem<Input, Tables> = { [Name in keyof Tables]: WithItem<NonNullable<Input>, Tables, Name> }[keyof Tables];
+
+/** A GetItem request whose table and key are checked. */
+export type TypedGetInput<Tables, Name extends keyof Tables> = WithKey<types.GetInput, Tables, Name>;
+/** A Query or Scan request whose table and index are checked. */
+export type TypedQueryInput<Name, Index = string> = Named<types.QueryInput, Name, Index> | Named<types.ScanInput, Name, Index>;
+
+type Action = NonNullable<types.TransactWriteInput['TransactItems']>[number];
+type Read = NonNullable<types.TransactGetInput['TransactItems']>[number];
+type BatchKeys = NonNullable<types.BatchGetInput['RequestItems']>[string];
+
+type TransactWriteInput<Tables> = Narrowed<
+  types.TransactWriteInput,
+  {
+    TransactItems: ({ Put?: WithAnyItem<Action['Put'], Tables> } & {
+      [Kind in 'ConditionCheck' | 'Delete' | 'Update']?: WithAnyKey<Action[Kind], Tables>;
+    })[];
+  }
+>;
+type TransactGetInput<Tables> = Narrowed<types.TransactGetInput, { TransactItems: { Get: WithAnyKey<Read['Get'], Tables> }[] }>;
+type Writes<Tables> = {
+  [Name in keyof Tables]?: { PutRequest?: { Item: ItemOf<Tables, Name> }; DeleteRequest?: { Key: KeyOf<Tables, Name> } }[];
+};
+type Reads<Tables> = { [Name in keyof Tables]?: Narrowed<BatchKeys, { Keys: KeyOf<Tables, Name>[] }> };
+type BatchWriteOutput<Tables> = Narrowed<types.BatchWriteOutput, { UnprocessedItems?: Writes<Tables> }>;
+export type TypedBatchGetInput<Tables> = Narrowed<types.BatchGetInput, { RequestItems: Reads<Tables> }>;
+export type TypedBatchGetOutput<Tables> = Narrowed<
+  types.BatchGetOutput,
+  { Responses?: { [Name in keyof Tables]?: ItemOf<Tables, Name>[] }; UnprocessedKeys?: Reads<Tables> }
+>;
+
+type Method<Input, Output> = (input: Input, ...rest: Rest<Output>) => DynamoRequest<Output>;
+type KeyMethod<Input, Tables> = <Name extends keyof Tables>(
+  input: WithKey<Input, Tables, Name>,
+  ...rest: Rest<types.UpdateOutput<ItemOf<Tables, Name>>>
+) => DynamoRequest<types.UpdateOutput<ItemOf<Tables, Name>>>;
+type PageMethod<Input, Tables> = <Name extends keyof Tables>(
+  input: Named<Input, Name, IndexOf<Tables, Name>>,
+  ...rest: Rest<types.QueryOutput<ItemOf<Tables, Name>>>
+) => DynamoRequest<types.QueryOutput<ItemOf<Tables, Name>>>;
+
+interface TypedMethods<Tables> {
+  get<Name extends keyof Tables>(
+    input: TypedGetInput<Tables, Name>,
+    ...rest: Rest<types.GetOutput<ItemOf<Tables, Name>>>
+  ): DynamoRequest<types.GetOutput<ItemOf<Tables, Name>>>;
+  put<Name extends keyof Tables>(
+    input: WithItem<types.PutInput, Tables, Name>,
+    ...rest: Rest<types.PutOutput<ItemOf<Tables, Name>>>
+  ): DynamoRequest<types.PutOutput<ItemOf<Tables, Name>>>;
+  update: KeyMethod<types.UpdateInput, Tables>;
+  delete: KeyMethod<types.DeleteInput, Tables>;
+  query: PageMethod<types.QueryInput, Tables>;
+  scan: PageMethod<types.ScanInput, Tables>;
+  batchGet: Method<TypedBatchGetInput<Tables>, TypedBatchGetOutput<Tables>>;
+  batchWrite: Method<Narrowed<types.BatchWriteInput, { RequestItems: Writes<Tables> }>, BatchWriteOutput<Tables>>;
+  transactGet: Method<TransactGetInput<Tables>, types.TransactGetOutput<ItemOf<Tables, keyof Tables>>>;
+  transactWrite: Method<TransactWriteInput<Tables>, types.TransactWriteOutput>;
+  live<Name extends keyof Tables>(
+    query: TypedGetInput<Tables, Name>,
+    handler: LiveHandler<LiveItem<ItemOf<Tables, Name>>>,
+    failed?: LiveErrorHandler,
+  ): () => void;
+  live<Name extends keyof Tables>(
+    query: TypedQueryInput<Name, IndexOf<Tables, Name>>,
+    handler: LiveHandler<LiveItems<ItemOf<Tables, Name>>>,
+    failed?: LiveErrorHandler,
+  ): () => void;
+}
+
+/** A document client that checks table names, items and keys against `Tables`, and infers the type of results. */
+export interface TypedDocumentClient<Tables> extends Omit<DocumentClient, keyof TypedMethods<Tables>>, TypedMethods<Tables> {
+  /** Exists only as a type. It lets the hooks infer `Tables`. */
+  readonly '~tables': Tables;
+}

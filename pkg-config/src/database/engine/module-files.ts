@@ -1,0 +1,136 @@
+// Locates the module's files for the entry points. A bundler may have moved the code away from them, or removed `import.meta`. Test
+// runners that simulate a DOM run the browser entry in Node. Errors are thrown when the first database is opened, never while
+// the package is imported.
+
+import { isCore, isPageBuild } from '../../base/edition.js';
+import { ModuleLoadError } from '../../base/errors.js';
+import { isNode, nodeModule } from '../../base/node-modules.js';
+import { provideModule, SplitModule } from './module-source.js';
+
+type Address = URL | string;
+
+/**
+ * URLs written as `new URL('...', import.meta.url)`, the literal pattern that bundlers recognise. They are functions because that expression
+ * throws where there is no `import.meta`.
+ */
+export interface ModuleAddresses {
+  readonly whole: () => Address;
+  /** The split module, for Node and Bun, which can read a file synchronously during a call. Browsers ignore it. */
+  readonly parts?: Parts;
+  /** The URL of the entry point itself. */
+  readonly code: () => Address;
+}
+
+interface Parts {
+  readonly primary: () => Address;
+  readonly secondary: () => Address;
+  /** The remainder of the primary part, if that contains only the code to open a database and put the first items. */
+  readonly rest?: () => Address;
+}
+
+/** The module's file name, and the package's export path for it. */
+const FILE = isCore ? 'snowglobe_core_bg.wasm' : 'snowglobe_wasm_bg.wasm';
+const PUBLISHED = `snowglobe/${FILE}`;
+
+/** The directory of a CommonJS bundle. */
+declare const __dirname: string | undefined;
+
+let prefersWhole = false;
+
+/**
+ * Selects the whole module instead of its parts, unless those are loaded already. A persistent database runs code of all parts in each
+ * request, and calls between them are slow.
+ */
+export function preferWholeModule(): void {
+  if (!isPageBuild) prefersWhole = true;
+}
+
+/** Provides the module from its files. For entry points; applications call `provideModule`. */
+export function provideFiles(addresses: ModuleAddresses): void {
+  const { parts, whole, code } = addresses;
+  const beside = () => new URL(FILE, code());
+  provideModule(async () => {
+    if (!isNode()) return firstFound([whole, beside]);
+    const read = parts && ((prefersWhole && tryReadSync(whole)) || readParts(parts));
+    return read ?? firstFound([whole, beside, besideBundle, () => installed(code)]);
+  });
+}
+
+/** Needs Node 20.16. Compiling also blocks, and takes longer. Importing `node:fs` would load Node's streams, which costs 2 ms. */
+const readSync = (address: () => Address): ArrayBufferView => process.getBuiltinModule!('node:fs').readFileSync(address());
+
+function tryReadSync(address: () => Address): ArrayBufferView | undefined {
+  try {
+    return readSync(address);
+  } catch {
+    return undefined;
+  }
+}
+
+function readParts({ primary, secondary, rest }: Parts): SplitModule | undefined {
+  const first = tryReadSync(primary);
+  return first && new SplitModule(rest ? new SplitModule(first, () => readSync(rest)) : first, () => readSync(secondary));
+}
+
+function besideBundle(): string {
+  if (typeof __dirname !== 'string') throw new Error('not running as CommonJS');
+  return `${__dirname}/${FILE}`;
+}
+
+/** Resolves the installed package's file relative to the bundle, or else to the working directory. */
+async function installed(code: () => Address): Promise<string> {
+  const { createRequire } = await nodeModule('node:module');
+  const resolveFrom = (place: Address) => createRequire(place).resolve(PUBLISHED);
+  try {
+    return resolveFrom(typeof __dirname === 'string' ? `${__dirname}/` : code());
+  } catch {
+    return resolveFrom(`${process.cwd()}/`);
+  }
+}
+
+/** Loads the module from the first address that works. */
+async function firstFound(places: readonly (() => Address | Promise<Address>)[]): Promise<ArrayBufferView | Response> {
+  const failures: unknown[] = [];
+  for (const place of places) {
+    try {
+      return await moduleAt(await place());
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  // Report the first failure, because that address is the expected one.
+  const [first] = failures;
+  throw first instanceof ModuleLoadError ? first : notFound('the bundler did not emit its URL', first);
+}
+
+/**
+ * Loads the module from a URL, or from a path in Node.
+ *
+ * @throws ModuleLoadError that describes the failure and how to provide the module
+ */
+export async function moduleAt(address: Address): Promise<ArrayBufferView | Response> {
+  const text = String(address);
+  const isElsewhere = /^(?!file:)[a-z][a-z\d+.-]+:/i.test(text);
+  try {
+    if (isNode() && !isElsewhere) return await readFile(text);
+    const response = await fetch(address);
+    // Servers of single-page applications return their HTML page for unknown paths.
+    const isPage = response.headers.get('content-type')?.startsWith('text/html') === true;
+    if (response.ok && !isPage) return response;
+    throw new Error(isPage ? `${text} is an HTML page` : `${text} returned HTTP ${response.status}`);
+  } catch (cause) {
+    throw notFound((cause as Error).message, cause);
+  }
+}
+
+async function readFile(place: string): Promise<ArrayBufferView> {
+  const [files, { fileURLToPath }] = await Promise.all([nodeModule('node:fs/promises'), nodeModule('node:url')]);
+  return files.readFile(place.startsWith('file:') ? fileURLToPath(place) : place);
+}
+
+function notFound(reason: string, cause: unknown): ModuleLoadError {
+  return new ModuleLoadError(
+    `The wasm module of snowglobe was not found: ${reason}. After a network or server failure, open the database again. A Content-Security-Policy must allow the request: connect-src 'self'. Otherwise copy the package's ${PUBLISHED} next to the bundle, or call provideModule(() => '/path/to/module.wasm') before opening the first database`,
+    cause,
+  );
+}

@@ -1,0 +1,58 @@
+// The application's schema version: the option `version` of `Snowglobe.open()`.
+//
+// It is stored as the name of a stream subscription on a reserved source. That puts it in the journal, so it is committed in order with the
+// upgrade's writes, fenced and encrypted like them, and preserved by releases that do not know it.
+import { StorageError } from '../../base/storage-error.js';
+import type { Engine } from './engine.js';
+
+/** Neither is a table name or an ARN. */
+const VERSION = '#version';
+const UPGRADE = '#upgrade';
+
+/** The version that earlier releases read during an incomplete upgrade, so that they reject every `version` as too old. */
+export const INCOMPLETE = Number.POSITIVE_INFINITY;
+
+export interface SchemaState {
+  /** The version of the last complete upgrade, or 0. */
+  readonly version: number;
+  /** The highest version whose upgrade has changed the data, and so the lowest that may open it. */
+  readonly target: number;
+}
+
+export const isIncomplete = ({ version, target }: SchemaState): boolean => target > version;
+
+const namesOf = (engine: Engine, source: string): string[] => engine.subscriptions('list', source, '', [], []);
+
+export const schemaState = (engine: Engine): SchemaState => parseSchemaState((source) => namesOf(engine, source));
+
+/** `names` returns the names of a source's subscriptions. */
+export function parseSchemaState(names: (source: string) => string[]): SchemaState {
+  const [stored = '0'] = names(VERSION);
+  const [name = stored] = Number(stored) === INCOMPLETE ? names(UPGRADE) : [];
+  const [version = 0, target = version] = name.split('-').map(Number);
+  return { version, target };
+}
+
+export const schemaVersion = (engine: Engine): number => schemaState(engine).version;
+
+/** The removals and the additions are in the same commit batch. */
+export function setSchemaState(engine: Engine, state: SchemaState): void {
+  for (const source of [VERSION, UPGRADE]) {
+    for (const name of namesOf(engine, source)) engine.subscriptions('remove', source, name, [], []);
+  }
+  const add = (source: string, name: string | number) => engine.subscriptions('open', source, String(name), [], []);
+  if (isIncomplete(state)) {
+    add(VERSION, INCOMPLETE);
+    add(UPGRADE, `${state.version}-${state.target}`);
+  } else if (state.version > 0) add(VERSION, state.version);
+}
+
+export const newerVersionError = (database: string, stored: SchemaState, requested: number): StorageError =>
+  Object.assign(
+    new StorageError(
+      'newer',
+      `the database "${database}" has ${isIncomplete(stored) ? 'an incomplete upgrade to ' : ''}version ${stored.target}, so it cannot be opened with version ${requested}: use the latest release of the application`,
+    ),
+    // A page whose worker has restarted reports it as a `versionchange`.
+    { newVersion: stored.target },
+  );

@@ -1,0 +1,977 @@
+// The local backend: one engine in this thread. It executes requests in place, holds each response until the storage has what it shows,
+// and advances time for requests that wait. It accepts no more requests once it is closed or superseded, or the engine has trapped.
+
+import { withCause } from '../../base/cause.js';
+import type { Clock } from '../../base/clock.js';
+import { Decoder } from '../../base/codec/decoder.js';
+import { BUFFER_BYTES_KEPT } from '../../base/codec/host-buffers.js';
+import { MemoryWindow } from '../../base/codec/memory.js';
+import { failed } from '../../base/deferred.js';
+import { isCore } from '../../base/edition.js';
+import {
+  DatabaseClosedError,
+  type DynamoDBServiceException,
+  EngineFailedError,
+  isTrap,
+  serviceException,
+} from '../../base/errors.js';
+import { elapsedMs, hostMicrotask } from '../../base/host-timers.js';
+import { StorageError } from '../../base/storage-error.js';
+import { endPause, hasSlices } from '../../base/time-slice.js';
+import {
+  Backend,
+  type EncodedRequest,
+  type EncodedResponse,
+  type EventLog,
+  type RequestId,
+  type RequestIds,
+  type ResponseReader,
+  type StorageState,
+  type Subscriber,
+} from './backend.js';
+import type { ControlName } from './control.js';
+import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
+import { type Loader, loaders, type ReadRound } from './loader.js';
+import { Pending } from './pending.js';
+import { type ReplicaOwner, SYNC_STATUS } from './replica-hooks.js';
+import type { ResponseKind, SessionPersistence } from './session-persistence.js';
+import { SliceQueue } from './slice-queue.js';
+import type { StoredEngine } from './stored-format.js';
+import { Subscribers } from './subscribers.js';
+
+/** Interrupts the work of a session whose engine is no longer the database: another tab has taken over, or the engine was evicted. */
+export class SupersededError extends Error {
+  /** @param giveUp produces the outcome of a request that cannot be retried, if there is a more specific one than this error. Its
+   * argument replaces the error of the storage. */
+  constructor(
+    message: string,
+    readonly mayHaveWritten = true,
+    readonly giveUp?: (failure?: DynamoDBServiceException) => unknown,
+  ) {
+    super(message);
+  }
+}
+
+/** A request whose response cannot be returned synchronously. */
+interface Execution<Result> {
+  readonly operation: number;
+  readonly length: number;
+  readonly reader: ResponseReader<Result>;
+  readonly id: RequestId | undefined;
+  /** On the scale of `elapsedMs()`. */
+  readonly startedAt: number;
+  /** A read whose response cannot be confirmed is retried once, and then sees the stored state. */
+  readonly mayRetry: boolean;
+  /** The copy for that retry. */
+  bytes: Uint8Array | undefined;
+  /** Set if another shard may have executed it as a write, whatever the response says. It is never executed again. */
+  isForwarded?: boolean;
+  /** Set if the response is that of an earlier write, from the deduplication cache. */
+  readonly isReplay?: boolean;
+}
+
+interface HeldResponse<Result> {
+  readonly result: Result;
+  readonly error: DynamoDBServiceException | undefined;
+  readonly isWrite: boolean;
+  readonly mayHaveWritten: boolean;
+  readonly order: number;
+}
+
+interface Waiter {
+  readonly order: number;
+  /** Runs while the registers describe the response. */
+  complete(): void;
+  fail(error: unknown): void;
+}
+
+/** Stands for an HTTP exchange in place of an operation number. */
+const EXCHANGE = -1;
+/** The engine rejects it with UnknownOperationException. */
+const UNKNOWN = Number.MAX_SAFE_INTEGER;
+
+/** Marks a closed session. A stack trace for each would take a third of the time to fork and close. */
+const CLOSED = new DatabaseClosedError();
+
+/** State shared by the sessions of one wasm instance. */
+const instances = new WeakMap<object, { readonly window: MemoryWindow; readonly numbers: Map<string, number> }>();
+
+function instanceOf({ memory, operations }: EngineModule) {
+  if (!instances.has(memory)) {
+    const numbers = new Map(operations().map((name, number) => [name, number]));
+    instances.set(memory, { window: new MemoryWindow(memory), numbers });
+  }
+  return instances.get(memory)!;
+}
+
+/** @deprecated Internal, and not part of the API. Use the methods of `Snowglobe`. */
+export class Session extends Backend implements EncodedResponse {
+  private readonly registers: number;
+  /** Whether SuccessfulRequestLatency is measured. On any other clock than the real one, it is simulated. */
+  private readonly isTimed: boolean;
+  private readonly errorDecoder: Decoder;
+  private readonly numbers: Map<string, number>;
+  private readonly waiting = new Map<number, Waiter>();
+  private onIdle: (() => void) | undefined;
+  /** Resolved at the end of the next tick. A virtual clock advances while there are any. */
+  private tickWaiters: (() => void)[] = [];
+  private readonly sleepers = new Set<{ until: number; wake: () => void }>();
+  /** The deadline that was last scheduled while nothing waited for it. */
+  private idleDeadline = Number.NaN;
+  /** The offset from the callers' clock that the engine knows. */
+  private aheadSeconds = 0;
+  /** The storage's fault when it last settled. */
+  private fault: string | undefined;
+  private jobs = 0;
+  /** Set if the engine has stored rows. */
+  readonly loader: Loader | undefined;
+  private defersLoads = false;
+  private rounds = 0;
+  /** Whether a write waits for the storage's budgets. */
+  private isHolding = false;
+  /** Resolved when no job is waiting for blocks. */
+  private readonly jobWaiters: (() => void)[] = [];
+  /** Requests are numbered in the order in which they reach the engine. */
+  lastOrder = 0;
+  /** The latest write that was acknowledged after its commit. */
+  private acknowledgedOrder = 0;
+  /** The responses that wait for the storage, and have not been aborted. */
+  private readonly heldResponses = new Set<object>();
+  private onReleased: (() => void) | undefined;
+  private held: Promise<void> | undefined;
+  /** Runs at `close()`, while the storage is still readable. It must not reject. */
+  beforeClose: (() => Promise<void>) | undefined;
+  /** Set in browsers, or by `holdCalls`. On any other clock than the real one, the order of events must not depend on elapsed time. */
+  queue: SliceQueue | undefined;
+  /** Set by `openReplica()`. */
+  replica: ReplicaOwner | undefined;
+  /** Created by the first live query. */
+  subscribers: Subscribers | undefined;
+  /** Called when exports or imports wait for the host. */
+  onTransfer: (() => void) | undefined;
+  /** Called when a backup job waits for the host. */
+  onBackupJob: (() => void) | undefined;
+  /** Called when the engine has trapped. */
+  onFailure: ((failure: Error) => void) | undefined;
+  /** Called by {@link isOpen}, so that the session of an engine that was evicted without notice is superseded in time. */
+  revalidate: (() => void) | undefined;
+  /** Set if the engine is a shard of a spread database, and can forward requests. */
+  isShard = false;
+  /** Returns what the response to a write has to wait for besides the storage, if anything. */
+  afterWrite: (() => Promise<void> | undefined) | undefined;
+
+  constructor(
+    readonly engine: Engine,
+    readonly module: EngineModule,
+    clock: Clock,
+    ids: RequestIds,
+    readonly persistence?: SessionPersistence,
+  ) {
+    const { window, numbers } = instanceOf(module);
+    super(window, clock, ids);
+    if (persistence !== undefined) {
+      persistence.onTrap = (cause) => void this.fail(cause);
+      persistence.onSettled = () => this.storageSettled();
+      persistence.onResume = () => {
+        this.resume(() => true);
+        this.onIdle?.();
+      };
+      void persistence.cleanUp?.();
+    }
+    this.loader = loaders.get(engine);
+    this.registers = engine.registers();
+    this.errorDecoder = new Decoder(window, 'json');
+    this.numbers = numbers;
+    if (hasSlices && clock.isReal) this.queue = new SliceQueue();
+    this.isTimed = !isCore && clock.isReal === true;
+    if (!isCore && this.isTimed) engine.measureLatency();
+  }
+
+  get session(): Session {
+    return this;
+  }
+
+  onSession(configure: (session: Session) => void): void {
+    configure(this);
+  }
+
+  override get isOpen(): boolean {
+    this.revalidate?.();
+    return this.rejection === undefined;
+  }
+
+  get isSuperseded(): boolean {
+    return this.rejection instanceof SupersededError;
+  }
+
+  private register(word: number): number {
+    return this.window.word(this.registers + word * 4);
+  }
+
+  // The registers, which describe the engine's last response.
+
+  get address(): number {
+    return this.register(Register.Address);
+  }
+
+  get length(): number {
+    return this.register(Register.Length);
+  }
+
+  get ticket(): number {
+    return this.register(Register.Ticket);
+  }
+
+  get status(): number {
+    return this.register(Register.Status);
+  }
+
+  get recordCount(): number {
+    return this.register(Register.Recorded);
+  }
+
+  get eventCount(): number {
+    return this.register(Register.Noted);
+  }
+
+  get hasShardWork(): boolean {
+    return (this.register(Register.Timed) & Flag.Shard) !== 0;
+  }
+
+  /** Decodes the last response, which is an error. */
+  readError(): DynamoDBServiceException {
+    const { name, message, status, ...members } = this.errorDecoder.decodeTree(this.address) as {
+      name: string;
+      message?: string;
+      status: number;
+    };
+    const failure = { name, status, metadata: this.metadata(status), members };
+    const error = serviceException(message === undefined ? failure : { ...failure, message });
+    if (message?.startsWith('The storage is full.')) return withCause(error, new StorageError('full', message));
+    const isUnreadable = status === 500 && this.loader !== undefined && this.engine.isUnreadable();
+    const cause = status === 503 ? this.storageState()?.error : isUnreadable ? this.loader?.latestFailure : undefined;
+    return cause === undefined ? error : withCause(error, cause);
+  }
+
+  requestBuffer(capacity: number): void {
+    try {
+      this.base = this.engine.requestBuffer(capacity);
+    } catch (error) {
+      throw this.fail(error);
+    }
+    this.limit = this.base === 0 ? 0 : this.base + capacity;
+    if (this.base === 0) throw this.readError();
+  }
+
+  /** Copies a request into the request area, and returns its length. */
+  writeRequest(bytes: Uint8Array): number {
+    this.check();
+    if (bytes.length > this.limit - this.base) this.requestBuffer(bytes.length);
+    this.window.current().set(bytes, this.base);
+    return bytes.length;
+  }
+
+  operationNumber(name: string): number | undefined {
+    return this.numbers.get(name);
+  }
+
+  call<Result>(
+    { name, number }: { readonly name?: string; readonly number: number | undefined },
+    length: number,
+    reader: ResponseReader<Result>,
+  ): Result | Pending<Result> {
+    if (this.queue?.isBlocked) return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
+    const operation = number ?? UNKNOWN;
+    const startedAt = this.startTime();
+    const status = this.run(operation, length);
+    if (status === Status.Done && this.persistence === undefined) {
+      this.countLatency(startedAt);
+      return reader.read(this);
+    }
+    return this.respond(status, { operation, length, reader, startedAt, id: undefined, mayRetry: true, bytes: undefined });
+  }
+
+  exchange<Result>(length: number, reader: ResponseReader<Result>): Result | Pending<Result> {
+    return this.call({ number: EXCHANGE }, length, reader);
+  }
+
+  execute<Result>(
+    request: EncodedRequest,
+    reader: ResponseReader<Result>,
+    startedAt = this.startTime(),
+    onStart?: () => void,
+  ): Result | Pending<Result> {
+    if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt, onStart));
+    onStart?.();
+    const { operation: name, bytes, id } = request;
+    if (!isCore && reader.onUnits !== undefined) this.use((engine) => engine.measureUnits());
+    const operation = name === undefined ? EXCHANGE : (this.numbers.get(name) ?? UNKNOWN);
+    const execution = { operation, length: bytes.length, reader, startedAt, id, mayRetry: true, bytes };
+    const cached = id?.isRetry ? this.useStored((engine) => engine.keptAnswer(id.client, id.number)) : undefined;
+    if (cached !== undefined) return this.respond(cached, { ...execution, id: undefined, mayRetry: false, isReplay: true });
+    return this.respond(this.runCopy(operation, bytes), execution);
+  }
+
+  /** Executes an operation that has a number and no name. It is not retried. */
+  executeOnce<Result>(operation: number, bytes: Uint8Array, reader: ResponseReader<Result>): Result | Pending<Result> {
+    const execution = {
+      operation,
+      length: bytes.length,
+      reader,
+      startedAt: this.startTime(),
+      id: undefined,
+      mayRetry: false,
+      bytes,
+    };
+    return this.respond(this.runCopy(operation, bytes), execution);
+  }
+
+  /** Many engines may share the memory, so none keeps the area of a large request. */
+  private runCopy(operation: number, bytes: Uint8Array): number {
+    return this.run(operation, this.writeRequest(bytes), bytes.length > BUFFER_BYTES_KEPT);
+  }
+
+  /** Executes the request in the request area, and returns a {@link Status}. */
+  private run(operation: number, length: number, releasesArea = false): number {
+    const now = this.now();
+    const callersNow = operation === EXCHANGE ? this.clock.callersNow() : 0;
+    try {
+      const status =
+        operation === EXCHANGE ? this.engine.exchange(length, now, callersNow) : this.engine.call(operation, length, now);
+      if (releasesArea) {
+        this.engine.releaseRequest();
+        this.base = this.limit = 0;
+      }
+      this.afterCall();
+      return status;
+    } catch (error) {
+      throw this.fail(error);
+    }
+  }
+
+  /** Turns the response that the registers describe into the request's outcome. It has no closures, whose scope each call would allocate. */
+  private respond<Result>(status: number, execution: Execution<Result>, order = ++this.lastOrder): Result | Pending<Result> {
+    const { reader, id } = execution;
+    const isWrite = this.register(Register.IsWrite) !== 0;
+    if (id !== undefined && isWrite) this.cacheResponse(id);
+    if (status === Status.Pending) return this.respondLater(execution, isWrite, order);
+    if (!isCore) reader.onUnits?.(this.engine.consumedUnits());
+    const error = status === Status.Failed ? this.readError() : undefined;
+    const result = (error ?? reader.read(this)) as Result;
+    // With a storage, the result outlives the next call, so it is a copy.
+    const isCopied = this.persistence !== undefined && this.rejection === undefined;
+    if (isCopied && this.length > BUFFER_BYTES_KEPT) this.engine.releaseResponse();
+    const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
+    const isUnreadable = error === undefined ? reader.isUnreadable?.(result) : this.loader && this.engine.isUnreadable();
+    const stored =
+      reader.skipsStorage || (isUnreadable && this.isReadOutage)
+        ? undefined
+        : this.whenStored(mayHaveWritten ? 'write' : 'read', order);
+    if (stored !== undefined) return this.hold(stored, execution, { result, error, isWrite, mayHaveWritten, order });
+    this.countLatency(execution.startedAt);
+    if (error !== undefined) throw error;
+    return result;
+  }
+
+  private startTime(): number {
+    return !isCore && this.isTimed ? elapsedMs() : 0;
+  }
+
+  /** Counts the last response in SuccessfulRequestLatency. The engine ignores one that is an error. */
+  private countLatency(startedAt: number): void {
+    if (isCore || !this.isTimed || this.rejection !== undefined) return;
+    try {
+      this.engine.settleReceipt(elapsedMs() - startedAt);
+    } catch (error) {
+      throw this.fail(error);
+    }
+  }
+
+  private cacheResponse(id: RequestId): void {
+    this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
+  }
+
+  private respondLater<Result>(execution: Execution<Result>, isWrite: boolean, order: number): Pending<Result> {
+    if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
+    if (this.isShard) execution.isForwarded = !this.module.isRead(execution.operation);
+    return this.whenComplete(() => this.respond(this.status, execution, order), execution.isForwarded ?? isWrite, order);
+  }
+
+  /** Holds a response until the storage has confirmed it. */
+  private hold<Result>(stored: Promise<void>, execution: Execution<Result>, response: HeldResponse<Result>): Pending<Result> {
+    const { result, error, isWrite, mayHaveWritten, order } = response;
+    const { reader } = execution;
+    const isForwarded = execution.isForwarded === true;
+    const mayRetry = execution.mayRetry && !isWrite && !isForwarded;
+    if (mayRetry) execution.bytes ??= this.copyRequest(execution.length);
+    const unconfirmed = (cause: unknown): Result | Pending<Result> => {
+      const isInDoubt = isWrite || isForwarded || execution.isReplay;
+      const giveUp = (failure = isInDoubt ? this.notStored(cause) : this.unavailable(cause)): Result => {
+        if (error !== undefined || reader.unconfirmed === undefined) throw failure;
+        return reader.unconfirmed(result, failure);
+      };
+      if (this.isSuperseded) throw new SupersededError(this.rejection!.message, mayHaveWritten || isForwarded, giveUp);
+      // A retry would see a write that was called later.
+      if (!mayRetry || order < this.acknowledgedOrder) return giveUp();
+      return this.respond(this.runCopy(execution.operation, execution.bytes!), { ...execution, mayRetry: false });
+    };
+    const pending = new Pending<Result>();
+    const release = (): void => {
+      this.heldResponses.delete(pending);
+      if (this.heldResponses.size === 0) this.onReleased?.();
+    };
+    if (!isCore && this.isTimed && this.rejection === undefined) {
+      this.engine.holdReceipt(order);
+      const count = (ms: number) => this.isOpen && this.use((engine) => engine.releaseReceipt(order, ms));
+      // After a trap, `use` has failed the session.
+      stored
+        .then(
+          () => count(elapsedMs() - execution.startedAt),
+          () => count(Number.NaN),
+        )
+        .catch(() => {});
+    }
+    this.heldResponses.add(pending);
+    pending.onCancel = release;
+    stored.then(
+      () => {
+        if (mayHaveWritten) this.acknowledgedOrder = order;
+        if (error === undefined) pending.resolve(result);
+        else pending.reject(error);
+        release();
+      },
+      (cause) => {
+        // An aborted request is not retried.
+        if (this.heldResponses.has(pending)) pending.adopt(() => unconfirmed(cause));
+        release();
+      },
+    );
+    return pending;
+  }
+
+  /** Waits until the engine completes the last request. `read` runs while the registers describe the response. */
+  private whenComplete<Result>(
+    read: () => Result | Pending<Result>,
+    mayWrite = true,
+    order = ++this.lastOrder,
+  ): Pending<Result> {
+    const { ticket } = this;
+    const pending = new Pending<Result>();
+    // The next engine can repeat a read that was waiting for blocks. A tab still has its engine, which knows if a write has not started.
+    const hadNoEffect = (): boolean => !mayWrite || (this.queue !== undefined && this.engine.cancel(ticket));
+    const fail = (error: unknown): void =>
+      pending.reject(error instanceof SupersededError && hadNoEffect() ? new SupersededError(error.message, false) : error);
+    this.waiting.set(ticket, { order, complete: () => pending.adopt(read), fail });
+    pending.onCancel = () => {
+      if (!this.waiting.delete(ticket)) return;
+      const cancel = () => this.resume(() => this.engine.cancel(ticket));
+      // A listener may abort a request within a tick.
+      if (this.isLoading || this.isHolding) hostMicrotask(this.defersLoads ? () => this.withoutLoads(cancel) : cancel);
+      if (this.waiting.size === 0) this.onIdle?.();
+    };
+    this.schedule();
+    return pending;
+  }
+
+  /** Puts the item of one line of a bulk operation. Returns its error, or a promise of that. */
+  putLine(id: string, line: Uint8Array): DynamoDBServiceException | undefined | Promise<unknown> {
+    this.check();
+    const now = this.now();
+    try {
+      this.engine.putLine(id, line, now);
+      this.afterCall();
+    } catch (error) {
+      throw this.fail(error);
+    }
+    const read = () => (this.status === Status.Done ? undefined : this.readError());
+    if (this.status !== Status.Pending) return read();
+    return new Promise((resolve) => this.whenComplete(read).listen(resolve, resolve));
+  }
+
+  subscribe(operation: string, request: Uint8Array, subscriber: Subscriber): () => void {
+    if (operation === SYNC_STATUS && this.replica) return this.replica.subscribe(subscriber);
+    if (this.queue?.isBlocked) {
+      let close: (() => void) | undefined;
+      const opened = this.queue.add(() => this.subscribe(operation, request, subscriber));
+      opened.listen(
+        (closeQuery) => (close = closeQuery),
+        (error) => error !== CLOSED && subscriber.fail(error),
+      );
+      return () => (close === undefined ? opened.cancel(CLOSED) : close());
+    }
+    this.subscribers ??= new Subscribers(this);
+    return this.subscribers.open(this.numbers.get(operation) ?? UNKNOWN, request, subscriber);
+  }
+
+  control<Result>(name: ControlName, _args: readonly unknown[], run: (session: Session) => Result): Result {
+    // Only the methods of `database` are asynchronous.
+    if (!name.startsWith('database.')) this.runQueue();
+    else if (this.queue?.isBlocked) return this.queue.add(() => run(this)).promise() as Result;
+    return run(this);
+  }
+
+  /** Queues new calls until `work` has ended, which must have a deadline. */
+  holdCalls(work: Promise<void>): void {
+    if (this.clock.isReal) this.queue ??= new SliceQueue();
+    this.queue?.yieldTo(work);
+  }
+
+  /** Runs the calls that wait for a time slice, unless the request area is in use. */
+  runQueue(): void {
+    if (!this.busy) this.queue?.runAll();
+  }
+
+  /** Calls the engine. A trap fails the session; any other error is the caller's. */
+  use<Result>(use: (engine: Engine) => Result): Result {
+    this.check();
+    try {
+      return use(this.engine);
+    } catch (error) {
+      throw isTrap(error) ? this.fail(error) : error;
+    }
+  }
+
+  /** Also works while the session drains, because requests still complete then. */
+  private useStored<Result>(use: (engine: StoredEngine) => Result): Result {
+    if (this.hasFailed || this.isSuperseded) throw this.rejection;
+    try {
+      return use(this.engine as Engine & StoredEngine);
+    } catch (error) {
+      throw this.fail(error);
+    }
+  }
+
+  /** Like {@link use}, after everything that is due has happened. */
+  inspect<Result>(read: (engine: Engine) => Result): Result {
+    this.check();
+    this.tick();
+    return this.use(read);
+  }
+
+  /** Like {@link inspect}, for a change: afterwards it completes the requests that the change has unblocked, and reschedules the clock. */
+  change<Result>(change: (engine: Engine) => Result): Result {
+    const result = this.inspect(change);
+    this.tick();
+    return result;
+  }
+
+  /** Reports the result of the host's work. It never throws, and also works while the session drains. */
+  completeWith(report: (engine: Engine) => void): void {
+    this.resume(() => report(this.engine));
+  }
+
+  eventLog(after: number): EventLog {
+    return this.hasFailed ? { noted: after, notes: [] } : (this.engine.trace(after) as EventLog);
+  }
+
+  get hasWaitingRequests(): boolean {
+    return this.waiting.size > 0;
+  }
+
+  /** Whether a request up to this order is still waiting in the engine. */
+  isWaitingThrough(order: number): boolean {
+    const [first] = this.waiting.values();
+    return first !== undefined && first.order <= order;
+  }
+
+  /** Whether a request may be partly executed. */
+  get isMidWrite(): boolean {
+    return this.useStored(() => this.engine.isMidWrite());
+  }
+
+  /** Whether anything in the engine is waiting for the storage: for blocks, or for its budgets. */
+  get isLoading(): boolean {
+    return this.rounds > 0 || (this.isHolding && this.waiting.size > 0);
+  }
+
+  /** The number of requests that wait in the engine, plus the jobs of {@link track}. */
+  get unfinished(): number {
+    return this.waiting.size + this.jobs;
+  }
+
+  /** Counts a job of the host, such as an export, as unfinished while it runs. */
+  async track(job: Promise<unknown>): Promise<void> {
+    this.jobs += 1;
+    this.notify();
+    try {
+      await job;
+    } finally {
+      this.jobs -= 1;
+      if (this.isOpen) this.notify();
+    }
+  }
+
+  storageState(): StorageState | undefined {
+    return this.persistence?.state();
+  }
+
+  /** Resolves once all state that a response can reveal is stored. It rejects if the response must not be sent. */
+  whenStored(kind: ResponseKind, order?: number): Promise<void> | undefined {
+    if (this.persistence === undefined || this.hasFailed) return undefined;
+    let stored: Promise<void> | undefined;
+    try {
+      stored = this.persistence.whenStored(kind, order);
+    } catch (error) {
+      return failed(this.fail(error));
+    }
+    const also = kind === 'write' ? this.afterWrite?.() : undefined;
+    return also === undefined ? stored : Promise.all([stored, also]).then(() => {});
+  }
+
+  /** Whether the storage itself has failed the last unreadable block. Such an error shows no data, whereas a missing block may show a takeover. */
+  private get isReadOutage(): boolean {
+    const { reason = 'failed' } = Object(this.loader?.latestFailure) as { reason?: unknown };
+    return reason === 'failed' && this.storageState()?.isTaken !== true;
+  }
+
+  get isStorageFailing(): boolean {
+    return this.fault !== undefined && this.rejection === undefined;
+  }
+
+  /** Resolves when the storage stops failing: with true if the unstored changes were stored, with false if they were abandoned. */
+  whenRecovered(): Promise<boolean> {
+    if (!this.isStorageFailing) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const unwatch = this.onChange(() => {
+        if (this.isStorageFailing) return;
+        unwatch();
+        resolve(this.fault === undefined);
+      });
+    });
+  }
+
+  private storageSettled(): void {
+    if (this.isSuperseded) return;
+    const { fault, error, isTaken } = this.persistence!.state();
+    const hasChanged = fault !== this.fault;
+    this.fault = fault;
+    if (isTaken === true) this.subscribers?.closeAll(this.unavailable(error));
+    // Readers see another state now. The tick updates the registers, which wakes stream subscriptions.
+    if (hasChanged) this.tickInBackground();
+    else this.notify();
+    // TTL sweeps may have paused for this commit.
+    if (this.rejection === undefined && this.engine.hasPostponed()) this.schedule();
+  }
+
+  /** The error for a write that could not be stored. */
+  private notStored(cause: unknown): DynamoDBServiceException {
+    return this.storageFailure('InternalServerError', 500, 'The change may be lost, because it could not be stored', cause);
+  }
+
+  /** The error for a request that changed nothing, and whose response could not be confirmed. */
+  unavailable(cause: unknown): DynamoDBServiceException {
+    return this.storageFailure('ServiceUnavailable', 503, 'The storage cannot confirm that the response is current', cause);
+  }
+
+  private storageFailure(name: string, status: number, summary: string, cause: unknown): DynamoDBServiceException {
+    return withCause(this.serviceError(name, status, `${summary}: ${cause instanceof Error ? cause.message : cause}`), cause);
+  }
+
+  async flush(): Promise<void> {
+    this.check();
+    if (this.queue?.isBlocked) return this.queue.add(() => this.flush()).promise();
+    const earlier = this.whenExecuted();
+    if (earlier !== undefined) await earlier;
+    await this.persistence?.save();
+  }
+
+  /** Resolves once the earlier writes have been executed; undefined if they have. */
+  whenExecuted(): Promise<void> | undefined {
+    const earlier = this.isOpen && this.inOrder(() => {});
+    return earlier instanceof Pending ? earlier.promise() : undefined;
+  }
+
+  /** Calls `run` after the earlier writes have been executed, and before the later ones are. */
+  inOrder<Result>(run: () => Result): Result | Pending<Result> {
+    return this.loader !== undefined && this.use((engine) => engine.marker()) === Status.Pending
+      ? this.whenComplete(run)
+      : run();
+  }
+
+  /** Resolves once no backfill or TTL sweep is waiting for blocks; undefined if none is. */
+  whenJobsLoaded(): Promise<void> | undefined {
+    if (!this.isLoading || !this.use((engine) => engine.isJobLoading())) return undefined;
+    return new Promise((resolve) => this.jobWaiters.push(resolve));
+  }
+
+  /** Repeats a call of the engine for as long as it returns undefined because it needs blocks. */
+  async useLoaded<Result>(use: (engine: Engine) => Result | undefined): Promise<Result> {
+    return this.loader === undefined ? this.use(use)! : this.loader.until(() => this.use(use));
+  }
+
+  /** Runs a job that reads the storage. `close()` waits for it. */
+  holdStorage<Result>(job: () => Promise<Result>): Promise<Result> {
+    const result = job();
+    if (this.loader !== undefined) this.held = Promise.allSettled([this.held, result]).then(() => {});
+    return result;
+  }
+
+  /** Leaves the rounds that `call` causes to a later call of {@link loadBlocks}. */
+  withoutLoads<Result>(call: () => Result): Result {
+    const { defersLoads } = this;
+    this.defersLoads = true;
+    try {
+      return call();
+    } finally {
+      this.defersLoads = defersLoads;
+    }
+  }
+
+  /** Starts the rounds that the engine has requested, if any. */
+  loadBlocks(): void {
+    if ((this.register(Register.Timed) & Flag.NeedsBlocks) === 0 || this.loader === undefined || this.defersLoads) return;
+    for (let round = this.engine.nextRound(); round !== undefined; round = this.engine.nextRound()) this.load(round);
+  }
+
+  private load(round: ReadRound): void {
+    this.rounds += 1;
+    const retry = (): void => {
+      this.rounds -= 1;
+      this.resume(() => this.engine.resumeReads(round));
+      this.onIdle?.();
+    };
+    const fail = (error: unknown): void => {
+      this.rounds -= 1;
+      if (isTrap(error)) this.fail(error);
+      this.onIdle?.();
+    };
+    void this.loader!.load(round, { retry, fail });
+  }
+
+  /** Makes a call that may unblock queued requests, and completes those. */
+  private resume(unblock: () => unknown): void {
+    const isStopped = (): boolean =>
+      this.hasFailed || this.isSuperseded || (this.rejection !== undefined && this.waiting.size === 0);
+    if (this.queue !== undefined && this.waiting.size > 1) endPause();
+    try {
+      let isPaused = !isStopped() && unblock() !== false;
+      while (isPaused && !isStopped()) {
+        isPaused = this.engine.runQueued();
+        if (this.jobWaiters.length > 0 && !this.engine.isJobLoading()) this.wakeJobWaiters();
+        this.tickInBackground();
+      }
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  private wakeJobWaiters(): void {
+    for (const wake of this.jobWaiters.splice(0)) wake();
+  }
+
+  /** The time for the next engine call. It is read outside the handler for traps: an error of a clock function is no engine failure. */
+  private now(): number {
+    const now = this.clock.now();
+    const { aheadSeconds, callersUntilSeconds } = this.clock;
+    if (aheadSeconds !== this.aheadSeconds) {
+      this.engine.setCallersClock(callersUntilSeconds, aheadSeconds);
+      this.aheadSeconds = aheadSeconds;
+    }
+    return now;
+  }
+
+  private afterCall(): void {
+    const timed = this.register(Register.Timed);
+    if (timed !== 0) {
+      this.attendStorage(timed);
+      this.schedule();
+      this.loadBlocks();
+      if ((timed & Flag.Transfer) !== 0) this.onTransfer?.();
+    }
+    this.persistence?.touch((timed & Flag.NeedsCheckpoint) !== 0);
+    if (this.watchers.size > 0) this.notify();
+  }
+
+  /** Sets the TTL timer without a request. Overdue items are deleted in the next tick, so that the caller can subscribe to a stream first. */
+  resumeTtl(): void {
+    if (this.isOpen && !Number.isNaN(this.use((engine) => engine.sweep()))) this.schedule();
+  }
+
+  private attendStorage(flags: number): void {
+    this.isHolding = (flags & Flag.Holding) !== 0;
+    if (this.isHolding) this.persistence?.wake?.();
+    if ((flags & Flag.NeedsCleanup) !== 0) void this.persistence?.cleanUp?.();
+    if ((flags & Flag.BackupJob) !== 0) this.onBackupJob?.();
+  }
+
+  /** Resolves after the next event that is due. */
+  nextTick(): Promise<void> {
+    return new Promise((resolve) => {
+      this.tickWaiters.push(resolve);
+      this.schedule();
+    });
+  }
+
+  /** Resolves at a time of the database, or when the session ends. A virtual clock advances once the application is idle. */
+  sleepUntil(until: number): Promise<void> {
+    return new Promise((wake) => {
+      this.sleepers.add({ until, wake });
+      this.schedule();
+    });
+  }
+
+  /** Sets the clock's timer to the next event. */
+  private schedule(): void {
+    let deadline = this.engine.nextDeadline();
+    // A virtual clock must not advance for a write that waits for the storage.
+    const isAwaited = (this.waiting.size > 0 && (!this.isHolding || this.engine.isMidWrite())) || this.tickWaiters.length > 0;
+    const isNeeded = isAwaited || this.sleepers.size > 0;
+    // The timer for background work stays set between requests.
+    if (!isNeeded && deadline === this.idleDeadline) return;
+    this.idleDeadline = isNeeded ? Number.NaN : deadline;
+    for (const { until } of this.sleepers) if (!(deadline <= until)) deadline = until;
+    if (Number.isNaN(deadline)) this.clock.cancel();
+    else this.clock.schedule(deadline, isNeeded, () => this.tickInBackground(), !isAwaited);
+  }
+
+  private wakeSleepers(now: number): void {
+    for (const sleeper of [...this.sleepers]) {
+      if (sleeper.until > now) continue;
+      this.sleepers.delete(sleeper);
+      sleeper.wake();
+    }
+  }
+
+  /** Advances a virtual clock to `time`. It stops at each event on the way, so that the event happens at its own time. */
+  advanceTo(time: number): void {
+    for (;;) {
+      const deadline = this.use((engine) => engine.nextDeadline());
+      // Also true for NaN, which means that no event is scheduled.
+      if (!(deadline <= time)) break;
+      const before = this.clock.now();
+      this.clock.advanceTo(deadline);
+      this.tick();
+      this.check();
+      // An event that stays due must not stop the clock.
+      if (this.engine.nextDeadline() <= deadline && before === this.clock.now()) break;
+    }
+    this.clock.advanceTo(time);
+    this.tick();
+  }
+
+  /** A tick without a caller: an error of the clock function goes to the requests that wait. */
+  tickInBackground(): void {
+    try {
+      this.tick();
+    } catch (error) {
+      this.releaseWaiters(error);
+    }
+  }
+
+  tick(): void {
+    if (this.rejection !== undefined && this.waiting.size === 0) return;
+    this.idleDeadline = Number.NaN;
+    const now = this.now();
+    try {
+      this.engine.step(now);
+      while (this.engine.nextCompletion() !== 0) this.complete();
+      this.attendStorage(this.register(Register.Timed));
+      this.loadBlocks();
+      this.persistence?.touch((this.register(Register.Timed) & Flag.NeedsCheckpoint) !== 0);
+      const tickWaiters = this.tickWaiters;
+      this.tickWaiters = [];
+      if (this.sleepers.size > 0) this.wakeSleepers(now);
+      this.schedule();
+      if (this.watchers.size > 0) this.notify();
+      for (const resolve of tickWaiters) resolve();
+      if ((this.register(Register.Timed) & Flag.Transfer) !== 0) this.onTransfer?.();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  private complete(): void {
+    const { ticket } = this;
+    const waiter = this.waiting.get(ticket);
+    // The caller has aborted the request.
+    if (waiter === undefined) return;
+    this.waiting.delete(ticket);
+    waiter.complete();
+    if (this.waiting.size === 0) this.onIdle?.();
+  }
+
+  /** After a trap, the engine's state is undefined, so it is never called again. */
+  private fail(cause: unknown): Error {
+    if (this.hasFailed || this.isSuperseded) return this.rejection!;
+    const failure = new EngineFailedError(cause);
+    let isStopped = false;
+    const stop = (): void => {
+      if (isStopped) return;
+      this.stop(failure);
+      this.loader?.stop(failure);
+      void this.persistence?.abandon(failure);
+      this.module.traps?.noteTrap();
+      this.onFailure?.(failure);
+      isStopped = true;
+    };
+    // After a stack overflow, there may be too little stack left to finish this now.
+    hostMicrotask(stop);
+    stop();
+    return failure;
+  }
+
+  /** Ends the session, because its engine is no longer the database. The caller releases the engine and the storage. */
+  supersede(reason: string): void {
+    if (this.hasFailed) return;
+    this.stop(new SupersededError(reason));
+    this.notify();
+  }
+
+  private stop(reason: Error): void {
+    this.rejection = reason;
+    this.replica?.stop(reason);
+    this.subscribers?.closeAll(reason);
+    this.clock.cancel();
+    this.releaseWaiters(reason);
+    this.queue?.rejectAll(this.isSuperseded ? new SupersededError(reason.message, false) : reason);
+  }
+
+  private releaseWaiters(reason: unknown): void {
+    const waiters = [...this.waiting.values()];
+    this.waiting.clear();
+    for (const waiter of waiters) waiter.fail(reason);
+    for (const resolve of this.tickWaiters.splice(0)) resolve();
+    this.wakeJobWaiters();
+    this.wakeSleepers(Number.POSITIVE_INFINITY);
+    this.onIdle?.();
+  }
+
+  /** Ends the session, and leaves its engine to another one, which could not complete the rounds that this one has taken. */
+  async handOver(): Promise<void> {
+    while (this.isLoading && this.rejection === undefined) {
+      this.defersLoads = this.waiting.size === 0;
+      await new Promise<void>((resolve) => (this.onIdle = resolve));
+    }
+    await this.drain(false);
+  }
+
+  async drain(mayWait: boolean): Promise<void> {
+    this.runQueue();
+    this.rejection ??= CLOSED;
+    this.replica?.stop(this.rejection);
+    this.subscribers?.closeAll(this.rejection);
+    this.wakeSleepers(Number.POSITIVE_INFINITY);
+    this.wakeJobWaiters();
+    // Blocks load without the clock, so the requests that wait for them can complete in any case.
+    while (this.waiting.size > 0 && (mayWait || this.rounds > 0 || (this.isHolding && !this.isMidWrite))) {
+      await new Promise<void>((resolve) => {
+        this.onIdle = resolve;
+      });
+    }
+    if (this.waiting.size > 0) this.stop(new DatabaseClosedError());
+    this.clock.cancel();
+  }
+
+  async close(): Promise<void> {
+    // After a trap, this only waits until the storage is closed.
+    try {
+      if (this.held !== undefined) await this.held;
+      if (this.beforeClose !== undefined) await this.beforeClose();
+      if (this.heldResponses.size > 0) await new Promise<void>((resolve) => (this.onReleased = resolve));
+      await this.persistence?.close();
+    } finally {
+      this.loader?.stop(new DatabaseClosedError());
+      if (!this.hasFailed) this.engine.free();
+    }
+  }
+}

@@ -1,0 +1,139 @@
+// Instantiates the wasm module. All databases of a process share one instance until a trap corrupts it. Later databases then get a new
+// instance of the already compiled module.
+//
+// The package's public declarations do not import this file, because the generated code names types that not every host declares.
+
+import { ModuleLoadError } from '../../base/errors.js';
+import { hostMicrotask } from '../../base/host-timers.js';
+import { createGlue } from './glue.js';
+import { moduleAt } from './module-files.js';
+import { type ModuleSource, providedModule, SplitModule } from './module-source.js';
+
+/** The functions and classes that the wasm module exports. */
+export type Glue = ReturnType<typeof createGlue>;
+
+/** The import module through which the parts of a split module link to each other. See scripts/split/split.mjs, which generates the imports. */
+const PARTS = 'snowglobe:parts';
+
+/** One instance of the module, with its own memory. */
+export class WasmInstance {
+  private readonly stackTop: number;
+  private isDamaged = false;
+
+  /**
+   * @param moveStack adds to the stack pointer in the instance's memory, and returns the result
+   * @param prefetched resolves when the prefetched parts have arrived
+   */
+  constructor(
+    readonly glue: Glue,
+    private readonly moveStack: (bytes: number) => number,
+    readonly prefetched: Promise<void>,
+  ) {
+    this.stackTop = moveStack(0);
+  }
+
+  /** Records a trap. The stack is reset later, because wasm frames may still be active below the caller. */
+  noteTrap(): void {
+    this.isDamaged = true;
+    hostMicrotask(() => this.hasTrapped());
+  }
+
+  /**
+   * Whether a trap has occurred. An unrecorded one is detected by the stack space of frames that never returned. That space is released, so that the
+   * remaining databases have the whole stack. Must not be called while wasm code runs.
+   */
+  hasTrapped(): boolean {
+    const leaked = this.stackTop - this.moveStack(0);
+    if (leaked !== 0) this.moveStack(leaked);
+    this.isDamaged ||= leaked !== 0;
+    return this.isDamaged;
+  }
+}
+
+/** The compiled module or its first part, and the source of the other parts. */
+let compiled: { readonly module: WebAssembly.Module; readonly split: SplitModule | undefined } | undefined;
+
+/** Returns a new instance. A failure is not cached: the next call fetches the module again. @throws ModuleLoadError */
+export async function instantiate(): Promise<WasmInstance> {
+  const source = compiled === undefined ? await moduleSource() : (compiled.split ?? compiled.module);
+  const split = source instanceof SplitModule ? source : undefined;
+  const inner = split?.primary instanceof SplitModule ? split.primary : undefined;
+  const first = (inner ?? split)?.primary ?? source;
+  if (first instanceof SplitModule) throw new TypeError('A module has at most three parts');
+
+  const glue = createGlue();
+  // The first part calls these loaders when it first needs a function of another part.
+  const loaders: WebAssembly.ModuleImports = {};
+  const imports = { ...glue.__wbg_get_imports(), [PARTS]: loaders };
+  if (split !== undefined) loaders.load = () => load(split, linked());
+  if (inner !== undefined) loaders.loadRest = () => load(inner, linked());
+  const { instance, module } = await instantiated(compiled?.module ?? first, imports).catch((cause: unknown) => {
+    throw loadError(cause);
+  });
+  const linked = () => ({ ...imports, [PARTS]: { ...loaders, ...instance.exports } });
+  glue.__wbg_finalize_init(instance, module);
+  compiled = { module, split };
+  const moveStack = instance.exports['__wbindgen_add_to_stack_pointer'] as (bytes: number) => number;
+  return new WasmInstance(glue, moveStack, prefetch([inner, split], linked));
+}
+
+async function moduleSource(): Promise<ModuleSource> {
+  const provided = await providedModule();
+  return typeof provided === 'string' || 'href' in provided ? moduleAt(provided as string | URL) : provided;
+}
+
+function loadError(cause: unknown): Error {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  // Browsers report a violation of the page's policy only in the message.
+  if (/Content.Security.Policy|blocked by CSP|unsafe-eval/i.test(reason)) {
+    return new Error("The page's Content-Security-Policy forbids WebAssembly: add 'wasm-unsafe-eval' to its script-src", {
+      cause,
+    });
+  }
+  return new ModuleLoadError(`The wasm module of snowglobe could not be loaded: ${reason}`, cause);
+}
+
+/** Instantiates the parts that the application prefetches. If that fails, `load` reads the part on demand and reports any error. */
+async function prefetch(parts: readonly (SplitModule | undefined)[], imports: () => WebAssembly.Imports): Promise<void> {
+  for (const part of parts) {
+    try {
+      if (part?.ahead !== undefined) await instantiated(await part.ahead(), imports());
+    } catch {}
+  }
+}
+
+/** Instantiates another part synchronously, during the call that needs it. */
+function load({ secondary }: SplitModule, imports: WebAssembly.Imports): void {
+  try {
+    new WebAssembly.Instance(new WebAssembly.Module(secondary() as BufferSource), imports);
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new Error(`the second part of the wasm module cannot be loaded, or belongs to another first part: ${reason}`, {
+      cause,
+    });
+  }
+}
+
+/** Instantiates a module or its bytes synchronously. A response is streamed if its content type allows it. */
+async function instantiated(
+  source: ModuleSource,
+  imports: WebAssembly.Imports,
+): Promise<WebAssembly.WebAssemblyInstantiatedSource> {
+  // Checked first, because in Node any reference to `Response` loads the implementation of `fetch`.
+  const isBytes = source instanceof ArrayBuffer || ArrayBuffer.isView(source);
+  if (isBytes || source instanceof WebAssembly.Module) {
+    const module = isBytes ? new WebAssembly.Module(source as BufferSource) : source;
+    return { module, instance: new WebAssembly.Instance(module, imports) };
+  }
+  const response: unknown = typeof Request === 'function' && source instanceof Request ? await fetch(source) : source;
+  if (typeof Response === 'function' && response instanceof Response) {
+    if (!response.ok) throw new Error(`${response.url} returned HTTP ${response.status}`);
+    const canStream = response.headers.get('content-type') === 'application/wasm' && 'instantiateStreaming' in WebAssembly;
+    return canStream
+      ? WebAssembly.instantiateStreaming(response, imports)
+      : WebAssembly.instantiate(await response.arrayBuffer(), imports);
+  }
+  // A module or bytes from another realm.
+  const made = await WebAssembly.instantiate(source as BufferSource, imports);
+  return made instanceof WebAssembly.Instance ? { instance: made, module: source as WebAssembly.Module } : made;
+}

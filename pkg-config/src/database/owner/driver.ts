@@ -1,0 +1,266 @@
+// Performs the storage actions of an engine (src/database), and turns its jobs into promises. The engine decides what happens next.
+
+import { type Deferred, deferred, failed } from '../../base/deferred.js';
+import { deadlineTimer, elapsedMs } from '../../base/host-timers.js';
+import { nextTurn } from '../../base/next-turn.js';
+import { isFull, StorageError, type StorageErrorReason } from '../../base/storage-error.js';
+import type { Loader } from '../engine/loader.js';
+import type {
+  Action,
+  ActionOf,
+  Batches,
+  DatabaseEvent,
+  Job,
+  Location,
+  Outcome,
+  Retained,
+  StoredEngine,
+} from '../engine/stored-format.js';
+import { outputDecoder } from './output.js';
+import type { ListedSegment } from './segments.js';
+
+/** A commit protocol. Each method performs the action of its name: see `Action` in src/database/protocol.rs. */
+export interface CommitLog {
+  /** Needed if the engine was attached without an epoch. */
+  claim?(): Promise<number>;
+  /** Needed if the job `unload` is requested. */
+  unload?(batches: Batches): Promise<void>;
+  /** Needed if the engine was attached with a reserve. */
+  reserve?(bytes: number): Promise<number>;
+  commit(batches: Batches | undefined): Promise<'done' | 'appended'>;
+  listLeftovers(action: ActionOf<'listLeftovers'>): Promise<ListedSegment[]>;
+  writeSegment(location: Location, value: Uint8Array): Promise<void>;
+  commitRoot(action: ActionOf<'commitRoot'>): Promise<void>;
+  listGarbage(retained: Retained | undefined): Promise<void>;
+  deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial' | 'pinned'>;
+}
+
+export interface DriverListener {
+  /** `error` is the cause, if the event is a failure. */
+  onEvent(event: DatabaseEvent, error: unknown): void;
+  /** An action has completed, so {@link Driver.begin} may find work. */
+  onProgress?(): void;
+  /** The engine has thrown, so the driver stops. */
+  onFailure(cause: unknown): void;
+  /** The driver has stopped, and only loads are in flight. */
+  onStopped?(reason: unknown): void;
+}
+
+export const reasonOf = (error: unknown): StorageErrorReason =>
+  error instanceof StorageError ? error.reason : isFull(error) ? 'full' : 'failed';
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+export class Driver {
+  readonly #jobs = new Map<number, Deferred>();
+  /** The job whose last action is in flight. */
+  #committing: number | undefined;
+  /** The actions in flight that call the {@link CommitLog}, each with its start time. */
+  readonly #inFlight = new Map<number, number>();
+  /** The loads in flight, each with the function that cancels its timer. */
+  readonly #loads = new Map<number, (() => void) | undefined>();
+  readonly #yields = new Set<number>();
+  /** The cause of the last failure, or of the final one. */
+  #error: unknown;
+  #isErrorFinal = false;
+  /** Counts the events. */
+  #events = 0;
+  #stop: { readonly reason: unknown; readonly drained: Deferred } | undefined;
+
+  constructor(
+    private readonly engine: StoredEngine,
+    private readonly loader: Loader,
+    private readonly log: CommitLog,
+    private readonly listener: DriverListener,
+  ) {}
+
+  get writingSince(): number | undefined {
+    return this.#inFlight.values().next().value;
+  }
+
+  get isCommitting(): boolean {
+    return this.#committing !== undefined;
+  }
+
+  /** Calls the engine. Returns undefined if the driver has stopped, or stops because the call throws. */
+  use<Value>(call: (engine: StoredEngine) => Value): Value | undefined {
+    if (this.#stop !== undefined) return undefined;
+    try {
+      return call(this.engine);
+    } catch (error) {
+      return this.#abort(error);
+    }
+  }
+
+  #abort(cause: unknown): undefined {
+    if (this.#stop === undefined) this.listener.onFailure(cause);
+    void this.stop(cause);
+  }
+
+  /** Resolves when a job is done. 0 is no job. */
+  whenDone(job = 0): Promise<void> | undefined {
+    if (this.#stop !== undefined) return failed(this.#stop.reason);
+    if (job !== 0 && !this.#jobs.has(job)) this.#jobs.set(job, deferred());
+    return this.#jobs.get(job)?.promise;
+  }
+
+  /** Only `unload` starts without {@link begin}. */
+  request(job: Job): Promise<void> | undefined {
+    const done = this.whenDone(this.use((engine) => engine.request(job)));
+    if (job === 'unload') this.#poll();
+    return done;
+  }
+
+  /** Begins the next commit, if one is due. Returns false if nothing is left to wait for. */
+  begin(mayCheckpoint = true): boolean {
+    const isBusy = this.use((engine) => engine.begin(mayCheckpoint)) === true;
+    if (isBusy) this.#poll();
+    return isBusy && this.#inFlight.size + this.#loads.size + this.#yields.size > 0;
+  }
+
+  /** Reports the failure of an action, or one that belongs to none. */
+  fail(error: unknown, action?: number): void {
+    if (!this.#isErrorFinal) this.#error = error;
+    const reason = reasonOf(error);
+    const kind = reason === 'full' || reason === 'emptied' || reason === 'taken' ? reason : 'failed';
+    this.use((engine) => engine.reportFailure(action, kind, messageOf(error)));
+    this.#poll();
+  }
+
+  /** The engine retries a merge without an event, and frees space by itself. A failed merge retains obsolete data as a failed checkpoint does. */
+  #failSegment(error: unknown, action: number): void {
+    const events = this.#events;
+    this.fail(error, action);
+    if (this.#events === events && this.#stop === undefined && reasonOf(error) !== 'full')
+      this.#emit({ kind: 'checkpointFailed' });
+  }
+
+  /** Never calls the engine again, and rejects its jobs. A batch in flight keeps its own outcome. Resolves when only loads are in flight. */
+  stop(reason: unknown): Promise<void> {
+    this.#stop ??= { reason, drained: deferred() };
+    for (const job of this.#jobs.keys()) if (job !== this.#committing) this.#take(job)?.reject(this.#stop.reason);
+    for (const cancel of this.#loads.values()) cancel?.();
+    if (this.#inFlight.size === 0) {
+      this.#stop.drained.resolve();
+      this.listener.onStopped?.(this.#stop.reason);
+    }
+    return this.#stop.drained.promise;
+  }
+
+  #take(job = 0): Deferred | undefined {
+    const done = this.#jobs.get(job);
+    this.#jobs.delete(job);
+    return done;
+  }
+
+  #poll(): void {
+    for (;;) {
+      const output = this.use((engine) => engine.poll(outputDecoder));
+      if (output === undefined) return;
+      if (Array.isArray(output)) this.#start(...output);
+      else this.#emit(output);
+    }
+  }
+
+  #emit(event: DatabaseEvent): void {
+    this.#events += 1;
+    if (event.kind === 'outage') this.#isErrorFinal = event.isFinal;
+    else if (event.kind === 'rejected') this.#take(event.job)?.reject(this.#error);
+    else if (event.kind === 'committed' || event.kind === 'checkpointed') this.#take(event.job)?.resolve();
+    this.listener.onEvent(event, this.#error);
+  }
+
+  #start(id: number, action: Action): void {
+    if (action.kind === 'load') this.#load(id, action.patienceMs);
+    else if (action.kind === 'yield') {
+      this.#yields.add(id);
+      void nextTurn().then(() => this.#endYield(id));
+    } else this.#store(id, action);
+  }
+
+  #load(id: number, patienceMs: number | undefined): void {
+    const cancel = patienceMs === undefined ? undefined : deadlineTimer(() => this.#resume(id, 'slow'), patienceMs);
+    this.#loads.set(id, cancel);
+    const retry = (): void => {
+      cancel?.();
+      this.#loads.delete(id);
+      this.#resume(id, 'done');
+    };
+    // A promise would resume the engine after the round, when its blocks are no longer pinned.
+    this.loader.wait({
+      retry,
+      fail: (error) => {
+        this.#abort(error);
+        retry();
+      },
+    });
+  }
+
+  #endYield(id: number): void {
+    if (this.#yields.delete(id)) this.#resume(id, 'done');
+  }
+
+  #resume(id: number, outcome: Outcome): void {
+    this.use((engine) => engine.complete(id, outcome));
+    this.#poll();
+    this.listener.onProgress?.();
+  }
+
+  #store(id: number, action: StorageAction): void {
+    const job = action.kind === 'commit' ? action.job : undefined;
+    this.#committing ??= job;
+    this.#inFlight.set(id, elapsedMs());
+    // Writes to a synchronous storage may never reach the event loop, so a whole commit also counts as a turn.
+    const yields = job === undefined ? [] : [...this.#yields];
+    const end = (report: () => void): void => {
+      this.#inFlight.delete(id);
+      if (job !== undefined) this.#committing = undefined;
+      report();
+      for (const yielded of yields) this.#endYield(yielded);
+      if (this.#stop !== undefined) void this.stop(this.#stop.reason);
+      this.listener.onProgress?.();
+    };
+    const fail = (error: unknown): void =>
+      end(() => (action.kind === 'writeSegment' ? this.#failSegment(error, id) : this.fail(error, id)));
+    const succeed = (result?: Result): void =>
+      end(() => {
+        if (this.#stop !== undefined) this.#take(job)?.resolve();
+        this.use((engine) => engine.complete(id, ...outcomeOf(action, result)));
+        this.#poll();
+      });
+    this.#perform(action).then(succeed, fail);
+  }
+
+  #perform(action: StorageAction): Promise<Result> {
+    const { log } = this;
+    switch (action.kind) {
+      case 'claim':
+        return log.claim!();
+      case 'reserve':
+        return log.reserve!(action.bytes);
+      case 'commit':
+        return log.commit(action.batches);
+      case 'unload':
+        return log.unload!(action.batches);
+      case 'listLeftovers':
+        return log.listLeftovers(action);
+      case 'reportUnreadable':
+        return failed(this.loader.latestFailure ?? new StorageError('damaged', 'a segment cannot be read'));
+      case 'writeSegment':
+        return log.writeSegment(action.location, action.value);
+      case 'commitRoot':
+        return log.commitRoot(action);
+      case 'listGarbage':
+        return log.listGarbage(action.retained);
+      case 'deleteGarbage':
+        return log.deleteGarbage(action.segments);
+    }
+  }
+}
+
+type StorageAction = Exclude<Action, { kind: 'load' | 'yield' }>;
+type Result = Awaited<ReturnType<Required<CommitLog>[keyof CommitLog]>>;
+
+function outcomeOf({ kind }: Action, result: Result): [Outcome, Float64Array?] {
+  if (typeof result === 'number') return [kind === 'claim' ? 'claimed' : 'reserved', Float64Array.of(result)];
+  return Array.isArray(result) ? ['leftovers', Float64Array.from(result.flat())] : [result || 'done'];
+}

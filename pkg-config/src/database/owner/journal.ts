@@ -1,0 +1,118 @@
+// Stores a single owner's commit batches as journal values. Their keys have its epoch, so two owners never write the same key.
+import { isFull } from '../../base/storage-error.js';
+import type { Batches } from '../engine/stored-format.js';
+import { journalKey } from '../storage/keys.js';
+import { type JournalStorage, partsOf, putWhole, UNBOUNDED_VALUE_BYTES } from '../storage/values.js';
+import type { Fencing } from './fencing.js';
+
+/** A batch, encoded as a journal value of its own. */
+interface Batch {
+  readonly number: number;
+  readonly bytes: Uint8Array;
+}
+
+export class Journal {
+  /** The keys that may be stored, so that garbage collection needs no listing. */
+  readonly keys = new Set<string>();
+  /** The last batch that this owner has stored, or -1. */
+  lastBatch = -1;
+  /** The batches that are not known to be stored. */
+  #unstored: Batch[] = [];
+  /** The value to append to. */
+  #value: { readonly key: string; readonly header: Uint8Array; bytes: number } | undefined;
+  /** Part of each key, so that a retry never meets the remains of a failed write. */
+  #attempt = 0;
+  #checkpointed = 0;
+
+  constructor(
+    private readonly storage: JournalStorage,
+    private readonly database: string,
+    private readonly fencing: Fencing,
+    /** The length of the header before the first batch of a value. */
+    private readonly headerBytes: number,
+  ) {}
+
+  /** Calls the storage synchronously. `overtakes`: other writes may be in flight. Returns whether it has extended an existing value. */
+  async write({ first, last, value, checkpointed }: Batches, overtakes = false): Promise<boolean> {
+    const batches = this.#unstored.filter(({ number }) => number >= first);
+    if (value !== undefined) batches.push({ number: last, bytes: value });
+    this.#unstored = batches;
+    if (overtakes || batches.length > 1 || checkpointed !== this.#checkpointed) this.#endValue();
+    this.#checkpointed = checkpointed;
+    try {
+      const [only] = overtakes || batches.length > 1 ? [] : batches;
+      const appended = only && this.#append(only);
+      // None is left if only the ownership check has failed.
+      if (batches.length > 0) await (appended ?? (only ? this.#put(only) : this.#putAll(batches)));
+      this.#unstored = this.#unstored.filter(({ number }) => number > last);
+      this.lastBatch = Math.max(this.lastBatch, last);
+      return appended !== undefined;
+    } catch (error) {
+      // Its end may be torn.
+      this.#endValue();
+      throw error;
+    }
+  }
+
+  /** The next batch gets a new value. */
+  seal(): void {
+    this.#endValue();
+  }
+
+  #endValue(): void {
+    this.#value = undefined;
+    this.#attempt += 1;
+  }
+
+  get #bytesMax(): number {
+    return this.storage.maxValueBytes ?? UNBOUNDED_VALUE_BYTES;
+  }
+
+  /** Returns undefined if the batch needs a new value. */
+  #append({ bytes }: Batch): Promise<void> | undefined {
+    const value = this.#value;
+    // The header has the format, and a batch may need a later one than those before it.
+    if (!value?.header.every((byte, at) => byte === bytes[at])) return undefined;
+    if (value.bytes + bytes.length > (this.storage.maxAppendedBytes ?? this.#bytesMax)) return undefined;
+    value.bytes += bytes.length - this.headerBytes;
+    return Promise.resolve(this.storage.append!(value.key, bytes.subarray(this.headerBytes)));
+  }
+
+  #put(batch: Batch): Promise<void> {
+    const { storage } = this;
+    const { number, bytes } = batch;
+    this.#value = undefined;
+    if (bytes.length > (storage.journalPartBytes ?? Number.POSITIVE_INFINITY)) return this.#putAll([batch]);
+    const key = this.#key(number);
+    for (const part of partsOf(storage, key, bytes)) this.keys.add(part.key);
+    // A custom adapter may have an `append` that means something else.
+    const grows = !this.fencing.isNeeded && storage.append !== undefined && number > this.#checkpointed;
+    if (bytes.length > this.#bytesMax) return this.#putParts(key, bytes);
+    if (!grows) return putWhole(storage, key, bytes);
+    this.#value = { key, header: bytes.slice(0, this.headerBytes), bytes: bytes.length };
+    return storage.append!(key, bytes);
+  }
+
+  async #putParts(key: string, bytes: Uint8Array): Promise<void> {
+    const { storage } = this;
+    try {
+      await putWhole(storage, key, bytes);
+    } catch (error) {
+      // The retry has another key, and needs their space.
+      if (isFull(error)) for (const part of partsOf(storage, key, bytes)) await storage.delete(part.key);
+      throw error;
+    }
+  }
+
+  /** Stores all or none, each as a value of its own. */
+  #putAll(batches: readonly Batch[]): Promise<void> {
+    const { storage } = this;
+    const parts = batches.flatMap(({ number, bytes }) => partsOf(storage, this.#key(number), bytes, storage.journalPartBytes));
+    for (const { key } of parts) this.keys.add(key);
+    return storage.batch(parts);
+  }
+
+  #key(first: number): string {
+    return journalKey(this.database, this.fencing.term!, first, this.#attempt, this.fencing.predecessor);
+  }
+}

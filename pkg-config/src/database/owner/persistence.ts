@@ -1,0 +1,540 @@
+// The host's part of a database with a single owner: timers, ownership checks, storage events, and closing. The engine decides what is
+// stored, and what each response waits for.
+
+import { type Deferred, deferred, failed } from '../../base/deferred.js';
+import { isCore, isPageBuild } from '../../base/edition.js';
+import { DatabaseClosedError } from '../../base/errors.js';
+import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../../base/host-timers.js';
+import { hasTimers, nextTurn } from '../../base/next-turn.js';
+import { beforePageLeft, isPage } from '../../base/page-lifecycle.js';
+import { StorageError } from '../../base/storage-error.js';
+import { hasSlices, isUnlimited } from '../../base/time-slice.js';
+import { isWorkerd } from '../../base/workerd.js';
+import type { StorageState } from '../engine/backend.js';
+import { Loader, loaders } from '../engine/loader.js';
+import type { ResponseKind } from '../engine/session-persistence.js';
+import { SliceQueue } from '../engine/slice-queue.js';
+import {
+  type DatabaseEvent,
+  type Job,
+  type Loss,
+  type StoredEngine,
+  type StoredFormat,
+  Wait,
+} from '../engine/stored-format.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { lockOf, type RevocableLock } from '../storage/revocable-lock.js';
+import { Driver, messageOf, reasonOf } from './driver.js';
+import type { Opened } from './fencing.js';
+import { OwnerLog } from './owner-log.js';
+import { release } from './sharing.js';
+import type { StorageEvent } from './storage-events.js';
+import { StorageHealth } from './storage-health.js';
+import { UnloadWatcher } from './unload.js';
+
+/** When a response is sent: once what it shows is stored, or immediately. */
+export type Durability = 'strict' | 'relaxed';
+
+/** With `'relaxed'`, changes are stored after this time. */
+const PAUSE_MS = 100;
+/** With `'relaxed'`, responses wait if the storage is so far behind. */
+const BEHIND_MS = 1_000;
+/** A failed commit is retried after this time. */
+const RETRY_MS = 5_000;
+/** A journal that has outgrown its limit gets a checkpoint after this time. */
+const TRIM_MS = 300;
+/** The rounds of microtasks in which callers may still join a commit. Those that do not wait for the storage could continue forever. */
+const ROUNDS_MAX = 10;
+
+/** The longest timer. A timer does not count the time in which the machine sleeps. */
+const WATCH_MS = 600_000;
+/** The checkpoints of a cleanup that `close()` waits for. */
+const CLOSING_CLEANUPS = 16;
+/** Workerd limits the CPU time of an event. There, a cleanup pauses after so many checkpoints, until a later request or alarm. */
+const CLEANUP_SLICE = 4;
+const CLEANUP_PAUSE_MS = 1_000;
+
+interface PersistenceOptions {
+  readonly durability: Durability;
+  readonly isEncrypted: boolean;
+  /** Whether the clock is virtual. */
+  readonly isVirtual?: boolean;
+  readonly reservedBytes?: number;
+}
+
+type Timer = ReturnType<typeof backgroundTimeout>;
+
+/** Storages that are being closed because their engines have failed. */
+const abandoned = new Set<Promise<void>>();
+
+/** Resolves when no failed engine holds a storage, so that its database can be reopened. */
+export async function abandonedStores(): Promise<void> {
+  await Promise.all(abandoned);
+}
+
+/** Stores the changes of one engine. */
+export class Persistence<Engine extends StoredEngine> {
+  readonly damagedCheckpoints: readonly Error[];
+  readonly isLegacy: boolean;
+  /** Set by the owner of the engine. */
+  onTrap: (cause: unknown) => void = () => {};
+  /** Set likewise. Called when changes were stored, or could not be. */
+  onSettled: () => void = () => {};
+  /** Set likewise. */
+  onResume: () => void = () => {};
+  /** If set, a failed write is retried by a later request instead of a timer. */
+  retriesOnDemand = false;
+
+  readonly #storage: StorageAdapter;
+  readonly #engine: Engine;
+  readonly #log: OwnerLog;
+  readonly #driver: Driver;
+  readonly #loader: Loader;
+  readonly #lock: RevocableLock | undefined;
+  readonly #unload: UnloadWatcher;
+  readonly #listeners: ((() => void) | undefined)[];
+  readonly #isStrict: boolean;
+  readonly #health: StorageHealth;
+  /** Set on a page's main thread. A commit batch, and the writes that it unblocks, each take a time slice or more. */
+  readonly #slices: SliceQueue | undefined;
+
+  #outage: { readonly error: unknown; readonly isFinal: boolean } | undefined;
+  /** When the last commit ended, as `elapsedMs()` counts. */
+  #savedAt: number | undefined;
+  /** True while another process, which has claimed an epoch and not written yet, may void the last batch that was read here. */
+  #isInDoubt: boolean;
+  /** Resolves when the last call of {@link compact} has ended. */
+  #compacted: Promise<void> = Promise.resolve();
+  #isCompactionUnfinished = false;
+  /** A backfill keeps its input stored, so a cleanup is repeated after it. A small one would request no checkpoint. */
+  #awaitsBackfill = false;
+  #cleaning: Promise<void> | undefined;
+  #cleanupResumesAt = 0;
+  /** Set while the storage is full: the time until it is checked for space again. */
+  #probeMs: number | undefined;
+  /** Runs while the storage is full, or holds obsolete data. */
+  #watchTimer: Timer | undefined;
+  /** Whether a root of the current format is stored. */
+  #hasRoot: boolean;
+  /** Resolves when the engine has no more work. */
+  #working: Deferred | undefined;
+  #isBeginning = false;
+  /** The pause of `'relaxed'`, or the retry of an outage. An idle database has no timer, because any keeps a Durable Object from hibernating. */
+  #timer: Timer | undefined;
+  #trimTimer: Timer | undefined;
+  #retryAt = Number.POSITIVE_INFINITY;
+  #behindSince = Number.POSITIVE_INFINITY;
+  #closing: Promise<void> | undefined;
+
+  constructor(
+    format: StoredFormat<unknown>,
+    storage: StorageAdapter,
+    database: string,
+    engine: Engine,
+    found: Opened,
+    { durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
+    tell: (event: StorageEvent) => void,
+  ) {
+    this.#storage = storage;
+    this.#engine = engine;
+    this.#health = new StorageHealth(tell);
+    this.#isStrict = durability === 'strict';
+    if (hasSlices && isPage() && !isVirtual) this.#slices = new SliceQueue();
+    this.#isInDoubt = found.term > found.writtenTerm && found.group > 0;
+    this.damagedCheckpoints = found.refused;
+    this.#lock = lockOf(storage);
+    this.#log = new OwnerLog(format, storage, database, found, reservedBytes);
+    const { fencing, segments } = this.#log;
+    // A later owner deletes the segments that this process still reads.
+    segments.onMissing = () => (fencing.isNeeded ? this.#verifyOwnership() : this.#lock?.confirmRead());
+    segments.health = this.#health;
+    const direct = segments.directSource();
+    if (direct !== undefined) engine.setDirectSource(direct);
+    this.#loader = new Loader(engine, segments);
+    loaders.set(engine, this.#loader);
+    const { checkpoint, journalBytes, journalValues } = found;
+    const layout = found.isSnapshot ? 'foreign' : checkpoint?.pages.size ? 'pages' : 'segments';
+    this.isLegacy = layout !== 'segments' || (checkpoint === undefined && found.hasLegacyJournal === true);
+    this.#hasRoot = checkpoint?.pages.size === 0;
+    engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
+      epoch: fencing.term,
+      isStrict: this.#isStrict,
+      isEncrypted,
+      hasTimers,
+      partBytes: segments.partBytes,
+      generation: checkpoint?.generation,
+      rootBatch: checkpoint?.group ?? 0,
+      hasNewerRoot: found.refused.length > 0,
+      batch: found.group,
+      journalBytes,
+      journalValues,
+      reserve: reservedBytes,
+      isVirtual,
+      isInteractive: this.#slices !== undefined,
+    });
+    this.#driver = new Driver(engine, this.#loader, this.#log, {
+      onEvent: (event, error) => this.#onEvent(event, error),
+      onProgress: () => this.wake(),
+      onFailure: (cause) => this.onTrap(cause),
+    });
+    this.#unload = new UnloadWatcher(() => void this.#driver.request('unload'));
+    this.#listeners = [
+      this.#lock?.onLost((error) => this.#driver.fail(error)),
+      this.#isStrict ? undefined : beforePageLeft(() => this.#commitBeforeLeaving()),
+    ];
+  }
+
+  /** For the archive. */
+  get parts(): { readonly log: OwnerLog; readonly driver: Driver } {
+    return { log: this.#log, driver: this.#driver };
+  }
+
+  /** To be called after anything that may have changed the state. */
+  touch(needsCheckpoint = false): void {
+    this.#unload.touch();
+    if (this.#awaitsBackfill) void this.cleanUp();
+    if (needsCheckpoint) void this.#request('checkpoint');
+    if (this.#outage !== undefined) {
+      if (Date.now() >= this.#retryAt) this.#retry();
+      return;
+    }
+    const isScheduled = this.#isBeginning || this.#driver.isCommitting || this.#timer !== undefined;
+    if (isScheduled || this.#closing !== undefined || this.#engine.isSaved()) return;
+    if (this.#isStrict) this.wake();
+    else this.#setTimer(() => this.wake(), PAUSE_MS);
+  }
+
+  /**
+   * What the last response has to wait for; undefined if nothing. It rejects if the response must not be sent: what it shows could not be
+   * stored, or another process may have changed it.
+   */
+  whenStored(kind: ResponseKind): Promise<void> | undefined {
+    const wait = this.#driver.use((engine) => engine.awaits(kind, !this.#isStrict && !engine.isSaved() && this.#isBehind()));
+    if (wait === Wait.Nothing) return undefined;
+    if (wait === Wait.Rejected) return failed(this.#outage?.error);
+    if (wait === undefined) return this.#driver.whenDone();
+    let stored = this.#driver.whenDone(Wait.job(wait));
+    if (stored !== undefined) this.wake();
+    else if (Wait.yields(wait)) stored = nextTurn();
+    if (!this.#isStrict && kind !== 'write') stored = stored?.catch(rethrowIfTaken);
+    if (!Wait.needsCheck(wait) || (!this.#log.fencing.isNeeded && this.#lock === undefined)) return stored;
+    return stored === undefined ? this.#checkOwnership() : stored.then(() => this.#checkOwnership());
+  }
+
+  #isBehind(): boolean {
+    const now = elapsedMs();
+    this.#behindSince = Math.min(this.#behindSince, now);
+    // In a page that unloads, the wait would never end, and its remaining writes would be lost.
+    return now - this.#behindSince > BEHIND_MS && !this.#unload.isUnloaded;
+  }
+
+  #checkOwnership(): Promise<void> | undefined {
+    return this.#log.fencing.isNeeded ? this.#checkEpoch() : this.#lock?.confirmRead();
+  }
+
+  async #checkEpoch(): Promise<void> {
+    if (this.#isInDoubt) {
+      // Only a batch of this owner settles which state is the stored one.
+      if (this.#outage !== undefined) throw this.#outage.error;
+      return this.#request('commit');
+    }
+    return this.#verifyOwnership();
+  }
+
+  /** For a write that bypasses the journal, and for an opening that has found a rival claim. @throws StorageError `taken` */
+  async confirmOwnership(): Promise<void> {
+    if (this.#log.fencing.isNeeded) await this.#checkEpoch();
+  }
+
+  async #verifyOwnership(): Promise<void> {
+    try {
+      await this.#health.watch({ kind: 'check', retry: () => this.#verifyOwnership() }, this.#log.fencing.verify());
+    } catch (error) {
+      if (isTaken(error) || reasonOf(error) === 'emptied') this.#driver.fail(error);
+      throw error;
+    }
+  }
+
+  /** Whether the current state is stored, since when, and why not. */
+  state(): StorageState {
+    const error = this.#outage?.error;
+    const fault = this.#outage === undefined ? undefined : messageOf(error);
+    const isSaved = fault === undefined && this.#engine.isSaved() === true;
+    return {
+      isSaved,
+      savedAtElapsed: this.#savedAt,
+      fault,
+      error,
+      isTaken: isTaken(error),
+      readError: this.#health.readError,
+      writingSince: this.#driver.writingSince,
+    };
+  }
+
+  /** Brings {@link state} up to date. It writes only to retry a failed commit. */
+  async probe(): Promise<void> {
+    if (isPageBuild || this.#outage?.isFinal === true) return;
+    await Promise.allSettled([
+      this.#outage && this.#request('commit'),
+      this.#log.fencing.isNeeded ? this.#verifyOwnership() : this.#lock?.confirmRead(),
+      this.#health.probe(),
+    ]);
+  }
+
+  /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
+  async save(): Promise<void> {
+    if (this.#closing === undefined) void this.#driver.request('probe');
+    // A commit that fails may have begun before this call, which then gets an attempt of its own.
+    await this.#request('flush')?.catch(() => this.#request('commit'));
+    // A custom adapter may have a `sync` that means something else.
+    if (this.#storage.isExclusive === true) await this.#storage.sync?.();
+  }
+
+  whenReserved(): Promise<unknown> | undefined {
+    this.#driver.begin();
+    return this.#log.whenReserved;
+  }
+
+  /** Commits the whole database by a checkpoint, and deletes all earlier ones. */
+  async storeAll(job: 'rewrite' | 'salvage' = 'rewrite'): Promise<void> {
+    await this.#request(job);
+    await this.save();
+  }
+
+  /** Replaces the stored data by what is readable of it, and returns the rest. The engine must be abandoned afterwards. */
+  async salvage(): Promise<Loss[]> {
+    await this.storeAll('salvage');
+    return isCore ? [] : JSON.parse(this.#engine.checkpointLosses());
+  }
+
+  /** Takes checkpoints until no merge, and no plaintext in an encrypted database, is left. */
+  compact(): Promise<void> {
+    return this.#merge('compact', 0);
+  }
+
+  /** When obsolete data is due to be deleted, in epoch milliseconds of the database's clock; NaN if there is none. */
+  get cleanupDue(): number {
+    return this.#driver.use((engine) => engine.cleanupDue()) ?? Number.NaN;
+  }
+
+  /** Deletes obsolete data, if that was due at the engine's last call. A failure is reported as an event, and moves the deadline. */
+  async cleanUp(): Promise<void> {
+    const isDue = this.#driver.use(
+      (engine) => engine.cleanupDue() <= engine.now() || (this.#awaitsBackfill && !engine.isBackfilling()),
+    );
+    if (isDue && this.#outage === undefined && this.#closing === undefined && Date.now() >= this.#cleanupResumesAt) {
+      const end = (): void => {
+        this.#cleaning = undefined;
+        if (isWorkerd && this.#isCompactionUnfinished) this.#cleanupResumesAt = Date.now() + CLEANUP_PAUSE_MS;
+        if (this.#awaitsBackfill && !this.#driver.use((engine) => engine.isBackfilling())) void this.cleanUp();
+      };
+      if (this.#cleaning === undefined) this.#awaitsBackfill = this.#engine.isBackfilling();
+      this.#cleaning ??= this.#merge('cleanup', CLOSING_CLEANUPS).then(end, end);
+    }
+    await this.#cleaning;
+    this.#watch();
+  }
+
+  /** Repeats a job until it leaves no merges, but at most `closingRounds` times once the database is closing. */
+  #merge(job: 'compact' | 'cleanup', closingRounds: number): Promise<void> {
+    let roundsLeft = closingRounds;
+    let sliceLeft = isWorkerd && job === 'cleanup' ? CLEANUP_SLICE : Number.POSITIVE_INFINITY;
+    const mayContinue = (): boolean => (this.#closing === undefined ? sliceLeft-- : roundsLeft--) > 0;
+    const compacted = this.#compacted.then(async () => {
+      if (!mayContinue()) return this.#driver.whenDone() ?? failed(new DatabaseClosedError());
+      do {
+        if (this.#outage !== undefined) throw this.#outage.error;
+        await this.#request(job);
+      } while (this.#isCompactionUnfinished && mayContinue());
+      // The new deadline and the new size of the reserve. A failure to store them is an outage, which the next write reports.
+      if (this.#closing === undefined) await this.#request('commit')?.catch(() => {});
+      await this.#log.whenReserved;
+    });
+    this.#compacted = compacted.catch(() => {});
+    return compacted;
+  }
+
+  /** Stores what is not stored yet, completes a checkpoint that is in progress, and releases the storage, also if that fails. */
+  close(): Promise<void> {
+    this.#closing ??= this.#finish().finally(() => this.#release());
+    return this.#closing;
+  }
+
+  async #finish(): Promise<void> {
+    // A process that has lost the database, and no write with it, has nothing to report.
+    if (isTaken(this.#outage?.error) && this.#engine.isSaved()) return;
+    if (this.#cleaning !== undefined) await this.#cleaning;
+    void this.#driver.request('close');
+    await this.save().catch(async (error) => {
+      if (!isCore && this.#log.observer) await this.#log.observer.close();
+      // A test may delete its directory before it closes the database.
+      if (!isTaken(error) || !(await this.#lock?.isDataDeleted())) throw error;
+    });
+    if (!isCore && this.#log.observer) await this.#log.observer.close();
+    // Otherwise a database that is only ever open briefly would never get a checkpoint.
+    this.wake();
+    await this.#working?.promise;
+    // All data is stored. Without the marker, the database opens as it does after a crash.
+    if (this.#outage === undefined && this.#driver.use((engine) => engine.isSaved()))
+      await this.#log.markClosed().catch(() => {});
+  }
+
+  /** To be called when the engine has failed or is not needed: releases the storage, so that the database can be reopened. */
+  abandon(failure: unknown): Promise<void> {
+    this.#loader.stop(failure as Error);
+    void this.#driver.stop(failure);
+    this.#closing ??= this.#release();
+    const closed = this.#closing.catch(() => {}).finally(() => abandoned.delete(closed));
+    abandoned.add(closed);
+    return closed;
+  }
+
+  async #release(): Promise<void> {
+    for (const remove of this.#listeners) remove?.();
+    this.#unload.close();
+    this.#health.close();
+    this.#setTimer();
+    clearHostTimeout(this.#trimTimer);
+    clearHostTimeout(this.#watchTimer);
+    const abandoning = isCore ? undefined : this.#log.observer?.abandon();
+    await this.#driver.stop(new DatabaseClosedError());
+    if (abandoning) await abandoning;
+    this.#log.segments.close();
+    await release(this.#storage);
+  }
+
+  #request(job: Job): Promise<void> | undefined {
+    if (this.#outage?.isFinal === true) return this.#driver.whenDone() ?? failed(this.#outage.error);
+    const done = this.#driver.request(job);
+    this.wake();
+    return done;
+  }
+
+  /** Unlike a flush, a requested commit is not throttled. */
+  #commitBeforeLeaving(): void {
+    if (this.#outage === undefined && this.#driver.use((engine) => !engine.isSaved())) void this.#request('commit');
+  }
+
+  #trim(): void {
+    this.#trimTimer = undefined;
+    void this.#request('trim');
+  }
+
+  #watch(): void {
+    if (this.#watchTimer !== undefined || !hasTimers || this.retriesOnDemand || this.#closing !== undefined) return;
+    if (this.#probeMs === undefined && Number.isNaN(this.cleanupDue)) return;
+    // The timer must not keep a database that is never closed in memory.
+    this.#watchTimer = backgroundTimeout(Persistence.#onWatch.bind(undefined, new WeakRef(this)), this.#probeMs ?? WATCH_MS);
+  }
+
+  static #onWatch(reference: WeakRef<Persistence<StoredEngine>>): void {
+    const self = reference.deref();
+    if (self === undefined || self.#outage?.isFinal === true) return;
+    self.#watchTimer = undefined;
+    self.#probeMs &&= Math.min(2 * self.#probeMs, WATCH_MS);
+    self.onResume();
+    if (self.#probeMs !== undefined) void self.#request('probe');
+    self.#watch();
+  }
+
+  #onSpace(isFull: boolean): void {
+    this.#probeMs = isFull ? RETRY_MS : undefined;
+    clearHostTimeout(this.#watchTimer);
+    this.#watchTimer = undefined;
+    this.#watch();
+    if (this.#outage === undefined) this.#tellSpace();
+  }
+
+  #tellSpace(): void {
+    const error = new StorageError('full', 'the storage is full. Reads and deletes still work');
+    this.#health.tell(this.#probeMs === undefined ? { state: 'saved' } : { state: 'failing', reason: 'full', error });
+  }
+
+  #retry(): void {
+    this.#retryAt = Number.POSITIVE_INFINITY;
+    void this.#request('commit');
+  }
+
+  #setTimer(callback?: () => void, ms = 0): void {
+    if (this.#timer !== undefined) clearHostTimeout(this.#timer);
+    this.#timer = callback && backgroundTimeout(callback, ms);
+  }
+
+  /** Begins whatever work is due. */
+  wake(): void {
+    if (this.#outage === undefined) this.#setTimer();
+    this.#working ??= deferred();
+    // The end of the commit wakes it again.
+    if (!this.#isBeginning && !this.#driver.isCommitting) void this.#begin();
+  }
+
+  /** Waits until callers stop writing, so that those of one commit also share the next. */
+  async #begin(): Promise<void> {
+    this.#isBeginning = true;
+    for (let round = 0, seen: number | undefined; round <= ROUNDS_MAX; round += 1) {
+      for (let turn = 0; turn < 4; turn += 1) await undefined;
+      const revision = this.#driver.use((engine) => engine.revision());
+      if (revision === seen) break;
+      seen = revision;
+    }
+    const begin = () => this.#beginNow();
+    // A page's last commit must follow the queued calls of its session.
+    if (this.#slices?.isBlocked) this.#slices.add(() => (isUnlimited() ? hostMicrotask(begin) : begin()));
+    else begin();
+  }
+
+  #beginNow(): void {
+    this.#isBeginning = false;
+    if (this.#driver.begin()) return;
+    this.#working?.resolve();
+    this.#working = undefined;
+  }
+
+  #onEvent(event: DatabaseEvent, error: unknown): void {
+    if (!isCore) this.#log.observer?.onEvent(event, error);
+    if (event.kind === 'committed') this.#onCommit();
+    else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
+    else if (event.kind === 'space') this.#onSpace(event.isFull);
+    // The engine may be in the round of a merge.
+    else if (event.kind === 'unblocked')
+      hostMicrotask(() => (this.#slices?.isBlocked ? this.#slices.add(this.onResume) : this.onResume()));
+    else if (event.kind === 'trimDue') this.#trimTimer ??= backgroundTimeout(() => this.#trim(), TRIM_MS);
+    else if (event.kind === 'checkpointed') {
+      // If the root of a first checkpoint is lost after its journal was deleted, the rest looks like an interrupted restore.
+      this.#isCompactionUnfinished = event.isUnfinished || !this.#hasRoot;
+      this.#hasRoot = true;
+      this.#health.endGrowth();
+    } else if (event.kind === 'checkpointFailed' && this.#outage === undefined)
+      this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
+  }
+
+  #onCommit(): void {
+    this.#behindSince = Number.POSITIVE_INFINITY;
+    this.#savedAt = elapsedMs();
+    this.#isInDoubt = false;
+    if (this.#outage !== undefined) {
+      this.#outage = undefined;
+      this.#setTimer();
+      this.#tellSpace();
+    }
+    this.#watch();
+    this.onSettled();
+  }
+
+  #onOutage(error: unknown, isFinal: boolean): void {
+    const isNew = this.#outage === undefined || isFinal;
+    this.#outage = { error, isFinal };
+    this.#retryAt = this.retriesOnDemand && !isFinal ? Date.now() + RETRY_MS : Number.POSITIVE_INFINITY;
+    this.#setTimer(this.retriesOnDemand || isFinal ? undefined : () => this.#retry(), RETRY_MS);
+    if (isFinal) this.#health.close();
+    if (!isNew) return;
+    this.#health.tell({ state: 'failing', reason: reasonOf(error), error: error as Error });
+    this.onSettled();
+  }
+}
+
+const isTaken = (error: unknown): boolean => error instanceof StorageError && error.reason === 'taken';
+
+function rethrowIfTaken(error: unknown): void {
+  if (isTaken(error)) throw error;
+}

@@ -1,0 +1,91 @@
+// Tells what becomes of a database's storage: to handlers, or to the host's log where there are none.
+import { hostMicrotask } from '../../base/host-timers.js';
+import type { StorageErrorReason } from '../../base/storage-error.js';
+
+/** A change in the health of a database's storage. */
+export interface StorageEvent {
+  /**
+   * `'failing'`: a change could not be persisted, and writes are rejected from now on. `'saved'`: everything is persisted again.
+   * `'growing'`: changes are persisted, but obsolete data cannot be deleted, so the storage keeps growing.
+   * `'unreadable'`: reads fail or time out, and so do the requests that need them. `'saved'` follows when they succeed again.
+   * `'stalled'`: a merge, a backfill or a TTL sweep needs a damaged block.
+   */
+  state: 'saved' | 'failing' | 'growing' | 'unreadable' | 'stalled';
+  /** Why the storage failed. */
+  reason?: StorageErrorReason;
+  /** The storage's error. */
+  error?: Error;
+}
+
+/** Receives storage events. */
+export type StorageEventHandler = (event: StorageEvent) => void;
+
+/** Whether an event neither begins nor ends an outage. */
+export const isWarning = ({ state }: StorageEvent): boolean => state === 'growing' || state === 'stalled';
+
+/** Validates the arguments of `db.on()`. */
+export function checkHandler(event: string, handler: unknown): void {
+  if (event !== 'storage' && event !== 'versionchange')
+    throw new TypeError(`Unknown event '${String(event)}'; use 'storage' or 'versionchange'`);
+  if (typeof handler !== 'function') throw new TypeError('on() expects a handler function');
+}
+
+export class StorageEvents {
+  /** The latest event, apart from warnings. */
+  latest: StorageEvent = { state: 'saved' };
+  /** Why checkpoints are failing, if they are. */
+  growth: Error | undefined;
+  readonly #handlers = new Set<StorageEventHandler>();
+  readonly #listeners = new Set<StorageEventHandler>();
+
+  get state(): StorageEvent['state'] {
+    return this.latest.state;
+  }
+
+  /** @throws TypeError for another event, or for anything but a function */
+  on(event: 'storage', handler: StorageEventHandler): () => void {
+    checkHandler(event, handler);
+    // Wrapped, so that a function that is given twice is called twice, and removed once.
+    const listener: StorageEventHandler = (told) => handler(told);
+    this.#handlers.add(listener);
+    return () => {
+      this.#handlers.delete(listener);
+    };
+  }
+
+  /** The same for the package itself: the host's log is told all the same. */
+  listen(listener: StorageEventHandler): () => void {
+    this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+    };
+  }
+
+  /** Without `isLogged`, an event that has no handler is dropped. */
+  tell(event: StorageEvent, isLogged = true): void {
+    if (!isWarning(event)) this.latest = event;
+    if (event.state === 'growing' || event.state === 'saved') this.growth = event.error;
+    for (const listener of this.#listeners) listener(event);
+    if (isLogged && this.#handlers.size === 0) tellLog(event);
+    for (const handler of [...this.#handlers]) {
+      // An error of a handler is its own, and is reported as uncaught.
+      hostMicrotask(() => handler(event));
+    }
+  }
+}
+
+function tellLog({ state, reason, error }: StorageEvent): void {
+  if (state === 'failing' && (reason === 'taken' || reason === 'emptied')) {
+    console.error('snowglobe: the database could not be persisted, because it was taken over or its data was removed', error);
+  } else if (state === 'failing' && reason === 'full') {
+    console.error(`snowglobe: writes are rejected until there is space: ${error?.message}`);
+  } else if (state === 'failing') {
+    console.error('snowglobe: the database could not be persisted; writes are rejected until the storage recovers', error);
+  } else if (state === 'growing') {
+    console.error('snowglobe: checkpoints are failing, so storage use keeps growing', error);
+  } else if (state === 'unreadable') {
+    console.error('snowglobe: reads from the storage are failing', error);
+  } else if (state === 'stalled') {
+    console.error(`snowglobe: ${error?.message}`);
+  }
+}

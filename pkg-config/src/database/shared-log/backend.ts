@@ -1,0 +1,484 @@
+// The backend of a database that several instances share. It queues and retries tasks, while `rounds.ts` commits them.
+import { deferred } from '../../base/deferred.js';
+import { DatabaseClosedError } from '../../base/errors.js';
+import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
+import { StorageError } from '../../base/storage-error.js';
+import { isWorkerd } from '../../base/workerd.js';
+import { copyOf, type DatabaseState, type StorageState, type Subscriber } from '../engine/backend.js';
+import type { ControlName } from '../engine/control.js';
+import type { Engine } from '../engine/engine.js';
+import { Pending } from '../engine/pending.js';
+import type { Session, SupersededError } from '../engine/session.js';
+import type { SessionPersistence } from '../engine/session-persistence.js';
+import { type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
+import type { Settings } from '../options/options.js';
+import type { PositionCommand } from '../streams/positions.js';
+import { Backlog } from './backlog.js';
+import { Compaction } from './compaction.js';
+import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
+import { longRead } from './long-read.js';
+import { RequestDriver, type SharedWork } from './request-driver.js';
+import { type Doubt, Rounds, type Tasks } from './rounds.js';
+
+/** How long, and how often, a write is at least retried while other instances take its slots. A slow store alone must not throttle it. */
+const CONTENTION_MS = 5_000;
+const CONTENTION_LOSSES = 16;
+/** The failed commits after which a read or a rejected write fails too. Each of its attempts may need a commit. */
+const FAILED_COMMITS_MAX = 3;
+/** The shortest interval at which live queries and subscriptions poll. */
+const POLL_MIN_MS = 50;
+/** After so many interruptions, rounds wait for a task's blocks. Otherwise other writers could restart it forever. */
+const STARVING_LOSSES = 2;
+const POSITION_RETRY_MS = 1_000;
+/** A queued task is dropped if its Worker request has been silent for the default CPU limit. Otherwise a write could apply hours later. */
+const ORPHAN_MS = 30_000;
+const LONG_READS: readonly ControlName[] = ['database.snapshot', 'database.at', 'database.verify'];
+
+interface Interruption {
+  doubt?: Doubt | undefined;
+}
+
+/** Makes a task follow the earlier writes that are waiting for blocks. */
+const inOrder =
+  <Result>(run: () => Promise<Result>) =>
+  (session: Session) =>
+    (session.isOpen ? session.inOrder(run) : run()) as Promise<Result>;
+
+export class SharedBackend extends SwitchingBackend {
+  /** Called when stream records that were never committed have been discarded. */
+  onRewind: (() => void) | undefined;
+  /** Returns the error that rejects a task on this engine. A batch follows the state that it was executed on, so this also fences commits. */
+  fence: ((engine: Engine) => Error | undefined) | undefined;
+  /** Whether another instance has taken over the upgrade of this one. */
+  isDisplaced = false;
+  #rounds: Rounds;
+  readonly #queue = new Set<Task>();
+  /** The tasks that have started and are not settled, each with the interruption of its session. */
+  readonly #running = new Map<Task, Interruption>();
+  readonly #backlog: Backlog;
+  #lastStarted = 0;
+  /** Shared with the tasks of the current session, which learn of it when they are interrupted. */
+  #interruption: Interruption = {};
+  readonly #losses = new WeakMap<Task, { readonly since: number; readonly count: number; readonly outages: number }>();
+  readonly #driver: RequestDriver | undefined;
+  readonly #work: SharedWork = {
+    drive: (isDone) =>
+      this.#rounds.drive(
+        () => !isDone(),
+        () => !isDone() || this.#running.size > 0,
+      ),
+    takeOver: () => this.#takeOver(),
+  };
+  /** On workerd: when the request of a task was last known to be alive. */
+  readonly #aliveAt = new WeakMap<Task, number>();
+  /** Resolves when the latest long read has its engine. Later tasks wait for that, or it would see their writes. */
+  #barrier: Promise<void> | undefined;
+
+  protected get detachedState(): DatabaseState {
+    throw new DatabaseClosedError();
+  }
+
+  constructor(
+    store: SharedStore,
+    private readonly engines: EngineFactory,
+    first: LoadedEngine,
+    private readonly settings: Settings,
+  ) {
+    super(settings);
+    this.#backlog = new Backlog(settings);
+    engines.clock = this.clock;
+    this.#rounds = new Rounds(store, engines, this.#tasks(), settings.staleMs);
+    if (isWorkerd) {
+      // A timer would fire in a request that is not the working one. Every request processes what is due.
+      this.clock.onIdleDeadline = () => {};
+      this.#driver = new RequestDriver();
+    }
+    this.#rounds.use(first);
+  }
+
+  #tasks(): Tasks {
+    const backend = this;
+    return {
+      get session() {
+        return backend.session!;
+      },
+      get lastNumber() {
+        return backend.lastNumber;
+      },
+      get lastStarted() {
+        return backend.#lastStarted;
+      },
+      get hasQueued() {
+        return backend.#queue.size > 0 && backend.#backlog.mayStart;
+      },
+      start: (through) => this.#startQueued(through),
+      reject: (cause) => this.#rejectAll(this.session!.unavailable(cause)),
+      replaceSession: (...given) => this.#replaceSession(...given),
+      rewind: () => this.isOpen && this.onRewind?.(),
+    };
+  }
+
+  storageState(): StorageState {
+    return this.#rounds.state();
+  }
+
+  override async probeStorage(): Promise<void> {
+    const rounds = this.#rounds;
+    if (rounds.isDeleted) return;
+    // Tasks would accumulate behind a commit that hangs.
+    const isBusy = this.#driver === undefined && this.#queue.size + this.#running.size > 0;
+    await Promise.allSettled([isBusy || this.#refresh(), rounds.store.health.probe()]);
+    await this.#rounds.probeWrites();
+  }
+
+  protected dispatch(task: Task): void {
+    if (!this.#backlog.accept(task)) {
+      const megabytes = Math.floor(this.#backlog.limitBytes / 2 ** 20);
+      const message = `Not enough memory for this request: all databases in a process share ${megabytes} MB. Retry once earlier requests are complete`;
+      return void task.pending.reject(this.serviceError('ServiceUnavailable', 503, message));
+    }
+    if (this.#barrier === undefined) return void this.#admit(task);
+    let isAborted = false;
+    task.pending.onCancel = () => {
+      isAborted = true;
+    };
+    void this.#barrier.then(() => isAborted || this.#admit(task));
+  }
+
+  #admit(task: Task): void {
+    if (this.#driver === undefined) this.#submit(task);
+    else this.#submitInRequest(task, this.#driver);
+  }
+
+  /** The caller's promise is settled in its own request. That may never happen, so nothing else depends on it. */
+  #submitInRequest(task: Task, driver: RequestDriver): void {
+    const { pending: caller } = task;
+    const { onSettled } = caller;
+    const pending = new Pending<unknown>();
+    const submitted = { ...task, pending };
+    let isSettled = false;
+    pending.onSettled = () => {
+      isSettled = true;
+      onSettled?.();
+    };
+    caller.onSettled = undefined;
+    caller.onCancel = () => this.#withoutReads(() => pending.cancel(undefined));
+    const onAlive = () => this.#aliveAt.set(submitted, elapsedMs());
+    this.#submit(submitted);
+    void driver.attend(this.#work, () => isSettled || this.#rounds.isStopped, onAlive).then(() => caller.adopt(() => pending));
+  }
+
+  #submit(task: Task): void {
+    const { onSettled } = task.pending;
+    task.pending.onSettled = () => {
+      this.#queue.delete(task);
+      if (this.#end(task)) this.#rounds.recheck();
+      onSettled?.();
+    };
+    if (this.#driver === undefined && this.#queue.size === 0 && this.#backlog.mayStart && this.#rounds.isOpen)
+      this.#start(task);
+    else this.#enqueue(task);
+  }
+
+  #enqueue(task: Task): void {
+    if (this.#rounds.isStopped) task.pending.reject(this.rejection);
+    else this.#queue.add(task);
+    this.#rounds.wake();
+  }
+
+  #startQueued(through: number): void {
+    const queue = [...this.#queue].sort((a, b) => a.number - b.number);
+    const count = queue.filter(({ number }) => number <= through).length || queue.length;
+    const now = elapsedMs();
+    for (const task of queue.slice(0, count)) {
+      if (!this.#backlog.mayStart) break;
+      if (!this.#queue.delete(task)) continue;
+      if (now - (this.#aliveAt.get(task) ?? now) < ORPHAN_MS) this.#start(task);
+      else task.pending.reject(this.serviceError('ServiceUnavailable', 503, 'The request timed out before it was executed'));
+    }
+  }
+
+  #start(task: Task): void {
+    const fenced = this.session?.isOpen ? this.fence?.(this.session.engine) : undefined;
+    if (fenced !== undefined) return void task.pending.reject(fenced);
+    const interruption = this.#interruption;
+    this.#lastStarted = Math.max(this.#lastStarted, task.number);
+    this.#running.set(task, interruption);
+    this.#backlog.noteStart(task);
+    this.runTask(this.session!, task, (error) => {
+      // Otherwise it was aborted, or is being retried already.
+      if (this.#running.get(task) === interruption) this.#interrupted(task, error, interruption.doubt);
+    });
+    if ((this.#losses.get(task)?.count ?? 0) > STARVING_LOSSES) this.#rounds.protectStarted();
+  }
+
+  /** Returns whether the task was running. */
+  #end(task: Task): boolean {
+    if (!this.#running.delete(task)) return false;
+    if (!this.#backlog.mayStart) this.#rounds.wake();
+    this.#backlog.noteEnd(task);
+    return true;
+  }
+
+  #interrupted(task: Task, error: SupersededError, doubt: Doubt | undefined): void {
+    this.#end(task);
+    const { kind, number, pending } = task;
+    const isInDoubt = doubt !== undefined && number <= doubt.through;
+    // A request that was still executing has no `giveUp`, and was in no group.
+    const isWrite = kind === 'control' ? task.name === 'database.position' : error.mayHaveWritten && error.giveUp !== undefined;
+    const { since, count, outages: earlier } = this.#losses.get(task) ?? { since: elapsedMs(), count: 1, outages: 0 };
+    const outages = earlier + (isInDoubt && doubt.isOutage ? 1 : 0);
+    this.#losses.set(task, { since, count: count + 1, outages });
+    if (isInDoubt && kind === 'control') pending.reject(doubt.error);
+    else if ((isInDoubt && isWrite) || outages === FAILED_COMMITS_MAX) this.giveUp(task, error);
+    else if (!isWrite || count < CONTENTION_LOSSES || elapsedMs() - since < CONTENTION_MS) this.#enqueue(task);
+    else {
+      const message = 'Rate of requests exceeds the allowed throughput: other instances keep writing to the shared storage';
+      const throttled = this.serviceError('ThrottlingException', 400, message);
+      pending.adopt(() => error.giveUp?.(throttled) ?? Promise.reject(throttled));
+    }
+  }
+
+  #replaceSession({ engine }: LoadedEngine, persistence: SessionPersistence, doubt: Doubt | undefined): void {
+    this.#interruption.doubt = doubt;
+    this.#interruption = {};
+    this.#lastStarted = 0;
+    this.detach('another instance has written to the database');
+    const session = this.attach(engine, this.#rounds.store.module, persistence);
+    // A round counts on its tasks being executed when they are dispatched.
+    session.queue = undefined;
+    for (const query of this.liveQueries.values()) if (query.close !== undefined) this.subscribeOn(session, query);
+  }
+
+  #takeOver(): void {
+    if (this.#rounds.isStopped) return;
+    this.#rounds = this.#rounds.handOver(new StorageError('failed', 'the Worker request that was committing it was cancelled'));
+    // These wait for promises of the cancelled request, so nothing interrupts them. All are idempotent.
+    for (const task of [...this.#running.keys()].filter(({ kind }) => kind === 'control')) {
+      this.#end(task);
+      this.#enqueue(task);
+    }
+  }
+
+  #rejectAll(error: unknown): void {
+    for (const { pending } of [...this.#queue]) pending.reject(error);
+  }
+
+  protected rejectQueued(error: Error): void {
+    // A queued task may be one that was accepted before `close()`, and is only being retried.
+    if (this.hasFailed) this.#rejectAll(error);
+  }
+
+  protected controlDetached(): never {
+    throw new DatabaseClosedError();
+  }
+
+  /** Without `mayWait`, only a wait for the clock is cut short. A write that is being committed may have to execute again. */
+  override async drain(mayWait: boolean): Promise<void> {
+    const { session } = this;
+    const waits = mayWait || (session !== undefined && (session.isLoading || !session.hasWaitingRequests));
+    if (waits && this.#driver !== undefined) {
+      this.rejection ??= new DatabaseClosedError();
+      const isIdle = () => [...this.#queue, ...this.#running.keys()].every(({ kind }) => kind !== 'request');
+      await this.#driver.attend(this.#work, () => this.#rounds.isStopped || isIdle());
+    }
+    return super.drain(waits);
+  }
+
+  override tick(): void {
+    this.#withoutReads(() => super.tick());
+  }
+
+  /** Any Worker request may call the engine synchronously. The blocks that this misses are read by the next working request. */
+  #withoutReads<Result>(call: () => Result): Result {
+    const { session } = this;
+    return this.#driver === undefined || session === undefined ? call() : session.withoutLoads(call);
+  }
+
+  /** Runs a task, also after the database has stopped accepting them. */
+  #task<Result>(run: (session: Session) => Result | Promise<Result>, skipsBarrier = false): Promise<Result> {
+    const pending = new Pending<unknown>();
+    const number = ++this.lastNumber;
+    const task: Task = { kind: 'control', number, name: 'database.flush', args: [], run, onProgress: undefined, pending };
+    if (skipsBarrier) this.#admit(task);
+    else this.dispatch(task);
+    return pending.promise() as Promise<Result>;
+  }
+
+  /** Resolves when the engine's changes are committed or have failed. */
+  async #saved(): Promise<void> {
+    if (!this.#rounds.isStopped) await this.#task(({ persistence }) => persistence!.save()).catch(() => {});
+  }
+
+  readonly #confirm = (): Promise<void> => this.#rounds.confirm();
+
+  #refresh(): Promise<void> {
+    return this.#task(this.#confirm);
+  }
+
+  /** Commits a change of the newest state. `change` runs again if another instance comes first. */
+  commit<Result>(change: (engine: Engine) => Result): Promise<Result> {
+    return this.#task(this.#confirmed((session) => session.change(change)));
+  }
+
+  /** Runs the requests of `open()` itself, for which the log that it has read is current enough. */
+  async whileOpening<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#rounds.isOpening = this.#rounds.store.log.root !== undefined;
+    try {
+      return await work();
+    } finally {
+      this.#rounds.isOpening = false;
+    }
+  }
+
+  /** @throws StorageError `taken` if the database was deleted. To be called within a task. */
+  sync(): Promise<void> {
+    return this.#rounds.store.log.sync();
+  }
+
+  override control<Result>(name: ControlName, args: readonly unknown[], run: (session: Session) => Result): Result {
+    if (!name.startsWith('database.')) return this.#withoutReads(() => super.control(name, args, run));
+    if (name === 'database.position') return this.#position(args[0] as PositionCommand, run) as Result;
+    if (name === 'database.version') return super.control(name, args, this.#confirmed(run)) as Result;
+    if (name !== 'database.compact' && !LONG_READS.includes(name)) return super.control(name, args, run);
+    this.check();
+    return (name === 'database.compact' ? this.compact() : this.#longRead(run)) as Result;
+  }
+
+  async #longRead(run: (session: Session) => unknown): Promise<unknown> {
+    const [previous, loaded] = [this.#barrier, deferred()];
+    // On workerd, a request must not wait for the promise of another.
+    if (this.#driver === undefined) this.#barrier = loaded.promise;
+    void loaded.promise.then(() => {
+      if (this.#barrier === loaded.promise) this.#barrier = undefined;
+    });
+    const refresh = async () => {
+      // During an outage, it reads the last known state.
+      await this.#task(inOrder(this.#confirm), true).catch((error) => this.#rounds.isDeleted && Promise.reject(error));
+      return this.#rounds.store.log.copy();
+    };
+    const read = (session: Session): unknown => {
+      loaded.resolve();
+      return run(session);
+    };
+    if (previous !== undefined) await previous;
+    return longRead(this.#rounds.store, this.engines, this.clock, refresh, read).finally(() => loaded.resolve());
+  }
+
+  #confirmed<Result>(run: (session: Session) => Result): (session: Session) => Promise<Result> {
+    return async (session) => {
+      const result = run(session);
+      await this.#rounds.confirm();
+      return result;
+    };
+  }
+
+  /** Neither contention nor an outage ends a subscription. The next position replaces one that could not be stored. */
+  async #position(command: PositionCommand, run: (session: Session) => unknown): Promise<unknown> {
+    for (;;) {
+      try {
+        return await super.control('database.position', [command], this.#confirmed(run));
+      } catch (error) {
+        if (command.action === 'advance') return [];
+        if (command.action !== 'open' || !this.isOpen || this.#rounds.isDeleted) throw error;
+        await new Promise((resolve) => backgroundTimeout(() => resolve(undefined), POSITION_RETRY_MS));
+      }
+    }
+  }
+
+  async compact(): Promise<void> {
+    for (const compaction = new Compaction(['compact']); !compaction.isDone; ) {
+      this.check();
+      await compaction.step((step) => this.#task(inOrder(() => this.#rounds.run(step))));
+    }
+    if (this.#rounds.store.space.isReleased) await this.#task(() => this.#rounds.upkeep.restoreReserve());
+  }
+
+  /** Waits for the first step of a cleanup that is due at the opening. A host may freeze every instance after its first response. */
+  async catchUp(): Promise<void> {
+    const { upkeep, isHealthy } = this.#rounds;
+    if (isHealthy && !isWorkerd) upkeep.cleanUp();
+    await upkeep.running;
+  }
+
+  /** Reads the log at the rate of `staleMs`, until the returned function is called. */
+  #poll(): () => void {
+    const { staleMs } = this.settings;
+    let timer: ReturnType<typeof backgroundTimeout> | undefined;
+    let isStopped = staleMs >= 2 ** 31;
+    const next = async (): Promise<void> => {
+      if (!this.isOpen || this.#rounds.isDeleted) return;
+      if (!isStopped && !this.#rounds.isFresh(0.5)) await this.#refresh().catch(() => {});
+      if (!isStopped && this.isOpen) timer = backgroundTimeout(next, Math.max(staleMs, POLL_MIN_MS));
+    };
+    void Promise.resolve().then(next);
+    return () => {
+      isStopped = true;
+      clearHostTimeout(timer);
+    };
+  }
+
+  override onRecord(listener: () => void): () => void {
+    const stops = [super.onRecord(listener), this.#poll()];
+    return () => {
+      for (const stop of stops) stop();
+    };
+  }
+
+  /** A new engine sends the whole result again. That is dropped if it equals the last update. */
+  override subscribe(operation: string, bytes: Uint8Array, subscriber: Subscriber): () => void {
+    let source: Session | undefined;
+    let last: Uint8Array | undefined;
+    const read: Subscriber['read'] = (update) => {
+      const [current, deliver, isFirst] = [copyOf(update), subscriber.read(update), source !== this.session];
+      source = this.session;
+      return () => {
+        const isRepeated = isFirst && last?.length === current.length && last.every((byte, at) => byte === current[at]);
+        last = current;
+        if (!isRepeated) deliver();
+      };
+    };
+    const fail = (error: unknown): void => {
+      stopPolling();
+      subscriber.fail(error);
+    };
+    const close = super.subscribe(operation, bytes, { read, fail });
+    const stopPolling = this.#poll();
+    return () => {
+      stopPolling();
+      close();
+    };
+  }
+
+  /** It opens before later writes execute. The first result is current, and its table may be one that another instance has just created. */
+  protected openLiveQuery(query: LiveQuery): void {
+    const open = (session: Session): void => {
+      if (this.liveQueries.has(query.number) && query.close === undefined) this.subscribeOn(session, query);
+    };
+    // During an outage, it starts from the last known state.
+    const confirmed = (session: Session) => this.#rounds.confirmUpdates(() => open(session)).catch(() => {});
+    this.#task(confirmed).catch((error) => query.subscriber.fail(error));
+  }
+
+  async close(): Promise<void> {
+    const driver = this.#driver;
+    // The remaining reads are then those of aborted requests and of polls.
+    const isIdle = () =>
+      this.#rounds.isSaved &&
+      [...this.#queue, ...this.#running.keys()].every((task) => task.kind === 'control' && task.run === this.#confirm);
+    if (!isIdle()) await this.#saved();
+    // After a failure, the remaining work stays due.
+    if (this.#rounds.isHealthy && this.#rounds.upkeep.isUnfinished)
+      await this.#task(() => this.#rounds.upkeep.finish()).catch(() => {});
+    await driver?.attend(this.#work, () => !driver.isDriving || isIdle());
+    const rounds = this.#rounds;
+    while (rounds.committer.running !== undefined && driver === undefined) await rounds.committer.running;
+    await rounds.markEnd();
+    if (isIdle()) rounds.store.deadline.close();
+    await rounds.stop(new DatabaseClosedError());
+    this.detach('the database is closed');
+    this.#rejectAll(this.rejection);
+    this.clock.cancel();
+    rounds.release();
+  }
+}

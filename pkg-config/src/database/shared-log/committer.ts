@@ -1,0 +1,186 @@
+// Commits the changes of an instance's current engine. It has what outlives an engine: requests for checkpoints, and the running one.
+import { deferred } from '../../base/deferred.js';
+import { isTrap } from '../../base/errors.js';
+import { Driver } from '../owner/driver.js';
+import type { LoadedEngine, SharedStore } from './engines.js';
+import { CONFLICT, SlotLog } from './slot-log.js';
+
+/** A job that waits for a commit. It is requested again on each new engine, until that commit succeeds. */
+export interface Step {
+  readonly job: 'checkpoint' | 'compact' | 'cleanup' | 'commit';
+  readonly isNeeded: ((loaded: LoadedEngine) => boolean) | undefined;
+  /** Called after the job is requested, and before the commit begins. */
+  prepare(loaded: LoadedEngine): void;
+}
+
+/** The end of a checkpoint. See src/database/shared.rs. */
+interface Progress {
+  readonly isUnfinished: boolean;
+  readonly isErased: boolean;
+  readonly unmerged: string;
+  readonly isPinned: boolean;
+}
+
+/** A step is `done` if it has needed no checkpoint, and `lost` if another checkpoint came first. */
+export type StepOutcome = Progress | 'done' | 'lost' | { readonly error: unknown };
+
+interface Request extends Step {
+  resolve(outcome: StepOutcome): void;
+}
+
+export class Committer {
+  /** Resolves when this instance's checkpoint ends. */
+  running: Promise<void> | undefined;
+  /** Whether a backfill has produced data to store. */
+  isBackfillDue = false;
+  #requests: Request[] = [];
+  /** The request that the commit in flight serves. */
+  #served: Request | undefined;
+  /** The drivers that have not stopped. */
+  readonly #drivers = new Map<Driver, LoadedEngine>();
+  #commits = 0;
+  /** Whether the last commit is this instance's first, and follows a root. */
+  #isFirstCommit = false;
+  /** Whether the last commit was free to start a checkpoint that nothing had requested. */
+  #mayHaveStarted = false;
+
+  constructor(
+    private readonly store: SharedStore,
+    private readonly onCheckpoint: (outcome: StepOutcome) => void,
+  ) {}
+
+  /** Whether a checkpoint is to start, also without changes. */
+  get isCheckpointDue(): boolean {
+    return this.running === undefined && (this.#requests.length > 0 || (this.isBackfillDue && this.store.log.generation > 0));
+  }
+
+  /** Makes the next commit start a step. */
+  request(step: Step): Promise<StepOutcome> {
+    return new Promise((resolve) => this.#requests.push({ ...step, resolve }));
+  }
+
+  #finish(request: Request): void {
+    this.#requests = this.#requests.filter((other) => other !== request);
+    request.resolve('done');
+  }
+
+  failRequests(error: unknown): void {
+    for (const { resolve } of this.#requests.splice(0)) resolve({ error });
+  }
+
+  /** Stops without waiting for work that may never end. */
+  abandon(reason: Error): void {
+    const drivers = [...this.#drivers];
+    this.#drivers.clear();
+    this.#requests = [];
+    for (const [driver, loaded] of drivers) {
+      void driver.stop(reason);
+      loaded.release('checkpoint');
+    }
+  }
+
+  /** Whether reads cannot be confirmed before the database is converted, because another conversion may start from an earlier state. */
+  needsConversion({ origin }: LoadedEngine): boolean {
+    return origin !== undefined && (origin.isInDoubt || this.store.log.keys !== undefined);
+  }
+
+  /** A full store commits by a checkpoint, because a batch would have the old images of the deleted items. */
+  #lacksSpace({ isFull, engine }: LoadedEngine): boolean {
+    return isFull && !engine.isSaved();
+  }
+
+  /** Whether the next commit has to wait for {@link running}. */
+  mustWait(loaded: LoadedEngine): boolean {
+    return this.running !== undefined && (loaded.engine.hasBackpressure() || this.#lacksSpace(loaded));
+  }
+
+  /**
+   * The checkpoint that the responses of the last commit wait for. A host may freeze an instance for good after a response, so one continues
+   * in the background only if the instance has outlived an earlier commit, and earlier checkpoints were completed.
+   */
+  awaitedCheckpoint(loaded: LoadedEngine): Promise<void> | undefined {
+    if (this.running === undefined || !this.#mayHaveStarted) return undefined;
+    return this.#isFirstCommit || this.store.log.hasGarbage || this.mustWait(loaded) ? this.running : undefined;
+  }
+
+  /** Resolves with whether the engine had everything that was committed before the call. */
+  async confirm(loaded: LoadedEngine): Promise<boolean> {
+    const { log } = this.store;
+    if ((await loaded.origin?.isCurrent()) === false) loaded.isValid = false;
+    await log.sync();
+    return loaded.isAtEndOf(log) && !this.needsConversion(loaded);
+  }
+
+  /**
+   * Takes the engine's changes synchronously. Resolves with whether they are committed, or returns undefined if there are none.
+   * If a write `isWaiting` for the next batch, even an empty commit makes room for it.
+   *
+   * @throws if the outcome is unknown
+   */
+  commit(loaded: LoadedEngine, isWaiting: boolean): Promise<boolean> | undefined {
+    for (const request of this.#requests) if (request.isNeeded?.(loaded) === false) this.#finish(request);
+    const isCheckpointDue = this.isCheckpointDue && !this.#lacksSpace(loaded);
+    const rewrites = this.needsConversion(loaded) || this.#lacksSpace(loaded);
+    if (loaded.engine.isSaved() && !isCheckpointDue && !rewrites && !isWaiting) return undefined;
+    loaded.driver ??= this.#driverOf(loaded);
+    const { driver } = loaded;
+    this.#isFirstCommit = this.#commits === 0 && loaded.origin === undefined;
+    this.#mayHaveStarted = this.running === undefined && !isCheckpointDue;
+    const request = isCheckpointDue ? this.#requests[0] : undefined;
+    const isPlain = request?.job === 'commit';
+    this.#served = isPlain ? undefined : request;
+    if (isCheckpointDue && !isPlain) void driver.request(request?.job ?? 'checkpoint');
+    request?.prepare(loaded);
+    const [committed, commits] = [driver.request(rewrites ? 'rewrite' : 'commit')!, this.#commits];
+    const succeed = (): true => {
+      if (isPlain) this.#finish(request);
+      return true;
+    };
+    driver.begin(this.running === undefined);
+    // A commit without changes needs no action.
+    if (this.#commits !== commits) return void succeed();
+    return committed.then(succeed, (error) => (error === CONFLICT ? false : Promise.reject(error)));
+  }
+
+  #driverOf(loaded: LoadedEngine): Driver {
+    let end: ((outcome: StepOutcome) => void) | undefined;
+    const log = new SlotLog(this.store, loaded, (hasCommitted) => {
+      const [request, ended] = [hasCommitted ? undefined : this.#served, deferred()];
+      this.#requests = this.#requests.filter((other) => other !== request);
+      this.isBackfillDue &&= hasCommitted;
+      this.running = ended.promise;
+      log.isThorough = request?.job === 'compact';
+      log.trimsReserve = request?.job === 'compact' || request?.job === 'cleanup';
+      loaded.retain('checkpoint');
+      end = (outcome) => {
+        const isAbandoned = !this.#drivers.has(driver);
+        end = this.running = undefined;
+        ended.resolve();
+        // The engine has counted the checkpoint, and no longer the log before it.
+        if (!log.hasRoot) loaded.isValid = false;
+        loaded.release('checkpoint');
+        if (isAbandoned) return;
+        request?.resolve(outcome);
+        this.onCheckpoint(outcome);
+      };
+    });
+    const driver: Driver = new Driver(loaded.engine, loaded.loader, log, {
+      onEvent: (event, error) => {
+        if (event.kind === 'committed') this.#commits += 1;
+        else if (event.kind === 'checkpointed') {
+          const { engine } = loaded;
+          end?.({ ...event, isErased: engine.hasErased(), unmerged: engine.unmergedTrees(), isPinned: log.isPinned });
+        } else if (event.kind === 'checkpointFailed') end?.(error === CONFLICT ? 'lost' : { error });
+      },
+      onFailure: (cause) => {
+        loaded.hasFailed ||= isTrap(cause);
+      },
+      onStopped: (error) => {
+        end?.({ error });
+        this.#drivers.delete(driver);
+      },
+    });
+    this.#drivers.set(driver, loaded);
+    return driver;
+  }
+}

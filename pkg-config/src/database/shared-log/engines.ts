@@ -1,0 +1,247 @@
+// Builds engines from a shared log. The log's root and groups are in memory, and so are the catalog and recently used blocks: after another
+// instance has written, a new engine costs a replay and no storage call.
+
+import type { Clock } from '../../base/clock.js';
+import { DatabaseClosedError, isTrap } from '../../base/errors.js';
+import { hasTimers } from '../../base/next-turn.js';
+import { StorageError } from '../../base/storage-error.js';
+import { backfilled } from '../engine/backfilled.js';
+import type { Engine, EngineModule } from '../engine/engine.js';
+import { Loader, loaders, type SegmentSource } from '../engine/loader.js';
+import type { Location, StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import { type Settings, storedEngineOptions } from '../options/options.js';
+import type { Driver } from '../owner/driver.js';
+import { checked, warnOfFallback } from '../owner/recovery.js';
+import { locationAt, Segments } from '../owner/segments.js';
+import type { StorageHealth } from '../owner/storage-health.js';
+import type { SharedStorage } from '../storage/adapter.js';
+import type { ReadDeadline } from '../storage/read-deadline.js';
+import type { Conversion, SingleWriterState } from './conversion.js';
+import { randomId } from './keys.js';
+import type { Root, SharedLog } from './log.js';
+import { ReadCache } from './read-cache.js';
+import type { Space } from './space.js';
+
+/** The writer epoch in the checksums of all groups. The slots order them, so no epoch has to. */
+export const GROUP_TERM = 1;
+
+/** A shared database's storage, and what reads it. */
+export interface SharedStore {
+  readonly module: EngineModule;
+  readonly format: StoredFormat<Engine & StoredEngine>;
+  readonly storage: SharedStorage;
+  readonly database: string;
+  readonly isEncrypted: boolean;
+  readonly log: SharedLog;
+  readonly conversion: Conversion<Engine & StoredEngine>;
+  readonly deadline: ReadDeadline;
+  readonly health: StorageHealth;
+  readonly space: Space;
+}
+
+type EngineUser = 'session' | 'checkpoint';
+
+/** An engine, and the state of the log that it has. */
+export class LoadedEngine {
+  /** False once it has changes that the log does not take. */
+  isValid = true;
+  /** Whether all of its changes were admitted under the limits of a full store. */
+  isFull = false;
+  /** The last compaction that began on it, whose concurrent deletions it tracks. */
+  compaction: object | undefined;
+  /** Created by its first commit. */
+  driver: Driver | undefined;
+  /** The writer epoch of its segments. It is random, so that no two engines use the same key. */
+  readonly epoch = randomId();
+  /** Set if it has trapped, and cannot be freed. */
+  hasFailed = false;
+  readonly loader: Loader;
+  /** A checkpoint keeps its engine, so that the writes of other instances do not interrupt it. */
+  readonly #users = new Set<EngineUser>(['session']);
+
+  /** `catalogue` is that of its root, and `origin` is set if it has none. */
+  constructor(
+    readonly engine: Engine & StoredEngine,
+    source: SegmentSource,
+    public generation: number,
+    public group: number,
+    public catalogue: Location | undefined,
+    public origin: SingleWriterState | undefined,
+  ) {
+    this.loader = new Loader(engine, source);
+    loaders.set(engine, this.loader);
+  }
+
+  get isReleased(): boolean {
+    return this.#users.size === 0;
+  }
+
+  isAtEndOf(log: SharedLog): boolean {
+    return this.isValid && this.generation === log.generation && this.group === log.group;
+  }
+
+  retain(user: EngineUser): void {
+    this.#users.add(user);
+  }
+
+  release(user: EngineUser = 'session'): void {
+    if (!this.#users.delete(user) || !this.isReleased) return;
+    const closed = new DatabaseClosedError();
+    this.loader.stop(closed);
+    void this.driver?.stop(closed);
+    if (this.hasFailed) return;
+    this.engine.free();
+  }
+}
+
+export class EngineFactory {
+  /** The instance's clock, once it has one. An engine that started at an earlier time would move the PITR history back to it. */
+  clock: Clock | undefined;
+  readonly #cache: ReadCache;
+  readonly #options: () => object;
+  #onProgress: Settings['onProgress'];
+  #isClosed = false;
+
+  constructor(
+    private readonly store: Omit<SharedStore, 'log'>,
+    settings: Settings,
+  ) {
+    const cacheBytes = storedEngineOptions(settings).cacheBytes / 2;
+    this.#cache = new ReadCache(cacheBytes);
+    this.#options = () => {
+      const options: { cacheBytes: number; clock?: object } = storedEngineOptions(settings);
+      return { ...options, cacheBytes, clock: { ...options.clock, ...startOf(this.clock) } };
+    };
+    this.#onProgress = settings.onProgress;
+  }
+
+  /** An engine with the slots that `log` has read. */
+  async load(log: SharedLog): Promise<LoadedEngine> {
+    for (;;) {
+      const { root } = log;
+      try {
+        const loaded = await (root === undefined ? this.#fromSingleWriter(log) : this.#fromLog(log, root));
+        this.#onProgress = undefined;
+        // A conversion may have deleted what was being read.
+        if (root === undefined) await log.sync().catch((error) => Promise.reject(error).finally(() => loaded.release()));
+        if (root !== undefined || log.root === undefined) return loaded;
+        loaded.release();
+      } catch (error) {
+        if (!['damaged', 'busy'].includes((error as StorageError).reason)) throw error;
+        await log.sync();
+        if (log.root === root) throw error;
+      }
+    }
+  }
+
+  /** Fails the later reads of forks. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #fromSingleWriter(log: SharedLog): Promise<LoadedEngine> {
+    const { conversion, database, module } = this.store;
+    const { engine, refused, state } = await conversion.load(this.#options, { onProgress: this.#onProgress });
+    for (const reason of refused) warnOfFallback(database, reason);
+    const ready = await backfilled(engine ?? (new module.Engine(this.#options()) as Engine & StoredEngine));
+    const loaded: LoadedEngine = new LoadedEngine(
+      ready,
+      this.#source(log, () => loaded),
+      0,
+      0,
+      undefined,
+      state,
+    );
+    return this.#attach(loaded, []);
+  }
+
+  async #fromLog(log: SharedLog, root: Root): Promise<LoadedEngine> {
+    const { generation, value, group: first } = root;
+    const { database, format } = this.store;
+    const [groups, last] = [[...log.groups], log.group];
+    let loaded: LoadedEngine | undefined;
+    const source = this.#source(log, () => loaded ?? { generation, isValid: true, isReleased: false, origin: undefined });
+    await format.whole?.();
+    const job = checked(database, () => new format.ReplayJob(value, generation, this.#options()));
+    const place = locationAt(job.cataloguePlace);
+    try {
+      const read = Float64Array.of(...job.cataloguePlace, 0, place[3]);
+      const catalogue = root.catalogue ?? (await source.read(read));
+      checked(database, () => job.catalogue(catalogue));
+      root.catalogue = catalogue;
+      checked(database, () => {
+        for (const [at, group] of groups.entries()) job.journal(GROUP_TERM, first + 1 + at, group.payload);
+        while (job.replay() === undefined);
+      });
+      const loader = new Loader(job, source);
+      await loader.until(() => {
+        loader.throwIfUnavailable();
+        return job.preload(true) === 0 || undefined;
+      });
+    } catch (error) {
+      if (!isTrap(error)) job.free();
+      throw error;
+    }
+    loaded = new LoadedEngine(
+      await backfilled(checked(database, () => job.finish())),
+      source,
+      generation,
+      last,
+      place,
+      undefined,
+    );
+    return this.#attach(loaded, groups);
+  }
+
+  #attach(loaded: LoadedEngine, groups: SharedLog['groups']): LoadedEngine {
+    const { storage, database, isEncrypted } = this.store;
+    const { engine, epoch, generation, group, origin } = loaded;
+    engine.attach('shared', origin === undefined ? 'segments' : 'foreign', {
+      epoch,
+      isStrict: true,
+      isEncrypted,
+      hasTimers,
+      partBytes: new Segments(storage, database).partBytes,
+      generation: origin === undefined ? generation : undefined,
+      rootBatch: group - groups.length,
+      hasNewerRoot: false,
+      batch: group,
+      journalBytes: groups.reduce((sum, { payload }) => sum + payload.length, 0),
+      journalValues: groups.length,
+    });
+    return loaded;
+  }
+
+  /** A segment that is missing is damage only if its reader has the newest root. */
+  #source(own: SharedLog, reader: () => Pick<LoadedEngine, 'generation' | 'origin' | 'isValid' | 'isReleased'>): SegmentSource {
+    const { storage, database } = this.store;
+    const segments = new Segments(storage, database);
+    segments.health = this.store.health;
+    segments.onMissing = async () => {
+      const state = reader();
+      if ((await state.origin?.isCurrent()) === false) state.isValid = false;
+      // Nothing waits for the reads of a released engine, so a Worker may cancel them while they hold the log's lock.
+      const log = state.isReleased ? own.copy() : own;
+      await log.sync();
+      if (state.isValid && state.generation === log.generation) return;
+      throw new StorageError('busy', `checkpoints of the database "${database}" have deleted data that was being read. Retry`);
+    };
+    const cached = this.#cache.around(segments);
+    return {
+      read: (read) => {
+        if (this.#isClosed) segments.close();
+        return cached.read(read);
+      },
+      damage: cached.damage,
+    };
+  }
+}
+
+function startOf(clock: Clock | undefined): { startMs: number } | undefined {
+  try {
+    return clock && { startMs: clock.now() };
+  } catch {
+    // The next request reports the error of a clock function.
+    return undefined;
+  }
+}

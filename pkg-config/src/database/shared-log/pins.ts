@@ -1,0 +1,42 @@
+// A pin keeps all instances from deleting segments while one of them reads the whole database. It expires, because its owner may crash. A pin
+// that expires too early fails the read, and damages nothing.
+import { backgroundTimeout, clearHostTimeout } from '../../base/host-timers.js';
+import { storedKeys } from '../storage/values.js';
+import type { SharedStore } from './engines.js';
+import { PLACEHOLDER, randomId } from './keys.js';
+
+const LIFETIME_MS = 10 * 60_000;
+
+/** A pin is a draft of checkpoint 0, with a third number: the second at which it expires. */
+export const isLivePin = ([, , expires = 0]: readonly number[]): boolean => expires * 1000 > Date.now();
+
+/** Stores a pin, and renews it until the returned function is called. */
+export async function pin({ log: { keys }, storage }: SharedStore): Promise<() => Promise<void>> {
+  let key: string | undefined;
+  let timer: ReturnType<typeof backgroundTimeout> | undefined;
+  let isReleased = keys === undefined;
+  const remove = async (old: string | undefined): Promise<void> => {
+    if (old !== undefined) await storage.delete(old).catch(() => {});
+  };
+  const renew = async (): Promise<void> => {
+    const [previous, next] = [key, keys!.key('draft', 0, randomId(), Math.ceil((Date.now() + LIFETIME_MS) / 1000))];
+    key = next;
+    timer = backgroundTimeout(renew, LIFETIME_MS / 3);
+    await storage.put(next, PLACEHOLDER).then(
+      () => remove(previous),
+      () => {},
+    );
+    if (isReleased) await remove(next);
+  };
+  if (!isReleased) await renew();
+  return () => {
+    isReleased = true;
+    clearHostTimeout(timer);
+    return remove(key);
+  };
+}
+
+export async function hasLivePin({ storage, database, log: { keys } }: SharedStore): Promise<boolean> {
+  const drafts = keys?.parse('draft', await storedKeys(storage, database, keys.prefix('draft'))) ?? [];
+  return drafts.some(({ numbers }) => isLivePin(numbers));
+}

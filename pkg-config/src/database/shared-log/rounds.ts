@@ -1,0 +1,594 @@
+// Runs the tasks of a shared database optimistically. They execute on the current engine, and their responses wait for a round: a commit
+// of the changes, or a check that no other instance has written. If one has, the engine is replaced and the tasks execute again.
+
+import { type Deferred, deferred, failed } from '../../base/deferred.js';
+import { DatabaseClosedError, isTrap } from '../../base/errors.js';
+import { backgroundTimeout, clearHostTimeout, deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
+import { nextTurn } from '../../base/next-turn.js';
+import { isWorkerd } from '../../base/workerd.js';
+import type { StorageState } from '../engine/backend.js';
+import type { Session } from '../engine/session.js';
+import type { ResponseKind, SessionPersistence } from '../engine/session-persistence.js';
+import { Wait } from '../engine/stored-format.js';
+import { messageOf, reasonOf } from '../owner/driver.js';
+import { Committer, type Step, type StepOutcome } from './committer.js';
+import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
+import { PLACEHOLDER, probeKey } from './keys.js';
+import { portableDeferred } from './portable-promise.js';
+import { slowLoadDetector } from './request-driver.js';
+import { SessionProgress } from './session-progress.js';
+import { Upkeep } from './upkeep.js';
+
+/** After a failure, work that no request waits for is retried after this time. */
+const RETRY_MS = 5_000;
+const MARKING_MS = 2_000;
+const UNLIMITED_BYTES = 2 ** 32 - 1;
+
+/** The tasks of a database, numbered in the order of their arrival. */
+export interface Tasks {
+  readonly session: Session;
+  readonly lastNumber: number;
+  /** The highest number that has run on the current session. */
+  readonly lastStarted: number;
+  /** Whether a queued task can start. */
+  readonly hasQueued: boolean;
+  /** Starts the queued tasks up to a number, or all if there are none such. */
+  start(through: number): void;
+  /** Rejects the queued tasks, because no engine can execute them. */
+  reject(cause: unknown): void;
+  /** Supersedes the session. `doubt` names the tasks whose changes may be committed. */
+  replaceSession(loaded: LoadedEngine, persistence: SessionPersistence, doubt: Doubt | undefined): void;
+  /** Called after changes that were never committed have been discarded. */
+  rewind(): void;
+}
+
+export interface Doubt {
+  readonly through: number;
+  readonly error: unknown;
+  /** Set if the storage has failed, which it may do again. */
+  readonly isOutage?: boolean;
+}
+
+export class Rounds {
+  readonly committer: Committer;
+  readonly upkeep: Upkeep;
+  /** Set while all tasks belong to the `open()` that has read the log, so that they need no check. */
+  isOpening = false;
+  #loaded!: LoadedEngine;
+  #persistence!: SessionPersistence;
+  #progress = new SessionProgress();
+  /** The responses that wait for the next round, and whether any of them must be current. */
+  #next: Deferred | undefined;
+  #needsCheck = false;
+  /** The responses that wait for the round in flight. The writes of tasks up to `through` may be committed. */
+  #inFlight: { readonly round: Deferred | undefined; through: number } | undefined;
+  /** Set while the engine is one that a cancelled request has left. It may wait for blocks forever. */
+  #isInherited = false;
+  /** The live queries whose first result waits for a check. */
+  #openingQueries = 0;
+  /** The tasks up to this number arrived before the log was last read to its end. */
+  #confirmedThrough = 0;
+  /** While a round waits for the engine to complete its requests, it takes no more. */
+  #isSealed = false;
+  /** Whether a write waits in the engine for the next batch, or for space. */
+  #isHolding = false;
+  #onChange: (() => void) | undefined;
+  /** Why the engine must not respond: it could not be replaced, or the database is deleted. */
+  #rejection: { readonly error: unknown } | undefined;
+  /** Why the last commit has failed. */
+  #failure: { readonly error: unknown } | undefined;
+  #failedAt = Number.NEGATIVE_INFINITY;
+  #retry: ReturnType<typeof backgroundTimeout> | undefined;
+  /** When the storage last failed to confirm the log. */
+  #unconfirmedAt = Number.NEGATIVE_INFINITY;
+  #savedAt: number | undefined;
+  #working: Promise<void> | undefined;
+  #isStopped = false;
+  /** One key for all probes, so that failing deletes leave no more. */
+  readonly #probeKey: string;
+
+  constructor(
+    readonly store: SharedStore,
+    private readonly engines: EngineFactory,
+    private readonly tasks: Tasks,
+    private readonly staleMs: number,
+  ) {
+    this.#probeKey = probeKey(store.database);
+    this.committer = new Committer(store, (outcome) => this.#checkpointEnded(outcome));
+    store.space.log = store.log;
+    this.upkeep = new Upkeep(store, {
+      loaded: () => {
+        if (this.#isStopped) throw new DatabaseClosedError();
+        return this.#loaded;
+      },
+      run: (step) => this.run(step),
+      tick: () => tasks.session.tickInBackground(),
+      wake: () => this.wake(),
+    });
+  }
+
+  /** Whether a task may start now. */
+  get isOpen(): boolean {
+    return !this.#isStopped && !this.#isSealed && this.#isCurrent;
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  /** Whether nothing is left to write. */
+  get isSaved(): boolean {
+    return !this.#hasChanges && !this.#inFlight?.through && this.committer.running === undefined;
+  }
+
+  /** Whether maintenance can be expected to succeed. */
+  get isHealthy(): boolean {
+    return !this.#isStopped && this.#rejection === undefined && this.#failure === undefined;
+  }
+
+  get isDeleted(): boolean {
+    return isTaken(this.#rejection?.error);
+  }
+
+  get #isCurrent(): boolean {
+    return this.isDeleted || this.#loaded.isAtEndOf(this.store.log);
+  }
+
+  /** Whether the log was read within this share of `staleMs`. During an outage, an attempt counts, so that stale reads continue. */
+  isFresh(share = 1): boolean {
+    return elapsedMs() - Math.max(this.store.log.confirmedAt, this.#unconfirmedAt) < this.staleMs * share;
+  }
+
+  state(): StorageState {
+    const { error } = this.#rejection ?? this.#failure ?? {};
+    const fault = error === undefined ? undefined : messageOf(error);
+    const isSaved = fault === undefined && !this.#hasChanges;
+    return {
+      isSaved,
+      savedAtElapsed: this.#savedAt,
+      fault,
+      error,
+      isTaken: this.isDeleted,
+      readError: this.store.health.readError,
+      writingSince: this.#isInherited ? undefined : this.#loaded.driver?.writingSince,
+    };
+  }
+
+  get #hasChanges(): boolean {
+    return !this.#isStopped && !this.#loaded.engine.isSaved();
+  }
+
+  /** Continues with another engine. */
+  use(loaded: LoadedEngine, doubt?: Doubt): void {
+    const previous = this.#loaded as LoadedEngine | undefined;
+    const hadChanges = previous !== undefined && this.#hasChanges;
+    this.#loaded = loaded;
+    this.#progress = new SessionProgress();
+    this.#rejection = undefined;
+    this.#isInherited = this.#isHolding = false;
+    this.store.space.limit(loaded, this.upkeep.isRecovering);
+    this.committer.isBackfillDue = false;
+    this.#persistence = this.#persistenceOf(loaded);
+    this.tasks.replaceSession(loaded, this.#persistence, doubt);
+    this.#rejectNext(doubt?.error);
+    previous?.release();
+    this.tasks.session.onChange(() => this.#onChange?.(), false);
+    // On workerd, only the working request may start to read blocks.
+    if (!isWorkerd || previous !== undefined) this.tasks.session.tickInBackground();
+    if (hadChanges) this.tasks.rewind();
+  }
+
+  #persistenceOf(loaded: LoadedEngine): SessionPersistence {
+    const unsupported = () => Promise.reject(new Error('This operation is not supported on a shared database'));
+    return {
+      touch: (needsCheckpoint) => {
+        if (loaded !== this.#loaded) return;
+        this.committer.isBackfillDue ||= needsCheckpoint;
+        if (needsCheckpoint || this.#hasChanges) this.wake();
+      },
+      wake: () => {
+        this.#isHolding ||= loaded === this.#loaded;
+        this.wake();
+      },
+      cleanUp: async () => this.wake(),
+      whenStored: (kind, order) => this.#whenStored(kind, order),
+      // A failed commit replaces the engine, so a session never serves an outage.
+      state: () => (this.#rejection ? this.state() : { isSaved: true, savedAtElapsed: undefined, fault: undefined }),
+      save: async () => {
+        this.upkeep.endRefusal();
+        return this.#hold(!this.#hasChanges, false);
+      },
+      compact: unsupported,
+      close: async () => {},
+      abandon: async (failure) => {
+        loaded.hasFailed = true;
+        void loaded.driver?.stop(failure);
+        await this.stop(failure);
+      },
+      onTrap() {},
+      onSettled() {},
+    };
+  }
+
+  #whenStored(kind: ResponseKind, order: number | undefined): Promise<void> | undefined {
+    const progress = this.#progress;
+    if (order !== undefined) {
+      if (kind === 'write') progress.written = Math.max(progress.written, order);
+      else if (order < progress.committed) return undefined;
+      else if (order < (progress.committing?.order ?? 0)) return progress.committing?.round;
+    }
+    const wait = this.#isStopped ? Wait.Check : this.#loaded.engine.awaits(kind, false);
+    const isStored = Wait.job(wait) === 0;
+    if (kind !== 'state') {
+      // Even a stale read must not show a batch that a conversion may still discard.
+      const mayBeStale = !Wait.needsCheck(wait) && this.isFresh() && !this.committer.needsConversion(this.#loaded);
+      return this.#hold(isStored, !mayBeStale, order) ?? (Wait.yields(wait) ? nextTurn() : undefined);
+    }
+    if (this.#openingQueries === 0) return this.#hold(isStored, false);
+    // A check that fails leaves the engine in place, and none of its updates may be skipped.
+    const loaded = this.#loaded;
+    return this.#hold(isStored, true)?.catch((error) => {
+      if (!loaded.isAtEndOf(this.store.log) || this.#rejection !== undefined || this.#isStopped) throw error;
+    });
+  }
+
+  /** Opens a live query, and holds all updates until the engine's state is confirmed. */
+  async confirmUpdates(open: () => void): Promise<void> {
+    this.#openingQueries += 1;
+    try {
+      open();
+      await this.confirm();
+    } finally {
+      this.#openingQueries -= 1;
+    }
+  }
+
+  /** Resolves when the engine's state is stored, and was the newest at some time after the running tasks arrived. */
+  async confirm(): Promise<void> {
+    await this.#hold(!this.#hasChanges, true);
+  }
+
+  #hold(isStored: boolean, mustBeCurrent: boolean, order = Number.POSITIVE_INFINITY): Promise<void> | undefined {
+    if (this.#rejection !== undefined) return failed(this.#rejection.error);
+    const isChecked = this.isOpening || this.tasks.lastStarted <= this.#confirmedThrough || order <= this.#progress.confirmed;
+    const isConfirmed = isChecked && !this.committer.needsConversion(this.#loaded);
+    const needsCheck = mustBeCurrent && !isConfirmed;
+    // An outdated engine may have failed to read segments that are deleted.
+    if (isStored && !needsCheck && this.#isCurrent) return undefined;
+    this.#needsCheck ||= needsCheck;
+    this.#next ??= isWorkerd ? portableDeferred() : deferred();
+    this.wake();
+    return this.#next.promise;
+  }
+
+  #rejectNext(error: unknown): void {
+    this.#next?.reject(error);
+    this.#next = undefined;
+    this.#needsCheck = false;
+  }
+
+  #hasWork(mayStartTasks: boolean): boolean {
+    if (this.#isStopped) return false;
+    if (this.#next !== undefined || (mayStartTasks && this.tasks.hasQueued)) return true;
+    const awaitsUpkeep = this.#loaded.isFull && this.upkeep.running !== undefined;
+    if (this.#isHolding && !this.#isInherited && !awaitsUpkeep) return true;
+    if (this.isDeleted || elapsedMs() - this.#failedAt < RETRY_MS) return false;
+    return !this.#isCurrent || this.#hasChanges || this.committer.isCheckpointDue;
+  }
+
+  /** To be called when there may be work. On workerd, {@link drive} does it. */
+  wake(): void {
+    if (!isWorkerd) this.#working ??= this.#work();
+  }
+
+  /** To be called when a task is aborted: a round may be waiting for it. */
+  recheck(): void {
+    this.#onChange?.();
+  }
+
+  /** Makes the next round wait for the requests that have started, because it may replace their engine. */
+  protectStarted(): void {
+    this.#progress.starving = this.tasks.session.lastOrder;
+  }
+
+  /** Waits for the session. On workerd, another request may have left rounds to load, and cannot resolve a promise of this one. */
+  async #changed(): Promise<void> {
+    if (isWorkerd) {
+      this.tasks.session.loadBlocks();
+      return delay(1);
+    }
+    await new Promise<void>((resolve) => (this.#onChange = resolve));
+    this.#onChange = undefined;
+  }
+
+  async #work(): Promise<void> {
+    for (;;) {
+      // Calls in the same turn share a commit, and so do the next calls of those that a round has answered.
+      for (let turn = 0; turn < 8; turn += 1) await undefined;
+      const step = this.#step(true);
+      if (step === undefined) break;
+      await step;
+    }
+    this.#working = undefined;
+  }
+
+  /** Starts the next piece of work, if there is any. */
+  #step(mayStartTasks: boolean): Promise<void> | undefined {
+    // A write that waits for space goes first: its recovery is a cleanup too.
+    if (this.isHealthy && !(this.#isHolding && this.#loaded.isFull)) this.upkeep.cleanUp();
+    if (this.#hasWork(mayStartTasks)) return this.#guardedRound(mayStartTasks);
+    const { turns } = this.store.log;
+    return turns.isWaiting && this.committer.running === undefined ? turns.leave() : undefined;
+  }
+
+  async #guardedRound(mayStartTasks: boolean): Promise<void> {
+    try {
+      if (!this.#isCurrent) await this.#reload();
+      if (!this.#isInherited) await this.#round(mayStartTasks);
+      else if (!this.#isStopped) this.tasks.reject(this.#rejection?.error);
+    } catch (error) {
+      this.#persistence.onTrap(error);
+    } finally {
+      this.#isSealed = false;
+      this.#inFlight = this.#progress.committing = undefined;
+    }
+  }
+
+  async #round(mayStartTasks: boolean): Promise<void> {
+    const { committer, tasks } = this;
+    const loaded = this.#loaded;
+    this.#isSealed = true;
+    if (!this.#isStopped) this.#resumeWrites();
+    // Tasks that a lost round has confirmed run alone, or later ones would make them wait for another check.
+    if (mayStartTasks && !this.#isStopped) tasks.start(this.#confirmedThrough);
+    const [{ session }, progress] = [tasks, this.#progress];
+    if (tasks.lastStarted <= this.#confirmedThrough && !this.#isStopped) progress.confirmed = session.lastOrder;
+    while (!this.#isStopped && this.#isCurrent) {
+      // A request that is partly in the group could not be repeated. One that waits for its blocks has changed nothing.
+      const isExecuting = session.hasWaitingRequests && (session.isMidWrite || !session.isLoading);
+      this.#isSealed = isExecuting || committer.mustWait(loaded);
+      if (!this.#isSealed && (this.#isHolding || !session.isWaitingThrough(progress.starving))) break;
+      await this.#changed();
+    }
+    if (this.#isStopped || this.#rejection !== undefined || !this.#isCurrent) return;
+
+    const [round, needsCheck, arrived, started] = [this.#next, this.#needsCheck, tasks.lastNumber, tasks.lastStarted];
+    this.#next = undefined;
+    this.#needsCheck = false;
+    this.#isSealed = false;
+    const [written, lastOrder] = [progress.written, session.lastOrder];
+    const hadChanges = this.#hasChanges;
+    let isCommit = true;
+    try {
+      const commit = committer.commit(loaded, this.#isHolding);
+      isCommit = commit !== undefined;
+      const check = commit ?? (needsCheck ? this.#check(loaded) : undefined);
+      if (check === undefined) return round?.resolve();
+      this.#inFlight = { round, through: isCommit ? started : 0 };
+      if (isCommit) progress.committing = round && { order: written, round: round.promise };
+      const isConfirmed = await check;
+      if (isConfirmed) progress.confirmed = lastOrder;
+      if (isConfirmed && isCommit) progress.committed = written;
+      this.#inFlight.through = 0;
+      this.#confirmedThrough = arrived;
+      this.#failedAt = Number.NEGATIVE_INFINITY;
+      if (isConfirmed && isCommit) this.#saved();
+      if (isConfirmed && isCommit && hadChanges && !this.#isStopped) this.upkeep.noteWrite();
+      // No other round may run meanwhile: a new engine would execute the committed writes again. On workerd, `drive` waits.
+      const checkpoint =
+        isConfirmed && isCommit && !isWorkerd && !this.#isStopped ? committer.awaitedCheckpoint(loaded) : undefined;
+      if (checkpoint !== undefined) await checkpoint;
+      if (isConfirmed) return round?.resolve();
+      await this.#reload();
+      round?.reject(this.state().error);
+    } catch (error) {
+      if (isTrap(error)) this.#persistence.onTrap(error);
+      else this.#fail(error, isCommit);
+      if (isCommit && !this.isDeleted) await this.#reload({ through: started, error, isOutage: true });
+      round?.reject(error);
+    }
+    // The interrupted tasks return to the queue.
+    await undefined;
+  }
+
+  /** Updates the engine's limits, and lets the writes that wait for them execute or fail. */
+  #resumeWrites(): void {
+    const [{ upkeep }, { space }, loaded] = [this, this.store, this.#loaded];
+    const rejects = !upkeep.isRecovering && upkeep.rejects();
+    if (this.#rejection === undefined) space.limit(loaded, upkeep.isRecovering, rejects);
+    else loaded.engine.limitWrites(UNLIMITED_BYTES, 0, 0, false, false);
+    if (this.#isHolding) {
+      this.#isHolding = false;
+      this.#persistence.onResume?.();
+    }
+    if (this.#isStopped) return;
+    // A later write waits for its own round, because there may be space by then.
+    if (rejects) space.limit(loaded);
+    else if (this.#isHolding && loaded.isFull && !this.#hasChanges) upkeep.recover(true);
+  }
+
+  #check(loaded: LoadedEngine): Promise<boolean> {
+    const { health, log } = this.store;
+    return health.watch({ kind: 'check', retry: () => log.copy().sync() }, this.committer.confirm(loaded));
+  }
+
+  async #reload(doubt?: Doubt): Promise<void> {
+    this.#loaded.isValid = false;
+    // The reads that a commit has overtaken can only complete on this engine.
+    while (!this.#isStopped && this.tasks.session.isWaitingThrough(this.#progress.committed)) await this.#changed();
+    if (this.#isStopped) return;
+    let loaded: LoadedEngine;
+    try {
+      loaded = await this.engines.load(this.store.log);
+    } catch (error) {
+      if (isTrap(error)) return this.#persistence.onTrap(error);
+      this.#fail(error, true);
+      if (!this.isDeleted) this.#reject(error);
+      return;
+    }
+    if (this.#isStopped) loaded.release();
+    else this.use(loaded, doubt);
+    await undefined;
+  }
+
+  #reject(error: unknown): void {
+    this.#rejection = { error };
+    this.#rejectNext(error);
+    if (this.#isStopped) return;
+    if (isTaken(error)) this.#loaded.engine.refuseRequests(messageOf(error));
+    else this.#loaded.engine.refuseWrites(messageOf(error));
+    if (!isTaken(error)) return;
+    this.store.health.close();
+    this.#persistence.onSettled();
+  }
+
+  #saved(): void {
+    this.#savedAt = elapsedMs();
+    this.#recovered();
+    // TTL sweeps may have paused for this commit. On workerd, requests continue them.
+    if (!isWorkerd && !this.#isStopped && this.#loaded.engine.hasPostponed()) this.#persistence.onSettled();
+  }
+
+  /** Ends a write outage if the storage works again. The failed changes are discarded, so no commit is left that would show that. */
+  async probeWrites(): Promise<void> {
+    const failure = this.#failure;
+    const isCurrent = () => failure === this.#failure && this.#rejection === undefined && !this.#isStopped;
+    if (failure === undefined || !isCurrent()) return;
+    const { storage, deadline, log } = this.store;
+    const key = this.#probeKey;
+    try {
+      await log.copy().sync();
+      await deadline.run(key, () => storage.create(key, PLACEHOLDER).finally(() => storage.delete(key)));
+      if (isCurrent()) this.#recovered();
+    } catch (error) {
+      if (isCurrent() && isTaken(error)) this.#fail(error, true);
+    }
+  }
+
+  #recovered(): void {
+    if (this.#failure !== undefined) this.store.health.tell({ state: 'saved' });
+    this.#failure = undefined;
+  }
+
+  /** Fails the compactions that wait, and postpones the work that no request waits for. */
+  #backOff(error: unknown): void {
+    this.#failedAt = elapsedMs();
+    this.committer.failRequests(error);
+    if (!isWorkerd) this.#scheduleRetry();
+  }
+
+  #scheduleRetry(): void {
+    clearHostTimeout(this.#retry);
+    if (this.#isStopped) return;
+    this.#retry = backgroundTimeout(async () => {
+      this.wake();
+      await this.probeWrites();
+      if (this.#failure !== undefined && !this.isDeleted) this.#scheduleRetry();
+    }, RETRY_MS + 1);
+  }
+
+  #fail(error: unknown, isReported: boolean): void {
+    // Nothing would report the end of this failure: a successor does not know of it.
+    if (this.#isStopped) return;
+    this.#unconfirmedAt = elapsedMs();
+    this.#backOff(error);
+    if (isTaken(error)) this.#reject(error);
+    else if (!isReported) return;
+    if (this.#failure === undefined || isTaken(error)) this.store.health.tell({ state: 'failing', ...described(error) });
+    this.#failure = { error };
+  }
+
+  #checkpointEnded(outcome: StepOutcome): void {
+    if (typeof outcome === 'object' && 'error' in outcome && !this.#isStopped) {
+      if (isTrap(outcome.error)) this.#persistence.onTrap(outcome.error);
+      else if (isTaken(outcome.error)) this.#fail(outcome.error, true);
+      else {
+        // A backfill would request the next one at once.
+        this.#backOff(outcome.error);
+        this.store.health.tell({ state: 'growing', ...described(outcome.error) });
+      }
+    } else if (!this.#isStopped) this.store.health.endGrowth();
+    this.#onChange?.();
+    this.wake();
+  }
+
+  /** Starts a step of a compaction, also after a failure. */
+  run(step: Step): Promise<StepOutcome> {
+    if (this.#isStopped) return Promise.resolve({ error: new DatabaseClosedError() });
+    if (this.#rejection !== undefined) return Promise.resolve(this.#rejection);
+    this.#failedAt = Number.NEGATIVE_INFINITY;
+    const outcome = this.committer.request(step);
+    this.wake();
+    return outcome;
+  }
+
+  /** Does the work that is left, including what other tasks have started. For a host where nothing runs in the background. */
+  async drive(mayStartTasks: () => boolean, isBusy: () => boolean): Promise<void> {
+    const isSlow = slowLoadDetector();
+    while (!this.#isStopped) {
+      if (!this.#isInherited) this.tasks.session.loadBlocks();
+      const { hasWaitingRequests, loader, unfinished } = this.tasks.session;
+      // Checkpoints, exports and imports take long, so other tasks do not wait for them.
+      const hasJob = (this.committer.running ?? this.upkeep.running) !== undefined || (unfinished > 0 && !hasWaitingRequests);
+      const step = this.#step(mayStartTasks() || hasJob || isSlow(loader?.oldestRound));
+      // Also the read of a merge that has ended: it would be cancelled with this request, and later reads would share it forever.
+      const isReading = (loader?.oldestRound !== undefined && !this.#isInherited) || this.store.log.isBusy;
+      if (step === undefined && !isBusy() && !hasJob && !isReading) return;
+      await (step ?? delay(1));
+    }
+  }
+
+  /**
+   * Stops without waiting for the work in flight, and interrupts the requests. The successor is another writer of the log, so it is safe
+   * even if that work continues.
+   */
+  handOver(error: Error): Rounds {
+    const { store, engines, tasks, staleMs } = this;
+    const successor = new Rounds({ ...store, log: store.log.copy() }, engines, tasks, staleMs);
+    this.#loaded.isValid = false;
+    this.committer.abandon(error);
+    successor.use(this.#loaded, { through: this.#inFlight?.through ?? 0, error });
+    successor.#isInherited = true;
+    successor.#failure = this.#failure;
+    successor.#savedAt = this.#savedAt;
+    if (this.isDeleted) successor.#rejection = this.#rejection;
+    this.#isStopped = true;
+    this.#inFlight?.round?.reject(error);
+    this.#rejectNext(error);
+    return successor;
+  }
+
+  /** Records the end of the log, if this instance has written. All data is stored, so a failing storage must not hold up `close()`. */
+  async markEnd(): Promise<void> {
+    if (this.#savedAt === undefined || this.#isStopped || this.isDeleted) return;
+    const ended = deferred();
+    const end = (): void => ended.resolve();
+    const cancel = deadlineTimer(end, MARKING_MS);
+    const { log } = this.store;
+    log.copy().markEnd().then(end, end);
+    await ended.promise.finally(cancel);
+  }
+
+  /** Resolves when the work in progress has ended. */
+  async stop(reason: Error): Promise<void> {
+    this.#isStopped = true;
+    this.store.health.close();
+    this.upkeep.stop();
+    clearHostTimeout(this.#retry);
+    this.#rejectNext(reason);
+    this.committer.failRequests(reason);
+    this.#onChange?.();
+    await this.#working;
+    // On workerd, it may be that of a cancelled request.
+    if (!isWorkerd) await Promise.all([this.committer.running, this.upkeep.running]);
+  }
+
+  /** Frees the engine, after {@link stop}. */
+  release(): void {
+    this.#loaded.release();
+    this.engines.close();
+  }
+}
+
+const isTaken = (error: unknown): boolean => reasonOf(error) === 'taken';
+const described = (error: unknown) => ({ reason: reasonOf(error), error: error as Error });

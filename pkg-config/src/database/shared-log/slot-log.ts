@@ -1,0 +1,191 @@
+// The commit protocol of a shared store: batches and roots compete for the next slot of the log. Any instance may write a checkpoint.
+import type { ActionOf, Batches, Location } from '../engine/stored-format.js';
+import { type CommitLog, reasonOf } from '../owner/driver.js';
+import { type ListedSegment, Segments } from '../owner/segments.js';
+import { hex, segmentPrefix } from '../storage/keys.js';
+import { deleteKeys, storedKeys } from '../storage/values.js';
+import type { LoadedEngine, SharedStore } from './engines.js';
+import { PLACEHOLDER } from './keys.js';
+import { isLivePin } from './pins.js';
+
+/** How often a root competes for a slot. */
+const APPENDS_MAX = 100;
+/** The generations whose checkpoints delete the single-writer layout. */
+const CONVERTING_GENERATIONS = 2;
+
+/** The failure of an action that certainly has no effect, because another instance has come first. */
+export const CONFLICT = 'conflict';
+
+const attemptPrefix = (database: string, [checkpoint, epoch]: readonly number[]): string =>
+  `${segmentPrefix(database, checkpoint!)}${hex(epoch!, 8)}-`;
+
+/** One attempt at a checkpoint. */
+interface Attempt {
+  /** The key by which later checkpoints find its segments if it fails. */
+  readonly draft: string;
+  /** The slot of its last batch; undefined if it commits changes itself. */
+  readonly position: number | undefined;
+  /** The log position of the previous root. */
+  readonly previousPosition: number | undefined;
+  /** Whether it can still be committed. */
+  fits(): boolean;
+  /** The drafts that can no longer be committed; undefined if nothing may be deleted. */
+  obsolete?: string[];
+  /** The catalog is written last. */
+  written?: { readonly location: Location; readonly value: Uint8Array };
+  /** The slot of its root. */
+  slot?: number;
+}
+
+/** Writes the changes of one engine. */
+export class SlotLog implements CommitLog {
+  /** Whether the next checkpoint also looks for remains of the single-writer layout. */
+  isThorough = false;
+  /** Whether the next batch returns what the reserve has in excess. */
+  trimsReserve = false;
+  readonly #segments: Segments;
+  #batchSlot = 0;
+  #attempt!: Attempt;
+
+  /** `onBackground` is called when a checkpoint continues without a commit that waits for it. */
+  constructor(
+    private readonly store: SharedStore,
+    private readonly loaded: LoadedEngine,
+    private readonly onBackground: (hasCommitted: boolean) => void,
+  ) {
+    this.#segments = new Segments(store.storage, store.database);
+  }
+
+  /** Whether the root of the latest checkpoint is in the log. */
+  get hasRoot(): boolean {
+    return this.#attempt.slot !== undefined;
+  }
+
+  /** Whether the latest checkpoint has left its garbage to a later one. */
+  get isPinned(): boolean {
+    return this.#attempt.obsolete === undefined;
+  }
+
+  /** There is always one new batch: an engine whose commit fails is replaced. */
+  async commit(batches: Batches | undefined): Promise<'done'> {
+    const { loaded, store } = this;
+    const onCommit = (slot: number): void => {
+      loaded.group = batches!.last;
+      this.#batchSlot = slot;
+    };
+    const payload = batches!.value!;
+    const { trimsReserve } = this;
+    this.trimsReserve = false;
+    if (!loaded.isFull && !(await store.space.cover(loaded, payload.length, trimsReserve))) await store.log.sync();
+    else if (await store.log.append({ payload, fits: () => loaded.isAtEndOf(store.log), onCommit })) return 'done';
+    throw CONFLICT;
+  }
+
+  async listLeftovers({ checkpoint, commits }: ActionOf<'listLeftovers'>): Promise<ListedSegment[]> {
+    const { loaded } = this;
+    const { log, storage } = this.store;
+    const fits = (): boolean => (commits ? loaded.isAtEndOf(log) : log.generation === loaded.generation);
+    if (!commits) this.onBackground(false);
+    else if (loaded.origin !== undefined) await this.#fenceOwner();
+    if (commits && !fits()) return log.sync().then(() => Promise.reject(CONFLICT));
+    const draft = log.keys!.key('draft', checkpoint, loaded.epoch);
+    this.#attempt = { draft, position: commits ? undefined : this.#batchSlot, previousPosition: log.root?.position, fits };
+    await storage.put(draft, PLACEHOLDER);
+    // Another conversion may have read another state, and may win. So nothing is deleted before the first root is committed.
+    return loaded.origin === undefined ? this.#failedAttempts() : this.#segments.leftovers(checkpoint);
+  }
+
+  /** Begins the conversion of a single owner's data. */
+  async #fenceOwner(): Promise<void> {
+    const { conversion, log } = this.store;
+    // Late requests of a deleted database may have removed the anchor, or stored one without a fence.
+    if (conversion.followsDeletion) await log.sync();
+    const isFenced = (conversion.followsDeletion ? log.root : log.keys) !== undefined;
+    if (!isFenced) await conversion.fence().then(() => log.createAnchor());
+    if (!(await this.loaded.origin!.isCurrent())) this.loaded.isValid = false;
+  }
+
+  /** The segments of attempts that can no longer be committed. */
+  async #failedAttempts(): Promise<ListedSegment[]> {
+    const { database, log, storage } = this.store;
+    const [committed, winner] = this.loaded.catalogue!;
+    const listed = log.keys!.parse('draft', await storedKeys(storage, database, log.keys!.prefix('draft')));
+    // The catalog lists what is skipped now, for a later checkpoint.
+    if (listed.some(({ numbers }) => isLivePin(numbers))) return [];
+    const drafts = listed.filter(({ numbers }) => numbers[0]! <= committed);
+    const found: ListedSegment[][] = [];
+    for (const { numbers } of drafts.filter(({ numbers }) => numbers.length === 2 && numbers[1] !== winner)) {
+      found.push(await this.#segments.list(attemptPrefix(database, numbers)));
+    }
+    this.#attempt.obsolete = drafts.map(({ key }) => key);
+    return found.flat();
+  }
+
+  async deleteGarbage(segments: readonly Location[]): Promise<'done' | 'pinned'> {
+    const { obsolete } = this.#attempt;
+    if (obsolete === undefined) return 'pinned';
+    await deleteKeys(this.store.storage, [...segments.flatMap((location) => this.#segments.keys(location)), ...obsolete]);
+    return 'done';
+  }
+
+  async writeSegment(location: Location, value: Uint8Array): Promise<void> {
+    if (!this.#attempt.fits()) return this.#withdraw();
+    this.#attempt.written = { location, value };
+    try {
+      await this.#segments.write(location, value);
+    } catch (error) {
+      // Others delete its segments only after a root, which needs their space.
+      if (reasonOf(error) === 'full') await this.#discard(location);
+      throw error;
+    }
+  }
+
+  async #discard(location: Location): Promise<void> {
+    const { database, space, storage } = this.store;
+    space.skipsCuts = this.loaded.isFull === true && !space.skipsCuts;
+    this.#attempt.fits = () => false;
+    await deleteKeys(storage, await storedKeys(storage, database, attemptPrefix(database, location)));
+  }
+
+  async commitRoot({ generation, batch: group, commits, value: payload }: ActionOf<'commitRoot'>): Promise<void> {
+    const { log } = this.store;
+    const { fits, position, written } = this.#attempt;
+    const onCommit = (slot: number): void => {
+      this.#attempt.slot = slot;
+      Object.assign(this.loaded, { generation, catalogue: written!.location, origin: undefined }, commits && { group });
+      if (log.generation === generation) log.root!.catalogue = written!.value;
+    };
+    for (let append = 0; !this.hasRoot && fits() && append < APPENDS_MAX; append += 1) {
+      await log.append({ payload, root: { generation, group, position }, fits, onCommit });
+    }
+    if (!this.hasRoot) await this.#withdraw();
+  }
+
+  async #withdraw(): Promise<never> {
+    // Another checkpoint may have deleted the draft before the last segments were written.
+    await this.store.storage.put(this.#attempt.draft, PLACEHOLDER);
+    if (this.#attempt.position === undefined) await this.store.log.sync();
+    throw CONFLICT;
+  }
+
+  /** Publishes the root, and deletes the slots that neither it nor the previous one needs. */
+  async listGarbage(): Promise<void> {
+    const { conversion, database, log, storage } = this.store;
+    const { generation } = this.loaded;
+    const { position, previousPosition, slot } = this.#attempt;
+    if (position === undefined) this.onBackground(true);
+    await log.publish({ generation, slot: slot! });
+    if (generation <= CONVERTING_GENERATIONS || this.isThorough) await conversion.deleteLayout();
+    if (previousPosition === undefined) return;
+    const slots = log.keys!.parse('slot', await storedKeys(storage, database, log.keys!.prefix('slot')));
+    const old = [
+      ...slots.filter(({ numbers }) => numbers[0]! < previousPosition),
+      // Last, so that they show an interrupted cleanup.
+      ...log.pointers.filter((pointer) => pointer.generation < generation - 1),
+    ];
+    await deleteKeys(
+      storage,
+      old.map(({ key }) => key),
+    );
+  }
+}

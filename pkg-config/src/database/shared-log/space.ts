@@ -1,0 +1,166 @@
+// The space budget of a shared store: see "A full store" in docs/internals/shared-storage.md. It keeps no promise, because it outlives
+// the requests of a Worker.
+import { elapsedMs } from '../../base/host-timers.js';
+import { reasonOf } from '../owner/driver.js';
+import { Reserve } from '../owner/reserve.js';
+import type { SharedStorage } from '../storage/adapter.js';
+import type { LoadedEngine } from './engines.js';
+import type { SharedLog } from './log.js';
+import { Notice } from './notices.js';
+
+/** The reserve doubles, up to this step, so that it costs few calls. */
+const GROWTH_BYTES_MAX = 1024 * 1024;
+/** A slot may have copies of the whole log, in Base64. */
+const COPY_FACTOR = 1.5;
+/** After the store was full, batches and the steps of the reserve are small for this time. */
+const TIGHT_MS = 3_600_000;
+const TIGHT_BATCH_BYTES = 128 * 1024;
+/** Writes resume once this much is free beside the reserve, and half of its size. */
+const HEADROOM_BYTES = 64 * 1024;
+
+/** For a write that the database can do without. */
+export function ignoreFull(error: unknown): void {
+  if (reasonOf(error) !== 'full') throw error;
+}
+
+export class Space {
+  /** The log of the current writer. */
+  log: SharedLog | undefined;
+  /** Whether this instance has released the reserve, and not tried to refill it. */
+  isReleased = false;
+  /** Alternates while merges do not fit. Without cuts, one writes only the live rows. */
+  skipsCuts = false;
+  /** Set from a lack of space until this instance has refilled the reserve. There may be no room for a notice. */
+  #isExhausted = false;
+  #tightUntil = 0;
+  /** The size of the reserve. Other instances change it, so it is read again after each root. */
+  #known = { generation: 0, bytes: 0 };
+  /** The reserve for a write that did not fit although batches were small, and the length of the log before it. */
+  #demand: { readonly bytes: number; readonly groupBytes: number } | undefined;
+  /** The space that the last failed refill has found. */
+  #room: number | undefined;
+  #firstCheckpoint = 0;
+
+  /** `storage` is without encryption. `batchBytes` bounds the memory of the writes in one slot. */
+  constructor(
+    private readonly storage: SharedStorage,
+    private readonly database: string,
+    private readonly batchBytes: number,
+  ) {}
+
+  get isFull(): boolean {
+    return this.#isExhausted || this.log?.notices?.get(Notice.Full) !== undefined;
+  }
+
+  get #isTight(): boolean {
+    return elapsedMs() < this.#tightUntil;
+  }
+
+  /** The writes of the storage. One that does not fit is repeated without the reserve. */
+  writes(): Pick<SharedStorage, 'put' | 'create' | 'batch'> {
+    const { storage } = this;
+    const retried = async <Result>(write: () => Promise<Result>): Promise<Result> => {
+      try {
+        return await write();
+      } catch (error) {
+        ignoreFull(error);
+        if ((await this.#reserve().keys()).length > 0) await this.release();
+        return write();
+      }
+    };
+    return {
+      put: (key, value) => retried(() => storage.put(key, value)),
+      create: (key, value) => retried(() => storage.create(key, value)),
+      batch: (operations) => retried(() => storage.batch(operations)),
+    };
+  }
+
+  /** Passes the limits to an engine. In a full store, a write that needs space waits unless it `rejects` that. */
+  limit(loaded: LoadedEngine, isPaused = false, rejects = false): void {
+    const { engine, catalogue } = loaded;
+    // Changes that were admitted earlier may grow the data. Their commit fails in `cover`.
+    loaded.isFull = this.isFull && (loaded.isFull || engine.isSaved());
+    this.skipsCuts &&= loaded.isFull;
+    this.#firstCheckpoint = loaded.isFull ? this.#firstCheckpoint || (catalogue?.[0] ?? 0) + 1 : 0;
+    const target = loaded.isFull ? this.#target(loaded) : 0;
+    // Without any margin, the index for TTL would not be built.
+    const margin = Math.max(((this.#room ?? target) - target / 2) / 4, 1);
+    const batchBytes = this.#isTight && !loaded.isFull ? TIGHT_BATCH_BYTES : this.batchBytes;
+    // No segment precedes checkpoint 1, so none is cut.
+    engine.limitWrites(batchBytes, this.skipsCuts ? 1 : this.#firstCheckpoint, margin, isPaused, rejects);
+  }
+
+  /** Before a batch of `bytes` bytes is committed: resizes the reserve for it. Returns false if the store is full. */
+  async cover(loaded: LoadedEngine, bytes: number, mayShrink: boolean): Promise<boolean> {
+    if (this.isFull) return false;
+    const target = this.#target(loaded, bytes);
+    const { generation } = loaded;
+    if (!mayShrink && target <= (this.#known.generation === generation ? this.#known.bytes : 0)) return true;
+    // After any other failure, this batch continues without it.
+    const held = await this.#resize(target, mayShrink).catch(() => Number.POSITIVE_INFINITY);
+    this.#known = { generation, bytes: Number.isFinite(held) ? held : 0 };
+    if (held < target && !this.isFull) {
+      if (this.#isTight) this.#demand = { bytes: target, groupBytes: this.log!.groupBytes };
+      await this.release();
+    }
+    return !this.isFull;
+  }
+
+  async #resize(target: number, mayShrink: boolean): Promise<number> {
+    const reserve = await this.#read();
+    const ample = target + Math.min(this.#isTight ? Math.ceil(target / 8) : target, GROWTH_BYTES_MAX);
+    if (target <= reserve.bytes && (reserve.bytes <= ample || !mayShrink)) return reserve.bytes;
+    // The database may have been deleted, or another instance may need the space that it has released.
+    await this.log!.sync();
+    return this.isFull ? 0 : reserve.resize(reserve.bytes < target ? ample : target);
+  }
+
+  /** Deletes the reserve, and stops the growth in all instances. */
+  async release(): Promise<void> {
+    this.#isExhausted = this.isReleased = true;
+    this.#tightUntil = elapsedMs() + TIGHT_MS;
+    await this.#reserve().resize(0);
+    await this.log?.notices?.raise(Notice.Full, 0).catch(ignoreFull);
+  }
+
+  /** Lets writes resume if the reserve fits with some headroom. Otherwise it keeps what fits, so that nothing else takes it. */
+  async refill(loaded: LoadedEngine): Promise<boolean> {
+    const target = this.#target(loaded);
+    const { bytes = 0, groupBytes = 0 } = this.#demand ?? {};
+    const demand = Math.ceil(bytes - (1 + COPY_FACTOR) * Math.max(groupBytes - this.log!.groupBytes, 0));
+    const asked = Math.ceil(Math.max(1.5 * target, demand) + HEADROOM_BYTES);
+    const reserve = await this.#read();
+    [this.#isExhausted, this.isReleased] = [true, false];
+    this.#room = await reserve.resize(asked);
+    if (this.#room < asked) return false;
+    // The retry needs a little more, because the log has grown. It must not have to extend the reserve, or it could fail after every refill:
+    // that overwrites a piece, for which a store may need the space of both versions.
+    const kept = Math.max(target, demand > 0 ? demand + HEADROOM_BYTES / 2 : 0);
+    this.#known = { generation: loaded.generation, bytes: await reserve.resize(kept) };
+    await this.log!.notices?.clear(Notice.Full);
+    [this.#isExhausted, this.#room] = [false, undefined];
+    return true;
+  }
+
+  /** After the write that did not fit was rejected or admitted. */
+  forgetDemand(): void {
+    this.#demand = undefined;
+  }
+
+  /** Unlike a single owner's journal, the log outlives its flush. */
+  #target({ engine }: LoadedEngine, batchBytes = 0): number {
+    const bytes = engine.reserveBytes();
+    return bytes && Math.ceil(bytes + COPY_FACTOR * (this.log!.groupBytes + batchBytes));
+  }
+
+  #reserve(): Reserve {
+    return new Reserve(this.storage, this.database);
+  }
+
+  /** Instances that resize it at the same time may delete each other's pieces. */
+  async #read(): Promise<Reserve> {
+    const reserve = this.#reserve();
+    const [keys] = await Promise.all([reserve.keys(), reserve.read()]);
+    return reserve.isComplete(keys) ? reserve : this.#reserve();
+  }
+}

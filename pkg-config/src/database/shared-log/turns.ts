@@ -1,0 +1,80 @@
+// Keeps one busy writer from starving the others. The winner of a slot needs fewer round trips to try the next one than a loser, so it would
+// win them all. A writer that has waited long therefore stores a ticket, and the others pause when they see it. Safety does not depend on this.
+import { delay, elapsedMs } from '../../base/host-timers.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { PLACEHOLDER } from './keys.js';
+
+/** How long a writer loses slots before it stores a ticket. */
+const PATIENCE_MS = 200;
+const BACKOFF_MAX_MS = 64;
+/** A ticket holder needs this many round trips, and the time to reload its engine, between two slots of others. */
+const TRIPS_PER_TURN = 8;
+const RELOAD_MS = 20;
+const PAUSE_MAX_MS = 1_000;
+/** A ticket that stays first through this many pauses belongs to a crashed instance. */
+const PAUSES_MAX = 5;
+
+export class Turns {
+  /** The duration of the last listing. */
+  #tripMs = 0;
+  #tickets: readonly string[] = [];
+  #listedAt = 0;
+  #own: string | undefined;
+  #isOwnListed = false;
+  #losses = 0;
+  #losingSince = 0;
+  #first: { key: string; pauses: number } | undefined;
+
+  constructor(private readonly storage: StorageAdapter) {}
+
+  get isWaiting(): boolean {
+    return this.#losses > 0;
+  }
+
+  /** `tickets` are those of the other writers, oldest first. */
+  observe(tickets: readonly string[], isOwnListed: boolean, tripMs: number): void {
+    this.#isOwnListed = isOwnListed;
+    this.#tickets = tickets;
+    this.#tripMs = tripMs;
+    this.#listedAt = elapsedMs();
+  }
+
+  /** A retry has paused before it read the log, because a pause after that would only outdate it. */
+  beforeAttempt(): Promise<void> | undefined {
+    return this.isWaiting || this.#tickets.length === 0 ? undefined : this.#yield(this.#tickets);
+  }
+
+  /** `ticket` is the key to store, if this writer has none yet. It sorts by age. */
+  async afterLoss(ticket: string): Promise<void> {
+    if (this.#losses++ === 0) this.#losingSince = elapsedMs();
+    if (this.#losses > 1 && elapsedMs() - this.#losingSince >= PATIENCE_MS) {
+      const isNew = this.#own === undefined;
+      this.#own ??= ticket;
+      // Others delete the ticket of a slow writer.
+      if (isNew || !this.#isOwnListed) await this.storage.put(this.#own, PLACEHOLDER).catch(() => {});
+    }
+    const own = this.#own;
+    const ahead = this.#tickets.filter((key) => own === undefined || key < own);
+    if (ahead.length > 0) await this.#yield(ahead);
+    else if (this.#losses > 1)
+      await delay(Math.random() * (own === undefined ? Math.min(2 ** this.#losses, BACKOFF_MAX_MS) : 2));
+  }
+
+  /** To be called when this writer has won, or has nothing more to write. */
+  async leave(): Promise<void> {
+    const own = this.#own;
+    this.#losses = 0;
+    this.#own = undefined;
+    if (own !== undefined) await this.storage.delete(own).catch(() => {});
+  }
+
+  async #yield(ahead: readonly string[]): Promise<void> {
+    const key = ahead[0]!;
+    if (this.#first?.key !== key) this.#first = { key, pauses: 0 };
+    const pauses = ++this.#first.pauses;
+    if (pauses > PAUSES_MAX) return this.storage.delete(key).catch(() => {});
+    const turnsMs = (TRIPS_PER_TURN * this.#tripMs + RELOAD_MS) * ahead.length * pauses;
+    const ms = Math.min(turnsMs, PAUSE_MAX_MS) * (0.5 + Math.random() / 2) - (elapsedMs() - this.#listedAt);
+    if (ms > 0) await delay(ms);
+  }
+}

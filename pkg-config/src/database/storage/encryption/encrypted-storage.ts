@@ -1,0 +1,270 @@
+// Encryption at rest: a storage adapter that wraps another and encrypts every value. It is loaded only if a database has a key.
+// It uses envelope encryption: the application's master key wraps a random data key (`key-store.ts`).
+//
+// ```text
+// value := header salt:16 frame*                           frames: `frames.ts`
+// ```
+//
+// Each session derives its own key from the data key and a random salt. So a nonce is never reused with one key, even if a copied
+// folder is opened twice. The name of a value is associated data, so swapped values are detected.
+import { joined } from '../../../base/bytes.js';
+import { isCore } from '../../../base/edition.js';
+import { StorageError } from '../../../base/storage-error.js';
+import type { StorageAdapter, StorageOperation } from '../adapter.js';
+import { ballotPrefix, cipherKey } from '../keys.js';
+import { lockOf, type RevocableLock, revocableLock } from '../revocable-lock.js';
+import { getValue, type JournalStorage } from '../values.js';
+import { type Cipher, type CryptoKey, derivedCipher, randomBytes, TAG_BYTES } from './cipher.js';
+import * as correction from './correction.js';
+import { FRAME_HEAD_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
+import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, SALT_BYTES, startsValue } from './header.js';
+import { KeyStore, type Survey } from './key-store.js';
+import type { MasterKey, UnwrappedKey } from './wrapped-key.js';
+
+export { databaseKey } from './key-store.js';
+export { correctKey, unwrapWithAny } from './wrapped-key.js';
+export type { MasterKey, Survey };
+export const correctValue = (isCore ? undefined : correction.correctValue) as typeof correction.correctValue;
+
+/** An encryption key: 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`. */
+export type EncryptionKey = Uint8Array | ArrayBuffer | CryptoKey;
+
+/** The overhead of an encrypted value. */
+const OVERHEAD_BYTES = HEADER_BYTES + SALT_BYTES + FRAME_HEAD_BYTES + TAG_BYTES;
+
+const utf8 = new TextEncoder();
+
+export function warnOfPreviousKey(database: string, error: unknown): void {
+  console.warn(
+    `snowglobe: the database "${database}" still needs a previous encryptionKey. The next opening retries the rotation: ${error}`,
+  );
+}
+
+/** A storage in which all values of one database are encrypted. */
+export class EncryptedStorage implements StorageAdapter {
+  readonly maxValueBytes?: number;
+  readonly maxAppendedBytes?: number;
+  readonly journalPartBytes?: number;
+  readonly append?: (key: string, bytes: Uint8Array) => Promise<void>;
+  readonly sync?: () => Promise<void>;
+  /** Set if other databases share the master key. It rotates the key of all of them. */
+  onKeyChange: ((key: MasterKey) => Promise<void>) | undefined;
+  /** Called after {@link wrappedKey} has changed. */
+  onRewrap: (() => void) | undefined;
+  /** Set by salvage. Its result, if any, replaces a stored value. */
+  correct: ((name: string, ...value: Parameters<typeof correctValue>) => Promise<Uint8Array | undefined>) | undefined;
+  readonly #storage: StorageAdapter;
+  readonly #database: string;
+  readonly #keys: KeyStore;
+  readonly #salt: Uint8Array;
+  readonly #sessionCipher: Cipher;
+  /** The ciphers of earlier sessions, by salt. A promise would end with the Worker request that created it. */
+  readonly #ciphers = new Map<string, Cipher>();
+  readonly #close: () => Promise<void>;
+  #nextNonce = 0;
+  #isWhole: boolean;
+  #stored: UnwrappedKey;
+  #needsPreviousKey = false;
+
+  private constructor(
+    storage: JournalStorage,
+    database: string,
+    keys: KeyStore,
+    stored: UnwrappedKey,
+    [salt, sessionCipher]: [Uint8Array, Cipher],
+    close: () => Promise<void>,
+  ) {
+    this.#storage = storage;
+    this.#database = database;
+    this.#keys = keys;
+    this.#stored = stored;
+    this.#isWhole = stored.isWhole;
+    this.#salt = salt;
+    this.#sessionCipher = sessionCipher;
+    this.#close = close;
+    if (storage.maxValueBytes !== undefined) this.maxValueBytes = storage.maxValueBytes - OVERHEAD_BYTES;
+    if (storage.maxAppendedBytes !== undefined) this.maxAppendedBytes = storage.maxAppendedBytes;
+    if (storage.journalPartBytes !== undefined) this.journalPartBytes = storage.journalPartBytes;
+    if (storage.append !== undefined) this.append = (name, bytes) => this.#append(name, bytes);
+    if (storage.sync !== undefined) this.sync = () => storage.sync!();
+  }
+
+  /**
+   * Opens a database's values with a master key, or with any of a list that starts with the current one.
+   *
+   * @throws StorageError `key` if the master key is wrong, or the data key is missing
+   */
+  static async open(
+    storage: StorageAdapter,
+    database: string,
+    key: MasterKey | readonly MasterKey[],
+    survey: Survey,
+    close: () => Promise<void>,
+  ): Promise<EncryptedStorage> {
+    const keys = new KeyStore(storage, database, survey);
+    const masterKeys = [key].flat();
+    const dataKey = await keys.open(masterKeys);
+    const salt = randomBytes(SALT_BYTES);
+    const opened = new EncryptedStorage(
+      storage,
+      database,
+      keys,
+      dataKey,
+      [salt, await derivedCipher(dataKey.key, salt)],
+      close,
+    );
+    opened.#needsPreviousKey = dataKey.masterKey !== masterKeys[0];
+    return opened;
+  }
+
+  get dataKey(): Uint8Array {
+    return this.#stored.key;
+  }
+
+  /** The stored form of the data key. */
+  get wrappedKey(): Uint8Array {
+    return this.#stored.wrapped;
+  }
+
+  /** The key that unwraps {@link wrappedKey}. */
+  get masterKey(): MasterKey {
+    return this.#stored.masterKey;
+  }
+
+  /** Whether the database was opened with a previous key, and has not been rotated since. */
+  get needsPreviousKey(): boolean {
+    return this.#needsPreviousKey;
+  }
+
+  /** Rotates to the current key if a previous one is in effect. It never fails: a full storage must open, so that space can be freed. */
+  async rewrap(current: MasterKey): Promise<void> {
+    if (this.#needsPreviousKey) await this.commitKey(current).catch((error) => warnOfPreviousKey(this.#database, error));
+  }
+
+  get isExclusive(): boolean {
+    return this.#storage.isExclusive === true;
+  }
+
+  get [revocableLock](): RevocableLock | undefined {
+    return lockOf(this.#storage);
+  }
+
+  /** Rotates the master key by rewrapping the data key. No value is rewritten. */
+  changeKey(key: MasterKey): Promise<void> {
+    return this.onKeyChange?.(key) ?? this.commitKey(key);
+  }
+
+  /** Lets a second key open the database, until {@link commitKey}. */
+  prepareKey(key: MasterKey): Promise<void> {
+    return this.#keys.prepare({ key: this.dataKey, isWhole: this.#isWhole }, key);
+  }
+
+  hasPreparedKey(): Promise<boolean> {
+    return this.#keys.hasPrepared();
+  }
+
+  /** Makes this the only key that opens the database. */
+  async commitKey(key: MasterKey): Promise<void> {
+    const former = this.masterKey;
+    this.#stored = await this.#keys.commit({ key: this.dataKey, isWhole: this.#isWhole }, key);
+    this.#needsPreviousKey &&= key === former;
+    this.onRewrap?.();
+  }
+
+  /** Whether values from before the encryption may be stored. */
+  get hasPlaintext(): boolean {
+    return !this.#isWhole;
+  }
+
+  /** If plaintext may remain: lets `rewrite` replace it, and records that all values are encrypted. */
+  async encryptRest(key: MasterKey, rewrite: () => Promise<void>): Promise<void> {
+    if (this.#isWhole) return;
+    try {
+      await rewrite();
+    } catch (error) {
+      // Some data may be encrypted by now, so a damaged block must not keep the database from opening with the key.
+      if ((error as StorageError).reason !== 'damaged') throw error;
+      return console.warn(`snowglobe: the database "${this.#database}" is only partly encrypted: ${(error as Error).message}`);
+    }
+    this.#isWhole = true;
+    await this.changeKey(key);
+  }
+
+  async get(name: string): Promise<Uint8Array | undefined> {
+    // Callers read the data key only to detect encryption without a key, so it is hidden here.
+    if (name === cipherKey(this.#database) || name.startsWith(ballotPrefix(this.#database))) return undefined;
+    const stored = await getValue(this.#storage, name);
+    if (stored === undefined) return undefined;
+    const context = this.#context(name);
+    const value =
+      (!isCore && this.correct && (await this.correct(name, stored, (salt) => derivedCipher(this.dataKey, salt), context))) ||
+      stored;
+    const cipher = () => this.#cipher(value.subarray(HEADER_BYTES, HEADER_BYTES + SALT_BYTES));
+    const frames = value.subarray(HEADER_BYTES + SALT_BYTES);
+    if (isEncrypted(value)) {
+      const opened = kindOf(value) === Kind.Value ? await openFrames(await cipher(), frames, context) : undefined;
+      if (opened !== undefined) return opened;
+      throw new StorageError('damaged', `the value "${name}" was modified after it was encrypted`);
+    }
+    // A value shorter than a header is a torn write, and holds no data.
+    if (!this.#isWhole || value.length < HEADER_BYTES) return value;
+    // Recovery reports a later release's value as `newer`. If it opens with this release's cipher, only its header is damaged.
+    if (isOfLaterCipher(value) && (await openFrame(await cipher(), frames, context)) === undefined) return value;
+    throw new StorageError('damaged', `the value "${name}" is not encrypted, but the database is`);
+  }
+
+  async put(name: string, value: Uint8Array): Promise<void> {
+    await this.#storage.put(name, await this.#sealValue(name, value));
+  }
+
+  /** Called only if the wrapped storage has it. */
+  async create(name: string, value: Uint8Array): Promise<boolean> {
+    return this.#storage.create!(name, await this.#sealValue(name, value));
+  }
+
+  async #append(name: string, bytes: Uint8Array): Promise<void> {
+    const sealed = startsValue(bytes) ? await this.#sealValue(name, bytes) : await this.#frame(name, bytes);
+    await this.#storage.append!(name, sealed);
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#storage.delete(name);
+  }
+
+  list(prefix: string): Promise<string[]> {
+    return this.#storage.list(prefix);
+  }
+
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
+    const sealed = operations.map(async ({ key, value }) =>
+      value === undefined ? { key } : { key, value: await this.#sealValue(key, value) },
+    );
+    await this.#storage.batch(await Promise.all(sealed));
+  }
+
+  close(): Promise<void> {
+    return this.#close();
+  }
+
+  async #sealValue(name: string, value: Uint8Array): Promise<Uint8Array> {
+    return joined([headerOf(Kind.Value), this.#salt, await this.#frame(name, value)]);
+  }
+
+  #frame(name: string, bytes: Uint8Array): Promise<Uint8Array> {
+    const nonce = this.#nextNonce;
+    this.#nextNonce += 1;
+    return sealFrame(this.#sessionCipher, nonce, bytes, this.#context(name));
+  }
+
+  /** The associated data omits the database's name, so that its folder can be renamed. */
+  #context(name: string): Uint8Array {
+    return utf8.encode(name.slice(this.#database.length));
+  }
+
+  async #cipher(salt: Uint8Array): Promise<Cipher> {
+    const name = salt.join();
+    const known = this.#ciphers.get(name) ?? (await derivedCipher(this.dataKey, salt));
+    this.#ciphers.set(name, known);
+    return known;
+  }
+}

@@ -1,0 +1,484 @@
+// A subscription reads all shards of its streams: several at once, each in order, and a child after its parent. It reads when
+// changes have been recorded, never by the clock. A named one continues from its stored position.
+
+import { isCore } from '../../base/edition.js';
+import { DatabaseClosedError, EngineFailedError } from '../../base/errors.js';
+import { hostMicrotask, hostTimeout } from '../../base/host-timers.js';
+import type { StorageError } from '../../base/storage-error.js';
+import { type Feed, positionOf } from '../../base/types/feed.js';
+import type { ChangeRecord, GetRecordsOutput } from '../../base/types/streams.js';
+import type { Caller, Operation } from '../client/caller.js';
+import type { Backend } from '../engine/backend.js';
+import { type Reorder, reorderRecords } from '../engine/test-hook.js';
+import { type Delivered, type DeliveryOptions, deliver, type Retry } from './delivery.js';
+import { eventBytesMax } from './event-size.js';
+import type { Mutex } from './mutex.js';
+import type { Position } from './positions.js';
+import { sleep, streamsAdvanced } from './waits.js';
+
+/** What a subscription is to do. */
+export interface Plan<Item> {
+  /** Set if all of its streams belong to one table. */
+  readonly table?: string;
+  /** The streams to read, among those there are: the oldest first. */
+  select(feeds: readonly Feed[]): readonly Feed[];
+  /** Whether a new subscription reads the records that a stream has already. */
+  isReadFromOldest(feed: Feed): boolean;
+  /** Set if the subscription has a name. */
+  readonly position: Position | undefined;
+  /** Set if other instances share that position, and must not run the handler at the same time. */
+  readonly mutex?: Mutex | undefined;
+  readonly batchSize: number;
+  /** What a change is handed over as; undefined if it is not wanted. */
+  render(record: ChangeRecord, feed: Feed): Item | undefined;
+  /** How many of the first changes go together; all unless said otherwise. */
+  fit?(items: readonly Item[]): number;
+  readonly delivery: Omit<DeliveryOptions<Item>, 'now' | 'pause' | 'passed'>;
+  /** Replaces the timers between attempts. */
+  readonly backoff?: Backoff;
+}
+
+/** Schedules the retries of failed batches, and counts them across restarts. */
+export interface Backoff {
+  retries(shard: string, sequenceNumber: string): number;
+  /** Resolves when the retry is due. */
+  wait(shard: string, retry: Retry): Promise<void>;
+  /** Called when the subscription is created. */
+  attach(activity: Activity): void;
+}
+
+/** Tells the owner of a {@link Backoff} whether a subscription has work, other than retries that are not due. */
+export interface Activity {
+  isBusy(): boolean;
+  /** Resolves when it is no longer busy. */
+  settled(): Promise<void>;
+  /** Makes it look for new shards and records. */
+  wake(): void;
+  /** Whether a shard was handled to its end, or is skipped. */
+  isFinished(shard: string): boolean;
+}
+
+/** How the package reaches the engine. */
+export interface Reach {
+  readonly backend: Backend;
+  readonly caller: Pick<Caller, 'operation'> & { call<Output>(operation: Operation, request: unknown): Promise<Output> };
+}
+
+/** Records that one request asks for, at most. */
+const PAGE_MAX = 1_000;
+
+/** Changes of so many bytes fill any batch: more are not read ahead. */
+const READ_BYTES_MAX = eventBytesMax;
+
+/** How long to wait before a shard is read again that is too new to be routed. */
+const NEW_SHARD_MS = 20;
+
+const STORAGE_RETRY_MS = 250;
+const MUTEX_RETRY_MS = 1_000;
+
+/** One shard, being read. */
+interface Reading {
+  readonly shard: string;
+  readonly feed: Feed;
+  /** Where to go on; undefined once the shard was read to its end. */
+  next: string | undefined;
+  /** Changes that were read and did not fit into the last batch. */
+  rest: Delivered<unknown>[];
+  /** The sequence number of the last record that was read, and that of the stored position. */
+  last?: string | undefined;
+  stored?: string;
+  running: boolean;
+  /** The time of the first record of the last batch. */
+  since?: number | undefined;
+  /** Whether it waits for the plan's backoff. */
+  isParked?: boolean;
+  /** The count of news up to which it was read; -1 at first. */
+  readTo: number;
+}
+
+/** Delivers stream records to a handler until it is closed. */
+export class StreamSubscription {
+  private readonly readings: Reading[] = [];
+  /** The shards that are being read, or were. */
+  private readonly known = new Set<string>();
+  /** Where shards are begun, unless at their oldest record. A shard without an iterator is skipped. */
+  private start: ReadonlyMap<string, string | undefined>;
+  /** Set until the stored position is known. */
+  private opening: Promise<void> | undefined;
+  /** The last update of the stored position. */
+  private advancing: Promise<unknown> | undefined;
+  private readonly getRecords: Operation;
+  private readonly unwatch: () => void;
+  /** Counts the times that something new was recorded. */
+  private news = 0;
+  private stopped = false;
+  private failure: unknown;
+  private readonly idle = new Set<() => void>();
+  private readonly pauses = new Set<{ ref?: () => void; unref?: () => void }>();
+
+  /** @internal */
+  constructor(
+    private readonly reach: Reach,
+    // biome-ignore lint/suspicious/noExplicitAny: a plan is made and used with one kind of item, which is nobody else's matter.
+    private readonly plan: Plan<any>,
+    private readonly closed: (subscription: StreamSubscription) => void,
+  ) {
+    this.getRecords = reach.caller.operation('GetRecords');
+    plan.backoff?.attach({
+      isBusy: () => this.isBusy,
+      settled: () => this.settled(),
+      wake: () => this.wake(),
+      isFinished: (shard) => this.isFinished(shard),
+    });
+    const skipped = this.selected().filter((feed) => !plan.isReadFromOldest(feed));
+    this.start = new Map(skipped.flatMap((feed) => feed.shards.map(({ id, newest }) => [id, newest])));
+    this.unwatch = reach.backend.onRecord(() => this.wake());
+    this.opening = plan.position?.open(this.start).then(
+      (stored) => {
+        this.start = stored;
+        this.opening = undefined;
+        this.resume();
+        this.settle();
+      },
+      (error) => this.fail(error),
+    );
+    this.resume();
+  }
+
+  /** True after {@link close}, and after the database was closed. */
+  get isClosed(): boolean {
+    return this.stopped;
+  }
+
+  /** Closes the subscription. A batch in progress is not interrupted. */
+  close(): void {
+    if (this.stopped) return;
+    this.stopped = true;
+    this.unwatch();
+    this.plan.mutex?.close?.();
+    this.closed(this);
+    this.settle();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /**
+   * Resolves when all changes so far have been handled or discarded. With network latency, it first waits for them to reach the
+   * stream; a virtual clock advances as needed.
+   *
+   * @throws the error that ended the subscription, if reading the stream failed
+   */
+  async drained(): Promise<void> {
+    this.reach.backend.session?.runQueue();
+    for (;;) {
+      if (this.failure !== undefined) throw this.failure;
+      if (this.stopped) return;
+      this.run();
+      if (this.opening !== undefined || this.readings.some((reading) => reading.running)) {
+        for (const pause of this.pauses) pause.ref?.();
+        await new Promise<void>((resolve) => this.idle.add(resolve));
+      } else if (this.selected().some((feed) => feed.isBehind)) {
+        await streamsAdvanced(this.reach.backend);
+      } else if (!this.find()) {
+        return;
+      }
+    }
+  }
+
+  private get isBusy(): boolean {
+    const isActive = (reading: Reading): boolean =>
+      reading.running ? reading.isParked !== true : reading.readTo !== this.news;
+    return !this.stopped && (this.opening !== undefined || this.readings.some(isActive));
+  }
+
+  private async settled(): Promise<void> {
+    for (this.resume(); this.isBusy; this.resume()) await new Promise<void>((resolve) => this.idle.add(resolve));
+  }
+
+  private isFinished(id: string): boolean {
+    return this.known.has(id) && !this.readings.some(({ shard }) => shard === id);
+  }
+
+  private selected(): readonly Feed[] {
+    return this.plan.select(this.reach.backend.feeds(this.plan.table));
+  }
+
+  /**
+   * Begins to read the shards whose turn has come, so that the changes of an item stay in order: a child after its parent, and a table's
+   * stream after its earlier streams. True if there were any.
+   */
+  private find(): boolean {
+    const before = this.readings.length;
+    const unfinished = new Set<string>();
+    for (const feed of this.selected()) {
+      if (unfinished.has(feed.table)) continue;
+      const present = new Set(feed.shards.map(({ id }) => id));
+      for (const { id, parent, oldest } of feed.shards) {
+        if (this.known.has(id) || (parent !== undefined && present.has(parent) && !this.isFinished(parent))) continue;
+        this.known.add(id);
+        const next = this.start.has(id) ? this.start.get(id) : oldest;
+        if (next !== undefined) this.readings.push({ shard: id, feed, next, rest: [], running: false, readTo: -1 });
+      }
+      if (!feed.shards.every(({ id }) => this.isFinished(id))) unfinished.add(feed.table);
+    }
+    return this.readings.length > before;
+  }
+
+  /**
+   * Records that were rolled back leave their sequence numbers to new ones, which must not be skipped.
+   *
+   * @internal
+   */
+  rewind(): void {
+    // The stored position may be gone with the rest.
+    if (this.opening === undefined) this.plan.position?.open(new Map()).catch((error) => this.fail(error));
+    const feeds = this.selected();
+    for (const reading of this.readings) {
+      const newest = feeds.find(({ arn }) => arn === reading.feed.arn)?.shards.find(({ id }) => id === reading.shard)?.newest;
+      if (newest === undefined || reading.next === undefined || positionOf(reading.next) <= positionOf(newest)) continue;
+      reading.next = newest;
+      reading.last = undefined;
+    }
+  }
+
+  private wake(): void {
+    this.news += 1;
+    hostMicrotask(() => this.resume());
+  }
+
+  private resume(): void {
+    if (this.stopped || this.opening !== undefined) return;
+    try {
+      this.find();
+    } catch (error) {
+      this.fail(error);
+    }
+    this.run();
+  }
+
+  private run(): void {
+    for (const reading of this.readings) {
+      if (reading.running || reading.readTo === this.news || this.stopped) continue;
+      reading.running = true;
+      const { mutex } = this.plan;
+      (mutex ? this.readExclusively(reading, mutex) : this.read(reading)).then(
+        () => this.rest(reading),
+        (error) => this.fail(error),
+      );
+    }
+  }
+
+  private rest(reading: Reading): void {
+    reading.running = false;
+    if (reading.next === undefined) {
+      this.readings.splice(this.readings.indexOf(reading), 1);
+      this.resume();
+    }
+    this.settle();
+  }
+
+  /** Takes the mutex only for records that no instance has handled, so that an idle subscription writes nothing. */
+  private async readExclusively(reading: Reading, mutex: Mutex): Promise<void> {
+    while (!this.stopped && reading.next !== undefined && reading.readTo !== this.news) {
+      const { news } = this;
+      const from = { next: reading.next, last: reading.last };
+      const unread = () => Object.assign(reading, from, { rest: [], readTo: -1 });
+      if ((await this.nextBatch(reading)).length === 0) {
+        reading.readTo = news;
+        if (!this.stopped) this.advance(reading, reading.last);
+        continue;
+      }
+      unread();
+      if ((await this.skipHandled(reading)) || this.stopped) continue;
+      let isAcquired: boolean;
+      try {
+        // The reads of the next attempt report a permanent failure.
+        isAcquired = await mutex.acquire().catch(() => false);
+        const { tenure } = mutex;
+        const isHeld = () => mutex.tenure === tenure;
+        if (isAcquired && !(await this.skipHandled(reading)) && !(await this.read(reading, isHeld))) unread();
+        await this.advancing;
+      } finally {
+        await mutex.release();
+      }
+      if (!isAcquired) await this.pause(MUTEX_RETRY_MS);
+    }
+  }
+
+  /** Moves on to the stored position. Resolves with whether that was ahead. */
+  private async skipHandled(reading: Reading): Promise<boolean> {
+    // It would register a subscription again that was just removed.
+    const stored = this.stopped ? undefined : (await this.plan.position!.open(new Map())).get(reading.shard);
+    const isAhead = stored !== undefined && positionOf(stored) > positionOf(reading.next!);
+    if (isAhead) reading.next = stored;
+    return isAhead;
+  }
+
+  /** Delivers a shard's records until none is left for now. Resolves with false if it has abandoned a batch. */
+  private async read(reading: Reading, mayInvoke = () => true): Promise<boolean> {
+    const origin = { shardId: reading.shard, streamArn: reading.feed.arn };
+    const options: DeliveryOptions<unknown> = {
+      ...this.plan.delivery,
+      now: () => this.reach.backend.clock.now(),
+      // Retries send no request, so nothing else would notice that the owner is gone.
+      pause: (milliseconds) => this.pause(milliseconds).finally(() => this.stopped || this.reach.backend.checkOwner()),
+      mayInvoke,
+      ...(this.plan.backoff && this.backoffOptions(reading, this.plan.backoff)),
+      // A handler that fails because the database is closing has not failed on its records.
+      passed: (last, isGivenUp) => {
+        if (!isGivenUp || this.reach.backend.isOpen) this.advance(reading, last.sequenceNumber);
+        else this.close();
+      },
+    };
+    const hasMore = (): boolean => reading.rest.length > 0 || (reading.readTo !== this.news && reading.next !== undefined);
+    while (hasMore() && !this.stopped) {
+      const news = this.news;
+      const batch = await this.nextBatch(reading);
+      reading.since = batch[0]?.arrivedMs;
+      const reorder = isCore ? undefined : (this as { [reorderRecords]?: Reorder })[reorderRecords];
+      const reordered = reorder?.(batch, () => this.nextBatch(reading));
+      for (const part of reordered === undefined ? [batch] : await reordered) {
+        // The position must not pass a record that is delivered later.
+        const own = reordered === undefined ? options : { ...options, passed: () => {} };
+        if (this.stopped || (part.length > 0 && !(await deliver(part, origin, own)))) return false;
+      }
+      if (batch.length === 0) reading.readTo = news;
+      // Also passes the records that filters have dropped.
+      if (reading.rest.length === 0 && !this.stopped) this.advance(reading, reading.last);
+      // A needless await would move GetRecords among an application's requests, and so renumber the saved plans of `shake`.
+      if (this.advancing !== undefined) await this.advancing;
+    }
+    return true;
+  }
+
+  private backoffOptions(reading: Reading, backoff: Backoff): Pick<DeliveryOptions<unknown>, 'pause' | 'earlierRetries'> {
+    return {
+      earlierRetries: (sequenceNumber) => backoff.retries(reading.shard, sequenceNumber),
+      // The halves of a batch follow immediately: a restart would join them again.
+      pause: async (_, retry) => {
+        if (retry === undefined || this.stopped) return !this.stopped;
+        const due = backoff.wait(reading.shard, retry);
+        reading.isParked = true;
+        this.settle();
+        await due;
+        reading.isParked = false;
+        return !this.stopped;
+      },
+    };
+  }
+
+  private advance(reading: Reading, sequenceNumber: string | undefined): void {
+    if (sequenceNumber === undefined || sequenceNumber === reading.stored) return;
+    reading.stored = sequenceNumber;
+    this.advancing = this.plan.position?.advance(reading.shard, sequenceNumber).catch((error) => this.fail(error));
+  }
+
+  private async nextBatch(reading: Reading): Promise<Delivered<unknown>[]> {
+    const { batchSize, fit } = this.plan;
+    const batch = reading.rest;
+    let bytes = batch.reduce((sum, change) => sum + change.sizeBytes, 0);
+    while (batch.length < batchSize && bytes < READ_BYTES_MAX && reading.next !== undefined && !this.stopped) {
+      const from = reading.next;
+      const page = await this.page(reading, Math.min(batchSize - batch.length, PAGE_MAX));
+      // It was rewound meanwhile.
+      if (reading.next !== from) continue;
+      reading.next = page.NextShardIterator;
+      const records = page.Records ?? [];
+      if (records.length === 0) break;
+      reading.last = records.at(-1)!.dynamodb?.SequenceNumber;
+      for (const record of records) {
+        const item: unknown = this.plan.render(record, reading.feed);
+        if (item === undefined) continue;
+        const { ApproximateCreationDateTime, SequenceNumber = '', SizeBytes = 0 } = record.dynamodb ?? {};
+        const arrivedMs = ApproximateCreationDateTime?.getTime() ?? 0;
+        bytes += SizeBytes;
+        batch.push({ item, eventId: record.eventID ?? '', sequenceNumber: SequenceNumber, sizeBytes: SizeBytes, arrivedMs });
+      }
+    }
+    const count = fit?.(batch.map((change) => change.item)) ?? batch.length;
+    reading.rest = batch.slice(count);
+    return batch.slice(0, count);
+  }
+
+  private async page(reading: Reading, limit: number, isShardKnown = false): Promise<GetRecordsOutput> {
+    const { caller, backend } = this.reach;
+    try {
+      return await caller.call<GetRecordsOutput>(this.getRecords, { ShardIterator: reading.next, Limit: limit });
+    } catch (error) {
+      // An evicted database that cannot reload has a fault and no storage error. It wakes the subscription when it has reloaded.
+      const state = backend.storageState();
+      const isUnloaded =
+        (error as { $fault?: string }).$fault === 'server' && state?.fault !== undefined && state.error === undefined;
+      if (isUnloaded) return { Records: [], NextShardIterator: reading.next! };
+      // While the storage fails, a shard may not be stored yet. The subscription is woken when it is.
+      const isUnstored = (error as Error).name === 'ResourceNotFoundException' && backend.storageState()?.fault !== undefined;
+      if (isUnstored) return { Records: [], NextShardIterator: reading.next! };
+      const { name, cause } = error as Error;
+      // The storage could not confirm ownership or read a block. That passes, unless the database is taken, and nothing wakes the subscription then.
+      const isUnconfirmed = name === 'ServiceUnavailable' && cause !== undefined;
+      const isUnread = name === 'InternalServerError' && cause !== undefined && (cause as StorageError).reason !== 'damaged';
+      if ((isUnconfirmed || isUnread) && state?.isTaken === false) {
+        return (await this.pause(STORAGE_RETRY_MS)) ? this.page(reading, limit) : { Records: [] };
+      }
+      if (name !== 'TrimmedDataAccessException' && name !== 'ResourceNotFoundException') throw error;
+      const feed = this.selected().find((one) => one.arn === reading.feed.arn);
+      const shard = feed?.shards.find((one) => one.id === reading.shard);
+      if (shard === undefined) return { Records: [] };
+      if (!isShardKnown) {
+        // With latency, a shard that the router has not heard of yet gives the same errors, and then even at its oldest record.
+        const probe = caller.call(this.getRecords, { ShardIterator: shard.oldest, Limit: 1 });
+        const isKnown = await probe.then(
+          () => true,
+          () => false,
+        );
+        if (!isKnown) await sleep(backend, NEW_SHARD_MS);
+        return this.stopped ? { Records: [] } : this.page(reading, limit, isKnown);
+      }
+      if (name === 'ResourceNotFoundException') throw error;
+      // Nobody has read for a day: continue at the oldest record that is left.
+      if (this.plan.position !== undefined) {
+        console.warn(
+          `snowglobe: a subscription missed records of ${reading.feed.arn} that are older than the 24-hour retention period`,
+        );
+      }
+      reading.next = shard.oldest;
+      return this.page(reading, limit);
+    }
+  }
+
+  /** Waits before another attempt; the wait keeps no process alive unless somebody waits for the subscription. */
+  private pause(milliseconds: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const timer = hostTimeout(() => {
+        this.pauses.delete(timer as object);
+        resolve(!this.stopped);
+      }, milliseconds);
+      const pause: { ref?: () => void; unref?: () => void } = timer as object;
+      this.pauses.add(pause);
+      if (this.idle.size === 0) pause.unref?.();
+    });
+  }
+
+  private fail(error: unknown): void {
+    // A request that was in flight when it was closed.
+    if (this.stopped) return;
+    for (const reading of this.readings) reading.running = false;
+    const isOver = error instanceof DatabaseClosedError || error instanceof EngineFailedError;
+    if (!isOver) {
+      this.failure = error;
+      // Said once where the host keeps its log, unless somebody waits to be told.
+      if (this.idle.size === 0) console.error('snowglobe: a subscription has ended', error);
+    }
+    this.close();
+    this.settle();
+  }
+
+  private settle(): void {
+    if (!this.stopped && this.readings.some((reading) => reading.running && reading.isParked !== true)) return;
+    const waiting = [...this.idle];
+    this.idle.clear();
+    for (const resolve of waiting) resolve();
+  }
+}

@@ -1,0 +1,211 @@
+// A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
+
+import { delay, elapsedMs } from '../../base/host-timers.js';
+import { isPage, isWebKit } from '../../base/page-lifecycle.js';
+import { StorageError, storageError } from '../../base/storage-error.js';
+
+const ENTRIES = 'entries';
+const SCHEMA_VERSION = 1;
+/** The first attempt may only find out that the connection was lost long ago. */
+const IMMEDIATE_ATTEMPTS = 3;
+/** The delays before further attempts. */
+export const BACKOFF_MS = [50, 100, 200, 400, 600, 650];
+/** After this time without a success, transactions fail without a backoff, so that they do not delay the responses from memory. */
+const OUTAGE_MS = 2_000;
+/** Sorts after every character of the keys that this project writes. */
+const LAST_CHARACTER = '\uffff';
+
+/** Issues the requests of one transaction, before its first `await`. */
+export type Work<T> = (entries: IDBObjectStore, transaction: IDBTransaction) => Promise<T>;
+
+export class IndexedDbConnection {
+  readonly name: string;
+  /** Counts lost connections. A transaction that was in progress then may have been committed. */
+  losses = 0;
+  /** Called when the connection has ended without {@link close}. The data may be gone, and the next transaction finds that out. */
+  onInterrupted: () => void = () => {};
+  /** Whether `indexedDB.deleteDatabase()` has closed this connection. */
+  #isDeleted = false;
+  #connection: Promise<IDBDatabase> | undefined;
+  #wasOpen: boolean;
+  #failingSince: number | undefined;
+  #isClosed = false;
+
+  /** With `mustExist`, a missing database is not created. */
+  constructor(name: string, mustExist = false) {
+    this.name = name;
+    this.#wasOpen = mustExist;
+  }
+
+  /** Runs `work` in a transaction, and again on a new connection if the old one is lost. @throws StorageError */
+  async transact<T>(
+    mode: IDBTransactionMode,
+    work: Work<T>,
+    durability: IDBTransactionDurability = 'strict',
+    onlyDeletes = false,
+  ): Promise<T> {
+    for (let attempt = 1; ; attempt += 1) {
+      const opening = this.#connect();
+      try {
+        const database = await opening;
+        let transaction = database.transaction(ENTRIES, mode, { durability });
+        // After a quota error, Firefox gives the next write transaction this mode. It ignores the quota and reclaims space, but cannot store.
+        if ((transaction.mode as string) === 'cleanup' && !onlyDeletes) {
+          transaction.objectStore(ENTRIES).get('');
+          transaction.commit();
+          transaction = database.transaction(ENTRIES, mode, { durability });
+        }
+        const end = !isPage() && isWebKit() && withAutoCommit(transaction);
+        const result = await work(transaction.objectStore(ENTRIES), transaction);
+        // Otherwise a caller that blocks after a read would keep the transaction open.
+        if (end) await end;
+        this.#failingSince = undefined;
+        return result;
+      } catch (error) {
+        // A value that is not bytes is the caller's mistake: the store has nothing to do with it.
+        if ((error as Error).name === 'DataCloneError') throw error;
+        if (!isConnectionLost(error)) throw failureOf(this.name, error);
+        this.#drop(opening);
+        if (attempt < IMMEDIATE_ATTEMPTS) continue;
+        this.#failingSince ??= elapsedMs();
+        const ms = BACKOFF_MS[attempt - IMMEDIATE_ATTEMPTS];
+        if (ms === undefined || elapsedMs() - this.#failingSince > OUTAGE_MS) throw failureOf(this.name, error);
+        await delay(ms);
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    (await this.#connection?.catch(() => undefined))?.close();
+  }
+
+  #drop(opening: Promise<IDBDatabase>): void {
+    this.losses += 1;
+    if (this.#connection === opening) this.#connection = undefined;
+    opening.then((connection) => connection.close()).catch(() => {});
+  }
+
+  #connect(): Promise<IDBDatabase> {
+    if (this.#isClosed) throw failureOf(this.name, new Error(`the storage of the database "${this.name}" is closed`));
+    if (this.#isDeleted) throw emptiedError(this.name);
+    if (this.#connection !== undefined) return this.#connection;
+    const opening = openDatabase(this.name, this.#wasOpen);
+    this.#connection = opening;
+    opening.then(
+      (connection) => {
+        this.#wasOpen = true;
+        const interrupt = (): void => {
+          connection.close();
+          this.#drop(opening);
+          this.onInterrupted();
+        };
+        // The browser closes it when the site's data is cleared. iOS also does so to a page in the background, and keeps the data.
+        connection.onclose = interrupt;
+        // Another tab that deletes or upgrades the database would wait for this one for ever.
+        connection.onversionchange = ({ newVersion }) => {
+          this.#isDeleted ||= newVersion === null;
+          interrupt();
+        };
+      },
+      () => {
+        if (this.#connection === opening) this.#connection = undefined;
+      },
+    );
+    return opening;
+  }
+}
+
+/** @throws StorageError when the page may not store, or when the data of a database that was open are not there any more */
+async function openDatabase(name: string, wasOpen: boolean): Promise<IDBDatabase> {
+  let isMissing = false;
+  try {
+    const request = indexedDB.open(storeName(name), SCHEMA_VERSION);
+    request.onupgradeneeded = () => {
+      // Whoever has deleted the site's data wanted them gone: they are not written back.
+      isMissing = wasOpen;
+      if (isMissing) request.transaction?.abort();
+      else request.result.createObjectStore(ENTRIES);
+    };
+    return await settled(request);
+  } catch (cause) {
+    if (!isMissing) throw refusalOf(name, cause);
+    throw emptiedError(name, cause);
+  }
+}
+
+export const emptiedError = (name: string, cause?: unknown): StorageError =>
+  new StorageError('emptied', `the stored data of the database "${name}" was deleted while it was open`, { cause });
+
+export const isEmptied = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'emptied';
+
+export const noIndexedDb = (): StorageError => new StorageError('failed', 'IndexedDB is not available on this host');
+
+/** Deletes the IndexedDB database itself. Resolves with false if that fails, or has to wait for a connection that stays open. */
+export function dropDatabase(name: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const request = indexedDB.deleteDatabase(storeName(name));
+    request.onsuccess = () => resolve(true);
+    request.onerror = request.onblocked = () => resolve(false);
+  });
+}
+
+export const aborted = (): DOMException => new DOMException('The transaction was aborted', 'AbortError');
+
+/** The result of a request. */
+export function settled<T>(request: IDBRequest<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+}
+
+/** Resolves when a transaction ends: with true if it was committed. */
+export function ended(transaction: IDBTransaction): Promise<boolean> {
+  return new Promise((resolve) => {
+    transaction.oncomplete = () => resolve(true);
+    transaction.onabort = () => resolve(false);
+    // Some browsers pass the error of a request on to `window.onerror`.
+    transaction.onerror = (event) => event.stopPropagation();
+  });
+}
+
+/** Requests the keys from `first` on that begin with `prefix`. */
+export const keysOf = (entries: IDBObjectStore, prefix: string, first = prefix): IDBRequest<string[]> =>
+  entries.getAllKeys(IDBKeyRange.bound(first, prefix + LAST_CHARACTER)) as IDBRequest<string[]>;
+
+/**
+ * Whether the connection was closed, before a transaction or during it. Safari reports the end of its storage process as an `UnknownError`,
+ * such as "Connection to Indexed Database server lost", and every later transaction on that connection fails.
+ */
+function isConnectionLost(error: unknown): boolean {
+  return error instanceof DOMException && ['InvalidStateError', 'AbortError', 'UnknownError'].includes(error.name);
+}
+
+/** The name of a database's lock and of its place in IndexedDB. */
+export const storeName = (database: string): string => `snowglobe:${database}`;
+
+/** The error for a failure of the browser's store. */
+export const failureOf = (database: string, cause: unknown): StorageError =>
+  storageError(`the IndexedDB storage of the database "${database}"`, cause);
+
+/** What a failure to open a database means: the browser may let this page use neither locks nor channels. */
+export function refusalOf(database: string, cause: unknown): unknown {
+  const { name, message } = (cause ?? {}) as Partial<Error>;
+  // Chromium's IndexedDB has an `UnknownError` for blocked data, which only its message identifies.
+  const isDenied = name === 'SecurityError' || (name === 'UnknownError' && /denied permission/.test(message ?? ''));
+  if (!isDenied) return cause;
+  return new StorageError(
+    'denied',
+    `the browser denies storage to this page, so the database "${database}" cannot be persisted: the page is in a sandboxed frame, or site data is blocked. Use storage: 'memory' to run without persistence`,
+    { cause },
+  );
+}
+
+/** If WebKit terminates a worker after `commit()`, that transaction may never end, and blocks all later ones. Resolves at its end. */
+function withAutoCommit(transaction: IDBTransaction): Promise<unknown> {
+  transaction.commit = () => {};
+  return new Promise((resolve) => {
+    for (const type of ['complete', 'abort']) transaction.addEventListener(type, resolve);
+  });
+}

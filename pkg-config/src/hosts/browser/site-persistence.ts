@@ -1,0 +1,20 @@
+// Persistence in a browser. Most responses come from memory, so they would outlive the site's data without a check.
+import type { ResponseKind } from '../../database/engine/session-persistence.js';
+import type { StoredEngine } from '../../database/engine/stored-format.js';
+import { Persistence } from '../../database/owner/persistence.js';
+import type { SiteData } from './site-data.js';
+
+export class SitePersistence<Engine extends StoredEngine> extends Persistence<Engine> {
+  readonly #site: SiteData;
+
+  constructor(site: SiteData, ...args: ConstructorParameters<typeof Persistence<Engine>>) {
+    super(...args);
+    this.#site = site;
+  }
+
+  override whenStored(kind: ResponseKind): Promise<void> | undefined {
+    const stored = super.whenStored(kind);
+    const intact = this.#site.whenIntact();
+    return intact === undefined ? stored : Promise.all([stored, intact]).then();
+  }
+}

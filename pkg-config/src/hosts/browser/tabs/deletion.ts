@@ -1,0 +1,109 @@
+// Deletes a database from IndexedDB. The data is removed before any tab is notified, because a handler may reload the page that deletes.
+// The rest is cleanup: it closes the database in all tabs, takes its lock, and drops the empty store.
+import { delay } from '../../../base/host-timers.js';
+import { StorageError } from '../../../base/storage-error.js';
+import { PortTransport } from '../../remote/transport.js';
+import { type HeldLock, holdLock, hostLocks, type LockManagerLike } from '../../remote/web-lock.js';
+import { IndexedDbStorage } from '../indexeddb.js';
+import { dropDatabase, storeName } from '../indexeddb-connection.js';
+import { type Announcement, presenceLockName } from './tab.js';
+
+const POLL_MS = 25;
+/** A leader that keeps the lock for longer is frozen. This exceeds the lease within which it responds from memory. */
+const LOCK_POLLS_MAX = 120;
+/** How long the other tabs get to close. */
+const CLOSE_POLLS_MAX = 20;
+const ATTEMPTS_MAX = 3;
+
+/** @throws StorageError */
+export async function deleteShared(database: string): Promise<void> {
+  const channel = 'BroadcastChannel' in globalThis ? new BroadcastChannel(storeName(database)) : undefined;
+  const transport = channel && new PortTransport<Announcement>(channel, () => {});
+  const announce = (): void => transport?.send({ kind: 'delete' });
+  try {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await deleteLocked(database, announce);
+      } catch (error) {
+        // A tab that was opening the database has fenced this attempt.
+        if ((error as Partial<StorageError>).reason !== 'taken' || attempt === ATTEMPTS_MAX) throw error;
+      }
+    }
+  } finally {
+    channel?.close();
+  }
+}
+
+async function deleteLocked(database: string, announce: () => void): Promise<void> {
+  const locks = hostLocks();
+  if (locks === undefined) {
+    const isCommitted = await commit(database);
+    announce();
+    await delay(CLOSE_POLLS_MAX * POLL_MS);
+    return isCommitted ? undefined : IndexedDbStorage.erase(database);
+  }
+  const granted = await commitAndLock(locks, database, announce);
+  const lock = granted ?? (await stealLock(locks, database));
+  let isLost = false;
+  void lock.lost.then(() => {
+    isLost = true;
+  });
+  try {
+    // The connection of a frozen tab would block `deleteDatabase()`, and with it every later opening. Then an empty store remains.
+    const isUnused = granted !== undefined && (await haveTabsClosed(locks, database));
+    // The commit may have failed, or a tab that was ahead in the queue may have stored a new database.
+    const erased = IndexedDbStorage.erase(database);
+    await erased.catch(() => {});
+    // This also works in a storage that is too full or too damaged to be opened.
+    if (!isUnused || isLost || !(await dropDatabase(database))) await erased;
+  } finally {
+    lock.release();
+  }
+}
+
+/** Fences the leader and removes the data, without the lock. Returns false if that is not possible while the database is open. */
+async function commit(database: string): Promise<boolean> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    try {
+      if (!(await IndexedDbStorage.canDisplaceOwner(database))) break;
+      await IndexedDbStorage.erase(database);
+      return true;
+    } catch (error) {
+      // A full storage has no room for the fence's keys.
+      if ((error as Partial<StorageError>).reason === 'full') await IndexedDbStorage.wipe(database).catch(() => {});
+    }
+  }
+  return false;
+}
+
+/** Returns undefined if the lock is not granted in time. */
+async function commitAndLock(locks: LockManagerLike, database: string, announce: () => void): Promise<HeldLock | undefined> {
+  const request = new AbortController();
+  // Requested first, so that tabs which reload queue behind it.
+  const granted = holdLock(locks, storeName(database), { signal: request.signal });
+  granted.catch(() => {});
+  await commit(database);
+  // A tab that is still opening the database ignores the announcement, so it is repeated.
+  for (let poll = 0; poll < LOCK_POLLS_MAX; poll += 1) {
+    announce();
+    const lock = await Promise.race([granted, delay(POLL_MS)]);
+    if (lock !== undefined) return lock;
+  }
+  request.abort();
+  return granted.catch(() => undefined);
+}
+
+async function stealLock(locks: LockManagerLike, database: string): Promise<HeldLock> {
+  if (await IndexedDbStorage.canDisplaceOwner(database)) return holdLock(locks, storeName(database), { steal: true });
+  throw new StorageError('busy', `the database "${database}" is open in a tab that runs an older release: close that tab`);
+}
+
+async function haveTabsClosed(locks: LockManagerLike, database: string): Promise<boolean> {
+  const prefix = presenceLockName(storeName(database), '');
+  for (let poll = 0; poll < CLOSE_POLLS_MAX; poll += 1) {
+    const { held = [] } = await locks.query();
+    if (!held.some(({ name }) => name?.startsWith(prefix))) return true;
+    await delay(POLL_MS);
+  }
+  return false;
+}

@@ -1,0 +1,114 @@
+import { isFull } from '../../base/storage-error.js';
+import { type OpenFile, writeSome } from './folder-files.js';
+import type { FolderHost } from './folder-host.js';
+
+/** A file is preallocated after so many small appends in a row: occasional writes gain nothing. */
+const PLAIN_APPENDS = 32;
+/** Preallocation doubles the bytes written, which a larger append does not repay. */
+const SMALL_BYTES_MAX = 8 * 1024;
+/** The zeros last for about `PLAIN_APPENDS` more appends, but have at least this length. */
+const PADDING_BYTES_MIN = 32 * 1024;
+
+const lastByte = new Uint8Array(1);
+
+/**
+ * A file that is open for durable appends, one at a time. It has `O_DSYNC` if the host writes through.
+ *
+ * A write that extends a file must also flush the file system's journal. So a busy file is extended by zeros, which appends overwrite.
+ */
+export class AppendFile {
+  #appending: Promise<void> | undefined;
+  #smallAppends = 0;
+  /** The target of its descriptor's link in /proc. */
+  readonly #link: string | undefined;
+  #length: number;
+  #allocated: number;
+
+  constructor(
+    private readonly host: FolderHost,
+    private readonly file: OpenFile,
+    private readonly path: string,
+    /** Whether it may end in zeros until it is closed, and after a crash. */
+    private readonly preallocates: boolean,
+  ) {
+    this.#length = host.syncFiles.fstatSync(file.fd).size;
+    this.#allocated = this.#length;
+    this.#link = host.isLocal ? this.#readLink() : undefined;
+  }
+
+  /** Resolves when the bytes are on disk. If it `blocks`, they are when it returns. */
+  append(bytes: Uint8Array, blocks = false): Promise<void> {
+    this.#appending = this.#write(this.#padded(bytes), bytes.length, blocks);
+    return this.#appending;
+  }
+
+  /** Whether its path still names this file, at its full length. Otherwise further appends would be lost. */
+  isIntact(): boolean {
+    const { syncFiles } = this.host;
+    // Since Linux 6.13, a `stat` gives the next write a new timestamp, and its flush may then have to write the inode too.
+    if (this.#link !== undefined && this.#readLink() === this.#link) {
+      return this.#length === 0 || syncFiles.readSync(this.file.fd, lastByte, 0, 1, this.#length - 1) === 1;
+    }
+    const { ino, size } = syncFiles.fstatSync(this.file.fd);
+    return size >= this.#length && syncFiles.statSync(this.path, { throwIfNoEntry: false })?.ino === ino;
+  }
+
+  #readLink(): string | undefined {
+    try {
+      const link = this.host.syncFiles.readlinkSync(`/proc/self/fd/${this.file.fd}`);
+      return link.endsWith(' (deleted)') ? undefined : link;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Returns false if the zeros at its end could not be removed. Nothing may be appended to it then. */
+  async close(mayWrite: boolean): Promise<boolean> {
+    // The handle does not know of writes to its descriptor, which the system may reuse once it is closed.
+    await this.#appending?.catch(() => {});
+    try {
+      if (this.#allocated <= this.#length) return true;
+      if (mayWrite) await this.file.truncate(this.#length);
+      return mayWrite;
+    } catch {
+      return false;
+    } finally {
+      await this.file.close();
+    }
+  }
+
+  #padded(bytes: Uint8Array): Uint8Array {
+    this.#smallAppends = bytes.length <= SMALL_BYTES_MAX ? this.#smallAppends + 1 : 0;
+    const isBusy = this.preallocates && this.#smallAppends > PLAIN_APPENDS;
+    if (!isBusy || this.#length + bytes.length <= this.#allocated) return bytes;
+    const padded = new Uint8Array(Math.max(PLAIN_APPENDS * bytes.length, PADDING_BYTES_MIN));
+    padded.set(bytes);
+    this.#allocated = this.#length + padded.length;
+    return padded;
+  }
+
+  /** Lets {@link close} remove what a failed write has left. */
+  #discardFrom(position: number, length: number): void {
+    this.#length = position;
+    this.#allocated = Math.max(this.#allocated, position + length);
+  }
+
+  /** The bytes after the first `appended` are padding, which need not fit. */
+  async #write(bytes: Uint8Array, appended: number, blocks: boolean): Promise<void> {
+    const { host, file } = this;
+    const position = this.#length;
+    try {
+      let at = 0;
+      do {
+        at += blocks
+          ? host.syncFiles.writeSync(file.fd, bytes, at, bytes.length - at, position + at)
+          : await writeSome(host, file, bytes, at, position + at);
+        this.#length = position + Math.min(at, appended);
+      } while (at < appended);
+    } catch (error) {
+      if (isFull(error)) this.#discardFrom(position, bytes.length);
+      throw error;
+    }
+    if (!host.writesThrough) return blocks ? host.syncFiles.fdatasyncSync(file.fd) : this.file.datasync();
+  }
+}

@@ -1,0 +1,94 @@
+// Reads a database directory without its lock. It shows what `Folder` would find after its recovery, and changes no file.
+import { nodeModule } from '../../base/node-modules.js';
+import { fromStore } from '../../base/storage-error.js';
+import type { StorageReader } from '../../database/storage/adapter.js';
+import { readInto } from '../../database/storage/direct-read.js';
+import { ENTRIES, nameOf, plainNameOf } from '../../database/storage/file-names.js';
+import { type BatchJournal, JOURNAL, listEntries } from './folder-entries.js';
+import { type FolderHost, ignoreAbsent } from './folder-host.js';
+import { named } from './folder-lock.js';
+import { OpenFiles } from './open-files.js';
+
+export class FolderReader implements StorageReader {
+  /** The data was written under a lock. */
+  readonly isExclusive = true;
+  readonly supportsGetRange = true;
+  readonly #openFiles: OpenFiles;
+
+  private constructor(
+    private readonly host: Pick<FolderHost, 'files' | 'syncFiles' | 'paths'>,
+    private readonly root: string,
+  ) {
+    this.#openFiles = new OpenFiles(host.syncFiles, (key) => this.#fileOf(key, this.#batch()));
+  }
+
+  static async open(directory: string): Promise<FolderReader> {
+    const [files, syncFiles, paths] = await Promise.all([
+      nodeModule('node:fs/promises'),
+      nodeModule('node:fs'),
+      nodeModule('node:path'),
+    ]);
+    return new FolderReader({ files, syncFiles, paths }, paths.resolve(directory));
+  }
+
+  get(key: string): Promise<Uint8Array | undefined> {
+    return this.#read(async () => {
+      const batch = this.#batch();
+      return batch?.delete.includes(key) ? undefined : new Uint8Array(await this.host.files.readFile(this.#fileOf(key, batch)));
+    });
+  }
+
+  getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    return this.#read(async () => this.#openFiles.read(key, offset, length));
+  }
+
+  [readInto](key: string, offset: number, target: Uint8Array): boolean {
+    return this.#openFiles.readInto(key, offset, target) === target.length;
+  }
+
+  async list(prefix: string): Promise<string[]> {
+    const list = async () => {
+      const batch = this.#batch();
+      const keys = new Set([...(await listEntries(this.host, prefix, (key) => this.#pathOf(key))), ...(batch?.put ?? [])]);
+      for (const key of batch?.delete ?? []) keys.delete(key);
+      return [...keys].filter((key) => key.startsWith(prefix)).sort();
+    };
+    return fromStore(named(this.root), list());
+  }
+
+  async close(): Promise<void> {
+    this.#openFiles.close();
+  }
+
+  #read(read: () => Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
+    return fromStore(named(this.root), read().catch(ignoreAbsent));
+  }
+
+  /** The batch that is committed and incomplete. It is read each time, because an owner may be running. */
+  #batch(): BatchJournal | undefined {
+    try {
+      return JSON.parse(this.host.syncFiles.readFileSync(this.host.paths.join(this.root, JOURNAL), 'utf8'));
+    } catch (error) {
+      return ignoreAbsent(error);
+    }
+  }
+
+  #fileOf(key: string, batch: BatchJournal | undefined): string {
+    const path = this.#pathOf(key);
+    return batch?.put.includes(key) && this.host.syncFiles.existsSync(`${path}~`) ? `${path}~` : path;
+  }
+
+  /** A folder may still have the name that an earlier release gave it. */
+  #pathOf(key: string): string {
+    const { paths, syncFiles } = this.host;
+    let path = paths.join(this.root, ENTRIES);
+    for (const text of key.split('/')) {
+      const [current, former] = [paths.join(path, nameOf(text)), paths.join(path, plainNameOf(text))];
+      // On a case-insensitive file system, the former name may be another database's current one.
+      const isFormer =
+        former !== current && syncFiles.existsSync(former) && syncFiles.readdirSync(path).includes(plainNameOf(text));
+      path = isFormer ? former : current;
+    }
+    return path;
+  }
+}

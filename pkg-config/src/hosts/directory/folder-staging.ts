@@ -1,0 +1,164 @@
+// Fences the file operations of a directory's owner. Checking the lock is not enough, because a process can be suspended between the check
+// and the operation. So each owner has a staging folder, creates files by renaming them out of it, and deletes files by renaming them into
+// it. Its successor removes that folder before it reads anything, and the file system then rejects the late operations.
+import { ignoreFull } from '../../base/storage-error.js';
+import { isFolder, openFile, writeTo } from './folder-files.js';
+import { codeOf, type FolderHost, ignoreAbsent, isAbsent, makeFolder } from './folder-host.js';
+import type { DirectoryLock } from './folder-lock.js';
+
+/** The parent of the staging folders. */
+export const STAGING = 'entries.tmp';
+/** Its first line is the key of the file that is open for appends. */
+const APPENDING = 'appending';
+const ATTEMPTS_MAX = 10;
+
+export class Staging {
+  readonly #parent: string;
+  #folder = '';
+  #names = 0;
+  #renewal: Promise<void> | undefined;
+
+  constructor(
+    private readonly host: FolderHost,
+    root: string,
+    private readonly lock: DirectoryLock,
+  ) {
+    this.#parent = host.paths.join(root, STAGING);
+  }
+
+  /**
+   * Creates this owner's folder and removes the others. `names` is a listing of their parent, taken while the lock was held. `seal` is called
+   * for each key that a former owner may still append to.
+   */
+  async takeOver(names: readonly string[], seal: (key: string) => Promise<void>): Promise<void> {
+    const { files, paths } = this.host;
+    await this.#create().catch(ignoreFull);
+    for (const name of names.filter((name) => /^[0-9a-f]{32}-\d+$|~$/.test(name))) {
+      const former = paths.join(this.#parent, name);
+      const text = await files.readFile(paths.join(former, APPENDING), 'utf8').catch(ignoreAbsent);
+      if (text?.includes('\n')) await seal(text.slice(0, text.indexOf('\n')));
+      await files.rm(former, { recursive: true, force: true, maxRetries: 3 });
+    }
+  }
+
+  /** The name is never reused, and is not used before the lock is confirmed: then every successor lists it. */
+  async #create(): Promise<void> {
+    const folder = this.host.paths.join(this.#parent, `${this.lock.token}-${this.#names++}`);
+    await this.lock.confirm();
+    await makeFolder(this.host, folder);
+    await this.lock.confirm();
+    this.#folder = folder;
+  }
+
+  /** Runs `work` with an unused path in the folder. It is retried if a path is missing, since cleaners of temporary files remove folders. */
+  async #withTemporary(work: (temporary: string) => Promise<void>): Promise<void> {
+    const { paths } = this.host;
+    if (this.#folder === '') await this.#renew();
+    for (let attempt = 1; ; attempt += 1) {
+      await this.lock.confirm();
+      try {
+        return await work(paths.join(this.#folder, `${this.#names++}~`));
+      } catch (error) {
+        if (!isAbsent(error) || attempt === ATTEMPTS_MAX) throw error;
+      }
+      await this.#renew();
+    }
+  }
+
+  /** Creates the folder unless it exists. */
+  #renew(): Promise<void> {
+    const renew = async (): Promise<void> => {
+      const names = this.#folder === '' ? undefined : await this.host.files.readdir(this.#folder).catch(ignoreAbsent);
+      if (names === undefined) await this.#create();
+    };
+    this.#renewal ??= renew().finally(() => (this.#renewal = undefined));
+    return this.#renewal;
+  }
+
+  /** Replaces a file atomically. The content is durable, but the name is not before its folder is flushed. */
+  async write(path: string, bytes: Uint8Array, beforeRename?: () => void): Promise<void> {
+    const { files } = this.host;
+    const writeVia = async (temporary: string): Promise<void> => {
+      try {
+        await this.#writeDurably(temporary, bytes);
+        await this.#inFolderOf(path, () => {
+          beforeRename?.();
+          return files.rename(temporary, path);
+        });
+      } catch (error) {
+        // Otherwise each retry on a full disk would leave another file.
+        if (await this.lock.isHeld()) await files.unlink(temporary).catch(() => {});
+        throw error;
+      }
+    };
+    await this.#withTemporary(writeVia).catch((error) => {
+      // The entries are on another file system, behind a mount point or a symbolic link. Only the checks of the lock protect them.
+      if (codeOf(error) !== 'EXDEV') throw error;
+      return this.#inFolderOf(path, () => writeVia(path.endsWith('~') ? path : `${path}~`));
+    });
+  }
+
+  /** Deletes a file, if it exists. */
+  remove(path: string): Promise<void> {
+    const { files, paths } = this.host;
+    return this.#withTemporary(async (temporary) => {
+      if (await isFolder(this.host, path)) return;
+      try {
+        await this.lock.confirm();
+        await files.rename(path, temporary);
+      } catch (error) {
+        // Either the file is missing, or the staging folder is, and then this fails too.
+        if (isAbsent(error)) return void (await files.readdir(paths.dirname(temporary)));
+        throw error;
+      }
+      await files.unlink(temporary);
+    }).catch(async (error) => {
+      // A deletion must also work where a rename does not.
+      if (codeOf(error) !== 'EXDEV') ignoreFull(error);
+      await this.lock.confirm();
+      await files.unlink(path).catch(ignoreAbsent);
+    });
+  }
+
+  /** Tells a successor which file to seal. To be called before the lock is confirmed for its first append. */
+  announceAppends(key: string): Promise<void> {
+    const { files, paths } = this.host;
+    const { O_CREAT, O_WRONLY } = files.constants;
+    return this.#withTemporary(async () => {
+      // Truncating it would make ext4 write it to the disk each time.
+      const file = await openFile(this.host, paths.join(this.#folder, APPENDING), O_CREAT | O_WRONLY);
+      await writeTo(file, new TextEncoder().encode(`${key}\n`)).finally(() => file.close());
+    });
+  }
+
+  /** If this fails, the next owner removes the folder. */
+  async close(): Promise<void> {
+    if (this.#folder !== '') await this.host.files.rm(this.#folder, { recursive: true, force: true }).catch(() => {});
+  }
+
+  /** Runs `work`, which creates the file at `path`, and creates its folder if necessary. */
+  async #inFolderOf(path: string, work: () => Promise<void>): Promise<void> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        await this.lock.confirm();
+        if (attempt > 1) await makeFolder(this.host, this.host.paths.dirname(path));
+        return await work();
+      } catch (error) {
+        // A deletion may have found the folder empty just then.
+        if (!isAbsent(error) || attempt === ATTEMPTS_MAX) throw error;
+      }
+    }
+  }
+
+  async #writeDurably(path: string, bytes: Uint8Array): Promise<void> {
+    const { files, writesThrough } = this.host;
+    const { O_CREAT, O_SYNC, O_TRUNC, O_WRONLY } = files.constants;
+    const file = await openFile(this.host, path, writesThrough ? O_CREAT | O_SYNC | O_TRUNC | O_WRONLY : 'w');
+    try {
+      await writeTo(file, bytes);
+      if (!writesThrough && bytes.length > 0) await file.sync();
+    } finally {
+      await file.close();
+    }
+  }
+}

@@ -1,0 +1,465 @@
+import { Queue } from '../../base/queue.js';
+import { fromStore, isFull, StorageError, storageError } from '../../base/storage-error.js';
+import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
+import { readInto } from '../../database/storage/direct-read.js';
+import { ENTRIES, nameOf, textOf } from '../../database/storage/file-names.js';
+import { revocableLock } from '../../database/storage/revocable-lock.js';
+import { deferredPut } from '../../database/storage/values.js';
+import { AppendFile } from './append-file.js';
+import { AppendPace } from './append-pace.js';
+import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
+import { type OpenFile, openFile, removeFolder } from './folder-files.js';
+import { codeOf, type FolderHost, hostOf, ignoreAbsent, isAbsent, makeFolder, realHost } from './folder-host.js';
+import { type DirectoryLock, named } from './folder-lock.js';
+import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
+import { STAGING, Staging } from './folder-staging.js';
+import { OpenFiles } from './open-files.js';
+
+/**
+ * What a `DirectoryStorage` does. Each value is a file. It is written and flushed under another name, then renamed, so a crash
+ * leaves the old bytes or the new ones. A journal makes a batch atomic: it is replayed when the folder is opened again. A lock file keeps other
+ * processes out, and a write resolves only if the lock is still held afterwards.
+ */
+export class Folder implements StorageAdapter {
+  readonly maxValueBytes = 8 * 1024 * 1024;
+  readonly maxAppendedBytes = 4 * 1024 * 1024;
+  readonly isExclusive = true;
+  readonly supportsGetRange = true;
+  /** The value that grows. Its file stays open. */
+  #growing: { readonly key: string; readonly file: AppendFile } | undefined;
+  readonly #host: FolderHost;
+  readonly #files: FolderHost['files'];
+  readonly #openFiles: OpenFiles;
+  readonly #paths: FolderHost['paths'];
+  readonly #root: string;
+  /** A batch that is written, and not carried out yet. */
+  #unfinished: BatchJournal | undefined;
+  readonly #lock: DirectoryLock;
+  readonly #staging: Staging;
+  /** Resolves when the puts, deletes and batches so far have ended. */
+  #writes: Promise<void> | undefined;
+  #isClosed = false;
+  /** There is one file that grows, and one journal of batches. Neither waits for the other. */
+  readonly #appends = new Queue();
+  readonly #batches = new Queue();
+  readonly #pace = new AppendPace();
+  #preallocates = true;
+  #simulated: FolderHost | undefined;
+  /** Keys whose files end in zeros that could not be removed. */
+  readonly #padded = new Set<string>();
+  /** The folder of each deferred put whose name may not be durable yet. */
+  readonly #unflushed = new Set<{ readonly folder: string }>();
+  /** The folders whose own names are known to be durable. */
+  readonly #linked = new Set<string>();
+
+  private constructor(host: FolderHost, root: string, lock: DirectoryLock) {
+    this.#host = host;
+    this.#files = host.files;
+    this.#openFiles = new OpenFiles(host.syncFiles, (key) => this.#place(key));
+    this.#paths = host.paths;
+    this.#root = root;
+    this.#lock = lock;
+    this.#staging = new Staging(host, root, lock);
+  }
+
+  /**
+   * Opens a folder, and creates it if it is missing. With `preallocates`, a value that is appended to may end in zeros, as a journal may.
+   *
+   * @throws TypeError for anything but a path; StorageError if the folder cannot be used, or somebody has it open
+   */
+  static async open(directory: string, preallocates = true, simulated?: FolderHost): Promise<Folder> {
+    if (typeof directory !== 'string' || directory === '') {
+      throw new TypeError('DirectoryStorage.open() expects a directory path');
+    }
+    let host = simulated ?? (await realHost());
+    const { paths } = host;
+    const root = paths.resolve(directory);
+    await makeFolder(host, paths.join(root, ENTRIES)).catch((cause: Error) => {
+      const { reason } = storageError(root, cause);
+      throw new StorageError(reason, `the database directory ${root} cannot be created: ${cause.message}`, { cause });
+    });
+    if (simulated === undefined) host = hostOf(host, [root, paths.join(root, ENTRIES)]);
+    const lock = await fromStore(named(root), takeOrDefer(host, root));
+    const storage = new Folder(host, root, lock);
+    storage.#preallocates = preallocates;
+    storage.#simulated = simulated;
+    try {
+      await storage.#confirmed(storage.#recover());
+      await (lock instanceof PendingLock ? storage.#confirmed(lock.watch()) : lock.outlastLease());
+    } catch (error) {
+      await storage.close();
+      throw error;
+    }
+    return storage;
+  }
+
+  /** Opens the same directory again, once this is closed. */
+  reopen(): Promise<Folder> {
+    return Folder.open(this.#root, this.#preallocates, this.#simulated);
+  }
+
+  get [revocableLock](): DirectoryLock {
+    return this.#lock;
+  }
+
+  get(key: string): Promise<Uint8Array | undefined> {
+    return this.#confirmedRead(this.#read(key));
+  }
+
+  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    checkRange(offset, length);
+    try {
+      return this.#openFiles.read(key, offset, length);
+    } catch (error) {
+      if (isAbsent(error)) return undefined;
+      throw storageError(named(this.#root), error);
+    }
+  }
+
+  [readInto](key: string, offset: number, target: Uint8Array): boolean {
+    return this.#openFiles.readInto(key, offset, target) === target.length;
+  }
+
+  put(key: string, value: Uint8Array): Promise<void> {
+    return this.#confirmed(this.#change([{ key, value }], () => this.#write(key, value)));
+  }
+
+  [deferredPut](key: string, value: Uint8Array): Promise<void> {
+    return this.#confirmed(this.#change([{ key, value }], () => this.#write(key, value, true)));
+  }
+
+  append(key: string, bytes: Uint8Array): Promise<void> {
+    // Every commit takes this path, so `#grow` wraps its own errors instead of adding a promise for that.
+    return this.#appends.run(() => this.#grow(key, bytes));
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#confirmed(this.#change([{ key }], () => this.#remove([key])));
+  }
+
+  list(prefix: string): Promise<string[]> {
+    return this.#confirmedRead(listEntries(this.#host, prefix, (key) => this.#place(key)));
+  }
+
+  batch(operations: readonly StorageOperation[]): Promise<void> {
+    return this.#confirmed(this.#batches.run(() => this.#change(operations, () => this.#writeAll(operations))));
+  }
+
+  async close(): Promise<void> {
+    await this.#writes;
+    const close = async () => {
+      try {
+        await this.#endGrowing();
+        if (await this.#lock.isHeld()) await this.#staging.close();
+      } finally {
+        this.#isClosed = true;
+        this.#openFiles.close();
+        await this.#lock.release();
+      }
+    };
+    return fromStore(
+      named(this.#root),
+      this.#batches.run(() => this.#appends.run(close)),
+    );
+  }
+
+  /** Set while the disk has had no room for the lock. */
+  get #pending(): PendingLock | undefined {
+    return this.#lock instanceof PendingLock && !this.#lock.isAcquired ? this.#lock : undefined;
+  }
+
+  async #change(operations: readonly StorageOperation[], apply: () => Promise<void>): Promise<void> {
+    if (this.#pending !== undefined) await this.#pending.acquire(operations, () => this.#recover());
+    try {
+      await apply();
+    } catch (error) {
+      // Frees the space that is preallocated for appends.
+      if (isFull(error)) await this.#appends.run(() => this.#endGrowing());
+      throw error;
+    }
+  }
+
+  /** If the lock is held after a write, any successor sees that write. If it is lost, that also explains a failure. */
+  #confirmed(write: Promise<void>): Promise<void> {
+    const confirmed = fromStore(named(this.#root), write).finally(() => this.#lock.confirm());
+    this.#writes = Promise.allSettled([this.#writes, confirmed]).then(() => {});
+    return confirmed;
+  }
+
+  #confirmedRead<Result>(read: Promise<Result>): Promise<Result> {
+    return fromStore(named(this.#root), read).finally(() => (this.#isClosed ? undefined : this.#lock.confirm()));
+  }
+
+  async #grow(key: string, bytes: Uint8Array): Promise<void> {
+    try {
+      if (this.#pending !== undefined) await this.#pending.acquire([{ key, value: bytes }], () => this.#recover());
+      const confirming = this.#lock.confirmAppend();
+      if (confirming !== undefined) await confirming;
+      const file = this.#growing?.key === key ? this.#growing.file : undefined;
+      if (file?.isIntact() === false) throw this.#lock.lose('its journal was deleted or replaced');
+      if (file === undefined) await this.#beginGrowing(key, bytes);
+      else await this.#pace.run(bytes.length, (blocks) => file.append(bytes, blocks));
+    } catch (error) {
+      if (isFull(error)) await this.#endGrowing().catch(() => {});
+      await this.#lock.confirm();
+      throw storageError(named(this.#root), error);
+    }
+    return this.#lock.confirm();
+  }
+
+  async #beginGrowing(key: string, bytes: Uint8Array): Promise<void> {
+    await this.#endGrowing();
+    const place = this.#place(key);
+    if (this.#padded.has(key)) throw new Error(`${place} could not be truncated`);
+    const { O_DSYNC, O_RDWR, O_SYNC } = this.#files.constants;
+    const open = () => openFile(this.#host, place, O_RDWR | (this.#host.writesThrough ? (O_DSYNC ?? O_SYNC) : 0));
+    await this.#staging.announceAppends(key);
+    let isNew = false;
+    const handle = await open().catch(async (error) => {
+      if (!isAbsent(error)) throw error;
+      await this.#staging.write(place, new Uint8Array(0));
+      isNew = true;
+      return open();
+    });
+    const file = new AppendFile(this.#host, handle, place, this.#preallocates);
+    this.#growing = { key, file };
+    try {
+      // The file may be a successor's.
+      await this.#lock.confirm();
+      await Promise.all([file.append(bytes), this.#flushFolder(this.#paths.dirname(place))]);
+    } catch (error) {
+      // The file's name is not durable yet, so the next append must come here again.
+      await this.#endGrowing().catch(() => {});
+      if (isNew && isFull(error)) await this.#remove([key]);
+      throw error;
+    }
+  }
+
+  /** Runs `change`, which replaces or deletes the file of a key, and closes the descriptors of the old file. */
+  async #unlinking(key: string, change: () => Promise<void>): Promise<void> {
+    if (this.#growing?.key === key) await this.#endGrowing();
+    // Before, because Windows cannot replace an open file; afterwards, because a concurrent read may have reopened it.
+    this.#openFiles.evict(key);
+    try {
+      await change();
+    } finally {
+      this.#openFiles.evict(key);
+    }
+  }
+
+  async #endGrowing(): Promise<void> {
+    const growing = this.#growing;
+    this.#growing = undefined;
+    if (growing !== undefined && !(await growing.file.close(await this.#lock.isHeld()))) this.#padded.add(growing.key);
+  }
+
+  /** Fences former owners, completes a committed batch and removes temporary files. */
+  async #recover(): Promise<void> {
+    const entries = this.#paths.join(this.#root, ENTRIES);
+    const [names, staged] = await Promise.all([
+      this.#files.readdir(entries),
+      this.#files.readdir(this.#paths.join(this.#root, STAGING)).catch(ignoreAbsent),
+    ]);
+    // Earlier releases wrote their temporary files among the entries.
+    const halves = staged === undefined || names.some(isOutdated) ? await this.#tidy(entries) : [];
+    await this.#staging.takeOver(staged ?? [], (key) => this.#seal(key));
+    // A process that was killed may not have flushed its last rename.
+    if (staged?.length) await this.#flushFolder(this.#root);
+    const [committed, draft] = await Promise.all([
+      this.#files.readFile(this.#paths.join(this.#root, JOURNAL), 'utf8').catch(ignoreAbsent),
+      this.#files.readFile(this.#draft, 'utf8').catch(ignoreAbsent),
+    ]);
+    if (committed !== undefined) await this.#apply(JSON.parse(committed) as BatchJournal);
+    if (draft !== undefined) await this.#rollBack(keysInDraft(draft));
+    for (const half of halves) await this.#staging.remove(half);
+  }
+
+  /** Replaces a file by a copy. That cuts off a former owner's descriptor, and makes its last append durable before anything builds on it. */
+  async #seal(key: string): Promise<void> {
+    try {
+      const value = await this.#read(key);
+      if (value !== undefined) await this.#write(key, value);
+    } catch {
+      // A full disk must not prevent the opening. The next writer epoch of a journal voids late appends too.
+      await this.#flushFolder(this.#place(key)).catch(() => {});
+    }
+  }
+
+  async #read(key: string): Promise<Uint8Array | undefined> {
+    try {
+      return new Uint8Array(await this.#files.readFile(this.#place(key)));
+    } catch (error) {
+      if (isAbsent(error)) return undefined;
+      throw error;
+    }
+  }
+
+  async #write(key: string, value: Uint8Array, isDeferred = false): Promise<void> {
+    if (this.#unfinished !== undefined) await this.#batches.run(() => this.#finishBatch());
+    if (!isDeferred) await this.#flushDeferred();
+    const place = this.#place(key);
+    await this.#unlinking(key, () => this.#staging.write(place, value, () => this.#openFiles.evict(key)));
+    const folder = this.#paths.dirname(place);
+    if (isDeferred) this.#unflushed.add({ folder });
+    else await this.#flushFolder(folder);
+  }
+
+  async #flushDeferred(): Promise<void> {
+    const puts = [...this.#unflushed];
+    for (const folder of new Set(puts.map((put) => put.folder))) await this.#flushFolder(folder);
+    // Only now, because a concurrent put depends on them too.
+    for (const put of puts) this.#unflushed.delete(put);
+  }
+
+  #unlink(key: string): Promise<void> {
+    return this.#unlinking(key, () => this.#staging.remove(this.#place(key)));
+  }
+
+  async #remove(keys: readonly string[]): Promise<void> {
+    for (const key of keys) await this.#unlink(key);
+    // Once for all: to learn that a folder is not empty, some systems read the whole of it.
+    for (const folder of this.#foldersOf(keys)) await this.#forgetEmpty(folder);
+  }
+
+  #foldersOf(keys: readonly string[]): Set<string> {
+    return new Set(keys.map((key) => this.#paths.dirname(this.#place(key))));
+  }
+
+  async #writeAll(operations: readonly StorageOperation[]): Promise<void> {
+    await this.#finishBatch();
+    await this.#flushDeferred();
+    await this.#lock.confirm();
+    const journal: { put: string[]; delete: string[] } = { put: [], delete: [] };
+    for (const { key, value } of operations) (value === undefined ? journal.delete : journal.put).push(key);
+    if (this.#pending !== undefined) return this.#removeInTurn(journal.delete);
+    const text = new TextEncoder().encode(JSON.stringify(journal));
+    try {
+      // The draft comes first, so that recovery finds the temporary files without a scan. They are written beside their entries,
+      // where earlier releases expect them when they replay the journal.
+      if (journal.put.length > 0) await this.#files.writeFile(this.#draft, text);
+      for (const { key, value } of operations) if (value !== undefined) await this.#staging.write(this.#beside(key), value);
+      await this.#staging.write(this.#paths.join(this.#root, JOURNAL), text);
+    } catch (error) {
+      await this.#rollBack(journal.put).catch(() => {});
+      if (journal.put.length === 0 && isFull(error)) return this.#removeInTurn(journal.delete);
+      throw error;
+    }
+    this.#unfinished = journal;
+    await this.#finishBatch();
+  }
+
+  /** Deletes without a journal, so a crash may leave the first keys. A database lists its roots last, because they must go first. */
+  async #removeInTurn(keys: readonly string[]): Promise<void> {
+    for (const key of [...keys].reverse()) {
+      await this.#unlink(key);
+      await this.#flushFolder(this.#paths.dirname(this.#place(key)));
+    }
+    for (const folder of this.#foldersOf(keys)) await this.#forgetEmpty(folder);
+  }
+
+  /** Ends a batch that has begun. One that fails on the way is ended before anything else is written: a later opening would repeat it. */
+  async #finishBatch(): Promise<void> {
+    if (this.#unfinished === undefined) return;
+    await this.#flushFolder(this.#root);
+    await this.#apply(this.#unfinished);
+    if (this.#unfinished.put.length > 0) await this.#staging.remove(this.#draft);
+    this.#unfinished = undefined;
+  }
+
+  /** Removes the temporary files of an uncommitted batch that puts `keys`. A key may be one that no file can have. */
+  async #rollBack(keys: readonly string[]): Promise<void> {
+    for (const key of keys) await this.#staging.remove(this.#beside(key)).catch(() => {});
+    for (const folder of this.#foldersOf(keys)) await this.#forgetEmpty(folder);
+    await this.#staging.remove(this.#draft);
+  }
+
+  /** A copy of the journal of a batch that may not be committed yet. */
+  get #draft(): string {
+    return this.#paths.join(this.#root, `${JOURNAL}.new`);
+  }
+
+  async #apply(journal: BatchJournal): Promise<void> {
+    for (const key of journal.put) {
+      await this.#lock.confirm();
+      // Absent when a crash came after this rename: then it is done already.
+      await this.#unlinking(key, () => this.#files.rename(this.#beside(key), this.#place(key))).catch((error: unknown) => {
+        if (!isAbsent(error)) throw error;
+      });
+    }
+    for (const folder of this.#foldersOf(journal.put)) await this.#flushFolder(folder);
+    await this.#remove(journal.delete);
+    await this.#staging.remove(this.#paths.join(this.#root, JOURNAL));
+    await this.#flushFolder(this.#root);
+  }
+
+  /** A rename is only durable once its folder is. Some systems refuse to open folders, and need no flush; nor does one that is gone. */
+  async #flushFolder(folder: string): Promise<void> {
+    if (this.#host.isConfined) return;
+    let handle: OpenFile | undefined;
+    try {
+      handle = await openFile(this.#host, folder, 'r');
+      await handle.sync();
+    } catch (error) {
+      if (!['EISDIR', 'EPERM', 'EACCES', 'EINVAL', 'ENOENT'].includes(codeOf(error))) throw error;
+    } finally {
+      await handle?.close();
+    }
+    // A power loss could otherwise take a new folder, with all that was flushed in it.
+    if (handle === undefined || this.#linked.has(folder) || !folder.startsWith(this.#paths.join(this.#root, ENTRIES))) return;
+    await this.#flushFolder(this.#paths.dirname(folder));
+    this.#linked.add(folder);
+  }
+
+  /**
+   * Gives what earlier releases have stored the names that it has now, and removes the empty folders that they have left. Returns the files that
+   * are written by halves.
+   */
+  async #tidy(folder: string): Promise<string[]> {
+    const halves: string[] = [];
+    for (const entry of await this.#files.readdir(folder, { withFileTypes: true })) {
+      const place = this.#paths.join(folder, entry.name);
+      if (entry.isDirectory()) halves.push(...(await this.#tidy(place)));
+      const [, name = '', mark = ''] = /^(.*?)(~?)$/.exec(entry.name) ?? [];
+      const text = textOf(name);
+      if (text === undefined) continue;
+      const named = this.#paths.join(folder, nameOf(text) + mark);
+      if (named !== place) await this.#files.rename(place, named);
+      if (entry.isDirectory()) await this.#forgetEmpty(named);
+      else if (mark !== '') halves.push(named);
+    }
+    return halves;
+  }
+
+  /** Removes a folder with nothing in it, and those around it that are empty then. */
+  async #forgetEmpty(folder: string): Promise<void> {
+    if (folder === this.#paths.join(this.#root, ENTRIES)) return;
+    await this.#lock.confirm();
+    if (!(await removeFolder(this.#host, folder))) return;
+    this.#linked.delete(folder);
+    await this.#forgetEmpty(this.#paths.dirname(folder));
+  }
+
+  #place(key: string): string {
+    return entryPath(this.#host, this.#root, key);
+  }
+
+  /** `~` ends no name, so a half-written file is never taken for a key. */
+  #beside(key: string): string {
+    return `${this.#place(key)}~`;
+  }
+}
+
+/** Whether a file has the name that an earlier release gave it. */
+function isOutdated(name: string): boolean {
+  const text = textOf(name);
+  return text !== undefined && nameOf(text) !== name;
+}
+
+/** The keys that a draft puts. A torn draft has no temporary files yet. */
+function keysInDraft(text: string): readonly string[] {
+  try {
+    return [...(JSON.parse(text) as BatchJournal).put];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,172 @@
+import { fromStore } from '../../base/storage-error.js';
+import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
+import { GROWING_BYTES_MAX, GrowingValue } from '../../database/storage/growing-value.js';
+import { ownBytes } from '../../database/storage/own-bytes.js';
+import { withSpace } from './durable-object-space.js';
+
+/** The part of a transaction of `ctx.storage` that is used here. */
+export interface DurableObjectTransactionLike {
+  put(key: string, value: unknown): Promise<void>;
+  delete(key: string): Promise<boolean>;
+}
+
+/** The part of a Durable Object's `ctx.storage` that is used here; no Cloudflare types are needed to compile. */
+export interface DurableObjectStorageLike extends DurableObjectTransactionLike {
+  get(key: string): Promise<unknown>;
+  list(options: { prefix: string; startAfter?: string; limit?: number }): Promise<Map<string, unknown>>;
+  transaction<T>(closure: (transaction: DurableObjectTransactionLike) => Promise<T>): Promise<T>;
+  /** Stand-ins for tests may lack it. */
+  sync?(): Promise<void>;
+  /** The synchronous API. Its methods throw in objects without SQLite. */
+  readonly kv?: { get(key: string): unknown };
+}
+
+/** Values of the key-value API may take 128 KiB; the rest is room for the envelope they are stored in. */
+const MAX_VALUE_BYTES = 127 * 1024;
+
+const NOTHING = new Uint8Array(0);
+
+/** The store as errors name it. */
+const STORE = "the Durable Object's storage";
+
+/** Listing keys brings their values along, and an object has 128 MB for everything: so many at a time. */
+const LISTED_MAX = 64;
+
+const hostStorages = new WeakMap<DurableObjectStorage, DurableObjectStorageLike>();
+/** Whether an object has the synchronous API. */
+const isSynchronous = new WeakMap<DurableObjectStorageLike, boolean>();
+
+/** Counts the calls that can remove stored values. */
+export interface Removals {
+  running: number;
+  ended: number;
+  /** Called once when none is running. */
+  readonly waiters: (() => void)[];
+}
+
+/** Only a `SnowglobeObject` sees its `ctx.storage` early enough to count them. */
+export const watchedRemovals = new WeakMap<DurableObjectStorageLike, Removals>();
+
+/** The `ctx.storage` of an adapter. */
+export const hostStorageOf = (storage: DurableObjectStorage): DurableObjectStorageLike => hostStorages.get(storage)!;
+
+/** Reads a value synchronously. Returns undefined if it is missing, or cannot be read in this way. */
+export function peek(storage: DurableObjectStorage, key: string): Uint8Array | undefined {
+  const host = hostStorageOf(storage);
+  if (isSynchronous.get(host) === false) return undefined;
+  try {
+    const value = host.kv?.get(key);
+    isSynchronous.set(host, true);
+    return value instanceof Uint8Array ? value : undefined;
+  } catch {
+    if (!isSynchronous.has(host)) isSynchronous.set(host, false);
+    return undefined;
+  }
+}
+
+/** Stores a small value beside the database. Unlike `put()`, it does not reset a full object. */
+export const putRecord = (host: DurableObjectStorageLike, key: string, value: unknown): Promise<void> =>
+  withSpace(host, 0, () => host.put(key, value));
+
+type PageVisitor = (values: ReadonlyMap<string, unknown>) => void;
+
+async function listKeys(
+  host: DurableObjectStorageLike,
+  prefix: string,
+  visit?: PageVisitor,
+  after?: string,
+): Promise<string[]> {
+  const keys: string[] = [];
+  for (;;) {
+    const last = keys.at(-1) ?? after;
+    const options = { prefix, limit: LISTED_MAX, ...(last === undefined ? {} : { startAfter: last }) };
+    const page = await fromStore(STORE, host.list(options));
+    keys.push(...page.keys());
+    visit?.(page);
+    if (page.size !== LISTED_MAX) return keys;
+  }
+}
+
+/** Like `storage.list()`, and shows `visit` the values that the host returns with the keys, unless the application has replaced a method. */
+export function listWithValues(
+  storage: DurableObjectStorage,
+  prefix: string,
+  visit: PageVisitor,
+  after?: string,
+): Promise<string[]> {
+  const { get, list } = DurableObjectStorage.prototype;
+  return storage.get === get && storage.list === list
+    ? listKeys(hostStorageOf(storage), prefix, visit, after)
+    : storage.list(prefix);
+}
+
+/** Storage adapter for a Durable Object, whose singleton makes it the only writer: `new DurableObjectStorage(ctx.storage)`. */
+export class DurableObjectStorage implements StorageAdapter {
+  readonly maxValueBytes = MAX_VALUE_BYTES;
+  readonly maxAppendedBytes = GROWING_BYTES_MAX;
+  readonly isExclusive = true;
+  readonly #growing = new GrowingValue();
+  readonly #storage: DurableObjectStorageLike;
+
+  /** @throws TypeError if `storage` is not a Durable Object's storage */
+  constructor(storage: DurableObjectStorageLike) {
+    if (typeof (storage as DurableObjectStorageLike | undefined)?.list !== 'function') {
+      throw new TypeError("DurableObjectStorage expects a Durable Object's `ctx.storage`");
+    }
+    this.#storage = storage;
+    hostStorages.set(this, storage);
+  }
+
+  async get(key: string): Promise<Uint8Array | undefined> {
+    const value = await fromStore(STORE, this.#storage.get(key));
+    return value instanceof Uint8Array ? value : undefined;
+  }
+
+  put(key: string, value: Uint8Array): Promise<void> {
+    this.#growing.forget(key);
+    return this.#put(key, ownBytes(value));
+  }
+
+  #put(key: string, value: Uint8Array): Promise<void> {
+    const written = withSpace(this.#storage, value.length, () => this.#storage.put(key, value));
+    return fromStore(STORE, written);
+  }
+
+  async append(key: string, bytes: Uint8Array): Promise<void> {
+    const value = this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [(await this.get(key)) ?? NOTHING, bytes]);
+    try {
+      await this.#put(key, value);
+    } catch (error) {
+      this.#growing.forget(key);
+      throw error;
+    }
+  }
+
+  async delete(key: string): Promise<void> {
+    this.#growing.forget(key);
+    await fromStore(STORE, this.#storage.delete(key));
+  }
+
+  list(prefix: string): Promise<string[]> {
+    return listKeys(this.#storage, prefix);
+  }
+
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
+    for (const { key } of operations) this.#growing.forget(key);
+    const write = () =>
+      this.#storage.transaction(async (transaction) => {
+        for (const { key, value } of operations) {
+          if (value === undefined) await transaction.delete(key);
+          else await transaction.put(key, ownBytes(value));
+        }
+      });
+    const bytes = operations.reduce((sum, { key, value }) => (value === undefined ? sum : sum + key.length + value.length), 0);
+    // The check precedes the transaction, whose rollback would also undo the writes beside it.
+    await fromStore(STORE, bytes === 0 ? write() : withSpace(this.#storage, bytes, write));
+  }
+
+  /** A `put` resolves before it is on disk. Until then, the host's output gate holds back everything that the object sends. */
+  async sync(): Promise<void> {
+    if (this.#storage.sync !== undefined) await fromStore(STORE, this.#storage.sync());
+  }
+}

@@ -1,0 +1,288 @@
+// A Durable Object's storage as one loaded database sees it. The application can remove stored data behind the database's back, by
+// `deleteAll()` or by a transaction that is rolled back. A write after that gap would make the database unreadable.
+//
+// Both remove the latest writes first. So it is enough to check, before each request and each write, that the latest write is still there.
+
+import { StorageError } from '../../base/storage-error.js';
+import type { Settings } from '../../database/options/options.js';
+import { release } from '../../database/owner/sharing.js';
+import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
+import { GrowingValue } from '../../database/storage/growing-value.js';
+import { allSegmentsPrefix, archiveKey, cipherKey, journalPrefix } from '../../database/storage/keys.js';
+import { ReadDeadline } from '../../database/storage/read-deadline.js';
+import {
+  type DurableObjectStorage,
+  hostStorageOf,
+  listWithValues,
+  peek,
+  type Removals,
+  watchedRemovals,
+} from './durable-object.js';
+import type { Lease } from './lease.js';
+import { registry } from './registry.js';
+
+/** A value that must still be stored. It may have grown since, so it is identified by the bytes before an offset. */
+interface Witness {
+  readonly key: string;
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+const WITNESS_BYTES = 64;
+const ID_BYTES = 16;
+const NOTHING = new Uint8Array(0);
+
+const witnessOf = (key: string, value: Uint8Array): Witness => ({
+  key,
+  offset: Math.max(value.length - WITNESS_BYTES, 0),
+  bytes: value.slice(-WITNESS_BYTES),
+});
+
+const matches = ({ offset, bytes }: Witness, value: Uint8Array | undefined): boolean =>
+  value !== undefined && bytes.every((byte, at) => value[offset + at] === byte);
+
+export class GuardedStorage implements StorageAdapter {
+  readonly maxValueBytes: number;
+  readonly maxAppendedBytes: number;
+  readonly isExclusive = true;
+  /** While it is set, listings of the journal start after this key. */
+  journalAfter: string | undefined;
+  /** Closing ends the reads of data. The checks of {@link isIntact} outlive the engine. */
+  readonly #reads: ReadDeadline;
+  readonly #checks: ReadDeadline;
+  private readonly database: string;
+  readonly #growing = new GrowingValue();
+  /** Holds random bytes, by which the registry recognises the engine of an earlier instance of the same object. */
+  readonly #idKey: string;
+  /** Concurrent first writes share it. */
+  #storingId: Promise<void> | undefined;
+  /** The latest write. Before the first one, the newest values that were found. */
+  #witnesses: readonly Witness[] = [];
+  /** The journal values that were listed during the load, the oldest first. */
+  readonly #listed = new Map<string, Uint8Array>();
+  readonly #removals: Removals | undefined;
+  /** The {@link #epoch} in which the storage was last found intact. */
+  #intactEpoch = Number.NaN;
+  #hasWritten = false;
+  #hasGap = false;
+  #isClosed = false;
+
+  constructor(
+    private readonly storage: DurableObjectStorage,
+    settings: Settings,
+    private readonly lease: Lease,
+    /** Called on each use after the lease was revoked. Returns the error. */
+    private readonly revoked: () => Error,
+  ) {
+    this.maxValueBytes = storage.maxValueBytes;
+    this.maxAppendedBytes = storage.maxAppendedBytes;
+    this.database = settings.name;
+    this.#reads = new ReadDeadline(settings);
+    this.#checks = new ReadDeadline(settings);
+    this.#idKey = `${settings.name}/object-id`;
+    this.#removals = watchedRemovals.get(hostStorageOf(storage));
+  }
+
+  /** Gives the lease the stored id, if there is one. */
+  async readId(): Promise<void> {
+    this.lease.objectId = (await this.get(this.#idKey))?.join();
+  }
+
+  /** Nothing is removed while it stays the same. NaN, which equals nothing, if that is not known. */
+  get #epoch(): number {
+    return this.#removals?.running === 0 ? this.#removals.ended : Number.NaN;
+  }
+
+  /** True if {@link isIntact} can be confirmed synchronously, as in objects with SQLite. */
+  isIntactNow(): boolean {
+    if (this.#hasGap) return false;
+    if (this.#epoch === this.#intactEpoch) return true;
+    if (!this.#witnesses.every((witness) => matches(witness, peek(this.storage, witness.key)))) return false;
+    this.#intactEpoch = this.#epoch;
+    return true;
+  }
+
+  /** Whether everything that was read or written is still stored. */
+  async isIntact(): Promise<boolean> {
+    if (this.isIntactNow()) return true;
+    const witnesses = this.#witnesses;
+    const values = await Promise.all(witnesses.map(({ key }) => this.#read(key, this.#checks)));
+    if (witnesses.every((witness, at) => matches(witness, values[at]))) return !this.#hasGap;
+    // This database may have deleted the value meanwhile.
+    if (witnesses !== this.#witnesses) return this.isIntact();
+    this.#hasGap = true;
+    return false;
+  }
+
+  #read(key: string, deadline = this.#reads): Promise<Uint8Array | undefined> {
+    return deadline.run(key, () => this.storage.get(key));
+  }
+
+  async get(key: string): Promise<Uint8Array | undefined> {
+    const listed = this.#listed.get(key);
+    await registry.admitRead(this.lease);
+    if (listed !== undefined) return this.#run(async () => listed);
+    const value = await this.#run(() => this.#read(key));
+    this.lease.readBytes += value?.length ?? 0;
+    if (value !== undefined && key === cipherKey(this.database)) this.#noteFound(key, value);
+    return value;
+  }
+
+  async list(prefix: string): Promise<string[]> {
+    const keepsValues = this.lease.isLoading && prefix === journalPrefix(this.database);
+    const after = keepsValues ? this.journalAfter : undefined;
+    const list = () => listWithValues(this.storage, prefix, (values) => keepsValues && this.#keep(values), after);
+    const keys = await this.#run(() => this.#reads.run(prefix, list));
+    const newest = keys.at(-1);
+    if (newest !== undefined && !this.#hasWritten && !this.#isReserve(newest))
+      this.#noteFound(newest, (await this.get(newest)) ?? NOTHING);
+    return keys;
+  }
+
+  /** If memory is short, the oldest values go: a checkpoint may have superseded them. */
+  #keep(values: ReadonlyMap<string, unknown>): void {
+    for (const [key, value] of values) {
+      if (!(value instanceof Uint8Array)) continue;
+      this.#listed.set(key, value);
+      this.lease.readBytes += value.length;
+    }
+    for (const [key, { length }] of this.#listed) {
+      if (!registry.isLoadingMuch(this.lease)) break;
+      this.#listed.delete(key);
+      this.lease.readBytes -= length;
+    }
+  }
+
+  /** To be called when the load has ended. */
+  dropListedValues(): void {
+    this.#listed.clear();
+  }
+
+  #noteFound(key: string, value: Uint8Array): void {
+    if (this.#hasWritten || this.#witnesses.some((witness) => witness.key === key)) return;
+    this.#witnesses = [...this.#witnesses, this.#witness(key, value)];
+  }
+
+  /** The reserve holds no data, and is overwritten and deleted at any time. So it is never a witness. */
+  #isReserve(key: string): boolean {
+    return key.startsWith(`${this.database}/reserve/`);
+  }
+
+  /** A segment does not replace the witness of the latest commit, because it may be deleted as a leftover. */
+  #noteWritten(witness: Witness): void {
+    const isSegment = ({ key }: Witness): boolean => key.startsWith(allSegmentsPrefix(this.database));
+    this.#witnesses = isSegment(witness) ? [...this.#witnesses.filter((other) => !isSegment(other)), witness] : [witness];
+  }
+
+  /** The encryption key is the only witness that is overwritten, so only its presence counts. */
+  #witness(key: string, value: Uint8Array): Witness {
+    return witnessOf(key, key === cipherKey(this.database) ? NOTHING : value);
+  }
+
+  put(key: string, value: Uint8Array): Promise<void> {
+    return this.#write(key, value);
+  }
+
+  /** The journal appends to its latest value or begins a new one, also after a failure, so there is nothing to read. */
+  append(key: string, bytes: Uint8Array): Promise<void> {
+    return this.#write(key, this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [bytes]));
+  }
+
+  async #storeId(): Promise<void> {
+    const id = crypto.getRandomValues(new Uint8Array(ID_BYTES));
+    try {
+      await this.#write(this.#idKey, id);
+      this.lease.objectId = id.join();
+    } finally {
+      this.#storingId = undefined;
+    }
+  }
+
+  async #write(key: string, value: Uint8Array): Promise<void> {
+    if (this.lease.objectId === undefined && key !== this.#idKey) {
+      this.#storingId ??= this.#storeId();
+      await this.#storingId;
+    }
+    const witness = this.#witness(key, value);
+    const isConfirmed = this.isIntactNow();
+    // A transaction can be rolled back during an asynchronous check.
+    for (let ended = isConfirmed ? this.#removals?.ended : -1; ended !== this.#removals?.ended; ) {
+      ended = this.#removals?.ended;
+      await this.rejectIfEmptied();
+    }
+    // Or after it, before its end is known. This write would then outlast the earlier ones.
+    const mayHideGap = !isConfirmed && (this.#removals?.running ?? 0) > 0;
+    // A deleteAll() can come between an asynchronous check and the put. It would have removed the id.
+    const id = isConfirmed || key === this.#idKey ? NOTHING : this.#read(this.#idKey, this.#checks);
+    const [foundId] = await Promise.all([id, this.#run(() => this.storage.put(key, value))]);
+    if (foundId === undefined) {
+      this.#hasGap = true;
+      await this.storage.delete(key);
+      throw emptiedError(this.database);
+    }
+    // The archive's progress is overwritten too, and may be lost.
+    if (this.#isReserve(key) || key === archiveKey(this.database)) return;
+    this.#hasWritten = true;
+    if (mayHideGap) this.#witnesses = [...this.#witnesses, witness];
+    else this.#noteWritten(witness);
+  }
+
+  delete(key: string): Promise<void> {
+    return this.batch([{ key }]);
+  }
+
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
+    await this.rejectIfEmptied();
+    const keys = new Set(operations.map(({ key }) => key));
+    const kept = this.#witnesses.filter(({ key }) => !keys.has(key));
+    const needsId = this.lease.objectId !== undefined && kept.length === 0;
+    if (kept.length < this.#witnesses.length) this.#witnesses = needsId ? [...kept, witnessOf(this.#idKey, NOTHING)] : kept;
+    await this.#run(() => this.storage.batch(operations));
+    const last = operations.findLast(({ value }) => value !== undefined);
+    // A deletion that is rolled back loses nothing.
+    if (last === undefined) return;
+    // A deleteAll() can come between the check and the commit.
+    if (!(await this.isIntact())) {
+      await this.storage.batch([...keys].map((key) => ({ key })));
+      throw emptiedError(this.database);
+    }
+    this.#noteWritten(this.#witness(last.key, last.value!));
+  }
+
+  sync(): Promise<void> {
+    return this.storage.sync();
+  }
+
+  /** Frees the engine, too. */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    registry.revoke(this.lease);
+    this.#reads.close();
+    await release(this.storage);
+  }
+
+  /** Runs an operation unless the lease is revoked: another engine may own the stored data by then. */
+  async #run<Result>(operation: () => Promise<Result>): Promise<Result> {
+    const { lease } = this;
+    if (lease.isRevoked) throw this.revoked();
+    lease.touch();
+    lease.operations += 1;
+    const result = await operation().finally(() => {
+      lease.operations -= 1;
+    });
+    if (lease.isRevoked) throw this.revoked();
+    lease.touch();
+    return result;
+  }
+
+  /** @throws StorageError `emptied` unless {@link isIntact} */
+  async rejectIfEmptied(): Promise<void> {
+    if (!(await this.#run(() => this.isIntact()))) throw emptiedError(this.database);
+  }
+}
+
+export function emptiedError(database: string): StorageError {
+  const message = `stored data of the database "${database}" was removed by deleteAll() or by a transaction that was rolled back`;
+  return new StorageError('emptied', message);
+}

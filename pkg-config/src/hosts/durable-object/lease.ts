@@ -1,0 +1,125 @@
+// A lease is the wasm memory of one loaded database: its engine and its jobs. The registry may revoke it from any object of the isolate,
+// so it holds plain data only. It has no reference to its owner, which the garbage collector can then take.
+import { isCore } from '../../base/edition.js';
+import type { Engine, EngineModule } from '../../database/engine/engine.js';
+import type { StoredEngine } from '../../database/engine/stored-format.js';
+
+/** An object in wasm memory, as wasm-bindgen generates it. */
+export interface Handle {
+  free(): void;
+  /** 0 once the object was freed, or consumed by a call. */
+  readonly __wbg_ptr: number;
+}
+
+/** What an engine last returned from the methods that callers need synchronously. */
+export type Summary = ReturnType<typeof summarize>;
+
+const summarize = (engine: Engine) => ({
+  now: engine.now(),
+  nextDeadline: engine.nextDeadline(),
+  catalogVersion: engine.catalogVersion(),
+  feeds: engine.feeds(),
+  ...(!isCore && {
+    activity: engine.activity(),
+    describe: engine.describe(),
+    measuredPlaces: engine.measuredPlaces(),
+    view: { ...(engine.view(true) as object), events: [], messages: [], traffic: [] },
+  }),
+});
+
+/** The work that a database has in flight. Its owner updates the counts. */
+export class Workload {
+  /** Callers that wait for the database to be loaded or verified. */
+  waiters = 0;
+  /** Requests, exports and imports that the engine has begun and not finished. */
+  unfinished = 0;
+  /** The last use of any of its leases. */
+  usedTick = 0;
+}
+
+export interface LeaseTerms {
+  readonly module: EngineModule;
+  readonly workload: Workload;
+  /** Whether writes are acknowledged before they are stored. */
+  readonly isRelaxed: boolean;
+  /** False for a database that cannot reload. It is freed only when its object is gone. */
+  readonly isEvictable: boolean;
+}
+
+let ticks = 0;
+
+export class Lease {
+  readonly handles = new Set<Handle>();
+  /** Identifies the database of one object across evictions. Undefined until it was read or stored. */
+  objectId: string | undefined;
+  /** Calls into wasm that are on the stack. */
+  depth = 0;
+  /** Storage operations in flight. */
+  operations = 0;
+  readBytes = 0;
+  /** Orders leases by their last use. Clocks cannot: they stand still on hosted Workers. */
+  usedTick = 0;
+  usedAtMs = 0;
+  isRevoked = false;
+  /** Set on revocation if the engine was loaded, and had stored everything. */
+  wasSaved = false;
+  summary: Summary | undefined;
+  /** Undefined while the database is loading. */
+  #engine: (Engine & StoredEngine) | undefined;
+  #savedRevision: number | undefined;
+  #hasTrapped = false;
+
+  constructor(readonly terms: LeaseTerms) {
+    this.touch();
+  }
+
+  touch(): void {
+    this.usedTick = ++ticks;
+    this.terms.workload.usedTick = ticks;
+    this.usedAtMs = Date.now();
+  }
+
+  /** An engine that has trapped is not called again, not even to free it. Later loads get a new wasm instance. */
+  noteTrap(): void {
+    this.#hasTrapped = true;
+    this.terms.module.traps?.noteTrap();
+  }
+
+  /** Notes that the storage has everything that `engine` has. */
+  markSaved(engine: Engine & StoredEngine): void {
+    this.#engine = engine;
+    this.#savedRevision = engine.revision();
+  }
+
+  get isLoading(): boolean {
+    return this.#engine === undefined && !this.isRevoked;
+  }
+
+  get #isSaved(): boolean {
+    return this.#engine !== undefined && !this.#hasTrapped && this.#engine.revision() === this.#savedRevision;
+  }
+
+  /** Whether freeing it may lose acknowledged writes. */
+  get hasUnstoredWrites(): boolean {
+    return this.terms.isRelaxed && this.#engine !== undefined && !this.#isSaved;
+  }
+
+  /** Whether it can be freed without any caller noticing. */
+  get isIdle(): boolean {
+    const { waiters, unfinished } = this.terms.workload;
+    return waiters + unfinished + this.operations === 0 && this.handles.size === 1 && this.#isSaved;
+  }
+
+  /** Frees the engine and its jobs. */
+  revoke(): void {
+    const engine = this.#engine;
+    const handles = [...this.handles];
+    this.wasSaved = this.#isSaved;
+    this.isRevoked = true;
+    this.#engine = undefined;
+    this.handles.clear();
+    if (this.#hasTrapped) return;
+    if (engine !== undefined && this.terms.isEvictable) this.summary = summarize(engine);
+    for (const handle of handles) handle.free();
+  }
+}

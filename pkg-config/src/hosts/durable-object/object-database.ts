@@ -1,0 +1,337 @@
+// A database in a Durable Object. Its engine is a cache of the storage: the registry may evict it, and the application may remove stored
+// data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
+
+import { isCore } from '../../base/edition.js';
+import { DatabaseClosedError } from '../../base/errors.js';
+import { backgroundTimeout, clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
+import { StorageError } from '../../base/storage-error.js';
+import type { Engine, EngineModule } from '../../database/engine/engine.js';
+import type { Session } from '../../database/engine/session.js';
+import { engineOptions, type Settings } from '../../database/options/options.js';
+import { changeKeyOf, type StoredDatabase } from '../../database/owner/local-database.js';
+import { release, share } from '../../database/owner/sharing.js';
+import { type StorageEvent, StorageEvents } from '../../database/owner/storage-events.js';
+import type { StorageAdapter } from '../../database/storage/adapter.js';
+import type { MasterKey } from '../../database/storage/encryption/encrypted-storage.js';
+import { type DurableObjectStorage, hostStorageOf } from './durable-object.js';
+import { emptiedError, type GuardedStorage } from './guarded-storage.js';
+import { Workload } from './lease.js';
+import { unleased } from './leased-module.js';
+import { EvictedError, type Loaded, load } from './load.js';
+import { registry } from './registry.js';
+import { type EngineSource, ReloadingBackend } from './reloading-backend.js';
+
+/** Creates an engine and its persistence. */
+export type Opener = (
+  module: EngineModule,
+  settings: Settings,
+  storage: StorageAdapter,
+  tell: (event: StorageEvent) => void,
+) => Promise<StoredDatabase>;
+
+/** How long an opening waits for another one in the same object that makes no progress. */
+const HANDOVER_MS = 1_000;
+
+/** The minimum time between two reloads that discard a batch for which the storage has no space. */
+const DISCARD_MS = 5_000;
+
+const DELETED = 'the database was deleted';
+
+/** By `ctx.storage` and name, the opening that may write. If a database is opened twice, the two take turns. */
+const writers = new WeakMap<object, Map<string, ObjectDatabase>>();
+
+export class ObjectDatabase implements EngineSource {
+  readonly workload = new Workload();
+  readonly backend: ReloadingBackend;
+  readonly events = new StorageEvents();
+  /** Set while there is no engine, if the last one had unstored changes or the last load has failed. */
+  fault: string | undefined;
+  settings: Settings;
+  /** Called before each load. It may replace {@link settings}. */
+  beforeLoad: (() => Promise<void>) | undefined;
+  /** Called after each load, before the requests that wait for it. */
+  onLoad: ((session: Session) => Promise<void>) | undefined;
+  /** Counts the calls of {@link discard}. */
+  discards = 0;
+  readonly #storage: DurableObjectStorage;
+  readonly #writers: Map<string, ObjectDatabase>;
+  readonly #reopen: Opener;
+  #module: EngineModule | undefined;
+  #onRewind: (() => void) | undefined;
+  #loaded: Loaded | undefined;
+  #loading: Promise<void> | undefined;
+  /** The guard of the last engine, if that had stored everything. */
+  #previous: GuardedStorage | undefined;
+  readonly #waiting = new Set<Promise<unknown>>();
+  /** The error of a shard's commit that does not fit. No reserve bounds its batches, so the retries might fail forever. */
+  #overflow: StorageError | undefined;
+  #discardTime = 0;
+  /** Why nothing is loaded any more. */
+  #ended: Error | undefined;
+
+  /** The first request loads it. */
+  constructor(storage: DurableObjectStorage, settings: Settings, reopen: Opener) {
+    this.#storage = share(storage) as DurableObjectStorage;
+    this.settings = settings;
+    this.#reopen = reopen;
+    this.backend = new ReloadingBackend(this, settings);
+    const host = hostStorageOf(storage);
+    this.#writers = writers.get(host) ?? new Map();
+    writers.set(host, this.#writers);
+  }
+
+  /** `first` creates the first engine, and `reopen` the later ones. */
+  static async open(storage: DurableObjectStorage, settings: Settings, first: Opener, reopen: Opener): Promise<ObjectDatabase> {
+    const database = new ObjectDatabase(storage, settings, reopen);
+    try {
+      await database.#hold(database.#load(first));
+    } catch (error) {
+      await database.#end(error as Error);
+      throw error;
+    }
+    database.settings = { ...settings, onProgress: undefined };
+    return database;
+  }
+
+  onRewind(listener: () => void): void {
+    this.#onRewind = listener;
+  }
+
+  emptyEngine(): Engine {
+    return new this.#module!.Engine(engineOptions(this.settings));
+  }
+
+  checkLease(): void {
+    if (this.#loaded?.lease.isRevoked === true) this.#unload(new EvictedError());
+  }
+
+  get #current(): Loaded | undefined {
+    this.checkLease();
+    return this.#loaded;
+  }
+
+  isReady(): boolean {
+    return this.#current?.guard.isIntactNow() === true && !this.#mustDiscard;
+  }
+
+  get #mustDiscard(): boolean {
+    return this.#overflow !== undefined && Date.now() >= this.#discardTime;
+  }
+
+  whenReady(work: () => void): Promise<void> {
+    return this.#hold(this.#verify(work));
+  }
+
+  /** Keeps the engine from being evicted as idle while `work` runs. */
+  #hold<Result>(work: Promise<Result>): Promise<Result> {
+    const held = work.finally(() => {
+      this.#waiting.delete(held);
+      this.workload.waiters = this.#waiting.size;
+    });
+    this.#waiting.add(held);
+    this.workload.waiters = this.#waiting.size;
+    return held;
+  }
+
+  async #verify(work: () => void): Promise<void> {
+    const { discards } = this;
+    let mayDiscard = this.#loaded !== undefined;
+    for (;;) {
+      if (this.#ended !== undefined) throw this.#ended;
+      if (discards !== this.discards) throw new Error(DELETED);
+      const loaded = this.#current;
+      if (loaded === undefined) {
+        this.#loading ??= this.#load(this.#reopen).finally(() => {
+          this.#loading = undefined;
+        });
+        await this.#loading.catch((error) => {
+          this.fault = String(error);
+          throw error;
+        });
+        continue;
+      }
+      const isIntact = await loaded.guard.isIntact();
+      if (loaded !== this.#current) continue;
+      if (!isIntact) {
+        const error = emptiedError(this.settings.name);
+        if (loaded.lease.hasUnstoredWrites && this.events.state !== 'failing')
+          this.events.tell({ state: 'failing', reason: error.reason, error });
+        this.#unload(error);
+        continue;
+      }
+      if (mayDiscard && this.#mustDiscard) {
+        mayDiscard = false;
+        this.#discardTime = Date.now() + DISCARD_MS;
+        this.#unload(this.#overflow!);
+        continue;
+      }
+      this.backend.resume();
+      return work();
+    }
+  }
+
+  async #load(open: Opener): Promise<void> {
+    await this.#becomeWriter();
+    if (this.beforeLoad !== undefined) await this.beforeLoad();
+    const isIntact = (await this.#previous?.isIntact()) === true;
+    const settings = this.settings;
+    const loaded = await load(
+      this.#storage,
+      settings,
+      (module, guard) => open(module, settings, guard, (event) => this.events.tell(event)),
+      {
+        workload: this.workload,
+        onRevoked: () => this.checkLease(),
+      },
+    );
+    const { engine, persistence, lease, module } = loaded;
+    const isUnchanged = isIntact && loaded.isModified !== true;
+    if (lease.isRevoked || this.#ended !== undefined || this.#writers.get(settings.name) !== this) {
+      registry.revoke(lease);
+      void persistence.abandon(new EvictedError());
+      return;
+    }
+    this.#loaded = loaded;
+    this.#module = module;
+    this.#previous = undefined;
+    this.fault = undefined;
+    this.backend.load(loaded, isUnchanged);
+    // The session has set these.
+    const session = this.backend.session!;
+    const [{ onSettled }, { onFailure }] = [persistence, session];
+    persistence.onSettled = () => {
+      if (!lease.isRevoked) {
+        const { isSaved, fault, error } = persistence.state();
+        if (isSaved) lease.markSaved(unleased(engine));
+        const isFull = fault !== undefined && error instanceof StorageError && error.reason === 'full';
+        this.#overflow = isFull && session.isShard ? error : undefined;
+      }
+      onSettled();
+    };
+    session.onFailure = (failure) => {
+      onFailure?.(failure);
+      this.#abandon(failure);
+    };
+    if (!isUnchanged && this.backend.isOpen) this.#onRewind?.();
+    if (this.events.state !== 'saved') this.events.tell({ state: 'saved' });
+    if (this.backend.isOpen) await this.onLoad?.(session);
+  }
+
+  /** Drops the engine. Only called in this object's own context. */
+  #unload(reason: Error): void {
+    const loaded = this.#loaded;
+    if (loaded === undefined) return;
+    const { guard, persistence, lease } = loaded;
+    this.#loaded = this.#overflow = undefined;
+    registry.revoke(lease);
+    this.#previous = lease.wasSaved ? guard : undefined;
+    if (!isCore && reason instanceof EvictedError) this.#reloadForArchive(loaded.shipper?.nextTime);
+    void persistence.abandon(reason);
+    if (!lease.wasSaved) this.fault = reason.message;
+    this.backend.unload(reason);
+  }
+
+  /** Without an alarm, unshipped commits would wait for the next request. */
+  #reloadForArchive(time = Number.POSITIVE_INFINITY): void {
+    if (this.settings.archiveHost !== undefined || !Number.isFinite(time)) return;
+    const reload = () => this.#writers.get(this.settings.name) === this && this.whenReady(() => {}).catch(() => {});
+    backgroundTimeout(reload, Math.max(time - Date.now(), HANDOVER_MS));
+  }
+
+  /** Frees the engine, and runs `remove`, which deletes the stored data. Requests in flight fail, and later ones wait for it. */
+  async discard(remove: () => Promise<unknown>): Promise<void> {
+    while (this.#loading !== undefined) await this.#loading.catch(() => {});
+    this.discards += 1;
+    this.backend.cancelTasks(DELETED);
+    this.#unload(new Error(DELETED));
+    this.#previous = undefined;
+    this.#loading = remove()
+      .then(() => {})
+      .finally(() => {
+        this.#loading = undefined;
+      });
+    await this.#loading;
+  }
+
+  /** Whether the last engine was evicted after it had stored everything. */
+  get wasSaved(): boolean {
+    return this.#previous !== undefined;
+  }
+
+  /** Waits until another opening of the same database has finished its work, and unloads it. */
+  async #becomeWriter(): Promise<void> {
+    const { name } = this.settings;
+    for (let other = this.#writers.get(name); other !== undefined && other !== this; other = this.#writers.get(name)) {
+      if (other.#isBusy && (await other.#makesProgress())) continue;
+      if (other.#current?.lease.hasUnstoredWrites === true && (await other.#loaded?.guard.isIntact())) {
+        throw new StorageError('busy', `the database "${name}" is open in this object, and has writes that it cannot store`);
+      }
+      if (other !== this.#writers.get(name)) continue;
+      other.#unload(new Error('the database was opened again in the same object'));
+      other.#previous = undefined;
+      break;
+    }
+    this.#writers.set(name, this);
+  }
+
+  get #isBusy(): boolean {
+    return this.#waiting.size > 0 || this.#current?.lease.isIdle === false;
+  }
+
+  /** Waits for the work in flight. Returns false if that fails or takes too long. */
+  async #makesProgress(): Promise<boolean> {
+    const finish = async (): Promise<boolean> => {
+      await Promise.allSettled(this.#waiting);
+      await this.#current?.persistence.save();
+      // A checkpoint or a request with simulated latency has no promise to wait for.
+      if (this.#isBusy) await new Promise((resolve) => hostTimeout(resolve, 1));
+      return true;
+    };
+    const { usedTick } = this.workload;
+    let timer: ReturnType<typeof hostTimeout> | undefined;
+    const timeout = new Promise<boolean>((resolve) => {
+      timer = hostTimeout(() => resolve(this.workload.usedTick !== usedTick), HANDOVER_MS);
+    });
+    return Promise.race([finish().catch(() => false), timeout]).finally(() => clearHostTimeout(timer));
+  }
+
+  get encryption() {
+    return this.#loaded?.encryption;
+  }
+
+  changeKey(key: MasterKey): Promise<void> {
+    const change = async (): Promise<void> => {
+      await changeKeyOf(this.#loaded?.encryption, key);
+      this.settings = { ...this.settings, encryptionKey: key };
+    };
+    return this.#hold(change());
+  }
+
+  async save(): Promise<void> {
+    await (this.#current?.persistence.save() ?? this.#storage.sync());
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled(this.#waiting);
+    try {
+      if (this.#ended === undefined) await (this.#current?.persistence.close() ?? this.#storage.sync());
+    } finally {
+      await this.#end(new DatabaseClosedError());
+    }
+  }
+
+  #abandon(failure: Error): void {
+    this.#loaded?.lease.noteTrap();
+    this.#end(failure).catch(() => {});
+    // The other databases reload in a new instance.
+    registry.revokeIdle((module) => module === this.#module);
+  }
+
+  async #end(reason: Error): Promise<void> {
+    if (this.#ended !== undefined) return;
+    this.#ended = reason;
+    this.#unload(reason);
+    if (this.#writers.get(this.settings.name) === this) this.#writers.delete(this.settings.name);
+    await release(this.#storage);
+  }
+}

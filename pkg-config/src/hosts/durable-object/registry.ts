@@ -1,0 +1,130 @@
+// All loaded databases on `DurableObjectStorage`. Objects share their isolate's memory and are evicted without notice, so that memory is
+// a cache: when an engine needs room, it calls `evict()`, which synchronously frees another one. No I/O, timer or promise of the other
+// object is touched. If that object is alive, it finds its lease revoked and reloads.
+
+import { hostTimeout } from '../../base/host-timers.js';
+import { isWorkerd } from '../../base/workerd.js';
+import type { EngineModule } from '../../database/engine/engine.js';
+import { Lease, type LeaseTerms } from './lease.js';
+
+const MB = 2 ** 20;
+/** The default budget on workerd. */
+const BUDGET_BYTES = 64 * MB;
+/** The default limit there. The rest of the isolate's 128 MB is for JavaScript, with the requests in flight. Loads and reads may exceed it. */
+const LIMIT_BYTES = 88 * MB;
+/** An object may die in mid-request. An engine that is busy without progress for so long can be freed. */
+const STALLED_MS = 30_000;
+/** A living database begins to store its relaxed writes well within this time. */
+const SILENCE_MS = 300;
+/** Databases that are loading cannot be freed. Once they have read so much together, they continue one at a time. */
+const LOADING_BYTES_MAX = 4 * MB;
+/** A load without progress for so long does not hold up others: its object may be dead. */
+const LOAD_STALLED_MS = 1_000;
+/** Objects cannot wait for each other's promises, so they poll. */
+const POLL_MS = 10;
+
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => hostTimeout(resolve, ms));
+
+class Registry {
+  readonly #leases = new Set<Lease>();
+  /** Those that may still be loading, the oldest first. */
+  readonly #loading = new Set<Lease>();
+  /** Frees what cannot be evicted once its owner is collected. Older compatibility dates have no finalizers. */
+  readonly #finalizers =
+    typeof FinalizationRegistry === 'function' ? new FinalizationRegistry<Lease>((lease) => this.revoke(lease)) : undefined;
+
+  /** Registers a database that is about to be loaded. */
+  grant(terms: LeaseTerms): Lease {
+    // A trap has replaced the wasm instance.
+    this.revokeIdle((module) => module !== terms.module);
+    const lease = new Lease(terms);
+    this.#leases.add(lease);
+    this.#loading.add(lease);
+    return lease;
+  }
+
+  /** Frees the idle engines in some wasm instances. */
+  revokeIdle(isMeant: (module: EngineModule) => boolean): void {
+    for (const lease of this.#leases) {
+      if (isMeant(lease.terms.module) && lease.terms.isEvictable && lease.isIdle) this.revoke(lease);
+    }
+  }
+
+  /** Resolves when a database may read its next value. After a deployment, all objects of an isolate may load at once. */
+  async admitRead(lease: Lease): Promise<void> {
+    while (lease.isLoading && this.#mustWait(lease)) {
+      lease.touch();
+      await sleep(POLL_MS);
+    }
+  }
+
+  #mustWait(lease: Lease): boolean {
+    return this.#activeLoads(lease)[0] !== lease && this.isLoadingMuch(lease);
+  }
+
+  /** Whether the load of `lease` and those beside it have read more than they may hold together. */
+  isLoadingMuch(lease: Lease): boolean {
+    return this.#activeLoads(lease).reduce((sum, { readBytes }) => sum + readBytes, 0) > LOADING_BYTES_MAX;
+  }
+
+  #activeLoads(lease: Lease): Lease[] {
+    const stalledAtMs = Date.now() - LOAD_STALLED_MS;
+    for (const other of this.#loading) if (!other.isLoading) this.#loading.delete(other);
+    return [...this.#loading].filter((other) => other === lease || other.usedAtMs > stalledAtMs);
+  }
+
+  /** Revokes a lease when `owner` is collected. */
+  bind(lease: Lease, owner: object): void {
+    this.#finalizers?.register(owner, lease, lease);
+  }
+
+  revoke(lease: Lease): void {
+    if (!this.#leases.delete(lease)) return;
+    this.#finalizers?.unregister(lease);
+    lease.revoke();
+  }
+
+  /** Called by an engine. */
+  hasOthers(): boolean {
+    return this.#leases.size > 1;
+  }
+
+  /** Called by an engine. Frees the least recently used idle engine, or else a stalled one. Returns false if there is neither. */
+  evict(): boolean {
+    const stalledAtMs = Date.now() - STALLED_MS;
+    const candidates = [...this.#leases]
+      .filter((lease) => lease.depth === 0 && lease.terms.isEvictable)
+      .sort((a, b) => a.usedTick - b.usedTick);
+    const victim =
+      candidates.find((lease) => lease.isIdle) ??
+      candidates.find((lease) => lease.usedAtMs <= stalledAtMs && !lease.hasUnstoredWrites);
+    if (victim !== undefined) this.revoke(victim);
+    return victim !== undefined;
+  }
+
+  /** Frees the engines that earlier instances of the same object have left behind. */
+  async revokePredecessors(successor: Lease): Promise<void> {
+    const { objectId } = successor;
+    if (objectId === undefined) return;
+    for (const lease of [...this.#leases]) {
+      if (lease === successor || lease.objectId !== objectId) continue;
+      // A copy of an object's storage has the same id. Its source may be alive, and then it is about to store its writes.
+      if (lease.hasUnstoredWrites && !(await staysSilent(lease))) continue;
+      this.revoke(lease);
+    }
+  }
+
+  /** The engine options that apply the budget. Outside workerd there is none unless a limit is given. */
+  memoryOptions(memoryLimitBytes: number | undefined): object {
+    if (memoryLimitBytes !== undefined) return { budget: { registry: this } };
+    return isWorkerd ? { memoryLimitBytes: LIMIT_BYTES, budget: { registry: this, bytes: BUDGET_BYTES } } : {};
+  }
+}
+
+async function staysSilent(lease: Lease): Promise<boolean> {
+  const { usedTick } = lease;
+  await sleep(SILENCE_MS);
+  return lease.usedTick === usedTick;
+}
+
+export const registry = /* @__PURE__ */ new Registry();

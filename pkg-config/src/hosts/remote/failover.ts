@@ -1,0 +1,266 @@
+// The backend of a tab. It is a remote backend while another tab is the leader, and runs a session of its own while this one is.
+
+import { withCause } from '../../base/cause.js';
+import { delay } from '../../base/host-timers.js';
+import { isFull, StorageError } from '../../base/storage-error.js';
+import type { EncodedRequest, StorageState } from '../../database/engine/backend.js';
+import type { SupersededError } from '../../database/engine/session.js';
+import type { ResponseKind, SessionPersistence } from '../../database/engine/session-persistence.js';
+import type { LiveQuery, Task } from '../../database/engine/switching-backend.js';
+import type { StoredDatabase } from '../../database/owner/local-database.js';
+import type { Ownership } from '../../database/storage/ownership.js';
+import type { ReadDeadline } from '../../database/storage/read-deadline.js';
+import { mayWrite, RemoteBackend } from './client.js';
+import { statusOf } from './status.js';
+
+/** A database in a storage that fences former owners. */
+export interface FencedDatabase extends StoredDatabase {
+  readonly ownership: Ownership;
+}
+
+const TAKEN = 'Another tab has taken over the database';
+/** Requests wait no longer for the retry of a failed commit. */
+const RETRY_WAIT_MS = 2_000;
+
+type Request = Pick<EncodedRequest, 'operation'>;
+
+/** Adds the fence's ownership check to the responses of a leader. */
+class FencedPersistence implements SessionPersistence {
+  onTrap: (cause: unknown) => void = () => {};
+  onSettled: () => void = () => {};
+  onResume: () => void = () => {};
+  /** The count of storage writes before the last change. None of them contains it. */
+  #writesBefore = 0;
+  /** That count for the last write that was acknowledged before it was stored, with `'relaxed'`. */
+  #acknowledgedAt: number | undefined;
+  #isRetired = false;
+
+  constructor(
+    readonly local: FencedDatabase,
+    private readonly deadline: ReadDeadline,
+  ) {
+    local.persistence.onTrap = (cause) => this.onTrap(cause);
+    local.persistence.onSettled = () => this.onSettled();
+    local.persistence.onResume = () => this.onResume();
+  }
+
+  touch(needsCheckpoint: boolean): void {
+    this.#writesBefore = this.local.ownership.writes;
+    this.local.persistence.touch(needsCheckpoint);
+  }
+
+  wake(): void {
+    this.local.persistence.wake?.();
+  }
+
+  whenReserved(): Promise<unknown> | undefined {
+    return this.local.persistence.whenReserved?.();
+  }
+
+  async cleanUp(): Promise<void> {
+    await this.local.persistence.cleanUp?.();
+  }
+
+  whenStored(kind: ResponseKind): Promise<void> | undefined {
+    const { persistence, ownership } = this.local;
+    const stored = persistence.whenStored(kind);
+    // A write that waits for the storage passes the fence. Any other response comes from memory, which is stale after a failover.
+    if (kind === 'write' && stored !== undefined) return stored;
+    const check = ownership.whenConfirmed();
+    const confirmed =
+      check &&
+      this.deadline
+        .run('owner', () => check)
+        .then(() => {
+          // A failing storage cannot tell who the owner is, but the loss of the lock does.
+          if (this.#isRetired && kind !== 'write') throw new StorageError('taken', TAKEN);
+        });
+    if (kind !== 'write' || persistence.state().isSaved) {
+      return stored === undefined || confirmed === undefined ? (stored ?? confirmed) : Promise.all([stored, confirmed]).then();
+    }
+    const writesBefore = this.#writesBefore;
+    const acknowledge = (): undefined => {
+      this.#acknowledgedAt = writesBefore;
+    };
+    return confirmed === undefined ? acknowledge() : confirmed.then(acknowledge);
+  }
+
+  state(): StorageState {
+    return this.local.persistence.state();
+  }
+
+  compact(): Promise<void> {
+    return this.local.persistence.compact();
+  }
+
+  save(): Promise<void> {
+    return this.local.persistence.save();
+  }
+
+  close(): Promise<void> {
+    return this.local.persistence.close();
+  }
+
+  abandon(failure: Error): Promise<void> {
+    return this.local.persistence.abandon(failure);
+  }
+
+  /** Stores what the fence still lets through, and releases the storage and the engine. Returns an error if acknowledged writes are lost. */
+  async retire(): Promise<StorageError | undefined> {
+    this.#isRetired = true;
+    const loss = await this.save().then(
+      () => undefined,
+      (cause) => {
+        const { ownership } = this.local;
+        if (this.#acknowledgedAt === undefined) return undefined;
+        const lost = "before the last writes with durability 'relaxed' were stored";
+        if (ownership.isUnfenced) return new StorageError('failed', `The storage was closed ${lost}`, { cause });
+        return ownership.storedNothingAfter(this.#acknowledgedAt)
+          ? new StorageError('taken', `${TAKEN} ${lost}`, { cause })
+          : undefined;
+      },
+    );
+    await this.abandon(new StorageError('taken', TAKEN));
+    this.local.engine.free();
+    return loss;
+  }
+}
+
+export class FailoverBackend extends RemoteBackend {
+  protected override lastNumber = 0;
+  protected override readonly hasFailover = true;
+  /** Whether a live query was opened since the leader's last response. */
+  isSubscribing = false;
+  #persistence: FencedPersistence | undefined;
+  #retrying: Promise<void> | undefined;
+  /** Resolves when the storage of the last term is closed, and the outcome of each of its writes is known. */
+  #retired: Promise<void> | undefined;
+  /** Set if acknowledged writes were lost in a failover, until `flush()` or `close()` has reported it. */
+  #loss: StorageError | undefined;
+
+  /** The database, while this tab is the leader. */
+  get local(): FencedDatabase | undefined {
+    return this.#persistence?.local;
+  }
+
+  /** Switches to a local engine, which runs the tasks that the former leader left unanswered. Returns this tab's id as the owner. */
+  lead(local: FencedDatabase, deadline: ReadDeadline): number {
+    const { owner, tasks } = this.takeOver();
+    this.endOutage();
+    this.#persistence = new FencedPersistence(local, deadline);
+    const session = this.attach(local.engine, local.module, this.#persistence);
+    for (const query of this.liveQueries.values()) this.subscribeOn(session, query);
+    for (const task of tasks) this.dispatch(task);
+    session.tickInBackground();
+    return owner;
+  }
+
+  /** Switches back to the transport. Resolves when the storage is closed. */
+  resign(): Promise<void> {
+    const persistence = this.#persistence!;
+    this.#persistence = undefined;
+    try {
+      this.detachedState.reset(statusOf(this.session!));
+    } catch {
+      // The session is closed, or its clock function throws. The next leader sends its status in any case.
+    }
+    this.#retired = persistence.retire().then((loss) => loss && this.noteLoss(loss));
+    this.detach(TAKEN);
+    return this.#retired;
+  }
+
+  /** Whether this tab has changes to store, or a loss to report. */
+  get isUnsaved(): boolean {
+    return this.#loss !== undefined || this.#persistence?.state().isSaved === false;
+  }
+
+  noteLoss(loss: StorageError): void {
+    this.#loss = loss;
+    if (!this.isOpen) return;
+    this.events.tell({ state: 'failing', reason: loss.reason, error: loss });
+    this.events.tell({ state: 'saved' });
+  }
+
+  /** Fails the tasks that wait for an unresponsive leader. Live queries continue when there is one again. */
+  stall(cause: StorageError): void {
+    this.forgetOwner();
+    for (const task of this.takeTasks()) {
+      const isInDoubt = task.kind === 'request' && task.request.id !== undefined && mayWrite(task.request);
+      const error = isInDoubt
+        ? this.serviceError('InternalServerError', 500, `The request may or may not have been executed: ${cause.message}`)
+        : this.serviceError('ServiceUnavailable', 503, cause.message);
+      task.pending.reject(withCause(error, cause));
+    }
+    if (this.events.state === 'saved') this.events.tell({ state: 'unreadable', reason: cause.reason, error: cause });
+  }
+
+  /**
+   * The engine rejects writes until a failed commit has been retried, so a write retries it first. Later tasks wait too, and keep their
+   * order. A full storage has retries of its own.
+   */
+  whenRetried(request: Request | undefined): Promise<void> | undefined {
+    const persistence = this.events.state === 'failing' && !this.hasFailed ? this.#persistence : undefined;
+    const error = request && persistence && mayWrite(request) ? persistence.state().error : undefined;
+    if (error !== undefined && !isFull(error) && this.#retrying === undefined) {
+      this.#retrying = Promise.race([persistence!.save().catch(() => {}), delay(RETRY_WAIT_MS)]);
+      void this.#retrying.then(() => (this.#retrying = undefined));
+    }
+    return this.#retrying;
+  }
+
+  protected override dispatch(task: Task): void {
+    const retried = this.whenRetried(task.kind === 'request' ? task.request : undefined);
+    if (retried === undefined) return void this.#run(task);
+    let isCancelled = false;
+    task.pending.onCancel = () => (isCancelled = true);
+    void retried.then(() => isCancelled || (this.session ? this.#run(task) : this.redispatch(task)));
+  }
+
+  #run(task: Task): void {
+    const { session, local } = this;
+    if (session === undefined) {
+      super.dispatch(task);
+      return;
+    }
+    const { ownership } = local!;
+    let writesBefore = ownership.writes;
+    // The leader's own requests are not in the deduplication cache. If no storage write that began after one has succeeded, it had no effect.
+    const interrupted = async (error: SupersededError): Promise<void> => {
+      await this.#retired;
+      if (!error.mayHaveWritten || ownership.storedNothingAfter(writesBefore)) this.redispatch(task);
+      else this.giveUp(task, error);
+    };
+    // It may have to wait for a time slice.
+    this.runTask(session, task, interrupted, () => (writesBefore = ownership.writes));
+  }
+
+  protected override openLiveQuery(query: LiveQuery): void {
+    const { session } = this;
+    this.isSubscribing = session === undefined;
+    if (session === undefined) super.openLiveQuery(query);
+    else this.subscribeOn(session, query);
+  }
+
+  override async flush(): Promise<void> {
+    try {
+      await super.flush();
+    } finally {
+      // A flush that reaches the next leader has waited for the end of this tab's term.
+      this.#reportLoss();
+    }
+  }
+
+  #reportLoss(): void {
+    const loss = this.#loss;
+    this.#loss = undefined;
+    if (loss !== undefined) throw loss;
+  }
+
+  /** Closes the storage, if this tab has it. The transport stays open until {@link close}. */
+  async closeLocal(): Promise<void> {
+    const { session } = this;
+    void session?.drain(false);
+    await (session?.close() ?? this.#retired);
+    this.#reportLoss();
+  }
+}

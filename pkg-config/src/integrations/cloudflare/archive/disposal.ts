@@ -1,0 +1,111 @@
+// Marks or erases the archives of a destroyed database. It follows the deletion of the data: otherwise a crash could leave a database in
+// use whose archive expires. Until the bucket has confirmed it, the otherwise empty object keeps one record and its alarm.
+import { lazyModule } from '../../../api/lazy-modules.js';
+import { putRecord } from '../../../hosts/durable-object/durable-object.js';
+import { NEVER, RECOVERY_MS, retryTime } from '../alarm.js';
+import type { ObjectService, ServiceHost } from '../service.js';
+import { SLICE_DELETES } from './upkeep.js';
+import type { Uploads } from './uploads.js';
+
+const KEY = 'snowglobe-archive:disposal';
+/** Set while `destroy({ archive: 'delete' })` deletes the shards, which the alarm may have to complete. */
+const DELETES_KEY = 'snowglobe-archive:deletes';
+
+/** Stored, so fields can only be added. */
+interface Job {
+  readonly deletes: boolean;
+  /** Undefined if the database could not be loaded. The bucket lists it only after its first upload. */
+  readonly incarnation: string | undefined;
+  readonly destroyedAt: number;
+  readonly retryAt: number;
+  readonly failures: number;
+}
+
+export class Disposal implements ObjectService {
+  #job: Job | undefined;
+  #deletes = false;
+  #slice: Promise<void> | undefined;
+
+  constructor(
+    private readonly host: ServiceHost,
+    private readonly uploads: Uploads,
+  ) {}
+
+  get nextTime(): number {
+    return this.#job?.retryAt ?? NEVER;
+  }
+
+  /** Reads the stored state. Returns whether there is a job. */
+  async load(): Promise<boolean> {
+    const { settings, ctx } = this.host;
+    if (settings.archive === undefined) return false;
+    this.#job = (await ctx.storage.get(KEY)) as Job | undefined;
+    return this.#job !== undefined;
+  }
+
+  /** Records the choice of a `destroy()` that has not begun. */
+  async choose(deletes: boolean): Promise<void> {
+    const { storage } = this.host.ctx;
+    this.#deletes = deletes;
+    if (this.host.identity() === undefined) return;
+    // A full object must be deletable. After a crash, its archive then expires instead.
+    await (deletes ? putRecord(storage, DELETES_KEY, true).catch(() => {}) : storage.delete(DELETES_KEY));
+  }
+
+  /** Runs the deletion of all stored values, and stores the job. */
+  async begin(incarnation: string | undefined, deleteAll: () => Promise<unknown>): Promise<void> {
+    const deletes = this.#deletes || (await this.host.ctx.storage.get(DELETES_KEY)) === true;
+    await deleteAll();
+    await this.#store({ deletes, incarnation, destroyedAt: Date.now(), retryAt: Date.now() + RECOVERY_MS, failures: 0 });
+  }
+
+  async #store(job: Job | undefined): Promise<void> {
+    const { alarm, ctx } = this.host;
+    this.#job = job;
+    alarm.require(this.nextTime);
+    await (job === undefined ? ctx.storage.delete(KEY) : putRecord(ctx.storage, KEY, job));
+  }
+
+  async finish(): Promise<void> {
+    while (this.#job !== undefined) await this.#nextSlice();
+  }
+
+  async run(): Promise<void> {
+    try {
+      await this.#nextSlice();
+    } catch (error) {
+      const job = this.#job;
+      if (job === undefined) throw error;
+      console.warn('snowglobe: the archive of a destroyed database could not be updated, and will be retried', error);
+      await this.#store({ ...job, retryAt: retryTime(RECOVERY_MS, job.failures), failures: job.failures + 1 });
+    }
+  }
+
+  #nextSlice(): Promise<void> {
+    this.#slice ??= this.#dispose(this.#job!).finally(() => {
+      this.#slice = undefined;
+    });
+    return this.#slice;
+  }
+
+  /** It covers earlier incarnations too, such as one whose storage was lost. */
+  async #dispose(job: Job): Promise<void> {
+    const { host } = this;
+    const { Archive, erase, ignoreDamage, listArchives, openBucket } = await lazyModule('archive');
+    const bucket = openBucket(host.settings.archive!.storage);
+    const ids = await listArchives(bucket, host.ctx.id.toString());
+    const successor = host.isEmpty() ? undefined : await this.uploads.incarnation();
+    const incarnations = new Set([...ids.map(({ incarnation }) => incarnation), job.incarnation]);
+    for (const incarnation of incarnations) {
+      if (incarnation === undefined || incarnation === successor) continue;
+      const archive = new Archive(bucket, { source: host.ctx.id.toString(), incarnation });
+      // Nothing could restore or prune an archive that is not listed.
+      if (job.deletes || !ids.some((id) => id.incarnation === incarnation)) {
+        if (!(await erase(archive, SLICE_DELETES)).isDone) return;
+      } else if ((await archive.destroyedAt().catch(ignoreDamage)) === undefined) await archive.markDestroyed(job.destroyedAt);
+    }
+    if (job !== this.#job) return;
+    await this.#store(undefined);
+    if (host.isEmpty()) await host.alarm.reschedule();
+  }
+}

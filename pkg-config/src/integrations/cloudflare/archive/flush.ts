@@ -1,0 +1,49 @@
+// Makes all shards upload, and finds a cut that has all writes acknowledged before.
+
+import { StorageError } from '../../../base/storage-error.js';
+import type { Archive } from '../../../database/archive/archive.js';
+import type { Choice } from '../../../database/archive/cut.js';
+import type { Position } from '../../../database/archive/types.js';
+import type { ServiceHost } from '../service.js';
+import { poll } from './calls.js';
+
+/** The second round uploads all that the positions of the first depend on. Only a gap needs more. */
+const ROUNDS_MAX = 5;
+/** Each call may load a shard into the same isolate. */
+const CONCURRENT_CALLS = 16;
+
+/** A shard that fails does not keep the others from uploading. */
+export async function uploadAll(host: ServiceHost, shards: readonly number[]) {
+  const [left, positions, errors] = [[...shards], [] as Position[], [] as unknown[]];
+  const uploadNext = async (): Promise<void> => {
+    for (let shard = left.shift(); shard !== undefined; shard = left.shift()) {
+      await poll<Position>(host, shard, 'archiveUpload').then(
+        (position) => positions.push(position),
+        (error) => errors.push(error),
+      );
+    }
+  };
+  await Promise.all(shards.slice(0, CONCURRENT_CALLS).map(uploadNext));
+  return { positions, errors };
+}
+
+export async function uploadRound(host: ServiceHost): Promise<Position[]> {
+  if (host.isEmpty()) throw new Error('the database was deleted');
+  const { positions, errors } = await uploadAll(host, await host.shardNumbers());
+  if (errors.length > 0) throw errors[0];
+  return positions;
+}
+
+export async function flushAll(host: ServiceHost, archive: Archive): Promise<Choice> {
+  const required = await uploadRound(host);
+  for (let round = 1; ; round += 1) {
+    const choice = await archive.choose();
+    const behind = required.find(({ shard, group }) => (choice?.points.get(shard)?.group ?? -1) < group);
+    if (behind === undefined) return choice!;
+    if (round === ROUNDS_MAX) {
+      const advice = 'All shards must use the same bucket';
+      throw new StorageError('failed', `the archive lacks commits that the shard ${behind.shard} has or depends on. ${advice}`);
+    }
+    await uploadRound(host);
+  }
+}

@@ -1,0 +1,165 @@
+// The root's work on the archive of all shards: it starts the window, applies retention, and deletes the values of abandoned children.
+
+import { lazyModule } from '../../../api/lazy-modules.js';
+import type { Archive } from '../../../database/archive/archive.js';
+import { putRecord } from '../../../hosts/durable-object/durable-object.js';
+import { NEVER, retryTime } from '../alarm.js';
+import type { ObjectService, ServiceHost } from '../service.js';
+import { ROOT } from '../shard-map.js';
+import { decodeJson, isGoneShard, NO_BYTES } from '../spread/peers.js';
+import { polled } from './calls.js';
+import { flushAll, uploadRound } from './flush.js';
+import type { Uploads } from './uploads.js';
+
+const KEY = 'snowglobe-archive:upkeep';
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const RETRY_MS = 2_000;
+/** Lets the last upload of an abandoned child arrive. */
+const SWEEP_DELAY_MS = 10_000;
+const ABANDONED_MAX = 100;
+/** The deletions of one run of the alarm. */
+export const SLICE_DELETES = 5_000;
+
+/** Stored, so fields can only be added. Times are in epoch milliseconds. */
+interface State {
+  /** Set until the window has started, if the database had split before it got an archive. */
+  readonly start?: { readonly time: number; readonly failures: number } | undefined;
+  /** The first upload after this time causes a run of retention. */
+  readonly pruneAfter: number;
+  /** When that run begins or continues. */
+  readonly pruneTime?: number | undefined;
+  /** Children that have reported their erasure. One whose first upload is incomplete is not listed in the bucket. */
+  readonly abandoned: readonly number[];
+}
+
+export class Upkeep implements ObjectService {
+  readonly shardOperations = {
+    archiveStart: polled(() => this.#startWindow()),
+    archiveAbandoned: async (body: Uint8Array) => {
+      const abandoned = [...(this.#state?.abandoned ?? []), decodeJson<number>(body)].slice(-ABANDONED_MAX);
+      await this.#update({ abandoned, pruneTime: this.#state?.pruneTime ?? Date.now() + SWEEP_DELAY_MS });
+      return NO_BYTES;
+    },
+  };
+  /** Undefined in a child, and without an archive. */
+  #state: State | undefined;
+  #starting: Promise<void> | undefined;
+  /** Those of the work in flight. */
+  readonly #archives = new Set<Archive>();
+
+  constructor(
+    private readonly host: ServiceHost,
+    private readonly uploads: Uploads,
+  ) {}
+
+  get nextTime(): number {
+    return this.#state?.start?.time ?? this.#state?.pruneTime ?? NEVER;
+  }
+
+  async attach(): Promise<void> {
+    const { host } = this;
+    if (!host.isRoot()) return;
+    if (host.settings.archive === undefined) return host.identity() && this.#notePause();
+    const start = host.identity() && { time: Date.now(), failures: 0 };
+    const stored = (await host.ctx.storage.get(KEY)) as State | undefined;
+    this.#state = stored ?? { start, pruneAfter: Date.now() + DAY_MS, abandoned: [] };
+    host.alarm.require(this.nextTime);
+    if (stored === undefined) await this.#update({});
+  }
+
+  /** If the option returns, the root has to wake the shards that were written without it. */
+  async #notePause(): Promise<void> {
+    const { storage } = this.host.ctx;
+    const stored = (await storage.get(KEY).catch(() => {})) as State | undefined;
+    if (stored === undefined || stored.pruneTime !== undefined) return;
+    await putRecord(storage, KEY, { ...stored, pruneTime: Date.now() }).catch(() => {});
+  }
+
+  reset(): void {
+    this.#state = undefined;
+    for (const { bucket } of this.#archives) bucket.close(new Error('the database was deleted'));
+  }
+
+  afterUpload(): void {
+    const state = this.#state;
+    if (state === undefined || state.pruneTime !== undefined || Date.now() < state.pruneAfter) return;
+    void this.#update({ pruneTime: Date.now() });
+  }
+
+  /** A state that cannot be stored only repeats or postpones work. */
+  async #update(changes: Partial<State>): Promise<void> {
+    if (this.#state === undefined) return;
+    this.#state = { ...this.#state, ...changes };
+    this.host.alarm.require(this.nextTime);
+    await putRecord(this.host.ctx.storage, KEY, this.#state).catch(() => {});
+  }
+
+  async run(): Promise<void> {
+    const { start } = this.#state!;
+    try {
+      await (start === undefined ? this.#withArchive((archive) => this.#prune(archive)) : this.#startWindow());
+    } catch (error) {
+      if (this.#state === undefined) return;
+      console.warn(
+        `snowglobe: the archive could not be ${start ? 'started in all shards' : 'pruned'}, and will be retried`,
+        error,
+      );
+      // Retention waits for another upload, because damage would otherwise keep the alarm forever.
+      if (start === undefined) await this.#update({ pruneTime: undefined, pruneAfter: Date.now() + HOUR_MS });
+      else await this.#update({ start: { time: retryTime(RETRY_MS, start.failures), failures: start.failures + 1 } });
+    }
+  }
+
+  async #withArchive(work: (archive: Archive) => Promise<void>): Promise<void> {
+    const archive = await this.uploads.withShipper((shipper) => shipper.archive());
+    this.#archives.add(archive);
+    await work(archive).finally(() => this.#archives.delete(archive));
+  }
+
+  /** Shards of earlier releases record no dependencies. The first round shows that none is left, so a cut after it is consistent. */
+  async #startWindow(): Promise<void> {
+    if (this.#state?.start === undefined) return;
+    this.#starting ??= this.#withArchive(async (archive) => {
+      // Only the state may have been lost.
+      if ((await archive.windowStart()) === undefined) {
+        await uploadRound(this.host);
+        await archive.startWindow((await flushAll(this.host, archive)).cut);
+      }
+      await this.#update({ start: undefined });
+    }).finally(() => {
+      this.#starting = undefined;
+    });
+    return this.#starting;
+  }
+
+  async #prune(archive: Archive): Promise<void> {
+    const { host } = this;
+    const now = host.instance().database.backend.clock.now();
+    // Each shard checks its values, even one that sleeps. A failure must not keep a full bucket from shrinking.
+    await uploadRound(host).catch(() => {});
+    const { prune, eraseShard } = await lazyModule('archive');
+    const options = { now, days: host.settings.archive!.days, deletesMax: SLICE_DELETES };
+    if (!(await prune(archive.bucket, archive.id.source, options)).isDone) return;
+    const reported = this.#state?.abandoned ?? [];
+    for (const shard of await this.#abandonedShards(archive, reported)) await eraseShard(archive, shard);
+    const abandoned = this.#state?.abandoned.filter((shard) => !reported.includes(shard)) ?? [];
+    const pruneTime = abandoned.length === 0 ? undefined : Date.now() + SWEEP_DELAY_MS;
+    await this.#update({ abandoned, pruneTime, pruneAfter: Date.now() + DAY_MS });
+  }
+
+  /** An erased child may also have lost its storage or its parent, and then its archive is the only copy. So the other shards decide. */
+  async #abandonedShards(archive: Archive, reported: readonly number[]): Promise<number[]> {
+    const { host } = this;
+    if (host.identity() === undefined) return [];
+    const members = (await archive.choose())?.points ?? new Map([[ROOT, undefined]]);
+    const isErased = (shard: number) => host.callShard(shard, 'archiveIncarnation', NO_BYTES).then(() => false, isGoneShard);
+    const erased: number[] = [];
+    for (const shard of new Set([...reported, ...(await archive.shards())])) {
+      if (!members.has(shard) && (reported.includes(shard) || (await isErased(shard)))) erased.push(shard);
+    }
+    if (erased.length === 0 || host.isEmpty()) return [];
+    const owners = await host.shardNumbers();
+    return erased.filter((shard) => !owners.includes(shard));
+  }
+}

@@ -1,0 +1,107 @@
+// Runs the shipper of one object on its alarm, and tells it under which name the shard is archived.
+import type { Shipper } from '../../../database/archive/shipper.js';
+import type { Session } from '../../../database/engine/session.js';
+import type { ArchiveHost } from '../../../database/options/options.js';
+import { putRecord } from '../../../hosts/durable-object/durable-object.js';
+import { NEVER } from '../alarm.js';
+import type { ObjectService, ServiceHost } from '../service.js';
+import { ROOT } from '../shard-map.js';
+import { INCARNATION_KEY, ROOT_KEY } from '../spread/begin.js';
+import { poll, polled } from './calls.js';
+import { inUploadSlot } from './upload-slots.js';
+
+export class Uploads implements ObjectService, ArchiveHost {
+  readonly shardOperations = {
+    archiveIncarnation: polled(() => this.incarnation()),
+    archiveUpload: polled(() => this.withShipper((shipper) => shipper.flush()).finally(() => this.afterUpload())),
+  };
+  readonly admit = inUploadSlot;
+  #session: Session | undefined;
+  /** It outlives an engine that is evicted. */
+  #time = NEVER;
+  #isRunning = false;
+
+  /** `afterUpload` also follows a failure: retention may make room in a full bucket. */
+  constructor(
+    private readonly host: ServiceHost,
+    private readonly afterUpload: () => void,
+  ) {}
+
+  get nextTime(): number {
+    if (this.#session?.isOpen) this.#time = this.#session.persistence!.shipper!.nextTime;
+    return this.#time;
+  }
+
+  attach(session: Session): void {
+    if (session.persistence?.shipper === undefined) return;
+    this.#session = session;
+    this.onDue(this.nextTime);
+  }
+
+  onDue(time: number): void {
+    this.#time = time;
+    this.host.alarm.require(time);
+    this.host.alarm.endRunBy(this.#isRunning ? NEVER : time);
+  }
+
+  /** Called when the alarm has started the work that is due. A split or a slow handler must not delay the next upload. */
+  limitRun(): void {
+    this.onDue(this.nextTime);
+  }
+
+  async run(until: number): Promise<void> {
+    this.#isRunning = true;
+    try {
+      await this.withShipper((shipper) => shipper.run(until));
+      this.afterUpload();
+    } finally {
+      this.#isRunning = false;
+    }
+    this.limitRun();
+  }
+
+  /** Resolves with the shipper's own incarnation when no upload is in flight. The engine must be discarded afterwards. */
+  async stop(): Promise<string | undefined> {
+    const shipper = this.#session?.persistence?.shipper;
+    await shipper?.stop();
+    return shipper?.incarnation().catch(() => undefined);
+  }
+
+  reset(): void {
+    this.#session = undefined;
+    this.#time = NEVER;
+  }
+
+  /** Keeps the engine from being evicted as idle while `use` runs. It does not create a database. */
+  async withShipper<Result>(use: (shipper: Shipper) => Promise<Result>): Promise<Result> {
+    if (this.host.settings.archive === undefined) throw new TypeError('This requires the option archive in options()');
+    if (this.host.isEmpty()) throw new Error('the database was deleted');
+    return this.host.loaded((session) => {
+      const result = use(session.persistence!.shipper!);
+      return session.track(result).then(() => result);
+    });
+  }
+
+  /** That of the root. Once shards share it, it must outlast a loss of the shipper's own state. */
+  incarnation(): Promise<string> {
+    return this.withShipper(async (shipper) => (await this.identity()).incarnation ?? shipper.incarnation());
+  }
+
+  async identity(): ReturnType<ArchiveHost['identity']> {
+    const { host } = this;
+    const { storage, id } = host.ctx;
+    const identity = host.identity();
+    if (identity === undefined) {
+      if ((await storage.get(ROOT_KEY)) !== undefined) throw new Error('The shard has not begun yet');
+      return { source: id.toString(), shard: ROOT };
+    }
+    let incarnation = (await storage.get(INCARNATION_KEY)) as string | undefined;
+    if (incarnation === undefined) {
+      incarnation = await (identity.number === ROOT
+        ? this.withShipper((shipper) => shipper.incarnation())
+        : poll<string>(host, ROOT, 'archiveIncarnation'));
+      if (!host.isEmpty()) await putRecord(storage, INCARNATION_KEY, incarnation);
+    }
+    return { source: identity.root, shard: identity.number, incarnation };
+  }
+}

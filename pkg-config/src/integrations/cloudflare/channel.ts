@@ -1,0 +1,264 @@
+// Sends encoded requests to a Durable Object by RPC, and retries those that are safe to repeat. It uses no wasm.
+import { withCause } from '../../base/cause.js';
+import { isRecord } from '../../base/checks.js';
+import { BUFFER_BYTES_KEPT, RequestBuffer, responseWindow } from '../../base/codec/host-buffers.js';
+import type { ErrorMetadata } from '../../base/errors.js';
+import { delay } from '../../base/host-timers.js';
+import { responseMetadata } from '../../base/metadata.js';
+import { deserializeError, type Failure } from '../../base/serialized-error.js';
+import { accessOf } from '../../database/client/operations.js';
+import type { RequestChannel, ResponseReader } from '../../database/engine/backend.js';
+import { Pending } from '../../database/engine/pending.js';
+import { isTooDeep } from './call-depth.js';
+import { isAmbiguous, settles, TRANSACTIONS, unknownOutcome } from './outcome.js';
+import { bodyStart, isGone, parseResponse, REQUEST_BYTES_MAX, requestFrame, splitUnits, TOO_LARGE } from './protocol.js';
+import { type RequestEventHandler, RequestTrace } from './request-event.js';
+import { FlatView, operationOf } from './request-view.js';
+import { type Router, UNMAPPED_ROOT } from './router.js';
+import { ROOT, requestingUnits, type Target } from './shard-map.js';
+
+/** The upper bounds of the random waits before each retry. */
+const RETRY_MS = [50, 200, 800];
+
+/** Why a request may be executed twice: it changes nothing, or it has a `ClientRequestToken`. */
+type Idempotence = 'read' | { readonly token: unknown } | 'none';
+
+function isRead(operation: string, request: unknown): boolean {
+  const access = accessOf(operation);
+  if (access !== 'statements' || !isRecord(request)) return access === 'read';
+  const list = operation === 'ExecuteTransaction' ? 'TransactStatements' : 'Statements';
+  const statements = operation === 'ExecuteStatement' ? [request] : request[list];
+  const isSelect = (one: unknown): boolean =>
+    isRecord(one) && typeof one['Statement'] === 'string' && /^\s*select\b/i.test(one['Statement']);
+  return Array.isArray(statements) && statements.every(isSelect);
+}
+
+/** The fields that the runtime adds to the error of an RPC. */
+interface RpcError {
+  readonly message?: string;
+  readonly overloaded?: boolean;
+  readonly durableObjectReset?: boolean;
+}
+
+interface FailedAttempt {
+  readonly failure: Failure;
+  /** Set if the RPC itself has failed. */
+  readonly cause?: unknown;
+  readonly isTransient: boolean;
+}
+
+/** Explains the failure of an RPC to the object of that name. @throws TypeError if it is not a `SnowglobeObject` */
+function rpcFailure(cause: unknown, object: string, isRead: boolean): FailedAttempt {
+  const { message = String(cause), overloaded, durableObjectReset } = Object(cause) as RpcError;
+  if (/does not (?:implement the method|support RPC)/.test(message)) {
+    throw new TypeError('The class of this Durable Object must extend SnowglobeObject', { cause });
+  }
+  const failed = (name: string, status: number, problem: string): FailedAttempt => ({
+    failure: { name, status, message: `The Durable Object "${object}" ${problem}: ${message}` },
+    cause,
+    // Cloudflare asks callers not to retry an overloaded object.
+    isTransient: overloaded !== true,
+  });
+  if (isTooDeep(cause)) return failed('ServiceUnavailable', 503, 'could not be called');
+  // Applications repeat a throttled write, so it must not have been executed before an overload reset the object.
+  const wasReset = durableObjectReset === true || /\breset\b/.test(message);
+  if (overloaded === true && (isRead || !wasReset)) return failed('ThrottlingException', 400, 'rejected the request');
+  return failed('InternalServerError', 500, 'did not respond, and may or may not have executed the request');
+}
+
+/**
+ * Applications connect once per incoming request. So all channels of an isolate share one request area, with its tables of attribute
+ * names. It holds nothing between calls.
+ */
+const area = { buffer: new RequestBuffer(), limit: 0, busy: false };
+
+export class ObjectChannel implements RequestChannel {
+  readonly base = 0;
+  readonly window = area.buffer.window;
+  readonly #router: Router;
+  readonly #onRequest: RequestEventHandler | undefined;
+  #seed: number | undefined;
+  #sequence = 0;
+  /** That of the request in the area. */
+  #idempotence: Idempotence = 'none';
+
+  constructor(router: Router, onRequest?: RequestEventHandler) {
+    this.#onRequest = onRequest;
+    this.#router = router;
+  }
+
+  get limit(): number {
+    return area.limit;
+  }
+
+  get busy(): boolean {
+    return area.busy;
+  }
+
+  set busy(busy: boolean) {
+    area.busy = busy;
+  }
+
+  requestBuffer(capacity: number): void {
+    // Encoders double the area.
+    if (capacity > 2 * REQUEST_BYTES_MAX) {
+      this.requestBuffer(0);
+      throw this.#error(TOO_LARGE);
+    }
+    area.buffer.resize(capacity);
+    area.limit = capacity;
+  }
+
+  copyRequest(length: number): Uint8Array<ArrayBuffer> {
+    return this.window.current().slice(0, length);
+  }
+
+  check(): void {}
+
+  metadata(status: number): ErrorMetadata {
+    this.#seed ??= Math.floor(Math.random() * 2 ** 32);
+    return responseMetadata(status, this.#seed, ++this.#sequence);
+  }
+
+  /** Operations travel by name. */
+  operationNumber(name: string): number | undefined {
+    return /^\w{1,255}$/.test(name) ? 0 : undefined;
+  }
+
+  /** Gives a transaction the token that makes it idempotent, as AWS's SDKs do. */
+  prepare(operation: string, request: unknown): unknown {
+    this.#idempotence = isRead(operation, request) ? 'read' : 'none';
+    if (this.#idempotence === 'read' || !TRANSACTIONS.has(operation) || !isRecord(request)) return request;
+    const token = request['ClientRequestToken'] ?? crypto.randomUUID();
+    this.#idempotence = { token };
+    return { ...request, ClientRequestToken: token };
+  }
+
+  call<Result>({ name }: { readonly name: string }, length: number, reader: ResponseReader<Result>): Pending<Result> {
+    return this.#send(name, length, reader, this.#idempotence);
+  }
+
+  /** HTTP clients have retry policies of their own. */
+  exchange<Result>(length: number, reader: ResponseReader<Result>): Pending<Result> {
+    return this.#send('', length, reader, 'none');
+  }
+
+  /** Sends an opaque operation that changes nothing, and returns the bytes of its response. */
+  inquire(operation: string, body: Uint8Array = new Uint8Array(0)): Promise<Uint8Array> {
+    return this.#roundTrip(operation, requestFrame(operation, body), 'read', () => false);
+  }
+
+  subscribe(): never {
+    throw new TypeError('A live query cannot run over RPC: use acceptLive() in the object, and followLive() of snowglobe/live');
+  }
+
+  #send<Result>(operation: string, length: number, reader: ResponseReader<Result>, idempotence: Idempotence): Pending<Result> {
+    const frame = length > REQUEST_BYTES_MAX ? undefined : requestFrame(operation, this.window.current().subarray(0, length));
+    if (area.limit > BUFFER_BYTES_KEPT) this.requestBuffer(0);
+    if (frame === undefined || frame.length > REQUEST_BYTES_MAX) throw this.#error(TOO_LARGE);
+    const pending = new Pending<Result>();
+    let isCancelled = false;
+    pending.onCancel = () => {
+      isCancelled = true;
+    };
+    const trace = this.#onRequest && new RequestTrace(this.#onRequest, operation, frame, this.#router.nameOf(UNMAPPED_ROOT));
+    const response = this.#roundTrip(operation, frame, idempotence, () => isCancelled, trace);
+    // The event precedes the result, because a Worker may end with that.
+    if (trace !== undefined)
+      response.then(
+        (tree) => trace.finish(tree),
+        (error) => trace.finish(error),
+      );
+    response.then(
+      (tree) => pending.adopt(() => reader.read({ window: responseWindow(tree), address: 0, length: tree.length })),
+      (error) => pending.reject(error),
+    );
+    return pending;
+  }
+
+  async #roundTrip(
+    operation: string,
+    frame: Uint8Array,
+    idempotence: Idempotence,
+    isCancelled: () => boolean,
+    trace?: RequestTrace,
+  ): Promise<Uint8Array> {
+    const router = this.#router;
+    let isMapStale = false;
+    let isInDoubt = false;
+    for (let retries = 0; ; ) {
+      const target = isMapStale ? UNMAPPED_ROOT : router.target(operation, frame);
+      const result = await this.#attempt(target, operation, frame, idempotence === 'read', trace);
+      if (result instanceof Uint8Array) return result;
+      const { failure, cause } = result;
+      if (target.shard !== ROOT && isGone(failure)) {
+        router.forget();
+        isMapStale = true;
+        continue;
+      }
+      // The lost attempt of a transaction may still be running.
+      const isTransient = result.isTransient || (isInDoubt && failure.name === 'TransactionInProgressException');
+      isInDoubt ||= isAmbiguous(failure);
+      const mayRetry = isTransient && (idempotence !== 'none' || this.#isDivertedRead(operation, frame, target));
+      const waitMs = mayRetry && !isCancelled() ? RETRY_MS[retries++] : undefined;
+      if (waitMs !== undefined) await delay(Math.random() * waitMs);
+      if (waitMs !== undefined && !isCancelled()) continue;
+      const error = this.#error(failure, cause);
+      if (typeof idempotence === 'string' || !isInDoubt || settles(failure, router.isSpread)) throw error;
+      throw this.#error(unknownOutcome(failure, idempotence.token), error.cause ?? error);
+    }
+  }
+
+  async #attempt(
+    target: Target,
+    operation: string,
+    frame: Uint8Array,
+    isRead: boolean,
+    trace: RequestTrace | undefined,
+  ): Promise<Uint8Array | FailedAttempt> {
+    const router = this.#router;
+    const send = router.sender(target, trace && requestingUnits(target.hint));
+    if (trace !== undefined) [trace.shard, trace.units] = [router.nameOf(target), undefined];
+    let response: unknown;
+    try {
+      response = await send(frame);
+    } catch (cause) {
+      router.noteCall(target, false);
+      return rpcFailure(cause, router.nameOf(target), isRead);
+    }
+    let unrouted = router.learn(response);
+    if (trace !== undefined) {
+      // The map was stale, so the object may have forwarded the request.
+      if (unrouted !== response) trace.shard = router.nameOf(router.target(operation, frame));
+      [unrouted, trace.units] = splitUnits(unrouted);
+    }
+    const result = parseResponse(unrouted, operation);
+    if (result instanceof Uint8Array || result.status < 500 || !router.isSpread) {
+      router.noteCall(target, true);
+      return result instanceof Uint8Array ? result : { failure: result, isTransient: false };
+    }
+    const { message = result.name } = result;
+    const culprit = /\bShard (\d+) \(/.exec(message)?.[1];
+    // A shard that cannot load its data, or was rolled back, responds but is as good as down.
+    router.noteCall(target, culprit === undefined ? !isAmbiguous(result) : Number(culprit) !== target.shard);
+    // Only the client knows the root's name.
+    const named =
+      culprit === undefined
+        ? `${message} (reported by "${router.nameOf(target)}")`
+        : message.replace(/the root, with the id [^)]+/, () => `the root "${router.nameOf(UNMAPPED_ROOT)}"`);
+    // A message between shards can be lost like one from here.
+    const isTransient = !message.includes('rolled back') || router.target(operation, frame).shard !== target.shard;
+    return { failure: { ...result, message: named }, isTransient };
+  }
+
+  /** Whether an HTTP exchange is a read that another shard can serve. Its client's own retry might reach another isolate, and so the same shard. */
+  #isDivertedRead(operation: string, frame: Uint8Array, failed: Target): boolean {
+    const name = operationOf(operation, new FlatView(frame, bodyStart(frame)));
+    return accessOf(name) === 'read' && this.#router.target(operation, frame).shard !== failed.shard;
+  }
+
+  #error(failure: Failure, cause?: unknown): Error {
+    const error = deserializeError(failure, (status) => this.metadata(status));
+    return cause === undefined ? error : withCause(error, cause);
+  }
+}

@@ -1,0 +1,506 @@
+// Hosts a database in a Durable Object: it connects the database with the object's RPC method, alarm, stream handler and sockets.
+
+import { type LazyModules, lazyModule } from '../../api/lazy-modules.js';
+import { Snowglobe } from '../../api/snowglobe.js';
+import { expect, isRecord } from '../../base/checks.js';
+import { isVirtual, makeClock } from '../../base/clock.js';
+import { DatabaseClosedError } from '../../base/errors.js';
+import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
+import { failureOf } from '../../base/serialized-error.js';
+import type { DocumentClient } from '../../database/client/document-client.js';
+import { isReady } from '../../database/client/readiness.js';
+import type { ResponseReader } from '../../database/engine/backend.js';
+import { blockingJob } from '../../database/engine/restore-state.js';
+import { Session } from '../../database/engine/session.js';
+import { type DatabaseOptions, rejectSchema, type Settings, settingsOf } from '../../database/options/options.js';
+import type { StoredDatabase } from '../../database/owner/local-database.js';
+import type { StorageAdapter } from '../../database/storage/adapter.js';
+import type { StreamHandler, SubscribeOptions } from '../../database/streams/streams.js';
+import { DurableObjectStorage } from '../../hosts/durable-object/durable-object.js';
+import type { ObjectDatabase } from '../../hosts/durable-object/object-database.js';
+import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
+import { type DestroyOptions, ObjectArchive } from './archive/object-archive.js';
+import { Cleanup } from './cleanup.js';
+import { DELETED, LiveSockets } from './live-sockets.js';
+import { Maintenance } from './maintenance.js';
+import { ObjectSync, type SyncOptions } from './object-sync.js';
+import type { ObjectId, ObjectState } from './platform.js';
+import { failureFrame, goneFrame, isOpaque, parseRequest, READY, STORED_BYTES, successFrame, withUnits } from './protocol.js';
+import { RequestQueue } from './request-queue.js';
+import { isServerError, Schema } from './schema.js';
+import type { ServiceHost } from './service.js';
+import { Services } from './services.js';
+import { hintParser, ROOT, requestsUnits } from './shard-map.js';
+import { allShards } from './spread/all-shards.js';
+import { checkSpread, conflictOf } from './spread/options.js';
+import { encodeJson } from './spread/peers.js';
+import { Spread } from './spread/spread.js';
+import { statusFromObject } from './status-service.js';
+import { storedBytesOf } from './stored-bytes.js';
+import { StreamTrigger } from './stream-trigger.js';
+import { TemplateUpgrade } from './template-upgrade.js';
+
+/** The options of `Snowglobe.open()`, without those that the object determines. */
+export type ObjectOptions = Omit<DatabaseOptions, 'storage' | 'durability'>;
+
+/** The members of the application's class. */
+export interface Application {
+  readonly options: ObjectOptions;
+  /** Calls `options()` again. A new shard passes the id of its root. */
+  readonly newOptions?: (rootId?: ObjectId) => ObjectOptions | Promise<ObjectOptions>;
+  readonly template: string | object | undefined;
+  readonly onStream: StreamHandler | undefined;
+  readonly stream: SubscribeOptions;
+  readonly syncOptions?: (() => SyncOptions | Promise<SyncOptions>) | undefined;
+  /** Whether the object is about to become a shard, and cannot look up its tenant yet. */
+  readonly awaitsRoot?: boolean;
+  /** `static spread`, and the object's bindings. */
+  readonly spread?: unknown;
+  readonly env?: unknown;
+  /** Resolves when the object is initialised, and `onStream` may be called. */
+  readonly initialised: Promise<unknown>;
+}
+
+/** The parts that are replaced if the engine fails or the application closes `db`. */
+export interface Instance {
+  readonly database: ObjectDatabase;
+  readonly db: Snowglobe;
+  readonly doc: DocumentClient;
+  readonly sockets: LiveSockets;
+}
+
+/** The wait before a template is applied again that the storage or the memory had no room for. */
+const TEMPLATE_RETRY_MS = 10 * 60_000;
+
+/** During a deployment, the root may serve replicas before another shard has registered this subscription. */
+const SYNC_STREAM = { name: 'snowglobe:sync', startingPosition: 'TRIM_HORIZON', batchSize: 1_000 } as const;
+
+const frames: ResponseReader<Uint8Array> = {
+  read: ({ window, address, length }) => successFrame(window.current().subarray(address, address + length)),
+};
+
+const NOT_SPREAD = { name: 'UnknownOperationException', status: 400, message: 'The class of this object has no static spread' };
+
+/** @throws TypeError for invalid options */
+function objectSettings(options: ObjectOptions, objectStorage: DurableObjectStorage): Settings {
+  expect(isRecord(options), 'The result of options()', options, 'an object');
+  const { storage, durability } = options as DatabaseOptions;
+  expect(storage === undefined, 'storage', storage, "omitted: the database uses the object's storage");
+  expect((durability ?? 'strict') === 'strict', 'durability', durability, "'strict' in a SnowglobeObject");
+  const settings = settingsOf({ ...options, storage: objectStorage });
+  rejectSchema(settings, 'options()', 'use static template');
+  return settings;
+}
+
+const hasDatabase = async ({ storage }: ObjectState, { name }: Settings): Promise<boolean> =>
+  (await storage.list({ prefix: `${name}/`, limit: 1 })).size > 0;
+
+/** The error for an option that keeps an existing database from splitting. It must stay online, whereas a new one is rejected. */
+async function toleratedConflict(ctx: ObjectState, { spread, options }: Application): Promise<TypeError | undefined> {
+  if (spread === undefined) return undefined;
+  const settings = objectSettings(options, new DurableObjectStorage(ctx.storage));
+  const conflict = conflictOf(settings);
+  return conflict !== undefined && (await hasDatabase(ctx, settings)) ? conflict : undefined;
+}
+
+export class ObjectHost {
+  readonly alarm: SharedAlarm;
+  readonly spread: Spread | undefined;
+  sync: ObjectSync | undefined;
+  readonly #ctx: ObjectState;
+  readonly #storing: LazyModules['storing'];
+  readonly #storage: DurableObjectStorage;
+  readonly #settings: Settings;
+  readonly #maintenance: Maintenance;
+  /** Undefined with a virtual clock, which does not advance by waiting. */
+  readonly #cleanup: Cleanup | undefined;
+  readonly #triggers: readonly StreamTrigger[];
+  readonly #archive: ObjectArchive;
+  readonly #services: Services;
+  readonly #serviceHost: ServiceHost;
+  #template: Application['template'];
+  readonly #parseHint = hintParser();
+  readonly #queue = new RequestQueue();
+  readonly #newKey: () => Promise<Settings['encryptionKey']>;
+  /** Set for one load after the template could not be stored. */
+  #skipsTemplate = false;
+  /** The part of the template that the last load has not applied. */
+  #upgrade: TemplateUpgrade | undefined;
+  /** The storage of the last load. */
+  #guarded: StorageAdapter | undefined;
+  #instance: Instance | undefined;
+  #hasStarted = false;
+  /** Why the first load has failed. */
+  #loadError: unknown;
+  /** It stays `'destroyed'` until a request begins to create a new database. */
+  #state: 'loading' | 'loaded' | 'destroyed' = 'loading';
+
+  /** Resolves even if the database cannot be loaded: each request tries again. @throws TypeError for invalid options */
+  static async start(ctx: ObjectState, application: Application): Promise<ObjectHost> {
+    const conflict = await toleratedConflict(ctx, application);
+    const members = conflict === undefined ? application : { ...application, spread: undefined };
+    const host = new ObjectHost(ctx, members, await lazyModule('storing'));
+    if (!application.awaitsRoot) await host.#configureSync(application, host.#settings);
+    await host.#loadFirst().catch((error) => {
+      host.#loadError = error;
+      console.error('snowglobe: the database could not be loaded', error);
+    });
+    if (conflict !== undefined) {
+      if (host.#lacksSpread) throw conflict;
+      console.warn(`snowglobe: this database stays in one object, because ${conflict.message}`);
+    }
+    host.#hasStarted = true;
+    return host;
+  }
+
+  /** Whether the database has split, and is opened without `spread`. */
+  get #lacksSpread(): boolean {
+    return (this.#loadError as Error | undefined)?.name === 'SpreadRequiredError';
+  }
+
+  /** An empty object of a spread class may be a future or a deleted shard. Only a request tells whether it is to be a new database. */
+  async #loadFirst(): Promise<void> {
+    const wasDestroyed = this.#settings.archive !== undefined && (await this.#archive.disposal.load());
+    if ((this.spread !== undefined || wasDestroyed) && !(await hasDatabase(this.#ctx, this.#settings)))
+      this.#state = 'destroyed';
+    else await this.#whenLoaded(() => {});
+  }
+
+  private constructor(ctx: ObjectState, application: Application, storing: LazyModules['storing']) {
+    const { options, template, onStream, stream, initialised } = application;
+    const spread = application.spread === undefined ? undefined : checkSpread(application.spread, application.env, ctx.id);
+    this.#ctx = ctx;
+    this.#storing = storing;
+    this.#storage = new DurableObjectStorage(ctx.storage);
+    const settingsFrom = (given: ObjectOptions): Settings => {
+      const settings = objectSettings(given, this.#storage);
+      if (spread === undefined) return settings;
+      const conflict = conflictOf(settings);
+      if (conflict !== undefined) throw conflict;
+      return { ...settings, spread: () => ({ ...spread.engineOption(), hasArchive: settings.archive !== undefined }) };
+    };
+    this.#settings = settingsFrom(options);
+    this.#template = template;
+    this.#newKey = async () =>
+      settingsOf({ ...((await application.newOptions?.()) ?? options), storage: this.#storage }).encryptionKey;
+    this.alarm = new SharedAlarm(ctx.storage, {
+      nextTime: () => this.#nextTime(),
+      run: (until, interrupted) => this.#work(until, interrupted),
+    });
+    this.#maintenance = new Maintenance(this.alarm, isVirtual(this.#settings.clock));
+    this.#cleanup = isVirtual(this.#settings.clock) ? undefined : new Cleanup(this.alarm);
+    const trigger =
+      onStream &&
+      new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised, {
+        skipsRecord: (record, feed) => this.sync?.owns(record, feed) === true,
+      });
+    // The filters and failures of `onStream()` must not affect replicas. Nor does the order of keys matter, so a split needs no handover.
+    const syncTrigger =
+      application.syncOptions &&
+      new StreamTrigger(ctx.storage, this.alarm, (event) => this.sync!.server.onStream(event), SYNC_STREAM, initialised, {
+        retriesKey: 'snowglobe/sync-retries',
+        functionName: SYNC_STREAM.name,
+        skipsTable: (table) => !this.sync?.tables.includes(table),
+      });
+    this.#triggers = [trigger, syncTrigger].filter((one) => one !== undefined);
+    const serviceHost: ServiceHost = {
+      ctx,
+      alarm: this.alarm,
+      settings: this.#settings,
+      instance: () => this.instance,
+      isEmpty: () => this.#state === 'destroyed',
+      loaded: (use) => this.#loaded(use),
+      reapplyTemplate: (session, change) => this.#reapplyTemplate(session, change),
+      identity: () => this.spread?.identity,
+      isRoot: () => this.spread?.isRoot ?? true,
+      shardNumbers: async () => this.spread?.shardNumbers() ?? [ROOT],
+      callShard: (shard, operation, body) =>
+        this.spread?.callPeer(shard, operation, body) ?? this.#services.shardOperations.get(operation)!(body),
+    };
+    this.#archive = new ObjectArchive(serviceHost);
+    Object.assign(this.#settings, { archiveHost: this.#archive.uploads });
+    this.#services = new Services(serviceHost, this.#archive);
+    this.#serviceHost = serviceHost;
+    this.spread =
+      spread &&
+      new Spread(spread.namespace, {
+        ...serviceHost,
+        archive: this.#archive,
+        shardOperations: this.#services.shardOperations,
+        template: () => this.#template,
+        trigger,
+        initialised,
+        hasStarted: () => this.#hasStarted,
+        erase: () => this.#eraseAll(),
+        settingsFor: async (root) => {
+          const settings = settingsFrom((await application.newOptions?.(spread.namespace.idFromString(root))) ?? options);
+          await this.#configureSync(application, settings);
+          return settings;
+        },
+        restart: (settings, store) => this.#erase(() => this.#replaceDatabase(settings).then(store)),
+      });
+  }
+
+  async #configureSync({ syncOptions, template }: Application, settings: Settings): Promise<void> {
+    if (syncOptions === undefined) return;
+    const feeds = () =>
+      this.#loaded(async (session) => {
+        await this.#upgrade?.run();
+        return session.feeds();
+      });
+    const host = { ...this.#serviceHost, template, isSpread: this.spread !== undefined, feeds };
+    this.sync = await ObjectSync.create(host, settings, await syncOptions());
+    this.#template = this.sync.template;
+  }
+
+  get instance(): Instance {
+    if (this.#instance?.database.backend.isOpen !== true) this.#instance = this.#open();
+    return this.#instance;
+  }
+
+  #open(): Instance {
+    if (this.#state === 'loaded') this.#state = 'loading';
+    for (const trigger of this.#triggers) trigger.stop();
+    this.#instance?.sockets.closeAll({ name: 'ServiceUnavailable', status: 503, message: 'The database is restarting' });
+    // `db.changeKey()` may have replaced the key.
+    const settings = this.#instance?.database.settings ?? this.#settings;
+    const database = this.#storing.objectDatabase(this.#storage, settings, (loaded, storage) => this.#prepare(loaded, storage));
+    // `options()` may depend on values that `destroy()` has deleted, such as the version of the key.
+    database.beforeLoad = async () => {
+      this.spread?.beforeLoad();
+      if (this.#state === 'destroyed') database.settings = { ...database.settings, encryptionKey: await this.#newKey() };
+    };
+    const { backend } = database;
+    const { clock } = backend;
+    clock.onIdleDeadline = (deadline) => this.#state === 'loaded' && this.#maintenance.schedule(deadline - clock.now());
+    backend.hold = (request, resume, isLive) => this.#upgrade?.hold(request, resume, isLive);
+    // A backfill cannot finish without checkpoints.
+    database.events.listen(({ state }) => state !== 'saved' && this.#upgrade?.postpone());
+    database.onLoad = async (session) => {
+      if (this.spread === undefined) this.#upgrade?.attach(session);
+      else this.spread.attach(session);
+      for (const trigger of this.#triggers) trigger.attach(backend, session);
+      const caughtUp = this.#maintenance.catchUp(session);
+      this.#cleanup?.attach(session);
+      const attached = this.#services.attach(session);
+      this.#state = 'loaded';
+      await Promise.all([caughtUp, attached]);
+    };
+    const db: Snowglobe = Reflect.construct(Snowglobe, [
+      Object.assign(database, { status: () => statusFromObject(this.#serviceHost) }),
+      this.#settings,
+      this.spread && { ...allShards(this.spread, backend), flushArchive: () => this.#archive.flush() },
+    ]);
+    return { database, db, doc: db.documentClient(), sockets: new LiveSockets(this.#ctx, backend, this.spread?.live) };
+  }
+
+  /** Runs on each engine before any request. Returns false if the engine has to be loaded again. */
+  async #prepare({ engine, module, persistence }: StoredDatabase, storage: StorageAdapter): Promise<boolean> {
+    const settings = this.#settings;
+    const template = blockingJob(engine) === undefined ? this.#template : undefined;
+    this.#guarded = storage;
+    const mayApply = !this.#skipsTemplate;
+    this.#skipsTemplate = false;
+    this.#upgrade = undefined;
+    this.#state = 'loading';
+    persistence.retriesOnDemand = true;
+    await this.alarm.refresh();
+    const clock = makeClock(settings.clock, engine.now());
+    clock.onIdleDeadline = () => {};
+    // The lease reports traps.
+    const session = new Session(
+      engine,
+      { ...module, traps: undefined },
+      clock,
+      { seed: settings.seed, sequence: 0 },
+      persistence,
+    );
+    try {
+      const schema = template === undefined ? undefined : await Schema.ifChanged(storage, settings, template);
+      this.#upgrade = await this.spread?.prepare(session, schema, mayApply);
+      for (const trigger of this.#triggers) await trigger.prepare(session);
+      // An upgrade may begin a backfill or enable TTL. Until here, deadlines are provisional: `catchUp()` follows.
+      clock.onIdleDeadline = (deadline) => this.#maintenance.schedule(deadline - clock.now());
+      if (schema === undefined || this.#upgrade !== undefined || (mayApply && (await schema.apply(session)))) return true;
+      this.#upgrade = new TemplateUpgrade(schema, this.alarm);
+      if (!mayApply) this.#upgrade.postpone(TEMPLATE_RETRY_MS);
+      return true;
+    } catch (error) {
+      if (template === undefined || !mayApply || !isServerError(error)) throw error;
+      // A full object must stay readable.
+      console.error('snowglobe: the template could not be applied, and will be retried', error);
+      this.#skipsTemplate = true;
+      return false;
+    } finally {
+      await session.handOver();
+    }
+  }
+
+  async #reapplyTemplate(session: Session, change: () => Promise<void>): Promise<void> {
+    if (this.#template === undefined) return change();
+    const schema = await Schema.reset(this.#guarded!, this.#settings, this.#template);
+    // The first attempt reports an invalid template.
+    await schema.read().catch(() => {});
+    await change().finally(() => {
+      if (!session.isOpen || session.use(blockingJob) !== undefined) return;
+      this.#upgrade = new TemplateUpgrade(schema, this.alarm);
+      this.#upgrade.attach(session);
+      return this.#upgrade.run();
+    });
+  }
+
+  #whenLoaded(work: (session: Session) => void): Promise<void> {
+    const { database } = this.instance;
+    return database.whenReady(() => work(database.backend.session!));
+  }
+
+  async #loaded<Result>(use: (session: Session) => Result): Promise<Awaited<Result>> {
+    const { database } = this.instance;
+    if (database.isReady()) return await use(database.backend.session!);
+    let result!: Promise<Result>;
+    await this.#whenLoaded((session) => {
+      result = (async () => use(session))();
+      result.catch(() => {});
+    });
+    return await result;
+  }
+
+  /** Executes the frame of an RPC request. It never rejects. */
+  async execute(frame: unknown, hint?: unknown): Promise<Uint8Array> {
+    const request = parseRequest(frame, this.#parseHint(hint));
+    if ('status' in request) return failureFrame(request);
+    const { spread } = this;
+    // A client's request starts a new chain of calls too, and sooner than the alarm.
+    if (!isOpaque(request.operation)) this.alarm.resume();
+    let response: Uint8Array;
+    let units = Number.NaN;
+    const reader = requestsUnits(hint) ? { ...frames, onUnits: (consumed: number) => (units = consumed) } : frames;
+    try {
+      if (request.hint !== undefined && request.hint.shard !== ROOT) {
+        const isAddressee = spread?.isAddressee(request.hint) ?? false;
+        if (isAddressee !== true && !(await isAddressee)) return goneFrame();
+      }
+      const { operation, bytes } = request;
+      const execute = () => this.instance.database.backend.execute(request, reader).promise();
+      if (!isOpaque(operation)) response = await this.#queue.request(bytes.length, execute);
+      else if (operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));
+      else if (operation === STORED_BYTES)
+        response = successFrame(encodeJson(await storedBytesOf(this.#ctx.storage, this.instance)));
+      else if (this.#services.operations.has(operation!))
+        response = successFrame(await this.#services.operations.get(operation!)!(bytes));
+      else if (spread === undefined) response = failureFrame(NOT_SPREAD);
+      else response = await this.#queue.message(bytes.length, () => spread.execute(operation!, bytes));
+    } catch (error) {
+      response = failureFrame(failureOf(error));
+    }
+    if (!Number.isNaN(units)) response = withUnits(response, units);
+    return spread === undefined ? response : spread.withRouting(response, request.hint);
+  }
+
+  /** A check must not create a database that was destroyed. */
+  async #isReady(): Promise<boolean> {
+    if (this.#state === 'destroyed') return true;
+    const { backend } = this.instance.database;
+    return (
+      (await isReady(backend, this.#settings.readTimeoutMs)) && !(backend.session?.isOpen && backend.session.use(blockingJob))
+    );
+  }
+
+  #nextTime(): number | undefined {
+    if (this.#state === 'destroyed') return this.#archive.disposal.nextTime;
+    const backend = this.#instance?.database.backend;
+    const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
+    if (!isKnown) return undefined;
+    const times = [...this.#triggers, this.#upgrade, this.spread, this.#cleanup].map((part) => part?.nextTime ?? NEVER);
+    return Math.min(this.#maintenance.nextTime, this.#services.nextTime, ...times);
+  }
+
+  async #work(until: number, interrupted: Promise<void>): Promise<void> {
+    if (this.#state === 'destroyed') return this.#services.run(until);
+    const { database } = this.instance;
+    const { backend } = database;
+    const { discards } = database;
+    let timer: ReturnType<typeof hostTimeout> | undefined;
+    try {
+      // An engine that was evicted from memory stays so, unless it has work.
+      const hasWork =
+        this.#maintenance.isDue ||
+        this.#cleanup?.isDue === true ||
+        this.#services.nextTime <= Date.now() ||
+        [this.#upgrade, this.spread].some((part) => (part?.nextTime ?? NEVER) !== NEVER);
+      if (backend.session !== undefined || !database.wasSaved || database.fault !== undefined || hasWork) {
+        let slice: Promise<void> | undefined;
+        await this.#whenLoaded((session) => {
+          slice = this.#maintenance.run(session).then(() => this.#cleanup?.run(session));
+          slice.catch(() => {});
+        });
+        await slice;
+      }
+      const timeout = new Promise((resolve) => {
+        timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));
+      });
+      const work = Promise.all([
+        ...this.#triggers.map((trigger) => trigger.run(backend)),
+        this.spread?.run(),
+        this.#upgrade?.run(),
+        this.#services.run(until),
+      ]);
+      this.#archive.uploads.limitRun();
+      await Promise.race([work, timeout, interrupted]);
+      // It waits for queued requests, which may wait for a call.
+      await Promise.race([backend.flush(), interrupted]);
+    } catch (error) {
+      // `destroy()` and `db.close()` interrupt it.
+      if (database.discards === discards && !(error instanceof DatabaseClosedError)) throw error;
+    } finally {
+      clearHostTimeout(timer);
+    }
+  }
+
+  async destroy(options?: DestroyOptions): Promise<void> {
+    const deletesArchive = this.#archive.deletes(options);
+    if (this.spread !== undefined) return this.spread.destroy(deletesArchive);
+    // The other shards would stay forever.
+    if (this.#lacksSpread) throw this.#loadError;
+    return this.#archive.destroy(deletesArchive, false, () => this.#eraseAll());
+  }
+
+  #eraseAll(): Promise<void> {
+    return this.#archive.erase(
+      (remove) => this.#erase(remove),
+      () => Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]),
+    );
+  }
+
+  /** Keeps what the application has stored. With the default name, its alarm has the database's prefix. */
+  async #replaceDatabase(settings: Settings): Promise<void> {
+    const keys = await this.#storage.list(`${this.#settings.name}/`);
+    await this.#storage.batch(keys.filter((key) => key !== APPLICATION_KEY).map((key) => ({ key })));
+    // The application may hold `db` already, which refers to these settings.
+    this.instance.database.settings = Object.assign(this.#settings, settings);
+  }
+
+  async #erase(remove: () => Promise<unknown>): Promise<void> {
+    const { database, sockets } = this.instance;
+    sockets.closeAll(DELETED);
+    this.sync?.sockets.closeAll();
+    await database.discard(async () => {
+      const wasEmpty = this.#state === 'destroyed';
+      this.#state = 'destroyed';
+      this.#queue.rejectAll(DELETED);
+      for (const trigger of this.#triggers) trigger.stop();
+      this.#maintenance.reset();
+      this.#services.reset();
+      try {
+        await remove();
+      } catch (error) {
+        // A load would create a database in a shard that was erased before.
+        if (wasEmpty) throw error;
+        // The data may still be there, and have work.
+        this.#state = 'loading';
+        this.alarm.require(Date.now());
+        throw error;
+      }
+    });
+  }
+}

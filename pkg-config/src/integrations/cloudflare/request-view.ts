@@ -1,0 +1,181 @@
+// Reads single members of a request, in the flat layout or in JSON, so that routing costs the same for any size of item.
+import { isRecord } from '../../base/checks.js';
+import { Tag } from '../../base/codec/layout.js';
+import { shortText } from '../../base/codec/short-text.js';
+import { type KeyValue, numberBytes } from './partition-hash.js';
+
+/** A value in a request. Each method returns undefined if the value has another type, or lacks that part. */
+export interface RequestView extends KeyValue {
+  member(name: string): RequestView | undefined;
+  /** The name of the first member of a map. */
+  firstName(): string | undefined;
+  /** An element of a list. */
+  element(position: number): RequestView | undefined;
+  /** A string, or the digits of a number. */
+  text(): string | undefined;
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** A collection starts with its tag and the length of the rest. */
+const COLLECTION_HEADER_BYTES = 5;
+
+const isText = (tag: number | undefined): boolean => tag === Tag.S || tag === Tag.N || tag === Tag.B || tag === Tag.Time;
+const isMap = (tag: number | undefined): boolean => tag === Tag.M || tag === Tag.Attributes;
+const isCollection = (tag: number | undefined): boolean =>
+  isMap(tag) || tag === Tag.L || tag === Tag.Ss || tag === Tag.Ns || tag === Tag.Bs;
+
+/** The position after the varint at `at`. */
+function varintEnd(bytes: Uint8Array, at: number): number {
+  let end = at + 1;
+  while (bytes[end - 1]! >= 0x80) end += 1;
+  return end;
+}
+
+function varint(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let next = varintEnd(bytes, at) - 1; next >= at; next -= 1) value = (value << 7) | (bytes[next]! & 0x7f);
+  return value >>> 0;
+}
+
+const textEnd = (bytes: Uint8Array, at: number): number => varintEnd(bytes, at) + varint(bytes, at);
+
+function textAt(bytes: Uint8Array, at: number): string {
+  const start = varintEnd(bytes, at);
+  const length = varint(bytes, at);
+  return shortText(bytes, start, length) ?? decoder.decode(bytes.subarray(start, start + length));
+}
+
+/** Compares ASCII without decoding it. */
+function isTextAt(bytes: Uint8Array, at: number, text: string): boolean {
+  const start = varintEnd(bytes, at);
+  for (let n = 0; n < text.length; n += 1) {
+    const code = text.charCodeAt(n);
+    if (code >= 0x80) return textAt(bytes, at) === text;
+    if (code !== bytes[start + n]) return false;
+  }
+  return varint(bytes, at) === text.length;
+}
+
+function valueEnd(bytes: Uint8Array, at: number): number {
+  const tag = bytes[at];
+  if (tag === Tag.Attribute) return valueEnd(bytes, at + 1);
+  if (!isCollection(tag)) return isText(tag) ? textEnd(bytes, at + 1) : at + 1;
+  return (
+    at +
+    COLLECTION_HEADER_BYTES +
+    ((bytes[at + 1]! | (bytes[at + 2]! << 8) | (bytes[at + 3]! << 16) | (bytes[at + 4]! << 24)) >>> 0)
+  );
+}
+
+/** The package's encoders have written the bytes, so they are not checked. Lengths are unsigned, so that any bytes end a search. */
+export class FlatView implements RequestView {
+  readonly #bytes: Uint8Array;
+  readonly #at: number;
+
+  constructor(bytes: Uint8Array, at = 0) {
+    this.#bytes = bytes;
+    this.#at = bytes[at] === Tag.Attribute ? at + 1 : at;
+  }
+
+  get #tag(): number | undefined {
+    return this.#bytes[this.#at];
+  }
+
+  /** The position of a collection's first element, if it has one. */
+  #start(): number | undefined {
+    const count = this.#at + COLLECTION_HEADER_BYTES;
+    return this.#bytes[count] === 0 ? undefined : varintEnd(this.#bytes, count);
+  }
+
+  member(name: string): FlatView | undefined {
+    if (!isMap(this.#tag)) return undefined;
+    const bytes = this.#bytes;
+    const end = Math.min(valueEnd(bytes, this.#at), bytes.length);
+    for (let at = this.#start() ?? end; at < end; at = valueEnd(bytes, textEnd(bytes, at))) {
+      if (isTextAt(bytes, at, name)) return new FlatView(bytes, textEnd(bytes, at));
+    }
+    return undefined;
+  }
+
+  firstName(): string | undefined {
+    const start = isMap(this.#tag) ? this.#start() : undefined;
+    return start === undefined ? undefined : textAt(this.#bytes, start);
+  }
+
+  element(position: number): FlatView | undefined {
+    if (this.#tag !== Tag.L) return undefined;
+    const end = valueEnd(this.#bytes, this.#at);
+    let at = this.#start() ?? end;
+    for (let skipped = 0; skipped < position && at < end; skipped += 1) at = valueEnd(this.#bytes, at);
+    return at < end ? new FlatView(this.#bytes, at) : undefined;
+  }
+
+  text(): string | undefined {
+    return this.#tag === Tag.S || this.#tag === Tag.N ? textAt(this.#bytes, this.#at + 1) : undefined;
+  }
+
+  /** The contents of a string or a binary value. */
+  bytes(): Uint8Array | undefined {
+    if (this.#tag !== Tag.S && this.#tag !== Tag.B) return undefined;
+    return this.#bytes.subarray(varintEnd(this.#bytes, this.#at + 1), textEnd(this.#bytes, this.#at + 1));
+  }
+
+  keyBytes(): Uint8Array | undefined {
+    return this.#tag === Tag.N ? numberBytes(this.text()!) : this.bytes();
+  }
+}
+
+/** The body of an HTTP request. */
+export class JsonView implements RequestView {
+  readonly #value: unknown;
+
+  constructor(value: unknown) {
+    this.#value = value;
+  }
+
+  member(name: string): JsonView | undefined {
+    return isRecord(this.#value) && Object.hasOwn(this.#value, name) ? new JsonView(this.#value[name]) : undefined;
+  }
+
+  firstName(): string | undefined {
+    return isRecord(this.#value) ? Object.keys(this.#value)[0] : undefined;
+  }
+
+  element(position: number): JsonView | undefined {
+    return Array.isArray(this.#value) && this.#value.length > position ? new JsonView(this.#value[position]) : undefined;
+  }
+
+  text(): string | undefined {
+    return typeof this.#value === 'string' || typeof this.#value === 'number' ? String(this.#value) : undefined;
+  }
+
+  /** @throws if base64 is invalid */
+  keyBytes(): Uint8Array | undefined {
+    if (!isRecord(this.#value)) return undefined;
+    const { S, N, B } = this.#value;
+    if (typeof S === 'string') return encoder.encode(S);
+    if (typeof N === 'string') return numberBytes(N);
+    return typeof B === 'string' ? Uint8Array.from(atob(B), (character) => character.charCodeAt(0)) : undefined;
+  }
+}
+
+/** An ARN ends in `table/NAME`, and names have no slashes. */
+export const tableNameOf = (nameOrArn: string): string => nameOrArn.slice(nameOrArn.indexOf('/') + 1);
+
+/** A larger body is not parsed, which bounds the memory that a stranger's JSON can take. */
+const JSON_BYTES_MAX = 2 ** 20;
+
+/** @param operation empty for an HTTP exchange */
+export const operationOf = (operation: string, request: FlatView): string =>
+  operation || (request.member('headers')?.member('x-amz-target')?.text()?.split('.')[1] ?? '');
+
+/** The input of an operation, or of an HTTP exchange. @throws if its JSON is invalid */
+export function inputOf(operation: string, request: FlatView): RequestView {
+  if (operation !== '') return request;
+  const body = request.member('body')?.bytes();
+  return new JsonView(
+    body === undefined || body.length > JSON_BYTES_MAX ? undefined : JSON.parse(new TextDecoder().decode(body)),
+  );
+}

@@ -1,0 +1,47 @@
+// The interface between an `ObjectHost` and the features that add RPC operations or alarm work to it.
+import type { Session } from '../../database/engine/session.js';
+import type { Settings } from '../../database/options/options.js';
+import type { SharedAlarm } from './alarm.js';
+import type { Instance } from './host.js';
+import type { ObjectState } from './platform.js';
+import type { ShardIdentity } from './spread/engine.js';
+
+/** Takes the body of a request, and returns that of its response. */
+export type OperationHandler = (body: Uint8Array) => Promise<Uint8Array>;
+
+/** It lives as long as the object's instance, and so outlives engines. */
+export interface ObjectService {
+  /** By name, such as `#status`. `connect()` sends them to the root. HTTP requests and the clients cannot name them. */
+  readonly operations?: Readonly<Record<`#${string}`, OperationHandler>>;
+  /** The operations of {@link ServiceHost.callShard}, by a name of letters. They run only in the shard that was addressed. */
+  readonly shardOperations?: Readonly<Record<string, OperationHandler>>;
+  /** When it next needs the alarm. It calls `alarm.require()` itself, before the write that stores the work. */
+  readonly nextTime?: number;
+  /** Follows a new engine, before any request. It must not wait for requests or for other shards. */
+  attach?(session: Session): void | Promise<void>;
+  /** Called by the alarm when {@link nextTime} is due. It should end by `until`. Calls do not overlap. */
+  run?(until: number): Promise<void>;
+  /** Called before the stored data is deleted. */
+  reset?(): void;
+}
+
+export interface ServiceHost {
+  readonly ctx: ObjectState;
+  readonly alarm: SharedAlarm;
+  readonly settings: Settings;
+  instance(): Instance;
+  /** Whether no database is stored, so that a load would create one. */
+  isEmpty(): boolean;
+  /** Calls `use` while an engine is loaded. Unlike a request, it does not wait for the template, and is never retried. */
+  loaded<Result>(use: (session: Session) => Result): Promise<Awaited<Result>>;
+  /** Runs a change that replaces the tables, and then adds what `static template` has and they lack. */
+  reapplyTemplate(session: Session, change: () => Promise<void>): Promise<void>;
+  /** That of the last engine. Undefined without `spread`, and before the first split. */
+  identity(): ShardIdentity | undefined;
+  /** False in a child, also while it begins and after its erasure. */
+  isRoot(): boolean;
+  /** The active shards in hash order; `[0]` for a single object. It fails if one is unreachable. */
+  shardNumbers(): Promise<number[]>;
+  /** Executes a shard operation at most once: here, or in another shard with a timeout of 30 seconds. */
+  callShard(shard: number, operation: string, body: Uint8Array): Promise<Uint8Array>;
+}

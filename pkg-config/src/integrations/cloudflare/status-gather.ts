@@ -1,0 +1,72 @@
+// Gathers the status of a database from its objects. The caller asks each one itself, so that none depends on another.
+import { Report, SHARD_TIMEOUT_MS, unreachable, verdict, withTimeout } from '../../api/status/report.js';
+import type { DatabaseStatus } from '../../api/status/types.js';
+import { FIRST_HASH, lastHashBefore, ROOT, type Route, shardName } from './shard-map.js';
+
+/** The operation of an object that has not split or is the root, and the same as a call between shards. */
+export const STATUS = '#status';
+export const STATUS_CALL = 'status';
+
+/** Each call may load a database, and the objects of an isolate share its memory. */
+const CONCURRENT_CALLS = 32;
+
+const ACTION =
+  "Check the object's logs and Cloudflare's status page. If its data is lost, restore the database from its archive";
+
+/** The shards in a routing map, which may be stale. */
+export interface KnownShards {
+  readonly database: string;
+  readonly routes: readonly Route[];
+}
+
+/** The response of one object: its status as if it were the whole database. */
+export interface ObjectStatus extends DatabaseStatus {
+  /** Set once the database has split. */
+  readonly known?: KnownShards;
+}
+
+export interface StatusTransport {
+  readonly rootName: string;
+  /** Resolves with undefined if the object is of an earlier release. `database` is undefined for the root. */
+  ask(shard: number, database: string | undefined): Promise<ObjectStatus | undefined>;
+  /** Replaces the map of a root that has sent none. */
+  cached(): KnownShards | undefined;
+}
+
+export async function gatherStatus({ rootName, ask, cached }: StatusTransport): Promise<DatabaseStatus> {
+  const statusOf = (shard: number, database?: string): Promise<ObjectStatus> => {
+    // The first call after a reset fails.
+    const attempts = ask(shard, database).catch(() => ask(shard, database));
+    return withTimeout(SHARD_TIMEOUT_MS, attempts).then(
+      (status) => status ?? new Report('').status,
+      (error) => unreachable('', error, ACTION),
+    );
+  };
+  const { known, ...root } = await statusOf(ROOT);
+  if (root.shards.length === 0) return root;
+  const { database = '', routes = [] } = (root.shards[0]!.memory === undefined ? cached() : known) ?? {};
+  const starts = new Map<string, number>([[FIRST_HASH, ROOT], ...routes]);
+  const statuses = new Map<number, DatabaseStatus>([[ROOT, root]]);
+  // Responses add routes, such as that of a child which the root has not learned yet.
+  const unasked = () => [...starts.values()].find((shard) => !asked.has(shard));
+  const asked = new Set([ROOT]);
+  const work = async (): Promise<void> => {
+    for (let shard = unasked(); shard !== undefined; shard = unasked()) {
+      asked.add(shard);
+      const { known, ...status } = await statusOf(shard, database);
+      statuses.set(shard, status);
+      for (const route of known?.routes ?? []) starts.set(...route);
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_CALLS }, work));
+  const sorted = [...starts].sort(([a], [b]) => (a < b ? -1 : 1));
+  const parts = sorted.map(([from, number], at) => {
+    const name = number === ROOT ? rootName : shardName(database, number);
+    const { shards, problems } = statuses.get(number)!;
+    return {
+      shard: { ...shards[0]!, name, from, to: lastHashBefore(sorted[at + 1]?.[0]) },
+      problems: problems.map((problem) => ({ ...problem, shard: name })),
+    };
+  });
+  return { ...root, ...verdict(parts.flatMap(({ problems }) => problems)), shards: parts.map(({ shard }) => shard) };
+}

@@ -1,0 +1,148 @@
+// A replica's access to its engine: commits that change items and the outbox together, and the reads that prepare them.
+
+import { fromBase64, toBase64 } from '../../../base/codec/base64-json.js';
+import { deadlineTimer } from '../../../base/host-timers.js';
+import { Queue } from '../../../base/queue.js';
+import type { QueryInput } from '../../../base/types/api.js';
+import type { Operations } from '../../../database/client/operations.js';
+import type { Engine } from '../../../database/engine/engine.js';
+import type { OutboxHooks, ReplicaEngine } from '../../../database/engine/replica-hooks.js';
+import type { Session } from '../../../database/engine/session.js';
+import { keyOf } from '../keys.js';
+import type { Action, WireItem } from '../protocol.js';
+import { Capture } from './capture.js';
+import { Outbox, type Subscription } from './outbox.js';
+
+/** See src/js/engine.rs. */
+const SYNC_COMMIT = 1200;
+
+export interface Row {
+  readonly table: string;
+  /** It has at least the key attributes. */
+  readonly key: WireItem;
+  /** Null deletes it. */
+  readonly item: WireItem | null;
+}
+
+export interface Commit {
+  readonly rows?: Iterable<Row>;
+  /** Changes the outbox. It runs if and when the rows are written. */
+  apply(): unknown;
+}
+
+const decode = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes);
+
+const STORAGE_WAIT_MS = 2000;
+
+/** Resolves when work of the storage has ended in any way, or seems to hang. */
+export const settledOrTimedOut = (work: Promise<void>) =>
+  new Promise<void>((resolve) => work.finally(deadlineTimer(resolve, STORAGE_WAIT_MS)).then(resolve, () => resolve()));
+
+export class ReplicaStore implements OutboxHooks {
+  readonly outbox: Outbox;
+  readonly capture: Capture;
+  #admitted: (() => void) | undefined;
+  #apply: Commit['apply'] | undefined;
+  readonly #queue = new Queue();
+
+  /** `onChange` is called within the engine. */
+  constructor(
+    readonly session: Session,
+    private readonly db: Operations,
+    { user, version }: { user: string; version: number },
+    private readonly onChange: (isWrite: boolean) => void,
+  ) {
+    this.outbox = new Outbox(decode(this.#use((engine) => engine.replicaState())), user);
+    this.capture = new Capture(this.outbox, version);
+    this.#use((engine) => engine.attachOutbox(this, this.outbox.state.takeChanges()));
+  }
+
+  #use<Result>(call: (engine: ReplicaEngine) => Result): Result {
+    return this.session.use((engine) => call(engine as Engine & ReplicaEngine));
+  }
+
+  admit(request: Uint8Array): string {
+    try {
+      this.#admitted = this.capture.admit(request);
+      return '';
+    } catch (error) {
+      const { name, message } = error as Error;
+      return name[0] + message;
+    }
+  }
+
+  confirm(isCommit: boolean): string {
+    if (isCommit) this.#apply!();
+    else this.#admitted!();
+    this.#admitted = undefined;
+    this.onChange(!isCommit);
+    return this.outbox.state.takeChanges();
+  }
+
+  /** Runs `work` after the earlier ones. Meanwhile only the application's writes change the replica. */
+  exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
+    return this.#queue.run(work);
+  }
+
+  /** Commits and stores what `prepare` returns. No write is executed between the two. Call it within {@link exclusive}. */
+  async commitRows(prepare: () => Commit): Promise<void> {
+    const { session } = this;
+    // The engine executes writes in order, so one that is queued would come first.
+    for (let waits = 0, queued = session.whenExecuted(); queued; queued = session.whenExecuted()) {
+      // Overlapping cache misses may never leave the queue empty.
+      if (waits++ > 0) session.holdCalls(settledOrTimedOut(queued));
+      await queued;
+    }
+    const { apply, rows } = prepare();
+    await this.commit(apply, rows);
+  }
+
+  /** The same for a change that does not depend on the writes before it. */
+  async commit(apply: Commit['apply'], rows: Commit['rows'] = []): Promise<void> {
+    this.#apply = apply;
+    try {
+      await this.session
+        .executeOnce(SYNC_COMMIT, new TextEncoder().encode(this.#batchOf(rows)), { read: () => undefined })
+        ?.promise();
+    } finally {
+      this.#apply = undefined;
+    }
+    await this.session.flush();
+  }
+
+  #batchOf(rows: Iterable<Row>): string {
+    const RequestItems: Record<string, object[]> = Object.create(null);
+    for (const { table, key, item } of rows) {
+      RequestItems[table] ??= [];
+      RequestItems[table].push(
+        item ? { PutRequest: { Item: item } } : { DeleteRequest: { Key: keyOf(this.outbox.keyNames.get(table)!, key) } },
+      );
+    }
+    return JSON.stringify({ RequestItems });
+  }
+
+  /** The row after an action; undefined if that fails. */
+  evaluate(action: Action, row: Row): Row | undefined {
+    const json = this.#use((engine) => engine.evaluate(JSON.stringify({ TransactItems: [action] }), this.#batchOf([row])));
+    return json && { ...row, item: JSON.parse(decode(json)) };
+  }
+
+  /** The keys of a partition's local items. @throws ValidationException if its key is invalid */
+  async keysOf({ TableName, Key, names }: Subscription): Promise<WireItem[]> {
+    const query: QueryInput = {
+      TableName,
+      ConsistentRead: true,
+      KeyConditionExpression: '#0 = :key',
+      ProjectionExpression: names.map((_, at) => `#${at}`).join(),
+      ExpressionAttributeNames: Object.fromEntries(names.map((name, at) => [`#${at}`, name])),
+      ExpressionAttributeValues: JSON.parse(JSON.stringify({ ':key': Key[names[0]!] }), fromBase64),
+    };
+    const pages: WireItem[][] = [];
+    for (;;) {
+      const { Items, LastEvaluatedKey } = await this.db.query(query);
+      pages.push(JSON.parse(JSON.stringify(Items, toBase64)));
+      if (!LastEvaluatedKey) return pages.flat();
+      query.ExclusiveStartKey = LastEvaluatedKey;
+    }
+  }
+}

@@ -1,0 +1,84 @@
+// The items of `SnowglobeSync`. Their format is permanent: see docs/internals/sync-server.md.
+import { sha256 } from '@noble/hashes/sha2.js';
+import { base64 } from '../../../base/bytes.js';
+import { type Action, byteLength, type PushResult, type SyncError, type WireItem } from '../protocol.js';
+import { fromWire, toWire } from '../values.js';
+import type { Image } from './store.js';
+import { LONE_SURROGATE, type Partition, SYNC_TABLE } from './tables.js';
+
+export interface Head {
+  readonly number: number;
+  readonly token: string;
+}
+
+export interface Entry extends Head {
+  /** The token of the commit before it. */
+  readonly previous: string;
+  /** The sort keys of the changed items. */
+  readonly keys: readonly string[];
+}
+
+const HEAD_SLOT = -1;
+const READABLE_ID_BYTES_MAX = 256;
+/** As JSON. A receipt with 1,000 rejections then stays below 400 KB. */
+const REJECTION_MESSAGE_BYTES_MAX = 320;
+
+/** An id is a JSON array, so it never equals a hash. */
+function recordKey(kind: string, id: string, sk: number) {
+  const name = byteLength(id) > READABLE_ID_BYTES_MAX ? base64(sha256(new TextEncoder().encode(id))) : id;
+  return { TableName: SYNC_TABLE, Key: { pk: { S: `${kind}#${name}` }, sk: { N: String(sk) } } };
+}
+
+export const slotKey = (partition: Partition, slot: number) => recordKey('log', partition.id, slot);
+export const headKey = (partition: Partition) => slotKey(partition, HEAD_SLOT);
+export const receiptKey = (user: string, writer: string) => recordKey('receipt', JSON.stringify([user, writer]), 0);
+
+export const headOf = (item: Image) => item && (fromWire(item) as Head);
+export const entryOf = (item: WireItem) => fromWire(item) as Entry;
+
+export function receiptOf(item: Image): PushResult {
+  const { seq = 0, rejected = '[]' } = fromWire(item ?? {});
+  return { through: seq, rejected: JSON.parse(rejected) };
+}
+
+export const putHead = (partition: Partition, { number, token }: Head, previous?: Head): Action => ({
+  Put: {
+    TableName: SYNC_TABLE,
+    Item: { ...headKey(partition).Key, ...toWire({ number, token }) },
+    ConditionExpression: previous ? '#token = :token' : 'attribute_not_exists(#token)',
+    ExpressionAttributeNames: { '#token': 'token' },
+    ...(previous && { ExpressionAttributeValues: { ':token': { S: previous.token } } }),
+  },
+});
+
+export const putEntry = (partition: Partition, slot: number, entry: Entry): Action => ({
+  Put: { TableName: SYNC_TABLE, Item: { ...slotKey(partition, slot).Key, ...toWire(entry) } },
+});
+
+/** Unchanged rejections are not sent, because they would count towards the transaction's 4 MB. */
+export function updateReceipt(key: ReturnType<typeof receiptKey>, next: PushResult, stored: PushResult): Action {
+  const rejected = next.rejected.length > stored.rejected.length ? JSON.stringify(next.rejected) : undefined;
+  return {
+    Update: {
+      ...key,
+      UpdateExpression: `SET seq = :seq${rejected ? ', rejected = :rejected' : ''}`,
+      ConditionExpression: stored.through ? 'seq = :stored' : 'attribute_not_exists(seq)',
+      ExpressionAttributeValues: toWire({
+        ':seq': next.through,
+        ':stored': stored.through || undefined,
+        ':rejected': rejected,
+      }),
+    },
+  };
+}
+
+export function rejectionOf(seq: number, error: SyncError): PushResult['rejected'][number] {
+  let message = error.message.slice(0, REJECTION_MESSAGE_BYTES_MAX);
+  for (;;) {
+    message = message.replace(LONE_SURROGATE, '');
+    const excess = byteLength(JSON.stringify(message)) - REJECTION_MESSAGE_BYTES_MAX;
+    if (excess <= 0) return { seq, name: error.name, message };
+    // A character takes at most six bytes.
+    message = message.slice(0, -Math.ceil(excess / 6));
+  }
+}

@@ -1,0 +1,101 @@
+// The three DynamoDB operations that the server uses. Binary values are bytes in the API, and base64 everywhere else.
+import { base64 } from '../../../base/bytes.js';
+import { decodeBase64 } from '../../../base/codec/base64-json.js';
+import type { QueryInput } from '../../../base/types/api.js';
+import { actionParts } from '../keys.js';
+import type { Action, WireItem, WireValue } from '../protocol.js';
+import { mapAction, mapValues } from '../values.js';
+import { isConflict, RequestError, retryConflicts, verdictOf } from './errors.js';
+import type { SyncServerOptions } from './types.js';
+
+export const TRANSACTION_ITEMS_MAX = 100;
+
+export type Image = WireItem | undefined;
+type Get = { readonly TableName: string; readonly Key: WireItem };
+type Query = Omit<QueryInput, 'ExpressionAttributeValues' | 'ExclusiveStartKey'>;
+
+function hasBinary(values: WireItem): boolean {
+  for (const name in values) {
+    const { B, BS, M, L } = values[name] ?? {};
+    if (B !== undefined || BS || ((M || L) && hasBinary((M || L) as WireItem))) return true;
+  }
+  return false;
+}
+
+/** Most items have no binary value, and are not copied. */
+function binaryConverter(convert: (binary: string | Uint8Array) => unknown): (item: WireItem) => WireItem {
+  const converted = (value: WireValue): WireValue => {
+    const { B, BS, M, L } = (value ?? {}) as { B?: string; BS?: string[]; M?: WireItem; L?: WireValue[] };
+    if (B !== undefined) return { B: convert(B) };
+    if (BS) return { BS: BS.map(convert) };
+    if (M) return { M: mapValues(M, converted) };
+    return L ? { L: L.map(converted) } : value;
+  };
+  return (item) => (hasBinary(item) ? mapValues(item, converted) : item);
+}
+
+const withBytes = binaryConverter((text) => decodeBase64(text as string));
+export const withBase64 = binaryConverter((binary) => (typeof binary === 'string' ? binary : base64(binary)));
+
+export class Store {
+  constructor(private readonly db: SyncServerOptions['db']) {}
+
+  /** DynamoDB's error for a missing table does not name it. */
+  async #call(operation: keyof SyncServerOptions['db'], input: object, targets: readonly Pick<Query, 'TableName'>[]) {
+    try {
+      return await this.db[operation](input as never);
+    } catch (error) {
+      if (Object(error).name === 'ResourceNotFoundException' && !(error instanceof RequestError)) {
+        const tables = [...new Set(targets.map(({ TableName }) => TableName))].join(' or ');
+        throw Object.assign(new Error(`The table ${tables} does not exist, or is not active`, { cause: error }), {
+          name: 'ResourceNotFoundException',
+        });
+      }
+      throw error;
+    }
+  }
+
+  /** Reads distinct items in order, with one transaction for as many as fit. */
+  async *read(keys: readonly Get[]): AsyncGenerator<Image[]> {
+    for (let start = 0, limit = TRANSACTION_ITEMS_MAX; start < keys.length; ) {
+      const TransactItems = keys
+        .slice(start, start + limit)
+        .map(({ TableName, Key }) => ({ Get: { TableName, Key: withBytes(Key) } }));
+      const images = await retryConflicts(async () => {
+        try {
+          const { Responses } = (await this.#call('transactGetItems', { TransactItems }, keys)) as {
+            Responses: ({ Item?: WireItem } | null)[];
+          };
+          return TransactItems.map((_, index) => Responses[index]?.Item && withBase64(Responses[index].Item));
+        } catch (error) {
+          if (isConflict(error)) return undefined;
+          // More than ten items can exceed 4 MB.
+          if (TransactItems.length <= 10 || !verdictOf(error, limit)) throw error;
+          limit = 10;
+          return [];
+        }
+      });
+      start += images.length;
+      yield images;
+    }
+  }
+
+  async get(keys: readonly Get[]): Promise<Image[]> {
+    const all: Image[] = [];
+    for await (const images of this.read(keys)) all.push(...images);
+    return all;
+  }
+
+  async query(query: Query, values: WireItem, after?: WireItem): Promise<{ items: WireItem[]; hasMore: boolean }> {
+    const start = after && { ExclusiveStartKey: withBytes(after) };
+    const input = { ...query, ...start, ExpressionAttributeValues: withBytes(values), ConsistentRead: true };
+    const page = (await this.#call('query', input, [query])) as { Items: WireItem[]; LastEvaluatedKey?: WireItem };
+    return { items: page.Items.map(withBase64), hasMore: Boolean(page.LastEvaluatedKey) };
+  }
+
+  async write(actions: readonly Action[], ClientRequestToken?: string): Promise<void> {
+    const TransactItems = actions.map((action) => mapAction(action, withBytes));
+    const targets = actions.map((action) => actionParts(action)[1]);
+    await this.#call('transactWriteItems', { TransactItems, ...(ClientRequestToken && { ClientRequestToken }) }, targets);
+  }
+}

@@ -1,0 +1,76 @@
+// `snowglobe restore`: creates a database in a directory from an archive.
+import { parseArgs } from 'node:util';
+import { type RestoreProgress, Snowglobe } from 'snowglobe';
+import { openBucket } from '../../../api/archive-bucket.js';
+import type { ArchiveBucket } from '../../../database/archive/bucket.js';
+import { listArchives } from '../../../database/archive/discovery.js';
+import { isoTime } from '../../../database/archive/errors.js';
+import { keyHelp, keyOptions, readKeys } from '../keys.js';
+import { Progress } from '../progress.js';
+import { count, UsageError } from '../usage.js';
+import { existingArchive, locationHelp } from './location.js';
+import { parseTime } from './time.js';
+
+const NAMES_SHOWN = 10;
+
+const help = `Usage: snowglobe restore --archive URL --data DIR [options]
+
+Restore all tables of an archived database. It never overwrites data, and only reads the archive.
+Rerun the same command to resume an interrupted restore.
+
+  --archive URL     ${locationHelp}
+  --from ID         the database, as 'snowglobe archive list' shows it (default: the only one)
+  --at TIME         a time with its zone, such as 2026-03-01T14:30:00Z, or Unix time (default latest)
+  --incarnation ID  selects among databases that had the same ID (default: the one written last)
+  --data DIR        the directory of the new database
+  --name NAME       its name within the directory (default snowglobe)
+  --key-file FILE   ${keyHelp}
+  --no-compression  write uncompressed data
+  -h, --help        show this help
+`;
+
+export async function restoreCommand(args: string[]): Promise<void> {
+  const { values } = parseArgs({
+    args,
+    options: {
+      ...keyOptions,
+      archive: { type: 'string' },
+      from: { type: 'string' },
+      at: { type: 'string', default: 'latest' },
+      incarnation: { type: 'string' },
+      data: { type: 'string' },
+      name: { type: 'string', default: 'snowglobe' },
+      'no-compression': { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help) return void process.stdout.write(help);
+  const { data, name, incarnation } = values;
+  if (!data) throw new UsageError('--data is required');
+  const at = parseTime(values.at);
+  const options = { name, storage: { directory: data }, compression: !values['no-compression'], ...(await readKeys(values)) };
+  const archive = { storage: await existingArchive(values.archive) };
+  const from = values.from ?? (await onlyDatabase(openBucket(archive.storage), values.archive!));
+  const bar = new Progress('Restoring');
+  let state: string | undefined;
+  const onProgress = (job: RestoreProgress): void => {
+    if (state === undefined) {
+      state = `${job.from} as of ${isoTime(job.at)}`;
+      console.error(`Restoring ${state}${job.progress > 0 ? `, resuming at ${Math.floor(job.progress * 100)} %` : ''}`);
+    }
+    bar.show(undefined, job.progress);
+  };
+  const db = await Snowglobe.restore({ archive, from, at, incarnation, onProgress }, options).finally(() => bar.end());
+  await db.close();
+  console.log(`Restored ${state} to ${data}`);
+  if (name !== from) console.log(`Its name is now "${name}". Open it with that name, or restore again with --name.`);
+  console.log('TTL is off in the restored tables. Enable it again with UpdateTimeToLive.');
+}
+
+async function onlyDatabase(bucket: ArchiveBucket, location: string): Promise<string> {
+  const names = [...new Set((await listArchives(bucket)).map(({ source }) => source))];
+  if (names.length === 0) throw new Error(`${location} has no archived database`);
+  if (names.length === 1) return names[0]!;
+  const shown = names.length > NAMES_SHOWN ? "see 'snowglobe archive list'" : names.join(', ');
+  throw new UsageError(`--from is required, because the archive has ${count(names.length, 'database')}: ${shown}`);
+}

@@ -1,0 +1,92 @@
+// `snowglobe status`: the health of a running server.
+import { parseArgs } from 'node:util';
+import type { DatabaseStatus, ResourceUsage, ShardStatus } from '../../api/status/types.js';
+import { EndpointClient, endpointFromEnvironment, parseBody, reasonOf, responseError } from './client.js';
+
+const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
+/** Longer than the server's own checks. */
+const TIMEOUT_MS = 20_000;
+
+const help = `snowglobe status: show the health of a running server
+
+  snowglobe status [options]
+
+  --endpoint URL          the server (default AWS_ENDPOINT_URL, or ${DEFAULT_ENDPOINT})
+  --access-key ID:SECRET  sign with this key (default AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)
+  --region NAME           region used to sign the request (default AWS_REGION)
+  --json                  print the result of db.status() as JSON
+
+It exits with code 1 if the database has a problem, or the server does not respond.
+`;
+
+const options = {
+  endpoint: { type: 'string' },
+  'access-key': { type: 'string' },
+  region: { type: 'string' },
+  json: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+} as const;
+
+export async function showStatus(args: string[]): Promise<void> {
+  const { values } = parseArgs({ args, options });
+  if (values.help) return void process.stdout.write(help);
+  const endpoint = values.endpoint ?? endpointFromEnvironment() ?? DEFAULT_ENDPOINT;
+  const status = await fetchStatus(await EndpointClient.open('--endpoint', endpoint, values.region, values['access-key']));
+  console.log(values.json ? JSON.stringify(status, undefined, 2) : statusLines(status).join('\n'));
+  if (status.state !== 'ok') process.exitCode = 1;
+}
+
+async function fetchStatus(client: EndpointClient): Promise<DatabaseStatus> {
+  const { origin } = client.url;
+  const response = await client.post(client.statusUrl, '', AbortSignal.timeout(TIMEOUT_MS)).catch((error) => {
+    throw new Error(`${origin} is unreachable: ${reasonOf(error)}`);
+  });
+  const text = await response.text();
+  const body = parseBody(text);
+  if (response.ok && Array.isArray(body?.['shards'])) return body as unknown as DatabaseStatus;
+  const { name, message } = responseError(text, response.status);
+  if (response.status === 401 || /UnrecognizedClient|InvalidSignature/.test(name))
+    throw new Error(`${origin} requires a valid access key: use --access-key ID:SECRET`);
+  throw new Error(`${origin} reports no status. Is it a current Snowglobe endpoint? ${message}`);
+}
+
+function size(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), 4);
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${['B', 'KB', 'MB', 'GB', 'TB'][power]}`;
+}
+
+const usage = ({ usedBytes, limitBytes, isFull }: ResourceUsage): string =>
+  `${size(usedBytes)}${limitBytes === undefined ? '' : ` of ${size(limitBytes)}`}${isFull ? ' (full)' : ''}`;
+
+const age = (ms: number): string => `${Number((ms / 1000).toFixed(1))} s`;
+
+const period = ({ from, to }: { from: number; to: number }): string =>
+  `${new Date(from).toISOString()} to ${new Date(to).toISOString()}`;
+
+/** A row without a value is left out. */
+type Row = readonly [label: string, value: string | undefined];
+
+function shardRows({ name, storedBytes, space, memory, oldestMs, archive, jobs = [] }: ShardStatus): Row[] {
+  return [
+    ['Database', name],
+    ['Stored', storedBytes === undefined ? undefined : size(storedBytes)],
+    ['Space', space?.limitBytes === undefined ? undefined : usage(space)],
+    ['Memory', memory && usage(memory)],
+    ['Stream lag', oldestMs && age(oldestMs.streamRecord)],
+    ['Archive lag', archive && `${age(oldestMs!.unshippedCommit)}, ${size(archive.unshippedBytes)}`],
+    ...jobs.map(({ kind, table, index, state }): Row => ['Job', `${kind} of ${table}${index ? `/${index}` : ''}: ${state}`]),
+  ];
+}
+
+function statusLines({ state, problems, shards, archive }: DatabaseStatus): string[] {
+  const rows: Row[] = [
+    ['State', state],
+    ...shards.flatMap(shardRows),
+    ['Restorable', archive && period(archive)],
+    ...(archive?.gaps ?? []).map((gap): Row => ['Gap', period(gap)]),
+  ];
+  return [
+    ...rows.flatMap(([label, value]) => (value === undefined ? [] : label.padEnd(13) + value)),
+    ...problems.flatMap(({ severity, code, message, action }) => ['', `${severity} (${code}): ${message}`, `  ${action}.`]),
+  ];
+}

@@ -1,0 +1,97 @@
+// The options with which `import` and `export` select their table.
+import { existsSync } from 'node:fs';
+import type { TableKeys } from '../../base/formats/reader.js';
+import { type Client, type Document, EndpointClient, endpointFromEnvironment, ServiceError } from './client.js';
+import { type KeyFlags, keyHelp, keyOptions, readKeys } from './keys.js';
+import { LocalClient } from './local-client.js';
+import { UsageError } from './usage.js';
+
+export const targetOptions = {
+  ...keyOptions,
+  table: { type: 'string' },
+  data: { type: 'string' },
+  name: { type: 'string' },
+  'no-compression': { type: 'boolean' },
+  endpoint: { type: 'string' },
+  region: { type: 'string' },
+} as const;
+
+export const targetHelp = `  --table TABLE     table name
+  --data DIR        use the database in this directory
+  --name NAME       database name within the directory (default snowglobe)
+  --no-compression  write uncompressed data to --data
+  --key-file FILE   ${keyHelp}
+  --endpoint URL    use this endpoint, such as http://127.0.0.1:8000, or 'aws' (default AWS_ENDPOINT_URL)
+  --region NAME     region used to sign requests (default AWS_REGION)
+`;
+
+interface TargetFlags extends KeyFlags {
+  readonly table?: string | undefined;
+  readonly data?: string | undefined;
+  readonly name?: string | undefined;
+  readonly 'no-compression'?: boolean | undefined;
+  readonly endpoint?: string | undefined;
+  readonly region?: string | undefined;
+}
+
+/** A table, and the client to reach it. */
+export interface Target extends TableKeys {
+  readonly client: Client;
+  readonly table: string;
+  readonly itemCount: number;
+}
+
+/** Opens the client, calls `work` with the table, and closes the client. */
+export async function withTable<Result>(
+  flags: TargetFlags,
+  access: 'read' | 'write',
+  work: (target: Target) => Promise<Result>,
+): Promise<Result> {
+  const { table, data, name, endpoint = data === undefined ? endpointFromEnvironment() : undefined } = flags;
+  if (table === undefined) throw new UsageError('--table is required');
+  if (data === undefined && endpoint === undefined) throw new UsageError('Either --data DIR or --endpoint URL is required');
+  if (data !== undefined && endpoint !== undefined) throw new UsageError('--data and --endpoint are mutually exclusive');
+  if (data !== undefined && !existsSync(data)) throw new UsageError(`--data: directory not found: ${data}`);
+  if (data === undefined && flags['key-file'] !== undefined) throw new UsageError('--key-file requires --data');
+  const keys = data === undefined ? {} : await readKeys(flags);
+  const client =
+    data === undefined
+      ? await EndpointClient.open('--endpoint', endpoint!, flags.region)
+      : await LocalClient.open({
+          storage: { directory: data },
+          ...keys,
+          // An export must not encrypt the database, or rotate its key.
+          readOnly: access === 'read' && keys.encryptionKey !== undefined,
+          compression: !flags['no-compression'],
+          ...(name === undefined ? {} : { name }),
+        });
+  try {
+    return await work({ client, table, ...(await describeTable(client, table)) });
+  } finally {
+    await client.close();
+  }
+}
+
+async function describeTable(client: Client, table: string): Promise<TableKeys & { itemCount: number }> {
+  const response = await client.call('DescribeTable', { TableName: table }).catch(async (error: unknown) => {
+    if (!(error instanceof ServiceError) || error.name !== 'ResourceNotFoundException') throw error;
+    const { TableNames } = await client.call('ListTables', {});
+    const names = (TableNames as string[]).join(', ');
+    throw new Error(`Table ${table} does not exist; available: ${names === '' ? 'none' : names}`);
+  });
+  return { ...keysOf(response['Table'] as Document), itemCount: Number((response['Table'] as Document)['ItemCount']) };
+}
+
+interface Named {
+  readonly AttributeName: string;
+}
+
+/** Extracts the key schema from a table description. */
+export function keysOf(table: Document): TableKeys {
+  const definitions = table['AttributeDefinitions'] as (Named & { AttributeType: 'S' | 'N' | 'B' })[];
+  return {
+    name: table['TableName'] as string,
+    keys: (table['KeySchema'] as Named[]).map(({ AttributeName }) => AttributeName),
+    types: new Map(definitions.map(({ AttributeName, AttributeType }) => [AttributeName, AttributeType])),
+  };
+}
