@@ -53,8 +53,7 @@ fn earlier(a: u64, b: u64) -> u64 {
 }
 
 impl Debt {
-    /// A process that is not the owner leaves it an hour, because a cleanup would take the database over.
-    pub fn new(journal: &Journal, is_owner: bool) -> Self {
+    pub fn new(journal: &Journal) -> Self {
         let mut input = Decoder(journal.optional_record(TAG));
         let mut next = || input.uint().unwrap_or(0).min(SECOND_MAX);
         let current = Deadlines {
@@ -66,7 +65,7 @@ impl Debt {
             current,
             recorded: current,
             newer: None,
-            retry_at: if is_owner { 0 } else { current.due + HOUR },
+            retry_at: 0,
         }
     }
 

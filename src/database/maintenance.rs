@@ -168,7 +168,7 @@ impl Maintenance {
             epoch: options.epoch.unwrap_or_default(),
             merger: Merger::default(),
             space: Space::new(&options, region, journal),
-            debt: Debt::new(journal, options.ownership != Ownership::Fenced),
+            debt: Debt::new(journal),
             is_collection_due: false,
             goal: Goal::Compact,
             may_drop: false,

@@ -308,7 +308,7 @@ impl Database {
 
     /// When obsolete data is due to be deleted by [`Job::Cleanup`].
     pub fn cleanup_due(&self) -> Option<Time> {
-        self.writer.as_ref()?.maintenance.debt.due()
+        self.writer.as_ref()?.cleanup_due()
     }
 
     /// Collects the garbage again after the next [`Database::begin`], because the archive has released some.

@@ -17,6 +17,7 @@ use crate::region::Region;
 use crate::replica::{Canary, is_in};
 use crate::store::records::{RecordWriter, Tally};
 use crate::store::{compressed, group};
+use crate::time::Time;
 
 /// A loop of reads never yields to the event loop, and would starve a commit. So after this many have overtaken it, one yields. If the
 /// host cannot yield, it waits for the commit.
@@ -125,6 +126,15 @@ impl Writer {
 
     pub fn last_batch(&self) -> u64 {
         self.taken.batch
+    }
+
+    /// Without a lock, a cleanup would take the database over, so none is due before this process has written.
+    pub fn cleanup_due(&self) -> Option<Time> {
+        self.maintenance.debt.due().filter(|_| self.is_established())
+    }
+
+    fn is_established(&self) -> bool {
+        self.ownership != Ownership::Fenced || self.stored.batch > self.opened_batch
     }
 
     pub fn is_saved(&self, contents: &Contents<'_>) -> bool {
@@ -310,8 +320,7 @@ impl Writer {
 
     /// A checkpoint waits until its last batch is stored. So does the deletion of earlier claims for the first batch of an epoch.
     fn may_maintain(&self) -> bool {
-        let is_established = self.ownership != Ownership::Fenced || self.stored.batch > self.opened_batch;
-        is_established && self.stored.batch >= self.maintenance.checkpointed
+        self.is_established() && self.stored.batch >= self.maintenance.checkpointed
             || matches!(self.stage(), Some(Stage::RetryingRoot | Stage::Rewriting))
             || self.health == Health::Failing && is_in(Canary::CheckpointDuringOutage)
     }

@@ -99,10 +99,10 @@ function resumeRestores(settings: Settings, { opened: { backend } }: DatabaseHan
   if (settings.archive !== undefined && backend.session !== backend) backend.onChange(resume, false);
 }
 
-/** For a single owner; other backends schedule their own work. An opening alone must not migrate the stored format. */
+/** For a single owner; other backends schedule their own work. */
 function resumeTtl({ clock }: Settings, { opened: { backend } }: DatabaseHandle): void {
   const { session } = backend;
-  if (session === backend && session.persistence?.isLegacy === false && !isVirtual(clock)) session.resumeTtl();
+  if (session === backend && session.persistence?.mayWriteUnasked && !isVirtual(clock)) session.resumeTtl();
 }
 
 /** Lets a deletion close a database that was opened in another way. */

@@ -21,8 +21,8 @@ export interface SessionPersistence {
   probe?(): Promise<void>;
   /** Why newer checkpoints than the one that was opened could not be read. */
   readonly damagedCheckpoints?: readonly Error[];
-  /** Whether it was opened in an earlier format, which the first write migrates. */
-  readonly isLegacy?: boolean;
+  /** False if the first write migrates an earlier format, or takes the database over from another process. */
+  readonly mayWriteUnasked?: boolean;
   /** Resolves once the current state is stored. */
   save(): Promise<void>;
   /** Migrates the stored data to the current format, merges its runs, and deletes what is obsolete. */

@@ -76,6 +76,7 @@ export async function abandonedStores(): Promise<void> {
 export class Persistence<Engine extends StoredEngine> {
   readonly damagedCheckpoints: readonly Error[];
   readonly isLegacy: boolean;
+  readonly mayWriteUnasked: boolean;
   /** Set by the owner of the engine. */
   onTrap: (cause: unknown) => void = () => {};
   /** Set likewise. Called when changes were stored, or could not be. */
@@ -155,6 +156,7 @@ export class Persistence<Engine extends StoredEngine> {
     const { checkpoint, journalBytes, journalValues } = found;
     const layout = found.isSnapshot ? 'foreign' : checkpoint?.pages.size ? 'pages' : 'segments';
     this.isLegacy = layout !== 'segments' || (checkpoint === undefined && found.hasLegacyJournal === true);
+    this.mayWriteUnasked = !this.isLegacy && !fencing.isNeeded;
     this.#hasRoot = checkpoint?.pages.size === 0;
     engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
       epoch: fencing.term,
