@@ -2,6 +2,8 @@
 //
 // A job is stored before its tables are created, and removed after they are activated. Its cursor follows the rows that it covers. Rows are
 // after-images, so repeating them from an earlier cursor gives the same result.
+
+import { backoffMs } from '../../base/backoff.js';
 import { DynamoDBServiceException } from '../../base/errors.js';
 import { backgroundTimeout, delay } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
@@ -58,7 +60,6 @@ export interface RestoreHost {
   aroundActivation?(activate: () => Promise<void>): Promise<void>;
 }
 
-const retryMs = (failures: number): number => Math.min(RETRY_MS.first * 2 ** failures, RETRY_MS.max);
 const isThrottled = (error: unknown): boolean => (error as Error).name === 'ThrottlingException';
 
 const isFull = (error: unknown): boolean => [error, Object(error).cause].some((one) => Object(one).reason === 'full');
@@ -80,7 +81,7 @@ export async function withRetries<Result>(call: () => Promise<Result>, mayRetry 
       return await call();
     } catch (error) {
       if (!mayRetry(error) || failures + 1 === ATTEMPTS_MAX) throw error;
-      await delay(retryMs(failures));
+      await delay(backoffMs(RETRY_MS, failures));
     }
   }
 }
@@ -212,7 +213,7 @@ export class Restores {
       if (message !== retriedErrors.get(engine))
         console.error(`snowglobe: a restore has failed${isFinal(error) ? '' : ', and will be retried'}`, error);
       if (!isFinal(error)) retriedErrors.set(engine, message);
-      return retryMs(this.#failures++);
+      return backoffMs(RETRY_MS, this.#failures++);
     }
   }
 

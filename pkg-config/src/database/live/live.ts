@@ -1,5 +1,6 @@
 // `snowglobe/live`: the client of `acceptLive()`. It reconnects, and uses nothing else of the package.
 
+import { backoffMs } from '../../base/backoff.js';
 import type { Attributes } from '../../base/types/document.js';
 import type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from '../client/live-query.js';
 import { type JsonItem, type JsonValue, type LiveMessage, type ResultShape, spliced } from './messages.js';
@@ -131,7 +132,7 @@ export function followLive<Item = Attributes>(
   };
   const retry = (): void => {
     disconnect();
-    after(Math.min(RETRY_MS.first * 2 ** failures++, RETRY_MS.max) * (0.5 + Math.random() / 2), connect);
+    after(backoffMs(RETRY_MS, failures++) * (0.5 + Math.random() / 2), connect);
   };
 
   function listen(opened: WebSocket, own: number): void {

@@ -1,5 +1,5 @@
 // Fencing for storages without a lock. Each owner writes in a term of its own, and acknowledges nothing unless its term is still the latest.
-import { hostTimeout } from '../../base/host-timers.js';
+import { delay } from '../../base/host-timers.js';
 import { SharedCheck } from '../../base/shared-check.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StoredFormat } from '../engine/stored-format.js';
@@ -147,7 +147,7 @@ export class Fencing {
       if (keys.every((key) => termOf(this.database, key) <= term)) return keys;
       if (poll === POLLS_MAX) throw this.#taken();
       // The later owner withdraws if it finds what was written here.
-      await new Promise((resolve) => hostTimeout(resolve, POLL_MS));
+      await delay(POLL_MS);
     }
   }
 

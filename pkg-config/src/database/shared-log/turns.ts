@@ -1,12 +1,14 @@
 // Keeps one busy writer from starving the others. The winner of a slot needs fewer round trips to try the next one than a loser, so it would
 // win them all. A writer that has waited long therefore stores a ticket, and the others pause when they see it. Safety does not depend on this.
+
+import { backoffMs } from '../../base/backoff.js';
 import { delay, elapsedMs } from '../../base/host-timers.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { PLACEHOLDER } from './keys.js';
 
 /** How long a writer loses slots before it stores a ticket. */
 const PATIENCE_MS = 200;
-const BACKOFF_MAX_MS = 64;
+const BACKOFF_MS = { first: 1, max: 64 };
 /** A ticket holder needs this many round trips, and the time to reload its engine, between two slots of others. */
 const TRIPS_PER_TURN = 8;
 const RELOAD_MS = 20;
@@ -56,8 +58,7 @@ export class Turns {
     const own = this.#own;
     const ahead = this.#tickets.filter((key) => own === undefined || key < own);
     if (ahead.length > 0) await this.#yield(ahead);
-    else if (this.#losses > 1)
-      await delay(Math.random() * (own === undefined ? Math.min(2 ** this.#losses, BACKOFF_MAX_MS) : 2));
+    else if (this.#losses > 1) await delay(Math.random() * (own === undefined ? backoffMs(BACKOFF_MS, this.#losses) : 2));
   }
 
   /** To be called when this writer has won, or has nothing more to write. */

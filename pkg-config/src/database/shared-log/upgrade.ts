@@ -1,11 +1,12 @@
 // Lets one instance of a shared store upgrade its schema, while the others wait.
+
+import { backoffMs } from '../../base/backoff.js';
 import { delay } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { SharedBackend } from './backend.js';
 import { Lease } from './lease.js';
 
-const POLL_MIN_MS = 50;
-const POLL_MAX_MS = 2_000;
+const POLL_MS = { first: 50, max: 2_000 };
 
 /**
  * Calls `upgrade` under a lease, unless `isDone` comes first. Resolves with whether it did. If another instance takes over, all further
@@ -34,8 +35,8 @@ export async function upgradeAlone(
     return true;
   };
   try {
-    for (let ms = POLL_MIN_MS; !(await attempt().finally(() => lease.release())); ms = Math.min(2 * ms, POLL_MAX_MS)) {
-      await delay(ms);
+    for (let polls = 0; !(await attempt().finally(() => lease.release())); polls += 1) {
+      await delay(backoffMs(POLL_MS, polls));
       if (await isDone()) return false;
     }
     return true;

@@ -1,5 +1,7 @@
 // Delivers batches to a function. A batch that fails is tried again, cut in two or given up, as AWS Lambda's event source
 // mappings do.
+
+import { backoffMs } from '../../base/backoff.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 
 /** A batch that was discarded after its retries, in the format that Lambda sends to an on-failure destination. */
@@ -75,8 +77,7 @@ export interface Retry {
   readonly count: number;
 }
 
-const PAUSE_MIN_MS = 10;
-const PAUSE_MAX_MS = 1_000;
+const PAUSE_MS = { first: 10, max: 1_000 };
 
 /** Where a batch comes from. */
 export interface Origin {
@@ -121,7 +122,7 @@ export async function deliver<Item>(
       break;
     }
     if (!isCut) retries += 1;
-    const pause = Math.min(PAUSE_MIN_MS * 2 ** (attempts - 1), PAUSE_MAX_MS);
+    const pause = backoffMs(PAUSE_MS, attempts - 1);
     if (!(await options.pause(pause, isCut ? undefined : { sequenceNumber, count: retries }))) return false;
     if (isHalved) {
       const middle = Math.ceil(rest.length / 2);

@@ -1,4 +1,6 @@
 // What the adapters for R2 and S3 have in common. They name their objects alike, so either can open a database in an R2 bucket.
+
+import { backoffMs } from '../../base/backoff.js';
 import { delay } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
@@ -9,7 +11,7 @@ const NAME_BYTES_MAX = 1_024;
 /** A Worker can have six connections open. */
 const CONCURRENT_CALLS = 6;
 const ATTEMPTS_MAX = 4;
-const BACKOFF_MS = 200;
+const BACKOFF_MS = { first: 200, max: 800 };
 
 /**
  * The object's name for a key. Everything that URLs, signatures or file-backed stores treat specially is written as `~` and four hexadecimal
@@ -55,7 +57,7 @@ export async function withRetries<Result>(
       return await call();
     } catch (error) {
       if (attempt === ATTEMPTS_MAX || !isTransient(error)) throw error;
-      await delay(BACKOFF_MS * 2 ** (attempt - 1) * (0.75 + Math.random() / 2));
+      await delay(backoffMs(BACKOFF_MS, attempt - 1) * (0.75 + Math.random() / 2));
     }
   }
 }

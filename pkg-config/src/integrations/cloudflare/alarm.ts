@@ -1,6 +1,8 @@
 // The one alarm of a Durable Object, shared by the database and the application.
 //
 // Setting it writes a billed row. So the database only ever moves it earlier, and each run sets the next one from the state at its end.
+
+import { backoffMs } from '../../base/backoff.js';
 import { type Deferred, deferred } from '../../base/deferred.js';
 import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import { putRecord } from '../../hosts/durable-object/durable-object.js';
@@ -26,7 +28,7 @@ const APPLICATION_RETRY_MS = 2_000;
 const RETRY_MS_MAX = 3_600_000;
 
 export const retryTime = (firstMs: number, failures: number): number =>
-  Date.now() + Math.min(firstMs * 2 ** failures, RETRY_MS_MAX);
+  Date.now() + backoffMs({ first: firstMs, max: RETRY_MS_MAX }, failures);
 const clamped = (time: number, now: number): number => Math.ceil(Math.min(Math.max(time, now), now + WAIT_MS_MAX));
 const logFailure = (error: unknown): void => console.error('snowglobe: the alarm could not be set', error);
 

@@ -1,6 +1,7 @@
 // Calls `onStream` with the changes of all tables. It is one named subscription, so its position is stored with the data. The alarm covers
 // crashes and retries: whenever a stored record may be undelivered, an alarm is stored too.
 
+import { backoffMs } from '../../base/backoff.js';
 import type { Feed, FeedShard } from '../../base/types/feed.js';
 import type { ChangeRecord, StreamEvent } from '../../base/types/streams.js';
 import { jsonCaller, type Operation } from '../../database/client/caller.js';
@@ -194,7 +195,7 @@ export class StreamTrigger {
   }
 
   #park(shard: string, retry: Retry): Promise<void> {
-    const until = Date.now() + Math.min(RETRY_MS.first * 2 ** (retry.count - 1), RETRY_MS.max);
+    const until = Date.now() + backoffMs(RETRY_MS, retry.count - 1);
     this.#retries.set(shard, retry);
     this.#alarm.require(until);
     void this.#storeRetries();

@@ -1,4 +1,6 @@
 // Completes `static template` while the database serves. The alarm advances it, and only the requests that depend on it wait.
+
+import { backoffMs } from '../../base/backoff.js';
 import { ResourceNotFoundException } from '../../base/errors.js';
 import type { EncodedRequest } from '../../database/engine/backend.js';
 import type { Session } from '../../database/engine/session.js';
@@ -102,7 +104,7 @@ export class TemplateUpgrade {
     try {
       const isFinished = await (this.#askRoot?.(session) ?? this.#schema.apply(session));
       this.#hasFailed = false;
-      this.#retryTime = isFinished ? NEVER : Date.now() + Math.min(RETRY_MS.first * 2 ** this.#attempts++, RETRY_MS.max);
+      this.#retryTime = isFinished ? NEVER : Date.now() + backoffMs(RETRY_MS, this.#attempts++);
     } catch (error) {
       if (session.isOpen) console.error('snowglobe: the template could not be applied', error);
       // A table that was DELETING may disappear between two requests.

@@ -1,5 +1,6 @@
 // The state of a live query, shared by the components that show it. It reopens the query after an error that can go away.
 import type { LiveErrorHandler } from 'snowglobe';
+import { backoffMs } from '../../base/backoff.js';
 import { isTransient } from '../../base/transient.js';
 
 export interface LiveSource {
@@ -45,20 +46,19 @@ function newStore(client: LiveSource, query: object, loading: object, ended: () 
   const empty = { ...loading, loading: false };
   let state: { error?: Error } = loading;
   let stop: (() => void) | undefined;
-  let retryMs = RETRY_MS_MIN;
+  let retries = 0;
   const show = (next: object): void => {
     state = next;
     for (const changed of subscribers) changed();
   };
   const onResult = (result: object): void => {
-    retryMs = RETRY_MS_MIN;
+    retries = 0;
     show({ ...empty, ...result });
   };
   const onError = (error: Error): void => {
     if (isMissing(error) || isServerError(error) || isTransient(error)) {
-      const timer = setTimeout(start, retryMs);
+      const timer = setTimeout(start, backoffMs({ first: RETRY_MS_MIN, max: RETRY_MS_MAX }, retries++));
       stop = () => clearTimeout(timer);
-      retryMs = Math.min(2 * retryMs, RETRY_MS_MAX);
     }
     if (error.message !== state.error?.message) show({ ...(isMissing(error) ? empty : state), loading: false, error });
   };

@@ -1,5 +1,6 @@
 // The interface through which the commands call DynamoDB, and its implementation for an endpoint.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../base/backoff.js';
 import { isRecord } from '../../base/checks.js';
 import { excerpt } from '../../base/formats/visible.js';
 import { statusPath } from '../../database/client/status-route.js';
@@ -62,12 +63,11 @@ export function responseError(text: string, status: number): ServiceError {
 
 /** The retry policy: the delays of the AWS SDK, with more attempts. */
 const ATTEMPTS_MAX = 12;
-const WAIT_MS = 50;
-const WAIT_MS_MAX = 20_000;
+const WAIT_MS = { first: 50, max: 20_000 };
 
 /** Exponential backoff with full jitter. */
 export async function backOff(attempt: number): Promise<void> {
-  await sleep(Math.random() * Math.min(WAIT_MS_MAX, WAIT_MS * 2 ** attempt));
+  await sleep(Math.random() * backoffMs(WAIT_MS, attempt));
 }
 
 /** The endpoint that the environment sets for a service, with the precedence of AWS's SDKs. @throws UsageError */

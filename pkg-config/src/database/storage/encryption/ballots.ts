@@ -6,7 +6,9 @@
 // 2. Store the proposal, then list. Without a higher ballot, the value is chosen: every later ballot will find and adopt it.
 //
 // No process waits for another, so a crash blocks none of them.
-import { hostTimeout } from '../../../base/host-timers.js';
+
+import { backoffMs } from '../../../base/backoff.js';
+import { delay } from '../../../base/host-timers.js';
 import { StorageError } from '../../../base/storage-error.js';
 import type { StorageAdapter } from '../adapter.js';
 import { ballotKey } from '../keys.js';
@@ -15,7 +17,7 @@ import { WRAPPED_BYTES } from './wrapped-key.js';
 
 const PROPOSAL = '.proposal';
 const ATTEMPTS_MAX = 20;
-const BACKOFF_MAX_MS = 1_000;
+const BACKOFF_MS = { first: 4, max: 1_000 };
 
 export const isProposal = (key: string): boolean => key.endsWith(PROPOSAL);
 
@@ -34,7 +36,7 @@ export class Ballots {
       // Ballots are deleted only after the key is stored. If it is absent now, the listings above were complete.
       if (await exists()) return;
       if (chosen !== undefined) return this.storage.put(name, chosen);
-      await new Promise((resolve) => hostTimeout(resolve, Math.random() * Math.min(4 * 2 ** attempt, BACKOFF_MAX_MS)));
+      await delay(Math.random() * backoffMs(BACKOFF_MS, attempt));
     }
     throw new StorageError('busy', `other processes are creating the database "${this.database}". Retry opening it`);
   }

@@ -1,5 +1,7 @@
 // Keeps `onStream` in order for each item across splits. A split closes the parent's stream shards, so the earlier changes of a child's items
 // are all in closed stream shards of its ancestors. The child's handler starts once its parent has started and has handled those.
+
+import { backoffMs } from '../../../base/backoff.js';
 import { delay } from '../../../base/host-timers.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import { NEVER } from '../alarm.js';
@@ -60,7 +62,7 @@ export class StreamHandover {
     }
     this.#isAsking = false;
     const isOver = this.#hasStarted || database.discards !== discards;
-    this.#retryTime = isOver ? NEVER : Date.now() + Math.min(RETRY_MS.first * 2 ** this.#attempts++, RETRY_MS.max);
+    this.#retryTime = isOver ? NEVER : Date.now() + backoffMs(RETRY_MS, this.#attempts++);
     alarm.require(this.#retryTime);
   }
 

@@ -1,7 +1,7 @@
 // Decides when a replica's owner runs a round. See docs/internals/sync-transport.md.
 import { backgroundTimeout, clearHostTimeout, hostTimeout } from '../../../base/host-timers.js';
 import { isOutOfSpace, type WirePartition } from '../protocol.js';
-import { backoffMs, type Link } from './transport.js';
+import { type Link, retryMs } from './transport.js';
 
 /** Collects a burst of writes or hints into one round. */
 const WAKE_MS = 10;
@@ -107,7 +107,7 @@ export class Scheduler {
     const pollMs = Math.min(this.#options.pollMs * (this.#isSocketOpen ? 10 : 1), TIMER_MS_MAX);
     const maxMs = this.#isOversized && !this.#isWoken ? OVERSIZED_BACKOFF_MS_MAX : BACKOFF_MS_MAX;
     if (this.#isReconnected || (this.#isWoken && this.#failures === 0)) this.#timer = hostTimeout(start, WAKE_MS);
-    else this.#timer = backgroundTimeout(start, this.#failures > 0 ? backoffMs(this.#failures, maxMs) : pollMs);
+    else this.#timer = backgroundTimeout(start, this.#failures > 0 ? retryMs(this.#failures, maxMs) : pollMs);
   }
 
   #reconnected(): void {

@@ -1,4 +1,6 @@
 // Carries a replica's messages and hints: over HTTP and a WebSocket, or over the application's transport. See docs/internals/sync-transport.md.
+
+import { backoffMs } from '../../../base/backoff.js';
 import { expect } from '../../../base/checks.js';
 import { backgroundTimeout, clearHostTimeout, deadlineTimer } from '../../../base/host-timers.js';
 import { type Envelope, HINT, MESSAGE_BYTES_MAX, syncError, type WirePartition } from '../protocol.js';
@@ -43,8 +45,8 @@ const RESPONSE_LENGTH_MAX = 32 * MESSAGE_BYTES_MAX;
 const SOCKET_IDLE_MS = 300_000;
 
 /** Up to a second after the first failure. The jitter spreads out the clients of a restarted server. */
-export const backoffMs = (failures: number, maxMs: number): number =>
-  (Math.min(500 * 2 ** failures, maxMs) * (1 + Math.random())) / 2;
+export const retryMs = (failures: number, maxMs: number): number =>
+  (backoffMs({ first: 500, max: maxMs }, failures) * (1 + Math.random())) / 2;
 
 /** A timeout lengthens the next ones, because a slow link that reports no progress looks like a silent one. */
 function withTimeout(exchange: Exchange): Link['send'] {
@@ -142,7 +144,7 @@ function watchSocket(url: string, request: string, wake: () => void, onSocket: (
       close();
       // A server that confirms and then closes must not reset the backoff.
       if (openedAt !== undefined && Date.now() - openedAt > TIMEOUT_MS) failures = 0;
-      schedule(connect, backoffMs(++failures, SOCKET_IDLE_MS));
+      schedule(connect, retryMs(++failures, SOCKET_IDLE_MS));
       onSocket(false);
     };
     const probe = (): void => {

@@ -1,4 +1,6 @@
 // Decides which errors a client sees, which reject a write, and which are retried.
+
+import { backoffMs } from '../../../base/backoff.js';
 import { delay } from '../../../base/host-timers.js';
 import type { CancellationReason } from '../../../base/types/api.js';
 import type { SyncError } from '../protocol.js';
@@ -56,12 +58,12 @@ export function verdictOf(error: unknown, count: number): SyncError | undefined 
 }
 
 const ATTEMPTS_MAX = 16;
-const BACKOFF_MAX_MS = 200;
+const BACKOFF_MS = { first: 1, max: 200 };
 
 /** Repeats `attempt` while it resolves to undefined, which stands for a conflict. */
 export async function retryConflicts<Result>(attempt: () => Promise<Result | undefined>): Promise<Result> {
   for (let count = 0; count < ATTEMPTS_MAX; count++) {
-    if (count > 1) await delay(Math.random() * Math.min(2 ** count, BACKOFF_MAX_MS));
+    if (count > 1) await delay(Math.random() * backoffMs(BACKOFF_MS, count));
     const result = await attempt();
     if (result !== undefined) return result;
   }
