@@ -76,8 +76,8 @@ async function wholeBucket(encryptionKey) {
   return shop;
 }
 
-/** An unfinished restore into a spread database, and a message with rows that it has since overwritten. */
-async function restoring() {
+/** A spread database without items, whose bucket has the archive of another and rejects uploads. */
+async function emptyTarget() {
   const shop = newShop({ splitBytes: 1_000 });
   shop.bucket.values = (await withBaseAndLog({ splitBytes: 1_500 })).bucket.values;
   await shop.deploy({ options: {} });
@@ -86,6 +86,12 @@ async function restoring() {
   await compact(shop);
   await shop.deploy({ splitBytes: 100_000, options: { archive: { storage: shop.bucket } } });
   shop.bucket.fault = (method) => (method === 'put' ? DOWN() : undefined);
+  return shop;
+}
+
+/** An unfinished restore into a spread database, and a message with rows that it has since overwritten. */
+async function restoring() {
+  const shop = await emptyTarget();
   shop.bucket.latencyMs = () => 50;
   const [get, sent] = [shop.get.bind(shop), []];
   shop.get = (id) => ({
@@ -154,6 +160,45 @@ async function cursors() {
   return Object.assign(shop, { notes: await shop.wait(piecesOf(shop)) });
 }
 
+/** Just above a chunk. */
+export const LONG_ITEM = itemOf(0, { text: '0123456789'.repeat(6_600) });
+
+/** A log value of two chunks. */
+async function chunks(encryptionKey) {
+  const shop = newShop({ splitBytes: undefined, options: { encryptionKey, compression: false } });
+  await shop.put([0], LONG_ITEM);
+  await shop.inside(shop.root, (host) => host.destroy());
+  return shop;
+}
+
+/** Cursors within a committed transaction, of which one shard has only the locks. The fixture has no objects. */
+async function lockedCursors() {
+  const shop = newShop({ splitBytes: 2_400 });
+  await putAll(shop, 1);
+  await shop.deploy({ splitBytes: 100_000_000 });
+  const { Items } = await shop.wait(shop.doc.scan({ TableName }));
+  const large = Items.slice(-4).map(({ id }) => itemOf(id, { label: `<image ${id}>`, text: 'x'.repeat(360_000) }));
+  let calls = 0;
+  shop.fault = (_, __, caller) => (caller && calls++ > 0 ? DOWN() : undefined);
+  shop.doc.transactWrite({ TransactItems: [Items[0], ...large].map((Item) => ({ Put: { TableName, Item } })) }).catch(() => {});
+  await shop.root.advance(300_000);
+  return { stored: [], bucket: shop.bucket, notes: await shop.wait(piecesOf(shop)) };
+}
+
+/** A restore whose root has marked the existing table, to check that it stays empty. */
+async function checking() {
+  const shop = await emptyTarget();
+  const before = new Set(shop.root.disk.values.keys());
+  const isMark = ([key, value]) => !before.has(key) && key.includes('/journal/') && Buffer.from(value).includes(TableName);
+  shop.fault = () => ([...shop.root.disk.values].some(isMark) ? 'hang' : undefined);
+  shop.build
+    .connect(shop, 'shop')
+    .restore()
+    .catch(() => {});
+  await shop.root.advance(1_000);
+  return shop;
+}
+
 export const SCENARIOS = {
   'archive-plain': () => wholeBucket(),
   'archive-encrypted': () => wholeBucket(KEY),
@@ -162,4 +207,9 @@ export const SCENARIOS = {
   'archive-tables': tables,
   'archive-deleting': deleting,
   'archive-cursors': cursors,
+  // The build of 16f3d10e wrote these.
+  'archive-chunks': () => chunks(),
+  'archive-chunks-encrypted': () => chunks(KEY),
+  'archive-locked-cursors': lockedCursors,
+  'archive-checking': checking,
 };

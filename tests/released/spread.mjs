@@ -14,7 +14,10 @@ export const FIXTURE_IDS = range(0, 30);
 export async function loadFixture(shop, fixture) {
   const { now, objects, bucket = {}, notes } = JSON.parse(await readFile(fileOf(fixture), 'utf8'));
   time.now = Math.max(time.now, now);
-  const decoded = ([key, value]) => [key, value.plain ?? new Uint8Array(Buffer.from(value, 'base64'))];
+  const decoded = ([key, value]) => [
+    key,
+    value.map ? new Map(value.map) : (value.plain ?? new Uint8Array(Buffer.from(value, 'base64'))),
+  ];
   for (const entry of Object.entries(bucket)) shop.bucket.values.set(...decoded(entry));
   for (const [name, { alarm, values }] of Object.entries(objects)) {
     shop.object(name).disk = {
@@ -92,11 +95,16 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     'spread-revisions': rolledBack,
     'spread-backups': withBackups,
     'spread-times': withTimes,
+    'object-sync': (await import('./object-sync.mjs')).objectSync,
     ...(await import('./archives.mjs')).SCENARIOS,
   }[name]();
   const encoded = ([key, value]) => [
     key,
-    value instanceof Uint8Array ? Buffer.from(value).toString('base64') : { plain: value },
+    value instanceof Uint8Array
+      ? Buffer.from(value).toString('base64')
+      : value instanceof Map
+        ? { map: [...value] }
+        : { plain: value },
   ];
   const stored = ({ id, disk }) => [
     `${id}`,

@@ -110,6 +110,28 @@ inEachBrowser('OPFS', (browser) => {
     assert.deepEqual(await ids(follower), ['new', 'released']);
   });
 
+  browser.test('workers queue for the Web Lock of earlier releases', async (t) => {
+    const site = await siteOf(t);
+    const [owner, released, follower] = [await browser.open(site), await browser.open(site), await browser.open(site)];
+    const { name } = JSON.parse(readFileSync(new URL('../released/opfs-lock.json', import.meta.url)));
+    const untilQueued = (count) =>
+      released.waitFor(
+        async (name, count) => (await navigator.locks.query()).pending.filter((lock) => lock.name === name).length === count,
+        name,
+        count,
+      );
+    await open(owner);
+    await put(owner, 'first');
+    // It stands for a candidate that exits when its turn comes.
+    await released.evaluate((name) => void navigator.locks.request(name, () => {}), name);
+    await untilQueued(1);
+    await open(follower);
+    await untilQueued(2);
+    await close(owner);
+    await put(follower, 'second');
+    assert.deepEqual(await ids(follower), ['first', 'second']);
+  });
+
   browser.test('the adapter passes the conformance suite, and shrinks its file in the background', async (t) => {
     const tab = await browser.open(await siteOf(t, compiled));
     const passed = await inWorker(tab, async () => {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IDS, KEY, newShop, piecesOf, restorePoint } from '../../released/archives.mjs';
+import { IDS, KEY, LONG_ITEM, newShop, piecesOf, restorePoint } from '../../released/archives.mjs';
 import { loadFixture } from '../../released/spread.mjs';
 import { scanAll } from '../../support/ledger.mjs';
 import { restore, SimulatedBucket } from '../cloudflare/archive-support.mjs';
@@ -44,11 +44,38 @@ for (const [fixture, keys] of [['archive-plain'], ['archive-encrypted', [KEY]]])
   });
 }
 
-test('a stored cursor continues with the same rows', async () => {
-  const [shop, pieces] = await open('archive-cursors');
-  const labelsOf = (list) => list.flatMap(({ labels }) => labels).sort();
-  for (const [index, { cursor }] of pieces.entries())
-    assert.deepEqual(labelsOf(await shop.wait(piecesOf(shop, cursor))), labelsOf(pieces.slice(index + 1)));
+for (const [fixture, keys] of [['archive-chunks'], ['archive-chunks-encrypted', [KEY]]]) {
+  test(`${fixture}: a value of several chunks is restored, and its last chunk is checked`, async () => {
+    const [shop] = await open(fixture, { splitBytes: undefined, options: { encryptionKey: keys } });
+    const damaged = [...shop.bucket.values].map(([key, value]) => [
+      key,
+      value.length > 66_000 ? value.with(-50, ~value.at(-50)) : value,
+    ]);
+    await assert.rejects(restoredItems(shop, { keys, values: damaged }), { reason: 'damaged' });
+    await shop.wait(shop.build.connect(shop, 'shop').restore());
+    await shop.untilAsleep();
+    await shop.put([1]);
+    assert.deepEqual(await shop.items(), [LONG_ITEM, itemOf(1)]);
+  });
+}
+
+for (const fixture of ['archive-cursors', 'archive-locked-cursors']) {
+  test(`${fixture}: a stored cursor continues with the same rows`, async () => {
+    const [shop, pieces] = await open(fixture);
+    const labelsOf = (list) => list.flatMap(({ labels }) => labels).sort();
+    for (const [index, { cursor }] of pieces.entries())
+      assert.deepEqual(labelsOf(await shop.wait(piecesOf(shop, cursor))), labelsOf(pieces.slice(index + 1)));
+  });
+}
+
+test('an interrupted check of emptiness releases its table, and the restore can be repeated', async () => {
+  const [shop] = await open('archive-checking');
+  // A mark of another scope would let the job fill the table.
+  await shop.untilAsleep();
+  assert.deepEqual(await shop.items(), []);
+  await shop.wait(shop.build.connect(shop, 'shop').restore());
+  await shop.untilAsleep();
+  assert.deepEqual(await shop.items(), itemsOf(2));
 });
 
 test('a restore into a spread database resumes, and rejects a late slice', async () => {

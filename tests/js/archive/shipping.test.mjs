@@ -1,11 +1,11 @@
 // Shipping from one directory. The deployment `archived` of the model test adds random faults.
 
 import assert from 'node:assert/strict';
-import { cp, readFile } from 'node:fs/promises';
+import { cp } from 'node:fs/promises';
 import { describe, test } from 'node:test';
 import { MemoryStorage } from 'snowglobe';
 import { ENCRYPTION_KEY, OPTIONS } from '../../released/program.mjs';
-import { fallBehind, SHIPPING } from '../../released/shipping.mjs';
+import { fallBehind, loadSite, SHIPPING } from '../../released/shipping.mjs';
 import { until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { load } from '../support/compiled.mjs';
@@ -205,13 +205,7 @@ describe('a failing bucket', () => {
   });
 
   test('is caught up from the stored progress of an earlier release', async (t) => {
-    const site = new Site(t);
-    const folder = await site.mount();
-    for (const { key, value } of JSON.parse(await readFile(SHIPPING))) {
-      const [place, name] = key.split(':');
-      await (place === 'bucket' ? site.bucket : folder).put(name, new Uint8Array(Buffer.from(value, 'base64')));
-    }
-    await folder.close();
+    const site = await loadSite(SHIPPING, new Site(t));
     const points = [1, 2].map((count) => ({ at: site.now + 2_000 * count, count }));
     await Object.assign(site, { now: site.now + 60_000, count: 3 }).open();
     await assertRestorable(site, points);
