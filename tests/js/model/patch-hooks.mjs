@@ -1,5 +1,7 @@
 // The module hooks of patches.mjs. Node runs them in another thread.
 
+import { builtFile } from '../../support/built-file.mjs';
+
 let own, root, sources;
 
 export function initialize(data) {
@@ -10,7 +12,9 @@ const isBuilt = (url, checkout) => ['target/js/', 'pkg/'].some((folder) => url.s
 
 export async function resolve(specifier, context, next) {
   const resolved = await next(specifier, context);
-  return isBuilt(resolved.url, own) ? { ...resolved, url: root + resolved.url.slice(own.length) } : resolved;
+  if (root === own || !isBuilt(resolved.url, own)) return resolved;
+  const path = resolved.url.slice(own.length);
+  return { ...resolved, url: path.startsWith('pkg/') ? root + path : builtFile(root, path.slice('target/js/'.length)).href };
 }
 
 export async function load(url, context, next) {

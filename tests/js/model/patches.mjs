@@ -12,6 +12,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire, register } from 'node:module';
 import { pathToFileURL } from 'node:url';
+import { builtFile } from '../../support/built-file.mjs';
 
 /** What the patched code reads: the active canary, the factor by which the limits of the journal are divided, and the read faults. */
 export const switches = {
@@ -84,7 +85,7 @@ export function installPatches(canaries, checkout, hasSlices) {
   const root = checkout ? pathToFileURL(`${checkout}/`).href : own;
   const sources = new Map();
   const apply = ({ file, find, replace }, name) => {
-    const url = new URL(`target/js/${file}`, root);
+    const url = builtFile(root, file);
     const source = sources.get(url.href) ?? readFileSync(url, 'utf8');
     const count = source.match(patternOf(find))?.length ?? 0;
     if (count !== 1) throw new Error(`target/js/${file} has ${count} occurrences of: ${find}`);
