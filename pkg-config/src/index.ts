@@ -36,6 +36,8 @@ export { DocumentSet, type DocumentSetType } from './base/codec/document-set.js'
 export { NumberValue, type NumberValueInput } from './base/codec/number-value.js';
 export type { MarshallOptions, UnmarshallOptions } from './base/codec/options.js';
 export * from './base/errors.js';
+export { type ModuleAddresses, provideFiles } from './base/module-files.js';
+export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './base/module-source.js';
 export type { RestorePointOptions } from './base/restore-point.js';
 export { StorageError, type StorageErrorReason } from './base/storage-error.js';
 export type * as Api from './base/types/api.js';
@@ -76,8 +78,6 @@ export type {
   TypedGetInput,
   TypedQueryInput,
 } from './database/client/typed-client.js';
-export { type ModuleAddresses, provideFiles } from './database/engine/module-files.js';
-export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './database/engine/module-source.js';
 export type { Loss as SalvageLoss } from './database/engine/stored-format.js';
 export type {
   ArchiveOptions,

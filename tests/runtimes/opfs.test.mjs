@@ -135,7 +135,7 @@ inEachBrowser('OPFS', (browser) => {
   browser.test('the adapter passes the conformance suite, and shrinks its file in the background', async (t) => {
     const tab = await browser.open(await siteOf(t, compiled));
     const passed = await inWorker(tab, async () => {
-      const { provideModule } = await import('/database/engine/module-source.js');
+      const { provideModule } = await import('/base/module-source.js');
       const { instantiate } = await import('/database/engine/wasm.js');
       const { OpfsStorage } = await import('/hosts/browser/opfs.js');
       const { storageTests } = await import('/tools/testing/storage-tests.js');

@@ -3,11 +3,12 @@
 import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { missingFeature } from '../base/missing-feature.js';
+import { preferWholeModule } from '../base/module-files.js';
+import { beforePageLeft, isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { StorageError } from '../base/storage-error.js';
 import type { ArchiveSource } from '../database/archive/local-restore.js';
 import { backfilled } from '../database/engine/backfilled.js';
 import { type Engine, type EngineModule, engineModule } from '../database/engine/engine.js';
-import { preferWholeModule } from '../database/engine/module-files.js';
 import { checkReplica } from '../database/engine/replica-hooks.js';
 import type { StoredEngine, StoredFormat } from '../database/engine/stored-format.js';
 import { instantiate } from '../database/engine/wasm.js';
@@ -532,7 +533,7 @@ async function encrypted(
 /** `storage` is `adapter` with its deadline and encryption. */
 function persist(
   format: StoredFormat<unknown>,
-  { durability, name, encryptionKey, clock }: Settings,
+  { host, durability, name, encryptionKey, clock }: Settings,
   adapter: StorageAdapter,
   storage: StorageAdapter,
   engine: Engine & StoredEngine,
@@ -541,7 +542,8 @@ function persist(
   reservedBytes = 0,
 ): StoredDatabase['persistence'] {
   const isVirtual = clock !== 'real' && typeof clock !== 'function';
-  const options = { durability, isEncrypted: encryptionKey !== undefined, isVirtual, reservedBytes };
+  const lifecycle = isPage() ? { beforeLeft: beforePageLeft, onLeft: onPageLeft, onRestored: onPageRestored } : undefined;
+  const options = { host, lifecycle, durability, isEncrypted: encryptionKey !== undefined, isVirtual, reservedBytes };
   const args = [format, storage, name, engine, found, options, notify] as const;
   if (!(adapter instanceof IndexedDbStorage || adapter instanceof OpfsStorage)) return new Persistence(...args);
   void adapter.siteData.emptied.then(() => notify({ state: 'failing', reason: 'emptied', error: emptiedError(name) }));

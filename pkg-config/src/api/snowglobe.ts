@@ -5,6 +5,7 @@ import { type Clock, idleClock, isVirtual } from '../base/clock.js';
 import { binaryBytes } from '../base/codec/binary.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
+import { preferWholeModule } from '../base/module-files.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../base/types/api.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { ArchiveSource } from '../database/archive/local-restore.js';
@@ -27,19 +28,11 @@ import type { TableTypes, TypedDocumentClient } from '../database/client/typed-c
 import type { Backend } from '../database/engine/backend.js';
 import type { Controls } from '../database/engine/control.js';
 import { type Engine, engineModule } from '../database/engine/engine.js';
-import { preferWholeModule } from '../database/engine/module-files.js';
 import { schemaVersion } from '../database/engine/schema-version.js';
 import type { Session } from '../database/engine/session.js';
 import type { StoredEngine } from '../database/engine/stored-format.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
-import {
-  checkedKey,
-  type DatabaseOptions,
-  hasSchema,
-  type SchemaOptions,
-  type Settings,
-  settingsOf,
-} from '../database/options/options.js';
+import { checkedKey, type DatabaseOptions, hasSchema, type SchemaOptions, type Settings } from '../database/options/options.js';
 import type { StorageEventHandler } from '../database/owner/storage-events.js';
 import { type VersionChangeHandler, VersionChangeSignal } from '../database/owner/version-change.js';
 import type { EncryptionKey } from '../database/storage/encryption/encrypted-storage.js';
@@ -75,6 +68,7 @@ import {
   withSession,
 } from './open.js';
 import { Regions } from './regions.js';
+import { settingsOf } from './settings.js';
 import type { SnapshotSource } from './snapshot-reader.js';
 import { stalledJobWatcher } from './stalled-jobs.js';
 import type { DatabaseStatus } from './status/types.js';
@@ -153,7 +147,7 @@ export class Snowglobe {
           metrics: new Metrics(backend),
         });
     ({ cluster: this.cluster, faults: this.faults, metrics: this.metrics } = controls);
-    this.endpoint = new HttpEndpoint(backend, settings.readTimeoutMs);
+    this.endpoint = new HttpEndpoint(backend, settings);
     this.json = jsonCaller(backend);
     this.positions = new Positions(backend);
     this.streams = new Streams(backend, this.json, this.positions, shards?.checkMethod, opened.mutex);
@@ -272,7 +266,7 @@ export class Snowglobe {
       const fork = (around: Around, clock: Clock) => memberOf(database.forkForTests(around, clock));
       return { name: settings.region, database, session, endpoint, fork };
     };
-    const joined = await openRegions(regions, options, opener, (local, settings, clock) => {
+    const joined = await openRegions(regions, options, { ...opener, settingsOf }, (local, settings, clock) => {
       const database = new Snowglobe(withSession(local, settings, clock), settings);
       opener.register(settings, database.handle);
       return memberOf(database);

@@ -77,7 +77,7 @@ test("a document client's options that would do nothing are refused by name", as
 });
 
 test('a function that provides no module is told what is due', async () => {
-  const { providedModule, provideModule } = await load('database/engine/module-source.js');
+  const { providedModule, provideModule } = await load('base/module-source.js');
   for (const nothing of [undefined, null, 5]) {
     provideModule(async () => nothing);
     await assert.rejects(providedModule(), {
@@ -92,7 +92,7 @@ test('what is made in another way than it was tried says in which', async () => 
   const { DirectoryStorage } = await load('hosts/directory/directory.js');
   const { DurableObjectStorage } = await load('hosts/durable-object/durable-object.js');
   const { DenoKvStorage } = await load('hosts/object-stores/deno-kv.js');
-  const { provideModule } = await load('database/engine/module-source.js');
+  const { provideModule } = await load('base/module-source.js');
   for (const [make, message] of [
     [() => new DocumentClient({ region: 'eu-west-1' }), 'Create a document client with `db.documentClient()`'],
     [() => new DocumentClient(), 'Create a document client with `db.documentClient()`'],

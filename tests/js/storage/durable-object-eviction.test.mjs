@@ -12,7 +12,7 @@ const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
 const { registry } = await load('hosts/durable-object/registry.js');
 const { GuardedStorage } = await load('hosts/durable-object/guarded-storage.js');
 const { Lease, Workload } = await load('hosts/durable-object/lease.js');
-const { settingsOf } = await load('database/options/options.js');
+const { settingsOf } = await load('api/settings.js');
 const { engineModule } = await load('database/engine/engine.js');
 const { TableName } = ID_TABLE;
 

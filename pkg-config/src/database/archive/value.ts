@@ -2,8 +2,8 @@
 // docs/internals/archive.md has the format.
 
 import { joined } from '../../base/bytes.js';
+import { derivedCipher, randomBytes, TAG_BYTES } from '../../base/cipher.js';
 import { StorageError } from '../../base/storage-error.js';
-import { derivedCipher, randomBytes, TAG_BYTES } from '../storage/encryption/cipher.js';
 import type { ArchiveBucket } from './bucket.js';
 import { checksumOf, viewOf } from './checksum.js';
 import { archiveDamage } from './errors.js';

@@ -10,6 +10,7 @@ import { AbortError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import type { Backend, EncodedResponse, RequestChannel, ResponseReader } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
+import type { Settings } from '../options/options.js';
 import { type AbortSignalLike, onAbort } from './caller.js';
 import { isReadinessCheck, isReady, readinessResponse } from './readiness.js';
 
@@ -157,7 +158,7 @@ export class HttpEndpoint {
 
   constructor(
     private readonly backend: Backend,
-    private readonly timeoutMs = Number.POSITIVE_INFINITY,
+    private readonly settings: Settings,
   ) {
     this.channel = new HttpChannel(backend, () => backend.clock.callersNow());
   }
@@ -187,7 +188,7 @@ export class HttpEndpoint {
   /** Executes one request. @throws DatabaseClosedError, EngineFailedError, AbortError */
   exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
     if (!isPageBuild && isReadinessCheck(request) && request.check === undefined)
-      return isReady(this.backend, this.timeoutMs).then(readinessResponse);
+      return isReady(this.backend, this.settings).then(readinessResponse);
     return this.channel.exchange(request, signal);
   }
 }

@@ -1,7 +1,7 @@
 // `GET /ready`: whether a database's storage works. The route needs no key, so it shows no cause, and its storage calls are rate-limited.
 import { deadlineTimer, elapsedMs } from '../../base/host-timers.js';
-import { isWorkerd } from '../../base/workerd.js';
 import type { Backend } from '../engine/backend.js';
+import type { Settings } from '../options/options.js';
 
 export const readinessPath = '/ready';
 
@@ -27,11 +27,11 @@ export async function jointReadiness(responses: readonly Promise<{ readonly stat
 }
 
 /** It probes the storage, because a load balancer sends no other requests to an instance that is not ready. */
-export async function isReady(backend: Backend, timeoutMs: number): Promise<boolean> {
+export async function isReady(backend: Backend, { readTimeoutMs: timeoutMs, host }: Settings): Promise<boolean> {
   try {
     backend.check();
     // A Worker cancels the I/O of a request that has responded.
-    await probe(backend, isWorkerd ? timeoutMs : PROBE_WAIT_MS);
+    await probe(backend, host.isRequestScoped ? timeoutMs : PROBE_WAIT_MS);
     backend.check();
     backend.checkOwner();
   } catch {

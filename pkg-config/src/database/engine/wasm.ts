@@ -5,9 +5,9 @@
 
 import { ModuleLoadError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
+import { moduleAt } from '../../base/module-files.js';
+import { type ModuleSource, providedModule, SplitModule } from '../../base/module-source.js';
 import { createGlue } from './glue.js';
-import { moduleAt } from './module-files.js';
-import { type ModuleSource, providedModule, SplitModule } from './module-source.js';
 
 /** The functions and classes that the wasm module exports. */
 export type Glue = ReturnType<typeof createGlue>;

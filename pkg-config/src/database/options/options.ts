@@ -6,10 +6,10 @@ import { type ClockOption, clockStart, isClock, isVirtual } from '../../base/clo
 import { binaryBytes } from '../../base/codec/binary.js';
 import { isCore } from '../../base/edition.js';
 import { missingFeature } from '../../base/missing-feature.js';
-import { ISOLATE_BYTES, isWorkerd } from '../../base/workerd.js';
 import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { type BucketsOption, isBucket } from '../storage/bucket.js';
 import type { EncryptionKey, MasterKey } from '../storage/encryption/encrypted-storage.js';
+import type { Host } from './host.js';
 
 /** The simulated network between replicas. By default it has no latency and no loss. */
 export interface NetworkOptions {
@@ -203,6 +203,7 @@ export interface SchemaOptions<Database> {
 
 /** Validated options with all defaults applied. */
 export interface Settings {
+  readonly host: Host;
   readonly name: string;
   readonly storage: StorageOption;
   readonly durability: 'strict' | 'relaxed';
@@ -291,7 +292,7 @@ const HISTORY_DAYS_MAX = 35;
  *
  * @throws TypeError with the option's name, its value and what is expected
  */
-export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {}, mayBeReadOnly = false): Settings {
+export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<never> = {}, mayBeReadOnly = false): Settings {
   expect(isRecord(options), 'options', options, 'an object');
   const replica: ReplicaSettings | undefined = Reflect.get(options, Symbol.for('snowglobe.replica'));
   rejectUnknown('option', options, [...OPTION_NAMES, ...(replica?.optionNames ?? [])]);
@@ -332,6 +333,7 @@ export function settingsOf(options: DatabaseOptions & SchemaOptions<never> = {},
   expect(typeof persistentStorage === 'boolean', 'persistentStorage', persistentStorage, 'true or false');
   const [encryptionKey, ...previousKeys] = checkedKeys(options.encryptionKey);
   return {
+    host,
     name,
     storage,
     durability,
@@ -396,8 +398,8 @@ export function engineOptions(settings: Settings): object {
 
 const CACHE_BYTES = 32 * 1024 * 1024;
 
-export const memoryLimitOf = ({ memoryLimitBytes }: Settings): number =>
-  memoryLimitBytes ?? (isWorkerd ? ISOLATE_BYTES : MEMORY_BYTES_MAX);
+export const memoryLimitOf = ({ memoryLimitBytes, host }: Settings): number =>
+  memoryLimitBytes ?? host.memoryBytes ?? MEMORY_BYTES_MAX;
 
 /** The options for an engine that is stored. A virtual clock advances synchronously, so its database cannot wait for blocks by default. */
 export function storedEngineOptions(settings: Settings): { cacheBytes: number; compresses: boolean } {
@@ -445,7 +447,7 @@ function ownArchiveOf({ archive, readOnly }: DatabaseOptions, storage: StorageOp
 
 const ARCHIVE_DAYS_MAX = 3_650;
 
-/** @throws TypeError as {@link settingsOf} does */
+/** @throws TypeError as {@link settingsOn} does */
 export function archiveOf(archive: ArchiveOptions): ArchiveSettings {
   // An object in place of an adapter may have credentials.
   const shown = (value: unknown) => (isRecord(value) ? '(hidden)' : value);
@@ -584,7 +586,7 @@ function checkThresholds(thresholds: ThresholdOptions): void {
   }
 }
 
-/** @throws TypeError as {@link settingsOf} does */
+/** @throws TypeError as {@link settingsOn} does */
 export function checkNetwork(network: NetworkOptions): void {
   expect(isRecord(network), 'cluster.network', network, 'an object');
   rejectUnknown('cluster.network option', network, ['latencyMs', 'loss', 'reorder']);

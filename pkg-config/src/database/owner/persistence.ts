@@ -5,11 +5,9 @@ import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { isCore, isPageBuild } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../../base/host-timers.js';
-import { hasTimers, nextTurn } from '../../base/next-turn.js';
-import { beforePageLeft, isPage } from '../../base/page-lifecycle.js';
+import { nextTurn } from '../../base/next-turn.js';
 import { StorageError } from '../../base/storage-error.js';
 import { hasSlices, isUnlimited } from '../../base/time-slice.js';
-import { isWorkerd } from '../../base/workerd.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
 import type { ResponseKind } from '../engine/session-persistence.js';
@@ -22,6 +20,7 @@ import {
   type StoredFormat,
   Wait,
 } from '../engine/stored-format.js';
+import type { Host } from '../options/host.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { lockOf, type RevocableLock } from '../storage/revocable-lock.js';
 import { Driver, messageOf, reasonOf } from './driver.js';
@@ -30,7 +29,7 @@ import { OwnerLog } from './owner-log.js';
 import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';
 import { StorageHealth } from './storage-health.js';
-import { UnloadWatcher } from './unload.js';
+import { type Lifecycle, UnloadWatcher } from './unload.js';
 
 /** When a response is sent: once what it shows is stored, or immediately. */
 export type Durability = 'strict' | 'relaxed';
@@ -55,6 +54,9 @@ const CLEANUP_SLICE = 4;
 const CLEANUP_PAUSE_MS = 1_000;
 
 interface PersistenceOptions {
+  readonly host: Host;
+  /** Set on a thread with a user interface. */
+  readonly lifecycle: Lifecycle | undefined;
   readonly durability: Durability;
   readonly isEncrypted: boolean;
   /** Whether the clock is virtual. */
@@ -86,6 +88,7 @@ export class Persistence<Engine extends StoredEngine> {
   /** If set, a failed write is retried by a later request instead of a timer. */
   retriesOnDemand = false;
 
+  readonly #host: Host;
   readonly #storage: StorageAdapter;
   readonly #engine: Engine;
   readonly #log: OwnerLog;
@@ -133,14 +136,15 @@ export class Persistence<Engine extends StoredEngine> {
     database: string,
     engine: Engine,
     found: Opened,
-    { durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
+    { host, lifecycle, durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
     tell: (event: StorageEvent) => void,
   ) {
+    this.#host = host;
     this.#storage = storage;
     this.#engine = engine;
     this.#health = new StorageHealth(tell);
     this.#isStrict = durability === 'strict';
-    if (hasSlices && isPage() && !isVirtual) this.#slices = new SliceQueue();
+    if (hasSlices && lifecycle && !isVirtual) this.#slices = new SliceQueue();
     this.#isInDoubt = found.term > found.writtenTerm && found.group > 0;
     this.damagedCheckpoints = found.refused;
     this.#lock = lockOf(storage);
@@ -162,7 +166,7 @@ export class Persistence<Engine extends StoredEngine> {
       epoch: fencing.term,
       isStrict: this.#isStrict,
       isEncrypted,
-      hasTimers,
+      hasTimers: host.hasTimers,
       partBytes: segments.partBytes,
       generation: checkpoint?.generation,
       rootBatch: checkpoint?.group ?? 0,
@@ -179,10 +183,10 @@ export class Persistence<Engine extends StoredEngine> {
       onProgress: () => this.wake(),
       onFailure: (cause) => this.onTrap(cause),
     });
-    this.#unload = new UnloadWatcher(() => void this.#driver.request('unload'));
+    this.#unload = new UnloadWatcher(lifecycle, () => void this.#driver.request('unload'));
     this.#listeners = [
       this.#lock?.onLost((error) => this.#driver.fail(error)),
-      this.#isStrict ? undefined : beforePageLeft(() => this.#commitBeforeLeaving()),
+      this.#isStrict ? undefined : lifecycle?.beforeLeft(() => this.#commitBeforeLeaving()),
     ];
   }
 
@@ -327,7 +331,7 @@ export class Persistence<Engine extends StoredEngine> {
     if (isDue && this.#outage === undefined && this.#closing === undefined && Date.now() >= this.#cleanupResumesAt) {
       const end = (): void => {
         this.#cleaning = undefined;
-        if (isWorkerd && this.#isCompactionUnfinished) this.#cleanupResumesAt = Date.now() + CLEANUP_PAUSE_MS;
+        if (this.#host.isRequestScoped && this.#isCompactionUnfinished) this.#cleanupResumesAt = Date.now() + CLEANUP_PAUSE_MS;
         if (this.#awaitsBackfill && !this.#driver.use((engine) => engine.isBackfilling())) void this.cleanUp();
       };
       if (this.#cleaning === undefined) this.#awaitsBackfill = this.#engine.isBackfilling();
@@ -340,7 +344,7 @@ export class Persistence<Engine extends StoredEngine> {
   /** Repeats a job until it leaves no merges, but at most `closingRounds` times once the database is closing. */
   #merge(job: 'compact' | 'cleanup', closingRounds: number): Promise<void> {
     let roundsLeft = closingRounds;
-    let sliceLeft = isWorkerd && job === 'cleanup' ? CLEANUP_SLICE : Number.POSITIVE_INFINITY;
+    let sliceLeft = this.#host.isRequestScoped && job === 'cleanup' ? CLEANUP_SLICE : Number.POSITIVE_INFINITY;
     const mayContinue = (): boolean => (this.#closing === undefined ? sliceLeft-- : roundsLeft--) > 0;
     const compacted = this.#compacted.then(async () => {
       if (!mayContinue()) return this.#driver.whenDone() ?? failed(new DatabaseClosedError());
@@ -423,7 +427,7 @@ export class Persistence<Engine extends StoredEngine> {
   }
 
   #watch(): void {
-    if (this.#watchTimer !== undefined || !hasTimers || this.retriesOnDemand || this.#closing !== undefined) return;
+    if (this.#watchTimer !== undefined || !this.#host.hasTimers || this.retriesOnDemand || this.#closing !== undefined) return;
     if (this.#probeMs === undefined && Number.isNaN(this.cleanupDue)) return;
     // The timer must not keep a database that is never closed in memory.
     this.#watchTimer = backgroundTimeout(Persistence.#onWatch.bind(undefined, new WeakRef(this)), this.#probeMs ?? WATCH_MS);

@@ -1,6 +1,7 @@
 // Tells when to store the last changes of a page that unloads, and so runs no further task.
 
-import { onPageLeft, onPageRestored } from '../../base/page-lifecycle.js';
+/** The events of a host that may unload the application. Each returns the function that removes its listener. */
+export type Lifecycle = Readonly<Record<'beforeLeft' | 'onLeft' | 'onRestored', (listener: () => void) => () => void>>;
 
 /** Each write repeats the earlier ones, so it starts only after this many microtasks without a change. */
 const QUIET_MICROTASKS = 64;
@@ -12,7 +13,10 @@ export class UnloadWatcher {
   readonly #listeners: readonly (() => void)[];
 
   /** Calls `store` at `pagehide`, and again if the application's own handlers change the database afterwards. */
-  constructor(private readonly store: () => void) {
+  constructor(
+    lifecycle: Lifecycle | undefined,
+    private readonly store: () => void,
+  ) {
     const unload = (): void => {
       this.#isUnloaded = true;
       store();
@@ -20,7 +24,7 @@ export class UnloadWatcher {
     const restore = (): void => {
       this.#isUnloaded = false;
     };
-    this.#listeners = [onPageLeft(unload), onPageRestored(restore)];
+    this.#listeners = lifecycle ? [lifecycle.onLeft(unload), lifecycle.onRestored(restore)] : [];
   }
 
   get isUnloaded(): boolean {

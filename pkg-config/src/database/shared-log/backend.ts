@@ -3,7 +3,6 @@ import { deferred } from '../../base/deferred.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
-import { isWorkerd } from '../../base/workerd.js';
 import { copyOf, type DatabaseState, type StorageState, type Subscriber } from '../engine/backend.js';
 import type { ControlName } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
@@ -88,7 +87,7 @@ export class SharedBackend extends SwitchingBackend {
     this.#backlog = new Backlog(settings);
     engines.clock = this.clock;
     this.#rounds = new Rounds(store, engines, this.#tasks(), settings.staleMs);
-    if (isWorkerd) {
+    if (this.settings.host.isRequestScoped) {
       // A timer would fire in a request that is not the working one. Every request processes what is due.
       this.clock.onIdleDeadline = () => {};
       this.#driver = new RequestDriver();
@@ -397,7 +396,7 @@ export class SharedBackend extends SwitchingBackend {
   /** Waits for the first step of a cleanup that is due at the opening. A host may freeze every instance after its first response. */
   async catchUp(): Promise<void> {
     const { upkeep, isHealthy } = this.#rounds;
-    if (isHealthy && !isWorkerd) upkeep.cleanUp();
+    if (isHealthy && !this.settings.host.isRequestScoped) upkeep.cleanUp();
     await upkeep.running;
   }
 

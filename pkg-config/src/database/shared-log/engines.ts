@@ -3,12 +3,12 @@
 
 import type { Clock } from '../../base/clock.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
-import { hasTimers } from '../../base/next-turn.js';
 import { StorageError } from '../../base/storage-error.js';
 import { backfilled } from '../engine/backfilled.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
 import { Loader, loaders, type SegmentSource } from '../engine/loader.js';
 import type { Location, StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import type { Host } from '../options/host.js';
 import { type Settings, storedEngineOptions } from '../options/options.js';
 import type { Driver } from '../owner/driver.js';
 import { checked, warnOfFallback } from '../owner/recovery.js';
@@ -27,6 +27,7 @@ export const GROUP_TERM = 1;
 
 /** A shared database's storage, and what reads it. */
 export interface SharedStore {
+  readonly host: Host;
   readonly module: EngineModule;
   readonly format: StoredFormat<Engine & StoredEngine>;
   readonly storage: SharedStorage;
@@ -200,7 +201,7 @@ export class EngineFactory {
       epoch,
       isStrict: true,
       isEncrypted,
-      hasTimers,
+      hasTimers: this.store.host.hasTimers,
       partBytes: new Segments(storage, database).partBytes,
       generation: origin === undefined ? generation : undefined,
       rootBatch: group - groups.length,

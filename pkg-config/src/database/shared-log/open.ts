@@ -1,7 +1,6 @@
 // Opens a database that any number of instances read and write, in a storage with conditional writes.
 
 import { StorageError, storageError } from '../../base/storage-error.js';
-import { isWorkerd } from '../../base/workerd.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import type { Settings } from '../options/options.js';
@@ -152,6 +151,7 @@ export async function openShared(
     const conversion = new Conversion(format, storage, database, anchor, surveyed?.empty.keys);
     const log = new SharedLog(storage, plain, database, anchor, conversion);
     const store = {
+      host: settings.host,
       module,
       format,
       storage,
@@ -179,7 +179,7 @@ export async function openShared(
       get isUpgradeInterrupted() {
         return shared.isDisplaced;
       },
-      isCloseCancellable: isWorkerd,
+      isCloseCancellable: settings.host.isRequestScoped,
       onRewind(listener: () => void): void {
         shared.onRewind = listener;
       },

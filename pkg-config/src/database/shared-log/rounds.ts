@@ -5,7 +5,6 @@ import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
-import { isWorkerd } from '../../base/workerd.js';
 import type { StorageState } from '../engine/backend.js';
 import type { Session } from '../engine/session.js';
 import type { ResponseKind, SessionPersistence } from '../engine/session-persistence.js';
@@ -174,7 +173,7 @@ export class Rounds {
     previous?.release();
     this.tasks.session.onChange(() => this.#onChange?.(), false);
     // On workerd, only the working request may start to read blocks.
-    if (!isWorkerd || previous !== undefined) this.tasks.session.tickInBackground();
+    if (!this.store.host.isRequestScoped || previous !== undefined) this.tasks.session.tickInBackground();
     if (hadChanges) this.tasks.rewind();
   }
 
@@ -256,7 +255,7 @@ export class Rounds {
     // An outdated engine may have failed to read segments that are deleted.
     if (isStored && !needsCheck && this.#isCurrent) return undefined;
     this.#needsCheck ||= needsCheck;
-    this.#next ??= isWorkerd ? portableDeferred() : deferred();
+    this.#next ??= this.store.host.isRequestScoped ? portableDeferred() : deferred();
     this.wake();
     return this.#next.promise;
   }
@@ -278,7 +277,7 @@ export class Rounds {
 
   /** To be called when there may be work. On workerd, {@link drive} does it. */
   wake(): void {
-    if (!isWorkerd) this.#working ??= this.#work();
+    if (!this.store.host.isRequestScoped) this.#working ??= this.#work();
   }
 
   /** To be called when a task is aborted: a round may be waiting for it. */
@@ -293,7 +292,7 @@ export class Rounds {
 
   /** Waits for the session. On workerd, another request may have left rounds to load, and cannot resolve a promise of this one. */
   async #changed(): Promise<void> {
-    if (isWorkerd) {
+    if (this.store.host.isRequestScoped) {
       this.tasks.session.loadBlocks();
       return delay(1);
     }
@@ -376,7 +375,9 @@ export class Rounds {
       if (isConfirmed && isCommit && hadChanges && !this.#isStopped) this.upkeep.noteWrite();
       // No other round may run meanwhile: a new engine would execute the committed writes again. On workerd, `drive` waits.
       const checkpoint =
-        isConfirmed && isCommit && !isWorkerd && !this.#isStopped ? committer.awaitedCheckpoint(loaded) : undefined;
+        isConfirmed && isCommit && !this.store.host.isRequestScoped && !this.#isStopped
+          ? committer.awaitedCheckpoint(loaded)
+          : undefined;
       if (checkpoint !== undefined) await checkpoint;
       if (isConfirmed) return round?.resolve();
       await this.#reload();
@@ -446,7 +447,8 @@ export class Rounds {
     this.#savedAt = elapsedMs();
     this.#recovered();
     // TTL sweeps may have paused for this commit. On workerd, requests continue them.
-    if (!isWorkerd && !this.#isStopped && this.#loaded.engine.hasPostponed()) this.#persistence.onSettled();
+    if (!this.store.host.isRequestScoped && !this.#isStopped && this.#loaded.engine.hasPostponed())
+      this.#persistence.onSettled();
   }
 
   /** Ends a write outage if the storage works again. The failed changes are discarded, so no commit is left that would show that. */
@@ -474,7 +476,7 @@ export class Rounds {
   #backOff(error: unknown): void {
     this.#failedAt = elapsedMs();
     this.committer.failRequests(error);
-    if (!isWorkerd) this.#scheduleRetry();
+    if (!this.store.host.isRequestScoped) this.#scheduleRetry();
   }
 
   #scheduleRetry(): void {
@@ -580,7 +582,7 @@ export class Rounds {
     this.#onChange?.();
     await this.#working;
     // On workerd, it may be that of a cancelled request.
-    if (!isWorkerd) await Promise.all([this.committer.running, this.upkeep.running]);
+    if (!this.store.host.isRequestScoped) await Promise.all([this.committer.running, this.upkeep.running]);
   }
 
   /** Frees the engine, after {@link stop}. */

@@ -1,7 +1,6 @@
 // Runs the maintenance that no caller has requested, one job at a time: the cleanup that is due, and the recovery of a full store.
 import { backgroundTimeout, clearHostTimeout, delay, elapsedMs } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
-import { isWorkerd } from '../../base/workerd.js';
 import type { Step, StepOutcome } from './committer.js';
 import { Compaction } from './compaction.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
@@ -42,7 +41,7 @@ export class Upkeep {
   /** Writes wait while this is set. */
   isRecovering = false;
   #compaction: Compaction | undefined;
-  #coldUntil = isWorkerd ? elapsedMs() + WORKER_COLD_MS : 0;
+  #coldUntil: number;
   #pausedUntil = 0;
   #timer: ReturnType<typeof backgroundTimeout> | undefined;
   /** The state after the last recovery, if that has failed. The times are those of the first rejection. */
@@ -52,13 +51,15 @@ export class Upkeep {
   constructor(
     private readonly store: SharedStore,
     private readonly host: UpkeepHost,
-  ) {}
+  ) {
+    this.#coldUntil = store.host.isRequestScoped ? elapsedMs() + WORKER_COLD_MS : 0;
+  }
 
   /** Starts the next step of a cleanup, if one is due. */
   cleanUp(): void {
     const loaded = this.host.loaded();
     if (this.running !== undefined || (this.#compaction === undefined && Number.isNaN(loaded.engine.cleanupDue()))) return;
-    if (!isWorkerd) {
+    if (!this.store.host.isRequestScoped) {
       this.#timer ??= backgroundTimeout(() => {
         this.#timer = undefined;
         this.host.tick();
@@ -82,7 +83,8 @@ export class Upkeep {
   async #step(): Promise<void> {
     const [{ status }] = await Promise.allSettled([this.#compaction!.step(this.host.run)]);
     if (status === 'rejected' || this.#compaction!.isDone) this.#compaction = undefined;
-    this.#pausedUntil = elapsedMs() + (status === 'rejected' ? CHECK_MS : isWorkerd ? WORKER_PAUSE_MS : 0);
+    this.#pausedUntil =
+      elapsedMs() + (status === 'rejected' ? CHECK_MS : this.store.host.isRequestScoped ? WORKER_PAUSE_MS : 0);
   }
 
   /** To be called when changes have been committed. */

@@ -2,7 +2,6 @@
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
-import { isWorkerd } from '../../base/workerd.js';
 import type { StorageAdapter } from './adapter.js';
 import { rangeReader } from './values.js';
 
@@ -17,13 +16,19 @@ export class ReadDeadline {
   readonly #inFlight = new Set<(error: Error) => void>();
   #isClosed = false;
 
-  constructor(private readonly settings: { readonly name: string; readonly readTimeoutMs: number }) {}
+  constructor(
+    private readonly settings: {
+      readonly name: string;
+      readonly readTimeoutMs: number;
+      readonly host: { readonly isRequestScoped: boolean };
+    },
+  ) {}
 
   /** Each read has its own timer: it keeps the process alive, and in a Worker it belongs to the same request as the read. */
   run<Result>(key: string, start: () => Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new DatabaseClosedError();
-      const { name, readTimeoutMs } = this.settings;
+      const { name, readTimeoutMs, host } = this.settings;
       const ms = key === `${name}/` ? readTimeoutMs * FULL_LISTING_TIMEOUTS : readTimeoutMs;
       const read: Promise<Result> & { [abortRead]?(): void } = Promise.resolve(start());
       const end = (): void => {
@@ -37,7 +42,7 @@ export class ReadDeadline {
       };
       const cancelTimer = deadlineTimer(() => abort(timeoutError(key, ms)), ms);
       // A Worker request cannot clear another's timer, and a cancelled one would never remove its entry.
-      if (!isWorkerd) this.#inFlight.add(abort);
+      if (!host.isRequestScoped) this.#inFlight.add(abort);
       read.then(end, end);
       read.then(resolve, reject);
     });

@@ -6,13 +6,7 @@ import { answerFetch, type HttpEndpoint, signedRegion } from '../../database/cli
 import { isReadinessCheck, jointReadiness } from '../../database/client/readiness.js';
 import type { Session } from '../../database/engine/session.js';
 import type { Around, RegionLinks } from '../../database/engine/test-hook.js';
-import {
-  type DatabaseOptions,
-  rejectSchema,
-  type Settings,
-  type StorageOption,
-  settingsOf,
-} from '../../database/options/options.js';
+import { type DatabaseOptions, rejectSchema, type Settings, type StorageOption } from '../../database/options/options.js';
 import type { LocalDatabase } from '../../database/owner/local-database.js';
 import type { EncryptedStorage } from '../../database/storage/encryption/encrypted-storage.js';
 import { JointClock } from './joint-clock.js';
@@ -26,6 +20,7 @@ interface Closable {
 
 /** The functions that open stored databases. */
 interface Opener {
+  settingsOf(options: DatabaseOptions | undefined): Settings;
   openAlone(settings: Settings): Promise<LocalDatabase>;
   openTogether(storage: StorageOption, open: (storage: StorageOption) => Promise<void>): Promise<void>;
 }
@@ -48,7 +43,7 @@ export interface Member<Database> {
 export async function openRegions<Database extends Closable>(
   regions: readonly string[],
   options: DatabaseOptions,
-  { openAlone, openTogether }: Opener,
+  { settingsOf, openAlone, openTogether }: Opener,
   join: (local: LocalDatabase, settings: Settings, clock: Clock) => Member<Database>,
 ): Promise<JoinedRegions<Database>> {
   const isList = Array.isArray(regions) && regions.length > 0 && regions.every((name) => typeof name === 'string');

@@ -1,6 +1,7 @@
 // Hosts a database in a Durable Object: it connects the database with the object's RPC method, alarm, stream handler and sockets.
 
 import { type LazyModules, lazyModule } from '../../api/lazy-modules.js';
+import { settingsOf } from '../../api/settings.js';
 import { Snowglobe } from '../../api/snowglobe.js';
 import { expect, isRecord } from '../../base/checks.js';
 import { isVirtual, makeClock } from '../../base/clock.js';
@@ -12,7 +13,7 @@ import { isReady } from '../../database/client/readiness.js';
 import type { ResponseReader } from '../../database/engine/backend.js';
 import { blockingJob } from '../../database/engine/restore-state.js';
 import { Session } from '../../database/engine/session.js';
-import { type DatabaseOptions, rejectSchema, type Settings, settingsOf } from '../../database/options/options.js';
+import { type DatabaseOptions, rejectSchema, type Settings } from '../../database/options/options.js';
 import type { StoredDatabase } from '../../database/owner/local-database.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import type { StreamHandler, SubscribeOptions } from '../../database/streams/streams.js';
@@ -401,9 +402,7 @@ export class ObjectHost {
   async #isReady(): Promise<boolean> {
     if (this.#state === 'destroyed') return true;
     const { backend } = this.instance.database;
-    return (
-      (await isReady(backend, this.#settings.readTimeoutMs)) && !(backend.session?.isOpen && backend.session.use(blockingJob))
-    );
+    return (await isReady(backend, this.#settings)) && !(backend.session?.isOpen && backend.session.use(blockingJob));
   }
 
   #nextTime(): number | undefined {

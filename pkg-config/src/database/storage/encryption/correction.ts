@@ -1,6 +1,7 @@
 // Corrects one flipped bit in an encrypted value, for salvage. Only a value that passes authentication counts as corrected.
+
+import { type Cipher, TAG_BYTES } from '../../../base/cipher.js';
 import { correctByTrial, withFlippedBit } from '../../../base/flipped-bit.js';
-import { type Cipher, TAG_BYTES } from './cipher.js';
 import { FRAME_HEAD_BYTES, frameBytes, hasHead, nonceOf, openFrame } from './frames.js';
 import { HEADER_BYTES, isEncrypted, Kind, kindOf, SALT_BYTES } from './header.js';
 

@@ -8,13 +8,13 @@
 // Each session derives its own key from the data key and a random salt. So a nonce is never reused with one key, even if a copied
 // folder is opened twice. The name of a value is associated data, so swapped values are detected.
 import { joined } from '../../../base/bytes.js';
+import { type Cipher, type CryptoKey, derivedCipher, randomBytes, TAG_BYTES } from '../../../base/cipher.js';
 import { isCore } from '../../../base/edition.js';
 import { StorageError } from '../../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../adapter.js';
 import { ballotPrefix, cipherKey } from '../keys.js';
 import { lockOf, type RevocableLock, revocableLock } from '../revocable-lock.js';
 import { getValue, type JournalStorage } from '../values.js';
-import { type Cipher, type CryptoKey, derivedCipher, randomBytes, TAG_BYTES } from './cipher.js';
 import * as correction from './correction.js';
 import { FRAME_HEAD_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
 import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, SALT_BYTES, startsValue } from './header.js';

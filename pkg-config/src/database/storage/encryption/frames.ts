@@ -9,7 +9,7 @@
 // zeros follow the last frame, torn or not.
 import { joined } from '../../../base/bytes.js';
 import { crc32 } from '../../../base/checksum.js';
-import { type Cipher, TAG_BYTES } from './cipher.js';
+import { type Cipher, TAG_BYTES } from '../../../base/cipher.js';
 
 export const NONCE_BYTES = 12;
 const CHECKED_BYTES = 12;

@@ -1,10 +1,11 @@
 // Creates, finds and rotates the wrapped data key of a database. See "The data key" in docs/internals/storage-format.md.
+
+import { KEY_BYTES, randomBytes } from '../../../base/cipher.js';
 import { StorageError } from '../../../base/storage-error.js';
 import type { StorageAdapter } from '../adapter.js';
 import { ballotPrefix, cipherKey, deletedTerm, nextCipherKey, partKey, termPrefix } from '../keys.js';
 import { deleteKeys, getValue, storedKeys } from '../values.js';
 import { Ballots } from './ballots.js';
-import { KEY_BYTES, randomBytes } from './cipher.js';
 import { isEncrypted } from './header.js';
 import { type KeyVersion, KeyVersions } from './key-versions.js';
 import {

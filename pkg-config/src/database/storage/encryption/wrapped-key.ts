@@ -1,7 +1,7 @@
 // The stored form of a data key: `header isWhole:u8 nonce:12 sealed`.
 import { joined } from '../../../base/bytes.js';
+import { type CryptoKey, cipherOf, KEY_BYTES, randomBytes, TAG_BYTES } from '../../../base/cipher.js';
 import { correctByTrial } from '../../../base/flipped-bit.js';
-import { type CryptoKey, cipherOf, KEY_BYTES, randomBytes, TAG_BYTES } from './cipher.js';
 import { NONCE_BYTES } from './frames.js';
 import { HEADER_BYTES, headerOf, isEncrypted, Kind, kindOf } from './header.js';
 

@@ -2,10 +2,10 @@
 // runners that simulate a DOM run the browser entry in Node. Errors are thrown when the first database is opened, never while
 // the package is imported.
 
-import { isCore, isPageBuild } from '../../base/edition.js';
-import { ModuleLoadError } from '../../base/errors.js';
-import { isNode, nodeModule } from '../../base/node-modules.js';
+import { isCore, isPageBuild } from './edition.js';
+import { ModuleLoadError } from './errors.js';
 import { provideModule, SplitModule } from './module-source.js';
+import { isNode, nodeModule } from './node-modules.js';
 
 type Address = URL | string;
 

@@ -1,5 +1,5 @@
 // AES-256-GCM of the host. `node:crypto` is ten times as fast as WebCrypto for short values.
-import { isNode, nodeModule } from '../../../base/node-modules.js';
+import { isNode, nodeModule } from './node-modules.js';
 
 /** The host's `CryptoKey`. Without the DOM types, Node's types have no global of this name. */
 export type CryptoKey = Parameters<typeof crypto.subtle.exportKey>[1];

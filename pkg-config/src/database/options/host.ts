@@ -1,0 +1,9 @@
+/** What a database knows about its host. It is passed in at the opening, so that the database never has to detect one. */
+export interface Host {
+  /** Whether I/O, timers and promises end with the request that created them, whose CPU time and calls are limited. */
+  readonly isRequestScoped: boolean;
+  /** Whether work can continue on timers, and yield to the event loop. */
+  readonly hasTimers: boolean;
+  /** The default of `memoryLimitBytes`, if the host has less memory than WebAssembly can address. */
+  readonly memoryBytes: number | undefined;
+}
