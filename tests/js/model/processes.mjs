@@ -12,10 +12,12 @@ import { fileURLToPath } from 'node:url';
 /** These save a tenth of the CPU time. */
 const FLAGS = ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc'];
 
+export const deploymentsIn = (folder) => readdirSync(new URL('deployments', folder)).map((file) => basename(file, '.mjs'));
+
 /** `folder` is a URL in the directory that has main.mjs and deployments/. */
 export function testDeployments(title, folder) {
   const main = fileURLToPath(new URL('main.mjs', folder));
-  const all = readdirSync(new URL('deployments', folder)).map((file) => basename(file, '.mjs'));
+  const all = deploymentsIn(folder);
   const selected = process.env.MODEL_DEPLOYMENT?.split(',') ?? all;
 
   describe(title, { concurrency: availableParallelism() }, () => {

@@ -30,6 +30,7 @@ export default class OwnClass extends Deployment {
   #object = new SimulatedObject(() => ({}), { build, hasSqlite: this.world.chance(0.5) || this.world.has.quotas === true });
   /** So many of the next storage calls are followed by an eviction, at random. */
   #evictions = 0;
+  #isDown = false;
 
   steps = {
     evictIdle: { weight: 6, run: evictIdleEngines },
@@ -42,6 +43,7 @@ export default class OwnClass extends Deployment {
     this.#object.fault = (operation) => {
       world.noteStorageCall(operation);
       if (world.chance(0.2) && this.#evictions-- > 0) void evictBusyEngines(world);
+      return this.#isDown ? 'error' : undefined;
     };
   }
 
@@ -53,6 +55,12 @@ export default class OwnClass extends Deployment {
   /** The model sees responses before the output gate, so a crash must keep the writes that it would have waited for. */
   crash() {
     this.#object.reset('late crash');
+  }
+
+  /** For the record of background work, which needs only the kind `'down'`. */
+  inject() {
+    this.#isDown = true;
+    return () => (this.#isDown = false);
   }
 
   /** An eviction can interrupt the last commit. */

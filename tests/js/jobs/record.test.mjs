@@ -1,0 +1,27 @@
+// Compares the background work of every model deployment with record.txt. UPDATE_RECORD=1 rewrites that file, and MODEL_DEPLOYMENT
+// selects deployments. docs/internals/model-test.md explains the format.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { deploymentsIn } from '../model/processes.mjs';
+
+const RECORD = new URL('record.txt', import.meta.url);
+const MAIN = fileURLToPath(new URL('record/main.mjs', import.meta.url));
+/** The runs are too short to gain from optimised code. */
+const FLAGS = ['--no-opt', '--liftoff-only', '--single-threaded-gc'];
+
+const { MODEL_DEPLOYMENT, UPDATE_RECORD } = process.env;
+const all = deploymentsIn(new URL('../model/', import.meta.url));
+const sections = readFileSync(RECORD, 'utf8').split(/^(?=# )/m);
+const records = new Map(all.map((name) => [name, sections.filter((text) => text.startsWith(`# ${name}:`)).join('')]));
+
+for (const name of MODEL_DEPLOYMENT?.split(',') ?? all) {
+  test(`the background work of ${name} is as recorded`, () => {
+    const actual = execFileSync(process.execPath, [...FLAGS, MAIN, name], { encoding: 'utf8' });
+    if (UPDATE_RECORD === '1') writeFileSync(RECORD, [...records.set(name, actual).values()].join(''));
+    assert.deepEqual(actual.split('\n'), records.get(name).split('\n'));
+  });
+}
