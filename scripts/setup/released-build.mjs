@@ -1,5 +1,5 @@
 // The real build of the previous release, which tests/gradual runs beside the current one. It is built once, in the cache.
-// SNOWGLOBE_RELEASED names a checkout that is already built, to use instead.
+// SNOWGLOBE_RELEASED_COMMIT selects an earlier release. SNOWGLOBE_RELEASED names a built checkout of the selected one, to use instead.
 
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -8,7 +8,13 @@ import { run } from '../lib/run.mjs';
 import { unlessDone } from '../lib/stamp.mjs';
 import { StepFailed } from '../lib/terminal.mjs';
 
-const COMMIT = '6413c3ba2f8c7bc86a112ecd4029312f83f018ed';
+/** The releases that can run beside this one, newest first. */
+const COMMITS = ['16f3d10eb51ba6084f627e1e7c84744df2393906', '6413c3ba2f8c7bc86a112ecd4029312f83f018ed'];
+
+const COMMIT = COMMITS.find((commit) => commit.startsWith(process.env.SNOWGLOBE_RELEASED_COMMIT ?? ''));
+if (COMMIT === undefined) throw new Error(`SNOWGLOBE_RELEASED_COMMIT must be one of ${COMMITS.join(', ')}, or a prefix of it`);
+
+export const releasedCommit = COMMIT.slice(0, 8);
 
 const given = process.env.SNOWGLOBE_RELEASED;
 const checkout = given ? resolve(given) : join(cache, 'released', COMMIT);
@@ -17,7 +23,7 @@ const checkout = given ? resolve(given) : join(cache, 'released', COMMIT);
 export const releasedPackage = join(checkout, 'pkg');
 
 async function build() {
-  const title = `release ${COMMIT.slice(0, 8)}`;
+  const title = `release ${releasedCommit}`;
   const [archive, target] = [join(checkout, 'sources.tar'), join(checkout, 'target')];
   rmSync(checkout, { recursive: true, force: true });
   mkdirSync(checkout, { recursive: true });

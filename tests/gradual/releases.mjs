@@ -2,13 +2,26 @@
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { releasedPackage } from '../../scripts/setup/released-build.mjs';
+import { releasedCommit, releasedPackage } from '../../scripts/setup/released-build.mjs';
 import { packageRoot } from '../support/package.mjs';
 
 export const PACKAGES = { old: releasedPackage, new: packageRoot };
 
-/** The previous release cannot read compressed data, and does not know the option. */
-export const COMPATIBLE = { old: {}, new: { compression: false } };
+const isRecent = releasedCommit !== '6413c3ba';
+
+/** What depends on the release that `old` is. */
+export const OLD_HAS = {
+  compression: isRecent,
+  replicas: isRecent,
+  archives: isRecent,
+  upgradeMarks: isRecent,
+  opfsTabs: isRecent,
+  // A defect: without a lock, such a cleanup fences the owner.
+  cleanupsByReaders: releasedCommit === '16f3d10e',
+};
+
+/** The options with which each build writes only what the other can read. */
+export const COMPATIBLE = { old: {}, new: OLD_HAS.compression ? {} : { compression: false } };
 
 /** An upgrade and a rollback. */
 export const ORDERS = [
@@ -19,6 +32,8 @@ export const ORDERS = [
 export const entryOf = (release, host) => join(PACKAGES[release], 'dist', 'entries', `${host}.js`);
 
 export const importRelease = (release) => import(pathToFileURL(entryOf(release, 'node')).href);
+
+export const importSync = (release) => import(pathToFileURL(join(PACKAGES[release], 'dist', 'sync.js')).href);
 
 /** Opens a database until the test ends. */
 export async function open(t, release, options) {

@@ -1,4 +1,4 @@
-// Each release opens what the other has stored, so a deployment can be rolled back until it enables compression.
+// Each release opens what the other has stored, so a deployment can be rolled back, unless it uses a feature that `old` lacks.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -11,7 +11,7 @@ import { openClient, startSite } from '../js/sync/support.mjs';
 import { change, ENCRYPTION_KEY, fill, OPTIONS, read, remember, rememberMore } from '../released/program.mjs';
 import { ids, NOTES, put } from '../support/life-cycle.mjs';
 import { CrashingStorage } from '../support/storage.mjs';
-import { importRelease, ORDERS, open } from './releases.mjs';
+import { importRelease, importSync, OLD_HAS, ORDERS, open } from './releases.mjs';
 
 const root = await mkdtemp(join(tmpdir(), 'snowglobe-gradual-'));
 after(() => rm(root, { recursive: true, force: true }));
@@ -58,12 +58,25 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
       });
     }
 
+    for (const [writer, reader] of OLD_HAS.replicas ? ORDERS : []) {
+      test(`${reader} pushes the outbox of a replica of ${writer}`, async (t) => {
+        const [site, storage] = [await startSite(t), newStorage()];
+        const join = async (release) => openClient(t, site, { storage, open: (await importSync(release)).openReplica });
+        const replica = await join(writer);
+        await replica.put('a');
+        await replica.db.close();
+        const { sync } = await join(reader);
+        await sync.now();
+        assert.deepEqual([await site.ids(), await sync.pending()], [['a'], []]);
+      });
+    }
+
     test('old rejects a replica, whose outbox it would bypass', async (t) => {
       const [site, storage] = [await startSite(t), newStorage()];
       const replica = await openClient(t, site, { storage });
       await replica.put('a');
       await replica.db.close();
-      await assert.rejects(open(t, 'old', { storage }), { reason: 'newer' });
+      await assert.rejects(open(t, 'old', { storage }), OLD_HAS.replicas ? /openReplica/ : { reason: 'newer' });
       assert.equal((await (await openClient(t, site, { storage })).sync.pending()).length, 1);
     });
 
@@ -75,7 +88,8 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
         throw new Error('interrupted');
       };
       await assert.rejects(open(t, 'new', { ...options, version: 2, upgrade: failing }), /interrupted/);
-      for (const version of [1, 2]) await assert.rejects(open(t, 'old', { ...options, version }), { reason: 'newer' });
+      for (const version of OLD_HAS.upgradeMarks ? [1] : [1, 2])
+        await assert.rejects(open(t, 'old', { ...options, version }), { reason: 'newer' });
 
       await (await open(t, 'new', { ...options, version: 2, upgrade: (db, from) => put(db, `from ${from}`) })).close();
       const db = await open(t, 'old', { ...options, version: 2, upgrade: () => assert.fail('it is upgraded') });
@@ -93,7 +107,7 @@ const COMPRESSED_STATES = {
 
 for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
   for (const [state, write] of Object.entries(COMPRESSED_STATES)) {
-    test(`${layout}: old rejects compressed data in ${state}, and changes nothing`, async (t) => {
+    test(`${layout}: old ${OLD_HAS.compression ? 'reads' : 'rejects'} compressed data in ${state}, and changes nothing`, async (t) => {
       const store = new Store();
       const db = await open(t, 'new', { storage: adapterOf(store), template: NOTES, compression: true });
       await write(db);
@@ -101,7 +115,9 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
       await db.close();
       for (const left of [crashed, store]) {
         const before = new Map(left.values);
-        await assert.rejects(open(t, 'old', { storage: adapterOf(left), template: NOTES }), { reason: 'newer' });
+        const opening = open(t, 'old', { storage: adapterOf(left), template: NOTES });
+        if (OLD_HAS.compression) assert.deepEqual(await ids(await opening), ['new']);
+        else await assert.rejects(opening, { reason: 'newer' });
         assert.deepEqual(left.values, before);
       }
     });
@@ -118,13 +134,18 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
 }
 
 for (const [state, write] of Object.entries(COMPRESSED_STATES)) {
-  test(`a running instance of old stops writing to a shared store with compressed data in ${state}`, async (t) => {
+  test(`a running instance of old ${OLD_HAS.compression ? 'keeps' : 'stops'} writing to a shared store with compressed data in ${state}`, async (t) => {
     const store = new Store();
     const old = await open(t, 'old', { storage: store.adapter(), template: NOTES });
     await put(old, 'before');
     await write(await open(t, 'new', { storage: store.adapter(), compression: true }));
-    await assert.rejects(put(old, 'after'), (error) => error.cause?.reason === 'newer');
-    assert.deepEqual(await ids(await open(t, 'new', { storage: store.adapter() })), ['before', 'new']);
+    if (OLD_HAS.compression) await put(old, 'after');
+    else await assert.rejects(put(old, 'after'), (error) => error.cause?.reason === 'newer');
+    assert.deepEqual(await ids(await open(t, 'new', { storage: store.adapter() })), [
+      ...(OLD_HAS.compression ? ['after'] : []),
+      'before',
+      'new',
+    ]);
   });
 }
 
@@ -137,5 +158,22 @@ for (const [writer, reader] of ORDERS) {
     const db = await (await importRelease(reader)).Snowglobe.restore(await origin.snapshot(), options);
     t.after(() => db.close());
     assert.deepEqual([await db.version(), await read(db)], [3, await read(origin)]);
+  });
+}
+
+for (const [first, second] of OLD_HAS.archives ? ORDERS : []) {
+  test(`${second} continues the archive of ${first}, and both restore it`, async (t) => {
+    const [storage, archive] = [STORAGES['a directory'](), { storage: STORAGES['a directory']() }];
+    for (const [id, release] of [first, second, first].entries()) {
+      const db = await open(t, release, { storage, archive, template: NOTES });
+      await put(db, `${id}`);
+      await db.flushArchive();
+      await db.close();
+    }
+    for (const release of [first, second]) {
+      const db = await (await importRelease(release)).Snowglobe.restore({ archive }, { storage: 'memory' });
+      t.after(() => db.close());
+      assert.deepEqual(await ids(db), [...'012'], release);
+    }
   });
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { indexedNotes } from '../support/life-cycle.mjs';
-import { COMPATIBLE, ORDERS, PACKAGES } from './releases.mjs';
+import { COMPATIBLE, OLD_HAS, ORDERS, PACKAGES } from './releases.mjs';
 
 const root = await mkdtemp(join(tmpdir(), 'snowglobe-gradual-'));
 for (const [release, path] of Object.entries(PACKAGES)) await symlink(path, join(root, release), 'junction');
@@ -144,31 +144,34 @@ inEachBrowser('tabs of two releases', (browser) => {
 
   // WebKitGTK has no OPFS.
   if (browser.name === 'WebKit') return;
-  browser.test('workers take turns on an OPFS file, and close each other for an upgrade', async (t) => {
-    const tab = await browser.open((await serveSite(t, {}, root)).address);
-    /** Runs in a page: a new worker opens the database, and increments the counter. */
-    const start = (source) =>
-      new Promise((resolve) => {
-        const code = `${source}.then(increment).then(postMessage, ({ reason, message }) => postMessage(reason ?? message))`;
-        const blob = new Blob([code.replace('import(`', `$&${location.origin}`)], { type: 'text/javascript' });
-        globalThis.workers = [new Worker(URL.createObjectURL(blob), { type: 'module' }), globalThis.workers];
-        workers[0].onmessage = ({ data }) => resolve(data);
-      });
-    const increment = (release, version) =>
-      tab.evaluate(
-        start,
-        `await (${load})(...${JSON.stringify([release, TEMPLATE, { storage: 'opfs' }])}); openAt(${version})`,
-      );
-    const [first, second] = ORDERS[0];
-    const outcomes = [];
-    for (const step of [
-      [first, 1],
-      [second, 1],
-      [second, 2],
-      [first, 2],
-      [first, 3],
-    ])
-      outcomes.push(await increment(...step));
-    assert.deepEqual(outcomes, [1, 'busy', 2, 'busy', 3]);
-  });
+  browser.test(
+    `workers ${OLD_HAS.opfsTabs ? 'share' : 'take turns on'} an OPFS file, and close each other for an upgrade`,
+    async (t) => {
+      const tab = await browser.open((await serveSite(t, {}, root)).address);
+      /** Runs in a page: a new worker opens the database, and increments the counter. */
+      const start = (source) =>
+        new Promise((resolve) => {
+          const code = `${source}.then(increment).then(postMessage, ({ reason, message }) => postMessage(reason ?? message))`;
+          const blob = new Blob([code.replace('import(`', `$&${location.origin}`)], { type: 'text/javascript' });
+          globalThis.workers = [new Worker(URL.createObjectURL(blob), { type: 'module' }), globalThis.workers];
+          workers[0].onmessage = ({ data }) => resolve(data);
+        });
+      const increment = (release, version) =>
+        tab.evaluate(
+          start,
+          `await (${load})(...${JSON.stringify([release, TEMPLATE, { storage: 'opfs' }])}); openAt(${version})`,
+        );
+      const [first, second] = ORDERS[0];
+      const outcomes = [];
+      for (const step of [
+        [first, 1],
+        [second, 1],
+        [second, 2],
+        [first, 2],
+        [first, 3],
+      ])
+        outcomes.push(await increment(...step));
+      assert.deepEqual(outcomes, OLD_HAS.opfsTabs ? [1, 2, 3, 4, 5] : [1, 'busy', 2, 'busy', 3]);
+    },
+  );
 });

@@ -57,7 +57,7 @@ export const loseResponse = (text, deliver) => deliver(text).then(offline);
  * A replica with `auto: false`. The other options go to `openReplica()`. A test controls its transport through `network`:
  * the `site`, the authenticated `user`, and `intercept(text, deliver)`. `log` has the text of each delivered exchange.
  */
-export async function openClient(t, site, { user = 'ada', partitions = [partition()], ...options } = {}) {
+export async function openClient(t, site, { user = 'ada', partitions = [partition()], open = openReplica, ...options } = {}) {
   const network = { site, user: { id: user }, intercept: undefined, log: [] };
   async function deliver(request) {
     const response = await network.site.server.handle(request, network.user);
@@ -65,7 +65,7 @@ export async function openClient(t, site, { user = 'ada', partitions = [partitio
     return response;
   }
   const transport = { send: (text) => (network.intercept ? network.intercept(text, deliver) : deliver(text)) };
-  const db = await openReplica({ storage: 'memory', template: site.template, user, auto: false, transport, ...options });
+  const db = await open({ storage: 'memory', template: site.template, user, auto: false, transport, ...options });
   t.after(() => db.close().catch(() => {}));
   for (const subscription of partitions) await db.sync.subscribe(subscription);
   return { ...tasksOf(db), sync: db.sync, network };
