@@ -4,7 +4,7 @@
 //! to run on which request tree. [`Exchange`] then makes the response of the result. Nothing here opens a socket, reads a clock
 //! or runs an operation. Requests and responses are flat trees: `{method, path, headers: {name: value}, body}` and `{status,
 //! headers, body}`. A host can add the client's address as `sourceIp`, vouch for the client (`isTrusted`), or ask for an access
-//! check instead (`check`).
+//! check instead (`check`). With DescribeEndpoints, it adds the `address` at which the request arrived.
 
 mod check;
 mod identity;
@@ -17,6 +17,7 @@ use crate::checksum::crc32;
 use crate::error::Error;
 use crate::features::Feature;
 use crate::request::policy::{Environment, Principal};
+use crate::request::respond::endpoints_at;
 use crate::request::wire::{BODY_BYTES_MAX, read_body, write_body, write_error};
 use crate::request::{Operation, Service};
 use crate::sigv4::{self, Credentials, Signed};
@@ -129,6 +130,8 @@ pub struct Exchange {
     is_silent: bool,
     /// True if the host states the checksum of the body: many have an instruction for it.
     is_summed_by_host: bool,
+    /// Replaces the response tree of DescribeEndpoints, whose regional address would direct the client to AWS.
+    endpoints: Option<Vec<u8>>,
 }
 
 /// A request, taken out of its tree.
@@ -142,6 +145,7 @@ struct Request<'a> {
     /// The host has authenticated the client, so it needs no signature.
     is_trusted: bool,
     source_ip: Option<&'a str>,
+    members: Map<'a>,
     check: Option<Map<'a>>,
 }
 
@@ -166,6 +170,7 @@ impl<'a> Request<'a> {
             is_summed_by_host: members.get(b"isSummedByHost").is_some(),
             is_trusted: members.get(b"isTrusted").is_some(),
             source_ip: members.get(b"sourceIp").and_then(as_text),
+            members,
             check: match members.get(b"check").map(|check| check.view()) {
                 None => None,
                 Some(Ok(View::M(check))) => Some(check),
@@ -176,6 +181,11 @@ impl<'a> Request<'a> {
 
     fn header(&self, name: &str) -> Option<&'a str> {
         as_text(self.headers.get(name.as_bytes())?)
+    }
+
+    #[inline(never)]
+    fn endpoints(&self) -> Option<Vec<u8>> {
+        endpoints_at(text(self.members, "address").ok()?.to_owned()).ok()
     }
 
     /// All headers: a signature may cover any of them.
@@ -232,6 +242,7 @@ impl Edge {
             is_cross_origin: request.header("origin").is_some(),
             is_silent: false,
             is_summed_by_host: request.is_summed_by_host,
+            endpoints: None,
         };
         if let Some(check) = request.check.filter(|_| Feature::Access.is_built()) {
             return Ok(match self.check(&request, check, now, &exchange) {
@@ -246,6 +257,9 @@ impl Edge {
                     let (region, account, principal) = self.place(&request);
                     let exchange = Exchange {
                         is_silent: !operation.has_output(),
+                        endpoints: (operation == Operation::DescribeEndpoints)
+                            .then(|| request.endpoints())
+                            .flatten(),
                         ..exchange
                     };
                     Routed::Call(Call {
@@ -413,6 +427,7 @@ impl Exchange {
         if self.is_silent {
             return self.empty();
         }
+        let tree = self.endpoints.as_deref().unwrap_or(tree);
         let mut body = Vec::with_capacity(tree.len() * 2);
         match write_body(tree, &mut body) {
             Ok(()) => self.respond(200, self.content_type, &body),

@@ -93,9 +93,14 @@ pub fn answer_global_tables() -> Result<Vec<u8>, Error> {
 
 /// DescribeEndpoints: the region's own endpoint, good for a day.
 pub fn answer_endpoints(origin: &Origin) -> Result<Vec<u8>, Error> {
+    endpoints_at(format!("dynamodb.{}.amazonaws.com", origin.region))
+}
+
+/// The response of DescribeEndpoints with this address.
+pub fn endpoints_at(address: String) -> Result<Vec<u8>, Error> {
     encode(&EndpointsAnswer {
         endpoints: vec![Endpoint {
-            address: format!("dynamodb.{}.amazonaws.com", origin.region),
+            address,
             cache_period_in_minutes: 1440,
         }],
     })

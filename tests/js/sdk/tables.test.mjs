@@ -246,7 +246,9 @@ withSdk('tables', (region) => {
     assert.equal(limits.TableMaxReadCapacityUnits, 40_000);
     assert.equal(limits.TableMaxWriteCapacityUnits, 40_000);
     const { Endpoints } = await region.dynamo.describeEndpoints({});
-    assert.deepEqual(Endpoints, [{ Address: 'dynamodb.local-1.amazonaws.com', CachePeriodInMinutes: 1440 }]);
+    const url = await region.dynamo.config.endpoint?.();
+    const Address = url ? `${url.protocol}//${url.hostname}:${url.port}` : 'dynamodb.local-1.amazonaws.com';
+    assert.deepEqual(Endpoints, [{ Address, CachePeriodInMinutes: 1440 }]);
   });
 });
 

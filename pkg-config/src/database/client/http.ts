@@ -20,6 +20,9 @@ export interface HttpRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
+  /** Those of its URL, for DescribeEndpoints. Default: `http:`, and the `Host` header. */
+  readonly protocol?: string | undefined;
+  readonly host?: string | undefined;
   /** If true, most responses omit `x-amz-crc32`, and the host adds it. */
   readonly isSummedByHost?: boolean;
   /** The client's IP address, for the condition key `aws:SourceIp`. */
@@ -53,6 +56,15 @@ export interface HttpResponse {
   readonly cause?: unknown;
 }
 
+/** The URL to which the client sent a request, also through a proxy. A client that forges these headers misdirects only itself. */
+function addressOf({ headers, path, protocol = 'http:', host = headers['host'] ?? 'localhost' }: HttpRequest): string {
+  const forwarded = (name: string) => headers[`x-forwarded-${name}`]?.split(',')[0]?.trim();
+  const [pathname] = path.split('?');
+  const address = `${forwarded('proto') || protocol.slice(0, -1)}://${forwarded('host') || host}${pathname === '/' ? '' : pathname}`;
+  // An in-process SDK client has AWS's endpoint by default, and gets it in AWS's form.
+  return address.replace(/^https:\/\/(?=.*\.amazonaws\.com$)/, '');
+}
+
 class ExchangeWriter extends FlatWriter {
   encode(request: HttpRequest): number {
     this.begin();
@@ -74,6 +86,7 @@ class ExchangeWriter extends FlatWriter {
     this.blob(request.body);
     let count = 4 + this.optional('isSummedByHost', request.isSummedByHost) + this.optional('sourceIp', request.sourceIp);
     count += this.optional('isTrusted', request.isTrusted);
+    if (request.headers['x-amz-target']?.endsWith('.DescribeEndpoints')) count += this.optional('address', addressOf(request));
     if (request.check !== undefined) {
       this.name('check');
       const check = this.open(Tag.M);
@@ -197,6 +210,7 @@ type Exchanger = Pick<HttpChannel, 'exchange'>;
 
 /** The request that an AWS SDK client passes to its request handler. */
 export interface SdkHttpRequest {
+  readonly protocol?: string;
   readonly method: string;
   readonly path: string;
   readonly query?: Readonly<Record<string, string | string[] | null>>;
@@ -236,9 +250,9 @@ export function sdkRequestHandler(endpoint: Exchanger): SdkRequestHandler {
     metadata: { handlerProtocol: 'http/1.1' },
     async handle(request, options = {}) {
       const body = await sdkBody(request.body);
-      const { method, path } = request;
+      const { method, path, protocol } = request;
       const response = await endpoint.exchange(
-        { method, path: path + queryText(request.query), headers: lowerCase(request.headers), body },
+        { method, path: path + queryText(request.query), protocol, headers: lowerCase(request.headers), body },
         options.abortSignal,
       );
       return { response: { statusCode: response.status, headers: response.headers, body: response.body } };
@@ -286,7 +300,7 @@ export async function answerFetch(endpoint: Exchanger, input: Request | string |
   if ('authorization' in headers) headers['host'] ??= url.host;
   const body = await webBody(request);
   const response = await endpoint.exchange(
-    { method: request.method, path: url.pathname + url.search, headers, body },
+    { method: request.method, path: url.pathname + url.search, protocol: url.protocol, host: url.host, headers, body },
     request.signal,
   );
   const hasBody = response.status !== 204 && response.status !== 304 && request.method !== 'HEAD';

@@ -2,7 +2,7 @@
 import type { HttpRequest, HttpResponse } from '../../database/client/http.js';
 
 /** A request whose body has been read. `path` includes the query string. */
-export type ServerRequest = Pick<HttpRequest, 'method' | 'path' | 'headers' | 'body' | 'sourceIp'>;
+export type ServerRequest = Pick<HttpRequest, 'method' | 'path' | 'host' | 'headers' | 'body' | 'sourceIp'>;
 
 /** A complete response. */
 export interface BodyReply {

@@ -28,8 +28,8 @@ function addressOf(protocol: string, host: string, port: string): string {
   return `${protocol}//${host.replace(/^\[|\]$/g, '')}:${port || usual}`;
 }
 
-/** For each connection, the async context of its client. It determines the request's test, run and source line. */
-const contexts = new WeakMap<Duplex, AsyncResource>();
+/** For each connection, the protocol and the async context of its client. That determines the request's test, run and source line. */
+const clients = new WeakMap<Duplex, { protocol: string; context: AsyncResource }>();
 
 /** Addresses at which requests for DynamoDB are answered here. */
 const addresses = new Set<string>();
@@ -54,9 +54,9 @@ export function intercept(endpoints: readonly string[], exchange: Exchange): boo
       answer(request, response, exchange).catch(() => response.destroy());
     });
     const connect = connector(stream.Duplex);
-    divert(http.Agent.prototype, () => {
+    divert(http.Agent.prototype, (protocol) => {
       const [near, far] = connect();
-      contexts.set(far, new hooks.AsyncResource(INTERCEPTED));
+      clients.set(far, { protocol, context: new hooks.AsyncResource(INTERCEPTED) });
       server.emit('connection', far);
       // The client has read all, or has given up.
       near.once('close', () => far.destroy());
@@ -67,7 +67,7 @@ export function intercept(endpoints: readonly string[], exchange: Exchange): boo
 }
 
 /** Gives such requests another connection than an agent would. */
-function divert(agents: Agent, connect: () => Duplex): void {
+function divert(agents: Agent, connect: (protocol: string) => Duplex): void {
   const prototype = agents as unknown as Record<PropertyKey, AddRequest>;
   const former = prototype[original] ?? prototype['addRequest']!;
   // Jest runs test files one after another in a process, each with classes of its own.
@@ -79,7 +79,7 @@ function divert(agents: Agent, connect: () => Duplex): void {
       /^DynamoDB/.test(String(request.getHeader('x-amz-target'))) &&
       addresses.has(addressOf(request.protocol, host, String(port))) &&
       headers instanceof own;
-    if (isOurs) (request as unknown as { onSocket(socket: Duplex): void }).onSocket(connect());
+    if (isOurs) (request as unknown as { onSocket(socket: Duplex): void }).onSocket(connect(request.protocol));
     else former.call(this, request, options, ...rest);
   };
 }
@@ -89,8 +89,9 @@ async function answer(request: IncomingMessage, response: ServerResponse, exchan
   for await (const chunk of request) chunks.push(chunk as Uint8Array);
   const { method = 'GET', url: path = '/' } = request;
   const headers = request.headers as Record<string, string>;
-  const asked: HttpRequest = { method, path, headers, body: Buffer.concat(chunks) };
-  const { status, headers: given, body } = await contexts.get(request.socket)!.runInAsyncScope(() => exchange(asked));
+  const { protocol, context } = clients.get(request.socket)!;
+  const asked: HttpRequest = { method, path, protocol, headers, body: Buffer.concat(chunks) };
+  const { status, headers: given, body } = await context.runInAsyncScope(() => exchange(asked));
   // Each request finds its own way to a database.
   response.writeHead(status, { ...given, connection: 'close', 'content-length': body.length });
   response.end(body);

@@ -137,7 +137,8 @@ async function handleRequest(
   const body = await readBody(request);
   // The client disconnected during its request.
   if (body === undefined) return;
-  const reply = await router.answer({ method, path, headers: headersOf(request), body: body.bytes, sourceIp });
+  const host = request.headers.host || localHost(socket);
+  const reply = await router.answer({ method, path, host, headers: headersOf(request), body: body.bytes, sourceIp });
   if ('subscribe' in reply) return streams.open(response, reply);
   const sent = 'api' in reply ? await encoded(request, reply.api) : reply;
   // The rest of a body that was too long may still be arriving, and a request in flight during shutdown is the last on its connection.
@@ -164,6 +165,11 @@ async function compressed(reply: HttpResponse): Promise<HttpResponse> {
   // Most clients are local, so speed matters more than size.
   const body = new Uint8Array(await gzip(reply.body, { level: 1 }));
   return { status: reply.status, headers: { ...reply.headers, 'content-encoding': 'gzip' }, body };
+}
+
+/** For a request without a `Host` header, which HTTP/1.0 allows. */
+function localHost({ localAddress, localPort }: IncomingMessage['socket']): string {
+  return localAddress?.includes(':') ? `[${localAddress}]:${localPort}` : `${localAddress}:${localPort}`;
 }
 
 /** `node:http` joins repeated headers into one string, except for `set-cookie`. */
