@@ -115,11 +115,12 @@ fn gaps_and_early_ranges_are_refused() {
              because a condition is present on key attribute {of}"
         )
     };
-    assert_eq!(
-        refused("h1 = :x and r1 = :s"),
-        "Query condition missed key schema element: h2"
-    );
-    assert_eq!(refused("h1 = :x and h2 > :n"), "Query key condition not supported");
+    for condition in ["r1 = :s", "h1 = :x and r1 = :s", "h1 = :x and h2 > :n"] {
+        assert_eq!(
+            refused(condition),
+            "HASH key attributes h1, h2 must have equality conditions specified in the query"
+        );
+    }
     assert_eq!(refused("h1 = :x and h2 = :n and r2 = :n"), because("r1", "r2"));
     assert_eq!(
         refused("h1 = :x and h2 = :n and r1 > :s and r2 = :n"),

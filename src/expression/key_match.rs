@@ -35,6 +35,11 @@ pub fn match_schema<'a>(
             attributes,
         });
     }
+    let has_equality = |(name, _): &(&str, KeyType)| matches!(find(conditions, name), Some(KeyComparison::Equal(_)));
+    if (partition.len() > 1 || sort.len() > 1) && !partition.iter().all(has_equality) {
+        let names = partition.iter().map(|(name, _)| (*name).to_owned());
+        return Err(KeyConditionFault::PartitionEqualityRequired(names.collect()));
+    }
     let partition = match_partition(conditions, partition)?;
     let (sort_equal, range) = match_sort(conditions, sort, partition.len())?;
     Ok(KeyMatch {

@@ -64,6 +64,17 @@ export const EXPLAINED = [
       /ExpressionAttributeValues can only be specified when using expressions: (UpdateExpression and )?ConditionExpression (is|are) null$/,
     reason: 'AWS dropped the tail on single writes with its newer validation layer',
   },
+  {
+    ours: /./,
+    theirs: /ExpressionAttribute(Names|Values) can only be specified when using expressions/,
+    operations: ['TransactWriteItems', 'TransactGetItems'],
+    reason: 'AWS ignores the placeholders of an action without any expression',
+  },
+  {
+    ours: /HASH key attributes .* must have equality conditions/,
+    theirs: /Query condition missed key schema element|Query key condition not supported/,
+    reason: WORDING,
+  },
   { ours: /Input collection .*contains duplicates/, theirs: /Input collection .*contains duplicates/, reason: WORDING },
   { ours: /ReturnValues can only be ALL_OLD or NONE/, theirs: /Return values set to invalid value/, reason: WORDING },
   {

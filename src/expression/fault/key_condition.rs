@@ -14,6 +14,8 @@ pub enum KeyConditionFault {
     Missing(String),
     /// A partition key attribute compared with something other than `=`.
     NotSupported,
+    /// The partition key attributes of an index with a multi-attribute key, if any of them is not compared with `=`.
+    PartitionEqualityRequired(Vec<String>),
     /// A sort key attribute compared in a way that no row can be looked up by.
     NotIndexable,
     /// A sort key attribute that must be compared with `=` because a later one has a condition.
@@ -44,6 +46,10 @@ impl KeyConditionFault {
             ),
             KeyConditionFault::Missing(attribute) => format!("Query condition missed key schema element: {attribute}"),
             KeyConditionFault::NotSupported => "Query key condition not supported".to_owned(),
+            KeyConditionFault::PartitionEqualityRequired(attributes) => format!(
+                "HASH key attributes {} must have equality conditions specified in the query",
+                attributes.join(", ")
+            ),
             // Seen on DynamoDB Local; no recording from AWS.
             KeyConditionFault::NotIndexable => {
                 "Attempted conditional constraint is not an indexable operation".to_owned()

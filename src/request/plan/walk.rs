@@ -297,18 +297,17 @@ fn start_of_query(
 ) -> Result<OrderedBytes, Error> {
     let resumed = start.attributes().ok().and_then(|start| start_row(target, start));
     let resumed = resumed.ok_or(bare(StartKeyFault::Invalid))?;
-    let is_table = matches!(target, Target::Table(_));
     if !resumed.as_bytes().starts_with(partition) {
-        return Err(bare(if is_table && !matches!(condition, PartRange::All) {
-            StartKeyFault::OfOneRow
-        } else {
+        return Err(bare(if matches!(condition, PartRange::All) {
             StartKeyFault::Outside
+        } else {
+            StartKeyFault::OfOneRow
         }));
     }
     if !range.contains(resumed.as_bytes()) {
         return Err(bare(StartKeyFault::OutOfRange));
     }
-    if is_table && End::of(range, is_forward).is_at(&resumed) {
+    if matches!(target, Target::Table(_)) && End::of(range, is_forward).is_at(&resumed) {
         return Err(bare(match condition {
             PartRange::All => StartKeyFault::OfOneRow,
             PartRange::Equal(_) => StartKeyFault::OfEquality,

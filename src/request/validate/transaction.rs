@@ -1,8 +1,8 @@
 //! Validates TransactWriteItems and TransactGetItems, as far as no table is needed. Actions are checked one after another, so a
 //! fault of an earlier action always comes first.
 
+use super::expressions::Binder;
 use super::item::key;
-use super::parameters::{Parameters, Values};
 use super::{TRANSACTION, bare};
 use crate::error::Error;
 use crate::error::item::{ItemFault, TransactionFault};
@@ -147,20 +147,11 @@ fn one<'a>(
     input: inputs::TransactAction<'a>,
     cache: &mut ExpressionCache,
 ) -> Result<TransactAction<'a>, Error> {
-    let mut binder = Parameters {
-        legacy: &[],
-        expressions: &[
-            ("UpdateExpression", input.update_expression.is_some()),
-            ("ConditionExpression", input.condition_expression.is_some()),
-        ],
-        names: input.expression_attribute_names.as_ref(),
-        values: Some(Values {
-            given: input.expression_attribute_values,
-            usable: input.update_expression.is_some() || input.condition_expression.is_some(),
-            absent: Some("ConditionExpression is null"),
-        }),
-    }
-    .binder(TRANSACTION, cache)?;
+    // Unlike a single-item operation, an action without any expression ignores its placeholders.
+    let has_expression = input.update_expression.is_some() || input.condition_expression.is_some();
+    let names = input.expression_attribute_names.as_ref().filter(|_| has_expression);
+    let values = input.expression_attribute_values.filter(|_| has_expression);
+    let mut binder = Binder::new(TRANSACTION, cache, names, values)?;
     let update = binder.update(input.update_expression)?;
     let condition = binder.condition(Kind::Condition, input.condition_expression)?;
     binder.readable()?;
@@ -207,13 +198,10 @@ pub(in crate::request) fn read<'a>(
 }
 
 fn get<'a>(input: inputs::TransactGet<'a>, cache: &mut ExpressionCache) -> Result<TransactGet<'a>, Error> {
-    let mut binder = Parameters {
-        legacy: &[],
-        expressions: &[("ProjectionExpression", input.projection_expression.is_some())],
-        names: input.expression_attribute_names.as_ref(),
-        values: None,
-    }
-    .binder(TRANSACTION, cache)?;
+    let names = input
+        .projection_expression
+        .and(input.expression_attribute_names.as_ref());
+    let mut binder = Binder::new(TRANSACTION, cache, names, None)?;
     let paths = binder.paths(input.projection_expression)?;
     binder.readable()?;
     binder.all_used()?;

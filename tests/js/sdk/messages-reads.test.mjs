@@ -94,7 +94,12 @@ refusals('key conditions on several attributes', [
   [
     'one of several partition keys missing',
     ...query('h1 = :a', { ':a': id }, several),
-    'Query condition missed key schema element: h2',
+    'HASH key attributes h1, h2 must have equality conditions specified in the query',
+  ],
+  [
+    'a range on one of several partition keys',
+    ...query('h1 > :a AND h2 = :b AND r1 = :v', three, several),
+    'HASH key attributes h1, h2 must have equality conditions specified in the query',
   ],
 ]);
 

@@ -79,7 +79,7 @@ withSdk('Query cursors', (region) => {
     });
   }
 
-  test('an index returns and accepts it', async () => {
+  test('an index returns and accepts it, but no key of another partition', async () => {
     const index = (IndexName) => [{ IndexName, KeySchema, Projection: { ProjectionType: 'ALL' } }];
     const TableName = await createTable('S', {
       LocalSecondaryIndexes: index('local'),
@@ -94,7 +94,11 @@ withSdk('Query cursors', (region) => {
         ['begins_with(s, :0)', 'c', false],
       ]) {
         await checkPages({ ...where(TableName, condition, [s]), IndexName, ScanIndexForward }, [{ p: 'f', s }]);
+        const ExclusiveStartKey = { p: 'other', s };
+        await rejects({ ...where(TableName, condition, [s]), IndexName, ScanIndexForward, ExclusiveStartKey }, ONE_ROW);
       }
+      const partition = { KeyConditionExpression: 'p = :p', ExpressionAttributeValues: { ':p': 'f' } };
+      await rejects({ TableName, IndexName, ...partition, ExclusiveStartKey: { p: 'other', s: 'a' } }, OUTSIDE);
     }
   });
 
