@@ -1,6 +1,7 @@
 // Errors as plain values, for messages between tabs, threads and Durable Objects. Releases exchange them, so fields can only be added.
 import { withCause } from './cause.js';
 import { DynamoDBServiceException, type ErrorMetadata, type ServiceFailure, serviceException } from './errors.js';
+import { type FailureCode, withFailureCode } from './failure-code.js';
 import { StorageError, type StorageErrorReason } from './storage-error.js';
 
 interface ErrorSummary {
@@ -13,6 +14,7 @@ interface ErrorSummary {
 /** An error of DynamoDB's API. */
 export interface Failure extends Omit<ServiceFailure, 'metadata'> {
   readonly cause?: ErrorSummary;
+  readonly failureCode?: FailureCode;
 }
 
 export type SerializedError = Failure | ErrorSummary;
@@ -31,12 +33,20 @@ export function failureOf(error: unknown): Failure {
   const { name, message, statusCode, cause, ...fields } = error;
   // The receiver derives these.
   const { $fault, $metadata, $retryable, __type, code, requestId, time, retryable, ...members } = fields;
-  return { name, message, status: statusCode, members, ...(cause !== undefined && { cause: summaryOf(cause) }) };
+  const { failureCode } = error as Pick<Failure, 'failureCode'>;
+  return {
+    name,
+    message,
+    status: statusCode,
+    members,
+    ...(failureCode && { failureCode }),
+    ...(cause !== undefined && { cause: summaryOf(cause) }),
+  };
 }
 
 export function deserializeError(error: SerializedError, metadata: (status: number) => ErrorMetadata): Error {
   if (!('status' in error)) return errorOf(error);
-  const exception = serviceException({ ...error, metadata: metadata(error.status) });
+  const exception = withFailureCode(serviceException({ ...error, metadata: metadata(error.status) }), error.failureCode);
   return error.cause ? withCause(exception, errorOf(error.cause)) : exception;
 }
 

@@ -15,6 +15,7 @@ import {
   isTrap,
   serviceException,
 } from '../../base/errors.js';
+import { type FailureCode, failureCodeOf, withFailureCode } from '../../base/failure-code.js';
 import { elapsedMs, hostMicrotask } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import { endPause, hasSlices } from '../../base/time-slice.js';
@@ -240,14 +241,15 @@ export class Session extends Backend implements EncodedResponse {
 
   /** Decodes the last response, which is an error. */
   readError(): DynamoDBServiceException {
-    const { name, message, status, ...members } = this.errorDecoder.decodeTree(this.address) as {
+    const { name, message, status, failureCode, ...members } = this.errorDecoder.decodeTree(this.address) as {
       name: string;
       message?: string;
       status: number;
+      failureCode?: FailureCode;
     };
     const failure = { name, status, metadata: this.metadata(status), members };
-    const error = serviceException(message === undefined ? failure : { ...failure, message });
-    if (message?.startsWith('The storage is full.')) return withCause(error, new StorageError('full', message));
+    const error = withFailureCode(serviceException(message === undefined ? failure : { ...failure, message }), failureCode);
+    if (failureCodeOf(error) === 'storageFull') return withCause(error, new StorageError('full', error.message));
     const isUnreadable = status === 500 && this.loader !== undefined && this.engine.isUnreadable();
     const cause = status === 503 ? this.storageState()?.error : isUnreadable ? this.loader?.latestFailure : undefined;
     return cause === undefined ? error : withCause(error, cause);

@@ -1,6 +1,7 @@
 // The backend of a database that several instances share. It queues and retries tasks, while `rounds.ts` commits them.
 import { deferred } from '../../base/deferred.js';
 import { DatabaseClosedError } from '../../base/errors.js';
+import { withFailureCode } from '../../base/failure-code.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import { copyOf, type DatabaseState, type StorageState, type Subscriber } from '../engine/backend.js';
@@ -134,7 +135,7 @@ export class SharedBackend extends SwitchingBackend {
     if (!this.#backlog.accept(task)) {
       const megabytes = Math.floor(this.#backlog.limitBytes / 2 ** 20);
       const message = `Not enough memory for this request: all databases in a process share ${megabytes} MB. Retry once earlier requests are complete`;
-      return void task.pending.reject(this.serviceError('ServiceUnavailable', 503, message));
+      return void task.pending.reject(withFailureCode(this.serviceError('ServiceUnavailable', 503, message), 'memoryFull'));
     }
     if (this.#barrier === undefined) return void this.#admit(task);
     let isAborted = false;

@@ -49,5 +49,6 @@ export function hasRoomFor(own: Share, bytes: number): boolean {
 export const OVERLOADED = {
   name: 'ServiceUnavailable',
   status: 503,
+  failureCode: 'memoryFull',
   message: 'Not enough memory for this request: the isolate has too many requests in flight. Retry with backoff',
 } as const;

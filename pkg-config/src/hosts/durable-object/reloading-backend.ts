@@ -3,6 +3,7 @@
 import { withCause } from '../../base/cause.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
+import { deserializeError } from '../../base/serialized-error.js';
 import { isWorkerd } from '../../base/workerd.js';
 import type { DatabaseState, EncodedRequest, ResponseReader, StorageState } from '../../database/engine/backend.js';
 import type { Engine } from '../../database/engine/engine.js';
@@ -162,7 +163,7 @@ export class ReloadingBackend extends SwitchingBackend {
     const { length } = request.bytes;
     if (!hasRoomFor(this.#inFlight, length)) {
       const rejected = new Pending<Result>();
-      rejected.reject(this.serviceError(OVERLOADED.name, OVERLOADED.status, OVERLOADED.message));
+      rejected.reject(deserializeError(OVERLOADED, (status) => this.metadata(status)));
       return rejected;
     }
     requestMeter.add(this.#inFlight, length);

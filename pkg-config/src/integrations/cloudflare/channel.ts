@@ -3,6 +3,7 @@ import { withCause } from '../../base/cause.js';
 import { isRecord } from '../../base/checks.js';
 import { BUFFER_BYTES_KEPT, RequestBuffer, responseWindow } from '../../base/codec/host-buffers.js';
 import type { ErrorMetadata } from '../../base/errors.js';
+import { failureCodeOf } from '../../base/failure-code.js';
 import { delay } from '../../base/host-timers.js';
 import { responseMetadata } from '../../base/metadata.js';
 import { deserializeError, type Failure } from '../../base/serialized-error.js';
@@ -247,7 +248,7 @@ export class ObjectChannel implements RequestChannel {
         ? `${message} (reported by "${router.nameOf(target)}")`
         : message.replace(/the root, with the id [^)]+/, () => `the root "${router.nameOf(UNMAPPED_ROOT)}"`);
     // A message between shards can be lost like one from here.
-    const isTransient = !message.includes('rolled back') || router.target(operation, frame).shard !== target.shard;
+    const isTransient = failureCodeOf(result) !== 'rolledBack' || router.target(operation, frame).shard !== target.shard;
     return { failure: { ...result, message: named }, isTransient };
   }
 

@@ -1,4 +1,5 @@
 // The messages between a replica and its server. Releases exchange them, so fields can only be added. See docs/internals/sync.md.
+import { failureCodeOf } from '../../base/failure-code.js';
 
 export const PROTOCOL = 1;
 export const SUBSCRIPTIONS_MAX = 100;
@@ -112,8 +113,7 @@ export const syncError = (name: string, message: string): Error => Object.assign
 
 /** Whether a replica's storage or memory is full. */
 export function isOutOfSpace(error: unknown): boolean {
-  const { cause, message } = Object(error);
-  return cause?.reason === 'full' || /^Not enough memory/.test(message);
+  return Object(error).cause?.reason === 'full' || failureCodeOf(error) === 'memoryFull';
 }
 
 /** In UTF-8. */
