@@ -4,9 +4,11 @@
 //   attributes (Linux, nfs(5), "Close-to-open cache consistency"). A local volume has no such cache.
 // - Process ids are reused (POSIX, "Process ID Reuse"), and only Linux has a boot id and /proc (proc(5)).
 // - On Windows, a locked file cannot be read or written through any other handle, even by the same process (Microsoft, "LockFileEx").
+// - The options of the volume add brief locks, pending deletions and case folding. Where deletions are delayed, an open file cannot be replaced.
 
 import { constants } from 'node:fs';
 import { posix } from 'node:path';
+import { Readable } from 'node:stream';
 import { systemError } from './fake-volume.mjs';
 
 const ATTRIBUTE_CACHE_MS = 30_000;
@@ -78,6 +80,7 @@ class Process {
       ...(thread && { thread }),
     };
     this.mayBeRunning = (other) => isDeno || machine.processes.has(other);
+    this.isWindows = machine.platform === 'win32';
     this.writesThrough = isLinux && !isDeno;
     this.isLocal = machine.isLocal && isLinux && !isDeno;
     this.deno = isDeno ? { version: { deno: '2.7.0' }, open: async (path) => this.#denoFile(path) } : undefined;
@@ -121,6 +124,7 @@ class Process {
     this.#checkAlive();
     const { volume } = this.machine;
     const flags = FLAGS[mode] ?? mode;
+    volume.checkUnlocked(path, flags & O_EXCL ? 'EEXIST' : 'EBUSY');
     const inode = flags & O_EXCL || (flags & O_CREAT && !volume.find(path)) ? volume.create(path) : volume.get(path);
     if (flags & O_TRUNC) inode.size = 0;
     inode.openCount += 1;
@@ -136,9 +140,12 @@ class Process {
 
   #close(fd) {
     if (!this.isAlive) return;
-    const { inode } = this.#descriptor(fd);
+    const { inode, flags, path } = this.#descriptor(fd);
     if (inode.lockedBy === this.#descriptor(fd)) inode.lockedBy = undefined;
     inode.openCount -= 1;
+    if (inode.openCount === 0) inode.completeDeletion?.();
+    const scanMs = flags === O_RDONLY ? 0 : this.machine.volume.scanMs(path);
+    if (scanMs > 0) inode.heldUntil = performance.now() + scanMs;
     this.descriptors.delete(fd);
   }
 
@@ -206,7 +213,8 @@ class Process {
       datasync: sync,
     };
     const close = async () => this.descriptors.get(fd) === descriptor && this.#close(fd);
-    return { fd, close, ...this.#calls(effects, descriptor.path) };
+    const createReadStream = () => Readable.from([this.#readAll(fd)]).on('close', close);
+    return { fd, close, createReadStream, ...this.#calls(effects, descriptor.path) };
   }
 
   /** The descriptors of /proc/PID/fd, or one of them. Undefined for any other path. */
@@ -227,13 +235,32 @@ class Process {
     volume.remove(path);
   }
 
+  #rename(from, to) {
+    this.#checkAlive();
+    const { volume } = this.machine;
+    volume.get(from);
+    for (const path of [from, to]) {
+      this.machine.forget(path);
+      volume.checkUnlocked(path, 'EPERM');
+    }
+    if (volume.delaysDeletions && volume.find(to)?.openCount > 0) throw systemError('EPERM', to);
+    volume.rename(from, to);
+  }
+
   #files() {
     const { machine } = this;
     const { volume } = machine;
     const stat = (path) => this.#inProc(path)?.inode.stat() ?? machine.stat(path);
     const unlink = (path) => {
       machine.forget(path);
-      volume.remove(path);
+      volume.unlink(path);
+    };
+    const rm = (path) => {
+      const inode = volume.find(path);
+      if (inode === undefined || inode.completeDeletion) return;
+      if (inode.children === undefined) return unlink(path);
+      for (const name of [...inode.children.keys()]) rm(`${path}/${name}`);
+      this.#rmdir(path);
     };
     const effects = {
       open: (path, mode) => this.#handle(this.#open(path, mode)),
@@ -252,14 +279,17 @@ class Process {
           throw options?.recursive && error.code === 'ENOSPC' ? systemError('ENOENT', path) : error;
         }
       },
-      link: (from, to) => volume.link(to, volume.get(from)),
-      unlink,
-      rm: (path) => volume.find(path) && unlink(path),
-      rmdir: (path) => this.#rmdir(path),
-      rename(from, to) {
-        for (const path of [from, to]) machine.forget(path);
-        volume.rename(from, to);
+      access(path) {
+        if (volume.get(path).completeDeletion) throw systemError('EPERM', path);
       },
+      link(from, to) {
+        volume.checkUnlocked(from, 'EPERM');
+        volume.link(to, volume.get(from));
+      },
+      unlink,
+      rm,
+      rmdir: (path) => this.#rmdir(path),
+      rename: (from, to) => this.#rename(from, to),
       readdir: (path, options) =>
         [...(this.#inProc(path) ?? volume.get(path).children)].map(([name, inode]) =>
           options?.withFileTypes ? { name, ...inode.stat() } : String(name),
@@ -292,6 +322,10 @@ class Process {
       fdatasyncSync: blocking('datasync', flush),
       fstatSync: (fd) => (machine.isLocal ? this.#descriptor(fd).inode.stat() : this.#descriptor(fd).stat),
       rmdirSync: (path) => this.#rmdir(path),
+      renameSync: (from, to) => this.#rename(from, to),
+      existsSync: (path) => machine.volume.find(path) !== undefined,
+      readdirSync: (path) => [...machine.volume.get(path).children.keys()],
+      readFileSync: (path, encoding) => this.#with(path, 'r', (fd) => this.#readAll(fd, encoding)),
       lstatSync: (path) => machine.stat(path),
       readlinkSync: (link) => {
         const { path, inode } = this.#descriptor(Number(posix.basename(link)));

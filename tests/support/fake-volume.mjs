@@ -2,6 +2,8 @@
 //
 // Flushing a file makes its content durable, but not its name: that takes a flush of the directory (Linux, fsync(2)). Changes of names reach
 // the disk in order, as in a journaling file system. An inode number is reused once its file is deleted and closed.
+//
+// Options add the behaviour of Windows (Microsoft, "Naming Files, Paths, and Namespaces" and "DeleteFile") and macOS.
 
 export const systemError = (code, path = '') => Object.assign(new Error(`${code}: ${path}`), { code });
 
@@ -15,6 +17,10 @@ class Inode {
   mtimeMs = Date.now();
   /** The descriptor that holds its system lock. */
   lockedBy;
+  /** Another program has it open until this `performance.now()`, and shares no access. */
+  heldUntil = 0;
+  /** Removes its name, while its deletion is pending. */
+  completeDeletion;
   /** Functions that undo the writes since the last flush. */
   unflushed = [];
   #buffer = Buffer.alloc(0);
@@ -57,6 +63,14 @@ export class Volume {
   /** Functions that undo the changes of names since the last flush of a directory. */
   #unflushed = [];
 
+  /**
+   * `ignoresCase` preserves the case of a name, and ignores it in lookups. With `delaysDeletions`, a deleted file keeps its name until it is
+   * closed. `scanMs(path)` is the time for which a virus scanner holds a file that was written.
+   */
+  constructor({ ignoresCase = false, reservesNames = false, delaysDeletions = false, scanMs = () => 0 } = {}) {
+    Object.assign(this, { ignoresCase, reservesNames, delaysDeletions, scanMs });
+  }
+
   /** A deleted file takes space until it is closed. */
   get #used() {
     return this.#inodes.filter(({ nlink, openCount }) => nlink + openCount > 0);
@@ -85,8 +99,35 @@ export class Volume {
 
   find(path) {
     let inode = this.#root;
-    for (const name of path.split('/')) if (name !== '') inode = inode?.children?.get(name);
+    for (const name of path.split('/')) if (name !== '') inode = inode?.children?.get(this.#storedName(inode.children, name));
     return inode;
+  }
+
+  #storedName(children, name) {
+    if (this.reservesNames && /^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|[<>:"|?*]|[. ]$/i.test(name))
+      throw systemError('EINVAL', name);
+    if (!this.ignoresCase || children.has(name)) return name;
+    return [...children.keys()].find((other) => other.toLowerCase() === name.toLowerCase()) ?? name;
+  }
+
+  /** Fails with `code` while a file is held, and with EPERM while its deletion is pending. */
+  checkUnlocked(path, code) {
+    const inode = this.find(path);
+    if (inode?.completeDeletion) throw systemError('EPERM', path);
+    if (inode?.heldUntil > performance.now()) throw systemError(code, path);
+  }
+
+  /** Deletes a file as a process does. */
+  unlink(path) {
+    this.checkUnlocked(path, 'EBUSY');
+    const inode = this.get(path);
+    if (!this.delaysDeletions || inode.openCount === 0) return this.remove(path);
+    const { children } = this.get(path.slice(0, path.lastIndexOf('/')));
+    const name = this.#storedName(children, path.slice(path.lastIndexOf('/') + 1));
+    inode.completeDeletion = () => {
+      inode.completeDeletion = undefined;
+      if (children.get(name) === inode) this.#unflushed.push(this.#setIn(children, name, undefined));
+    };
   }
 
   get(path) {
@@ -170,6 +211,10 @@ export class Volume {
     const slash = path.lastIndexOf('/');
     const [{ children }, name] = [this.get(path.slice(0, slash)), path.slice(slash + 1)];
     if (children === undefined) throw systemError('ENOTDIR', path);
+    return this.#setIn(children, this.#storedName(children, name), inode);
+  }
+
+  #setIn(children, name, inode) {
     const swap = (from, to) => {
       if (from) from.nlink -= 1;
       if (to === undefined) return children.delete(name);

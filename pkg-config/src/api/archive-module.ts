@@ -3,7 +3,7 @@
 import { restoresOf as restoresWith } from '../database/archive/restores.js';
 import type { Session } from '../database/engine/session.js';
 import type { Settings } from '../database/options/options.js';
-import { openBucket } from './archive-bucket.js';
+import { openBucket, openObjectBucket } from './archive-bucket.js';
 
 export { Archive } from '../database/archive/archive.js';
 export { listArchives } from '../database/archive/discovery.js';
@@ -13,6 +13,6 @@ export { ArchiveOperation } from '../database/archive/operations.js';
 export { erase, eraseShard, prune } from '../database/archive/retention.js';
 export { deleteArchived, Shipper } from '../database/archive/shipper.js';
 export { supersededKey } from '../database/archive/shipping-state.js';
-export { openBucket };
+export { openBucket, openObjectBucket };
 
 export const restoresOf = (session: Session, settings: Settings) => restoresWith(session, { ...settings, openBucket });

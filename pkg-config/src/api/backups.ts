@@ -37,8 +37,7 @@ export function runBackups(session: Session, settings: Settings, database: Archi
   const host: OperationHost = {
     ...database,
     describeTable: (name) => describeTable(session, name),
-    runExport: async (job, read) =>
-      (await lazyModule('transfers')).runExport(transferHost(session, settings.buckets), job, read),
+    runExport: async (job, read) => (await lazyModule('transfers')).runExport(transferHost(session, settings), job, read),
   };
   const run = async (job: BackupJob) => new (await lazyModule('archive')).ArchiveOperation(session, host).run(job);
   const take = () => (session.isOpen ? session.use((engine) => (engine as BackupEngine).takeBackupJob()) : undefined);

@@ -4,6 +4,7 @@ import { deferred } from '../base/deferred.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
 import { deadlineTimer } from '../base/host-timers.js';
+import { CWD, workingDirectory } from '../base/paths.js';
 import { Handle, queuedMethods, withOwnBytes } from '../database/client/handle.js';
 import { isReadinessCheck, readinessResponse } from '../database/client/readiness.js';
 import { withStatusRoute } from '../database/client/status-route.js';
@@ -29,6 +30,8 @@ export class LazyDatabase extends Handle<Snowglobe> {
     const options: OpenOptions = isRecord(given) ? { ...given } : given;
     super(
       async () => {
+        // A retry uses the paths of the first attempt.
+        if (!isPageBuild) Object(options)[CWD] ??= workingDirectory();
         const db = await statics.open(options);
         return { db, backend: db['backend'], events: db['opened'].events };
       },

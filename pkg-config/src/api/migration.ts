@@ -26,13 +26,13 @@ import type { OpeningProgress } from './opening-progress.js';
 const POLL_MS = 10;
 
 /** Plain table definitions need none of the other formats' readers. @throws Error if the template is invalid */
-export async function readTemplate({ template, region, account = '000000000000' }: Settings): Promise<TableDefinition[]> {
+export async function readTemplate({ template, cwd, region, account = '000000000000' }: Settings): Promise<TableDefinition[]> {
   if (template === undefined) return [];
   warnOf(lintTemplate(template));
   const plain = [template].flat().map((part) => (isRecord(part) ? savedTables(part) : undefined));
   if (plain.length > 0 && plain.every((tables) => tables !== undefined)) return plain.flat();
-  const { readDefinitions } = await lazyModule('template');
-  return readDefinitions({ region, account }, template, {});
+  const { readDefinitions, resolvedTemplate } = await lazyModule('template');
+  return readDefinitions({ region, account }, resolvedTemplate(template, cwd), {});
 }
 
 /**

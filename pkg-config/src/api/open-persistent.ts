@@ -498,9 +498,12 @@ async function attachShipper(
   storage: StorageAdapter,
   found: Omit<Found<unknown>, 'refused'>,
 ) {
-  const { Shipper, openBucket } = await importArchive();
+  const { Shipper, openBucket, openObjectBucket } = await importArchive();
   const hasCostlyListing = settings.storage instanceof DurableObjectStorage;
-  return Shipper.attach(settings, stored, storage, found, { openBucket, hasCostlyListing });
+  return Shipper.attach(settings, stored, storage, found, {
+    openBucket: hasCostlyListing ? openObjectBucket : openBucket,
+    hasCostlyListing,
+  });
 }
 
 /** A first key is stored before the data is read. A database that `snowglobe/core` rejects must not get one. */

@@ -6,6 +6,7 @@ import { binaryBytes } from '../base/codec/binary.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { preferWholeModule } from '../base/module-files.js';
+import { CWD, workingDirectory } from '../base/paths.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../base/types/api.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { ArchiveSource } from '../database/archive/local-restore.js';
@@ -156,7 +157,7 @@ export class Snowglobe {
     backend.onSession((session) => {
       attachReplica?.(session as never);
       watchJobs(session);
-      if (!isCore) runTransfers(session, settings.buckets);
+      if (!isCore) runTransfers(session, settings);
       if (!isCore) runLocalBackups(session, settings);
     });
     opened.onRewind?.(() => this.streams.rewind());
@@ -260,13 +261,14 @@ export class Snowglobe {
    */
   static async openRegions(regions: readonly string[], options: OpenOptions = {}): Promise<Regions> {
     if (isCore) throw missingFeature('Snowglobe.openRegions()');
+    const given = isRecord(options) ? { ...(options as OpenOptions), [CWD]: workingDirectory() } : options;
     const [{ openRegions }, opener] = await Promise.all([lazyModule('regions'), lazyModule('storing')]);
     const memberOf = (database: Snowglobe): Member<Snowglobe> => {
       const { settings, session, endpoint } = database;
       const fork = (around: Around, clock: Clock) => memberOf(database.forkForTests(around, clock));
       return { name: settings.region, database, session, endpoint, fork };
     };
-    const joined = await openRegions(regions, options, { ...opener, settingsOf }, (local, settings, clock) => {
+    const joined = await openRegions(regions, given, { ...opener, settingsOf }, (local, settings, clock) => {
       const database = new Snowglobe(withSession(local, settings, clock), settings);
       opener.register(settings, database.handle);
       return memberOf(database);
@@ -524,8 +526,9 @@ export class Snowglobe {
       else await this.cluster.advance(1_000);
     };
     const call = (name: string, input: unknown): Promise<object> => this.run(name, input);
-    const { createFrom } = await lazyModule('template');
-    return createFrom({ call, wait }, { region, account }, template, parameters);
+    const cwd = workingDirectory();
+    const { createFrom, resolvedTemplate } = await lazyModule('template');
+    return createFrom({ call, wait }, { region, account }, resolvedTemplate(template, cwd), parameters);
   }
 
   /**

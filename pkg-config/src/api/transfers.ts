@@ -1,9 +1,10 @@
+import { absolutePath } from '../base/paths.js';
 import type { Session } from '../database/engine/session.js';
-import type { BucketsOption } from '../database/storage/bucket.js';
+import type { Settings } from '../database/options/options.js';
 import type { TransferHost } from '../database/transfers/host.js';
 import { lazyModule } from './lazy-modules.js';
 
-export const transferHost = (session: Session, buckets: BucketsOption): TransferHost => ({
+export const transferHost = (session: Session, settings: Settings): TransferHost => ({
   use: (use) => session.use(use),
   useLoaded: (use) => session.useLoaded(use),
   change: (change) => session.change(change),
@@ -11,20 +12,20 @@ export const transferHost = (session: Session, buckets: BucketsOption): Transfer
   whenReserved: () => session.persistence?.whenReserved?.(),
   now: () => session.clock.now(),
   isOpen: () => session.isOpen,
-  buckets,
-  openFolder: async (directory) => (await lazyModule('transfers')).FolderBucket.open(directory),
+  buckets: settings.buckets,
+  openFolder: async (directory) => (await lazyModule('transfers')).FolderBucket.open(absolutePath(directory, settings.cwd)),
 });
 
 /** Runs the exports, imports and bulk operations that a session's engine starts. */
-export function runTransfers(session: Session, buckets: BucketsOption): void {
+export function runTransfers(session: Session, settings: Settings): void {
   const run = async (): Promise<void> => {
     const { beginTransfers } = await lazyModule('transfers');
     // An export must not publish unstored writes.
     if (session.isOpen) await session.whenStored('state')?.catch(() => {});
     await session.whenRecovered();
-    runTransfers(session, buckets);
+    runTransfers(session, settings);
     if (!session.isOpen) return;
-    await beginTransfers(transferHost(session, buckets));
+    await beginTransfers(transferHost(session, settings));
   };
   session.onTransfer = () => {
     session.onTransfer = undefined;

@@ -39,25 +39,25 @@ export class ArchiveBucket {
   }
 
   get(key: string): Promise<Uint8Array | undefined> {
-    return this.#call(key, () => getValue(this.storage, key));
+    return this.call(key, () => getValue(this.storage, key));
   }
 
   async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
     const readRange = this.#readRange;
     if (readRange === undefined) return (await this.get(key))?.slice(offset, offset + length);
-    return this.#call(key, () => readRange(key, offset, length));
+    return this.call(key, () => readRange(key, offset, length));
   }
 
   create(key: string, value: Uint8Array): Promise<boolean> {
-    return this.#call(key, () => this.storage.create!(key, value));
+    return this.call(key, () => this.storage.create!(key, value));
   }
 
   put(key: string, value: Uint8Array): Promise<void> {
-    return this.#call(key, () => this.storage.put(key, value));
+    return this.call(key, () => this.storage.put(key, value));
   }
 
   async list(prefix: string): Promise<string[]> {
-    return (await this.#call(prefix, () => this.storage.list(prefix))).filter((key) => key.startsWith(prefix)).sort();
+    return (await this.call(prefix, () => this.storage.list(prefix))).filter((key) => key.startsWith(prefix)).sort();
   }
 
   /** Like {@link list}, without the prefix. */
@@ -67,7 +67,7 @@ export class ArchiveBucket {
 
   async remove(keys: readonly string[]): Promise<void> {
     for (let at = 0; at < keys.length; at += DELETED_TOGETHER) {
-      await this.#call(keys[at]!, () => this.storage.batch(keys.slice(at, at + DELETED_TOGETHER).map((key) => ({ key }))));
+      await this.call(keys[at]!, () => this.storage.batch(keys.slice(at, at + DELETED_TOGETHER).map((key) => ({ key }))));
     }
   }
 
@@ -82,7 +82,7 @@ export class ArchiveBucket {
     this.abort(reason);
   }
 
-  #call<Result>(key: string, start: () => Promise<Result>): Promise<Result> {
+  protected call<Result>(key: string, start: () => Promise<Result>): Promise<Result> {
     if (this.#closed !== undefined) return Promise.reject(this.#closed);
     let call: (Promise<Result> & { [abortRead]?(): void }) | undefined;
     let end: () => void;

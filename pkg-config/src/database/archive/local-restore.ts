@@ -37,7 +37,10 @@ export async function prepareRestore(
   const { archive, onProgress } = source;
   expect(onProgress === undefined || typeof onProgress === 'function', 'onProgress', onProgress, 'a function');
   const isStorage = isStorageAdapter(archive) || (isRecord(archive) && 'directory' in archive);
-  const settings = { ...target, archive: archiveOf((isStorage ? { storage: archive } : archive) as ArchiveOptions) };
+  const settings = {
+    ...target,
+    archive: archiveOf((isStorage ? { storage: archive } : archive) as ArchiveOptions, target.cwd),
+  };
   const point = restorePointOf(source, target.name);
   const request = { ...point, source: point.from };
   const found = await locate(settings, request).catch((error: Error) => {

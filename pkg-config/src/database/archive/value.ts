@@ -28,6 +28,12 @@ const contextOf = (key: string): Uint8Array => utf8.encode(key.slice(key.indexOf
 const headChecksum = (key: string, head: Uint8Array): number =>
   checksumOf(head.subarray(AT.header), checksumOf(head.subarray(0, AT.checksum), checksumOf(contextOf(key))));
 
+/** Zero if a value without a body was written under this key. Otherwise the XOR of the stored and the expected checksum. */
+export const checksumDifference = (key: string, value: Uint8Array): number =>
+  value.length < AT.header
+    ? -1
+    : viewOf(value).getUint32(AT.checksum, true) ^ headChecksum(key, value.subarray(0, -CHECKSUM_BYTES));
+
 /** There is always a first chunk, because it authenticates the header. */
 const chunkCount = (bodyBytes: number): number => Math.max(Math.ceil(bodyBytes / CHUNK_BYTES), 1);
 

@@ -4,8 +4,9 @@ import { unsupportedOption } from '../../base/capabilities.js';
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { type ClockOption, clockStart, isClock, isVirtual } from '../../base/clock.js';
 import { binaryBytes } from '../../base/codec/binary.js';
-import { isCore } from '../../base/edition.js';
+import { isCore, isPageBuild } from '../../base/edition.js';
 import { missingFeature } from '../../base/missing-feature.js';
+import { absolutePath, CWD, workingDirectory } from '../../base/paths.js';
 import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { type BucketsOption, isBucket } from '../storage/bucket.js';
 import type { EncryptionKey, MasterKey } from '../storage/encryption/encrypted-storage.js';
@@ -205,6 +206,8 @@ export interface SchemaOptions<Database> {
 export interface Settings {
   readonly host: Host;
   readonly name: string;
+  /** The working directory at the opening. `storage` and `archive` are already resolved against it. */
+  readonly cwd: string;
   readonly storage: StorageOption;
   readonly durability: 'strict' | 'relaxed';
   readonly readOnly: boolean;
@@ -324,7 +327,8 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
   checkCluster(cluster);
   const missing = isCore && unsupportedOption('core', options);
   if (missing) throw missingFeature(`the option ${missing}`);
-  const storage = storageOf(options.storage);
+  const cwd: string = Reflect.get(options, CWD) ?? workingDirectory();
+  const storage = resolved(storageOf(options.storage), cwd);
   // Chromium compresses whole values of IndexedDB, which saves more than compressing their blocks first.
   const { persistentStorage = false, readOnly = false, compression = storage !== 'indexeddb' && storage !== 'auto' } = options;
   expect(typeof compression === 'boolean', 'compression', compression, 'true or false');
@@ -334,6 +338,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
   const [encryptionKey, ...previousKeys] = checkedKeys(options.encryptionKey);
   return {
     host,
+    cwd,
     name,
     storage,
     durability,
@@ -343,7 +348,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     seed,
     clock,
     history,
-    archive: isCore ? undefined : ownArchiveOf(options, storage),
+    archive: isCore ? undefined : ownArchiveOf(options, storage, cwd),
     buckets: isCore ? {} : bucketsOf(options.buckets),
     encryptionKey,
     previousKeys,
@@ -437,9 +442,13 @@ export const unsupportedArchive = (): TypeError =>
   new TypeError('the option archive is not supported in this storage: it requires a directory or a Durable Object');
 
 /** An adapter is checked when it is opened. */
-function ownArchiveOf({ archive, readOnly }: DatabaseOptions, storage: StorageOption): ArchiveSettings | undefined {
+function ownArchiveOf(
+  { archive, readOnly }: DatabaseOptions,
+  storage: StorageOption,
+  cwd: string,
+): ArchiveSettings | undefined {
   if (archive === undefined) return undefined;
-  const settings = archiveOf(archive);
+  const settings = archiveOf(archive, cwd);
   if (typeof storage === 'string') throw unsupportedArchive();
   if (readOnly) throw new TypeError('the option archive is not supported with readOnly');
   return settings;
@@ -448,7 +457,7 @@ function ownArchiveOf({ archive, readOnly }: DatabaseOptions, storage: StorageOp
 const ARCHIVE_DAYS_MAX = 3_650;
 
 /** @throws TypeError as {@link settingsOn} does */
-export function archiveOf(archive: ArchiveOptions): ArchiveSettings {
+export function archiveOf(archive: ArchiveOptions, cwd: string): ArchiveSettings {
   // An object in place of an adapter may have credentials.
   const shown = (value: unknown) => (isRecord(value) ? '(hidden)' : value);
   expect(
@@ -470,7 +479,7 @@ export function archiveOf(archive: ArchiveOptions): ArchiveSettings {
   expect(isDays, 'archive.days', days, `an integer from 1 to ${ARCHIVE_DAYS_MAX}`);
   const isInterval = typeof intervalMs === 'number' && intervalMs >= 0 && intervalMs <= DAY_MS;
   expect(isInterval, 'archive.intervalMs', intervalMs, 'a number of milliseconds, at most one day');
-  return { storage, days, intervalMs };
+  return { storage: resolved(storage, cwd), days, intervalMs };
 }
 
 function bucketsOf(buckets: BucketsOption = {}): BucketsOption {
@@ -483,7 +492,10 @@ function bucketsOf(buckets: BucketsOption = {}): BucketsOption {
   return buckets;
 }
 
-function isFolder(storage: unknown): boolean {
+const resolved = <Storage>(storage: Storage, cwd: string): Storage | { directory: string } =>
+  !isPageBuild && isFolder(storage) ? { directory: absolutePath(storage.directory, cwd) } : storage;
+
+function isFolder(storage: unknown): storage is { directory: string } {
   if (!isRecord(storage) || Object.keys(storage).join() !== 'directory') return false;
   return typeof storage['directory'] === 'string' && storage['directory'] !== '';
 }

@@ -8,6 +8,15 @@ const RESERVED = /^(con|prn|aux|nul|com\d|lpt\d)$/;
 /** Systems take 255 bytes; one is for the mark of a file that is being written. */
 const LENGTH_MAX = 254;
 
+/** Whether Windows treats a name as a device, strips its end, or rejects one of its characters. */
+export const isReserved = (name: string): boolean =>
+  RESERVED.test(name.toLowerCase().replace(/ *\..*/, '')) || /[<>:"|?*]|[^ -\uffff]|[. ]$/.test(name);
+
+export const differInCase = (one: string, other: string): boolean => one !== other && one.toLowerCase() === other.toLowerCase();
+
+/** Whether this name, or one that differs from it only in case, can be too long to have its capitals escaped. */
+export const mayKeepCapitals = (name: string): boolean => 3 * name.length > LENGTH_MAX;
+
 const percent = (character: string): string => `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
 
 /** The name that earlier releases gave a text. */

@@ -1,6 +1,7 @@
 // Creates tables from templates in any supported format, given as objects, strings or files. This module is loaded on the first call of
 // `createFrom`.
 import { isCore } from '../../base/edition.js';
+import { absolutePath } from '../../base/paths.js';
 import type { Stack } from './cloudformation.js';
 import { rejectMissingFeatures } from './core-support.js';
 import { createTable, type Target, type TemplateTable } from './create.js';
@@ -56,3 +57,6 @@ export async function readDefinitions(
   if (typeof source === 'string' || source instanceof URL) warnOf(lintTemplate(stacks.map(({ template }) => template)));
   return definitionsOf(environment, stacks, open, budget);
 }
+
+export const resolvedTemplate = (source: unknown, cwd: string): unknown =>
+  typeof source === 'string' && isPath(source) ? absolutePath(source, cwd) : source;

@@ -1,8 +1,25 @@
 // An archive in a directory. Its paths are the object names of R2 and S3, so it can be copied to and from a bucket. It needs no lock.
 
-import { nodeModule } from '../../base/node-modules.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
+import { differInCase, isReserved } from '../../database/storage/file-names.js';
 import { applyEach, keysOf, objectName } from '../object-stores/object-store.js';
+import { retryLocked } from './brief-locks.js';
+import {
+  deleteFile,
+  exists,
+  flushFolder,
+  inFolderOf,
+  listFiles,
+  makeFolder,
+  namesIn,
+  readFile,
+  readRange,
+  removeFolder,
+  renameFile,
+  writeDurably,
+} from './folder-files.js';
+import { codeOf, type FileSystem, ignoreMissing, realFileSystem } from './folder-host.js';
+import { withoutOtherSources } from './merged-archives.js';
 
 /** No object name starts with a dot. */
 const STAGING = '.staging';
@@ -10,133 +27,155 @@ const STAGING = '.staging';
 const ABANDONED_MS = 3_600_000;
 const NO_HARD_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EISDIR'];
 
-const files = () => nodeModule('node:fs/promises');
 const parentOf = (name: string): string => name.slice(0, Math.max(name.lastIndexOf('/'), 0));
-
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== 'ENOENT') throw error;
-}
 
 export class ArchiveFolder implements StorageAdapter {
   readonly supportsGetRange = true;
+  readonly #claims = new Map<string, Promise<boolean>>();
   #hasCleaned = false;
+  #hasHardLinks = false;
 
-  constructor(private readonly directory: string) {}
+  /** `root` is an absolute path. */
+  constructor(
+    private readonly root: string,
+    private host?: FileSystem,
+  ) {}
 
-  async get(key: string): Promise<Uint8Array | undefined> {
-    return (await files()).readFile(this.#path(objectName(key))).catch(ignoreMissing);
+  get(key: string): Promise<Uint8Array | undefined> {
+    return this.#ifPresent(objectName(key), readFile);
   }
 
-  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
-    const file = await (await files()).open(this.#path(objectName(key))).catch(ignoreMissing);
-    if (file === undefined) return undefined;
-    try {
-      const bytes = new Uint8Array(Math.max(Math.min(length, (await file.stat()).size - offset), 0));
-      let filled = 0;
-      for (let count = -1; count !== 0 && filled < bytes.length; filled += count) {
-        count = (await file.read(bytes, filled, bytes.length - filled, offset + filled)).bytesRead;
-      }
-      return bytes.subarray(0, filled);
-    } finally {
-      await file.close();
-    }
+  getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    return this.#ifPresent(objectName(key), (host, path) => readRange(host, path, offset, length));
   }
 
-  async put(key: string, value: Uint8Array): Promise<void> {
-    await this.#store(objectName(key), value, (await files()).rename);
+  put(key: string, value: Uint8Array): Promise<void> {
+    return this.#store(objectName(key), value, renameFile);
   }
 
-  async create(key: string, value: Uint8Array): Promise<boolean> {
-    const { link, rename, stat } = await files();
-    return this.#store(objectName(key), value, async (staged, path) => {
-      try {
-        await link(staged, path);
-      } catch (error) {
-        if ((await stat(path).catch(ignoreMissing)) !== undefined) return false;
-        if (!NO_HARD_LINKS.includes((error as NodeJS.ErrnoException).code!)) throw error;
-        // As on exFAT and some network shares. Only a second writer could come between the check and this.
-        await rename(staged, path);
-      }
-      return true;
+  create(key: string, value: Uint8Array): Promise<boolean> {
+    return this.#store(objectName(key), value, (host, staged, path) =>
+      retryLocked(host, { path: staged, mode: 'unlink', to: path }, async () => {
+        try {
+          await host.files.link(staged, path);
+          this.#hasHardLinks = true;
+        } catch (error) {
+          if (await exists(host, path)) return false;
+          if (this.#hasHardLinks || !NO_HARD_LINKS.includes(codeOf(error))) throw error;
+          // As on exFAT and some network shares. Only a second writer could come between the check and this.
+          await host.files.rename(staged, path);
+        }
+        return true;
+      }),
+    );
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#ifPresent(objectName(key), async (host, path) => {
+      await deleteFile(host, path);
+      let folder = parentOf(objectName(key));
+      while (folder !== '' && (await removeFolder(host, this.#path(folder)))) folder = parentOf(folder);
     });
   }
 
-  async delete(key: string): Promise<void> {
-    const { rmdir, unlink } = await files();
-    const name = objectName(key);
-    await unlink(this.#path(name)).catch(ignoreMissing);
-    try {
-      for (let folder = parentOf(name); folder !== ''; folder = parentOf(folder)) await rmdir(this.#path(folder));
-    } catch {
-      // It is not empty.
-    }
-  }
-
   async list(prefix: string): Promise<string[]> {
-    const { readdir } = await files();
     const start = objectName(prefix);
-    const names: string[] = [];
-    const walk = async (folder: string): Promise<void> => {
-      for (const entry of (await readdir(this.#path(folder), { withFileTypes: true }).catch(ignoreMissing)) ?? []) {
-        const name = folder + entry.name;
-        if (!name.startsWith(start) || entry.name.startsWith('.')) continue;
-        if (entry.isDirectory()) await walk(`${name}/`);
-        else names.push(name);
-      }
-    };
-    await walk(start.slice(0, start.lastIndexOf('/') + 1));
-    return keysOf(names);
+    const parent = start.slice(0, start.lastIndexOf('/') + 1);
+    const keys = await this.#ifPresent(parent, async (host, folder) => {
+      const found = await listFiles(host, folder, start.slice(parent.length), (name) =>
+        name.startsWith('.') ? undefined : name,
+      );
+      return withoutOtherSources(host, this.root, prefix, keysOf([...found.keys()].map((name) => parent + name)));
+    });
+    return keys ?? [];
   }
 
   batch(operations: readonly StorageOperation[]): Promise<void> {
     return applyEach(this, operations);
   }
 
-  #path(name: string): string {
-    return `${this.directory}/${name}`;
+  /** Whether a source may write under its own name. The rule is the same on every system, so that a directory can be moved between them. */
+  claim(source: string, alias: string): Promise<boolean> {
+    const claim = this.#claims.get(source) ?? this.#claim(objectName(source), alias);
+    this.#claims.set(source, claim);
+    claim.catch(() => this.#claims.delete(source));
+    return claim;
   }
 
-  async #store<Result>(name: string, value: Uint8Array, publish: (staged: string, path: string) => Promise<Result>) {
-    const { mkdir, open, rm } = await files();
-    await mkdir(this.#path(STAGING), { recursive: true });
-    if (!this.#hasCleaned) await this.#clean();
-    const staged = this.#path(`${STAGING}/${crypto.randomUUID()}`);
+  async #claim(name: string, alias: string): Promise<boolean> {
+    const host = await this.#host();
+    const isRival = (other: string): boolean => differInCase(name, other);
+    const before = await namesIn(host, this.root);
+    if (before.includes(alias)) return false;
+    if (before.includes(name)) return true;
+    if (isReserved(name) || before.some(isRival)) return false;
+    await makeFolder(host, this.#path(name));
+    // Another database may have done the same meanwhile.
+    const after = await namesIn(host, this.root);
+    if (!after.some(isRival)) return true;
+    if (after.includes(name)) await removeFolder(host, this.#path(name));
+    return false;
+  }
+
+  async #host(): Promise<FileSystem> {
+    this.host ??= await realFileSystem();
+    return this.host;
+  }
+
+  #path(name: string): string {
+    return `${this.root}/${name}`;
+  }
+
+  async #ifPresent<Result>(
+    name: string,
+    use: (host: FileSystem, path: string) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    const host = await this.#host();
+    let path = this.root;
+    for (const part of name.split('/').filter(Boolean)) {
+      // Unless it is listed, such a name may open a device or another folder.
+      if (isReserved(part) && !(await namesIn(host, path)).includes(part)) return undefined;
+      path += `/${part}`;
+    }
+    return use(host, path).catch(ignoreMissing);
+  }
+
+  async #store<Result>(
+    name: string,
+    value: Uint8Array,
+    publish: (host: FileSystem, staged: string, path: string) => Promise<Result>,
+  ) {
+    const host = await this.#host();
+    if (!this.#hasCleaned) await this.#clean(host);
+    const [staged, path] = [this.#path(`${STAGING}/${crypto.randomUUID()}`), this.#path(name)];
     try {
-      const file = await open(staged, 'wx');
-      await file
-        .writeFile(value)
-        .then(() => file.sync())
-        .finally(() => file.close());
-      const isNewFolder = (await mkdir(this.#path(parentOf(name)), { recursive: true })) !== undefined;
-      const result = await publish(staged, this.#path(name));
+      await inFolderOf(host, staged, () => writeDurably(host, staged, value));
+      const isNewFolder = !(await exists(host, this.#path(parentOf(name))));
+      const result = await inFolderOf(host, path, () => publish(host, staged, path));
       let folder = name;
       do {
         folder = parentOf(folder);
-        await this.#flush(folder);
+        await flushFolder(host, this.#path(folder));
       } while (isNewFolder && folder !== '');
+      // If this fails, a later process removes the file.
+      await deleteFile(host, staged).catch(() => {});
       return result;
-    } finally {
-      await rm(staged, { force: true });
-    }
-  }
-
-  async #flush(folder: string): Promise<void> {
-    try {
-      const handle = await (await files()).open(this.#path(folder));
-      await handle.sync().finally(() => handle.close());
     } catch (error) {
-      // Windows and some network file systems cannot flush a folder.
-      if (![...NO_HARD_LINKS, 'EINVAL'].includes((error as NodeJS.ErrnoException).code!)) throw error;
+      await host.files.unlink(staged).catch(() => {});
+      throw error;
     }
   }
 
-  async #clean(): Promise<void> {
-    const { readdir, rm, stat } = await files();
+  async #clean(host: FileSystem): Promise<void> {
     this.#hasCleaned = true;
-    for (const name of await readdir(this.#path(STAGING))) {
+    for (const name of await namesIn(host, this.#path(STAGING))) {
       const path = this.#path(`${STAGING}/${name}`);
-      const found = await stat(path).catch(ignoreMissing);
-      if (found !== undefined && found.mtimeMs < Date.now() - ABANDONED_MS) await rm(path, { force: true });
+      try {
+        // Only a date can be compared with a file's timestamp. If it is wrong, another process repeats one upload.
+        if ((await host.files.stat(path)).mtimeMs < Date.now() - ABANDONED_MS) await host.files.unlink(path);
+      } catch {
+        // It is locked, or already deleted.
+      }
     }
   }
 }

@@ -1,5 +1,6 @@
 import { isPageBuild } from '../../base/edition.js';
 import { missingFeature } from '../../base/missing-feature.js';
+import { absolutePath } from '../../base/paths.js';
 import { Queue } from '../../base/queue.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { relock, revocableLock } from '../../database/storage/revocable-lock.js';
@@ -38,8 +39,9 @@ export class DirectoryStorage implements StorageAdapter {
    */
   static async open(directory: string): Promise<DirectoryStorage> {
     if (isPageBuild) throw missingFeature('directories in its build for browsers');
+    const root = typeof directory === 'string' ? absolutePath(directory) : directory;
     const { Folder } = await import('./folder.js');
-    return new DirectoryStorage(await Folder.open(directory, false));
+    return new DirectoryStorage(await Folder.open(root, false));
   }
 
   get(key: string): Promise<Uint8Array | undefined> {

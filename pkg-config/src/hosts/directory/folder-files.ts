@@ -1,6 +1,8 @@
-// The file operations of a directory's owner. Under load, each call through the thread pool takes a whole turn of the event loop. So on
-// a local file system, those that normally stay in the kernel's caches are synchronous.
-import { type FolderHost, ignoreAbsent } from './folder-host.js';
+// The file operations of database directories, archives and buckets. Under load, each call through the thread pool takes a whole turn of the
+// event loop. So on a local file system, those that normally stay in the kernel's caches are synchronous.
+import type { FileHandle } from 'node:fs/promises';
+import { type Access, retryLocked } from './brief-locks.js';
+import { codeOf, type FileSystem, ignoreAbsent, ignoreMissing, isAbsent } from './folder-host.js';
 
 export interface OpenFile {
   readonly fd: number;
@@ -15,7 +17,7 @@ const promised = <Result = void>(call: (done: (error: Error | null, result?: Res
   new Promise((resolve, reject) => call((error, result) => (error ? reject(error) : resolve(result!))));
 
 /** The file must be closed with no call in flight. */
-export async function openFile(host: FolderHost, path: string, flags: string | number): Promise<OpenFile> {
+async function openFile(host: FileSystem, path: string, flags: string | number): Promise<OpenFile> {
   if (!host.isLocal) return host.files.open(path, flags);
   const { syncFiles } = host;
   const file = {
@@ -38,7 +40,7 @@ export async function openFile(host: FolderHost, path: string, flags: string | n
 
 /** Writes `bytes` from `at` on, and returns how many were written. The callback API is measurably faster than `FileHandle.write`. */
 export const writeSome = (
-  host: FolderHost,
+  host: FileSystem,
   file: OpenFile,
   bytes: Uint8Array,
   at: number,
@@ -55,7 +57,7 @@ export async function writeTo(file: OpenFile, bytes: Uint8Array): Promise<void> 
 }
 
 /** Removes a folder if it is empty, and returns whether it has. */
-export async function removeFolder(host: FolderHost, path: string): Promise<boolean> {
+export async function removeFolder(host: FileSystem, path: string): Promise<boolean> {
   try {
     await (host.isLocal ? host.syncFiles.rmdirSync(path) : host.files.rmdir(path));
     return true;
@@ -64,10 +66,157 @@ export async function removeFolder(host: FolderHost, path: string): Promise<bool
   }
 }
 
-export async function isFolder(host: FolderHost, path: string): Promise<boolean | undefined> {
+export async function isFolder(host: FileSystem, path: string): Promise<boolean | undefined> {
   try {
     return (host.isLocal ? host.syncFiles.lstatSync(path) : await host.files.lstat(path)).isDirectory();
   } catch (error) {
     return ignoreAbsent(error);
+  }
+}
+
+export const exists = async (host: FileSystem, path: string): Promise<boolean> =>
+  (await host.files.stat(path).catch(ignoreAbsent)) !== undefined;
+
+export const openToRead = (host: FileSystem, path: string): Promise<FileHandle> =>
+  retryLocked(host, { path, mode: 'read' }, () => host.files.open(path, 'r'));
+
+export const openToWrite = (host: FileSystem, path: string, flags: number): Promise<OpenFile> =>
+  retryLocked(host, { path, mode: 'write' }, () => openFile(host, path, flags));
+
+export const readFile = (host: FileSystem, path: string): Promise<Uint8Array> =>
+  retryLocked(host, { path, mode: 'read' }, () => host.files.readFile(path));
+
+/** Undefined if the file is missing. */
+export const readText = (host: FileSystem, path: string): Promise<string | undefined> =>
+  retryLocked(host, { path, mode: 'read' }, () => host.files.readFile(path, 'utf8')).catch(ignoreAbsent);
+
+/** Reads `length` bytes, or fewer at the end of the file. Unlike `OpenFiles`, it never blocks on a slow mount. */
+export async function readRange(host: FileSystem, path: string, offset: number, length: number): Promise<Uint8Array> {
+  const file = await openToRead(host, path);
+  try {
+    const bytes = new Uint8Array(Math.max(Math.min(length, (await file.stat()).size - offset), 0));
+    let filled = 0;
+    for (let count = -1; count !== 0 && filled < bytes.length; filled += count) {
+      count = (await file.read(bytes, filled, bytes.length - filled, offset + filled)).bytesRead;
+    }
+    return bytes.subarray(0, filled);
+  } finally {
+    await file.close();
+  }
+}
+
+/** The names in a folder, in their stored case. A missing folder has none. */
+export const namesIn = async (host: FileSystem, path: string): Promise<string[]> =>
+  (await retryLocked(host, { path, mode: 'read' }, () => host.files.readdir(path)).catch(ignoreAbsent)) ?? [];
+
+/** The paths of the files below `root`, by those relative keys that begin with `prefix`. `decode` returns undefined for a name to skip. */
+export async function listFiles(
+  host: FileSystem,
+  root: string,
+  prefix: string,
+  decode: (name: string) => string | undefined,
+): Promise<Map<string, string>> {
+  const found = new Map<string, string>();
+  const collect = async (path: string, parent: string): Promise<void> => {
+    for (const entry of await retryLocked(host, { path, mode: 'read' }, () =>
+      host.files.readdir(path, { withFileTypes: true }),
+    )) {
+      const part = decode(entry.name);
+      if (part === undefined) continue;
+      const [key, inner] = [parent + part, host.paths.join(path, entry.name)];
+      const isMatch = key.startsWith(prefix);
+      if (isMatch && !entry.isDirectory()) found.set(key, inner);
+      else if (entry.isDirectory() && (isMatch || prefix.startsWith(`${key}/`)))
+        await collect(inner, `${key}/`).catch(ignoreAbsent);
+    }
+  };
+  await collect(root, '');
+  return found;
+}
+
+/** Runs before each attempt of a change, and rejects if the caller may no longer make it. */
+export type Guard = () => Promise<void> | undefined;
+
+const change = (host: FileSystem, access: Access, guard: Guard | undefined, apply: () => Promise<void>): Promise<void> =>
+  retryLocked(host, access, () => guard?.()?.then(apply) ?? apply());
+
+export const renameFile = (host: FileSystem, path: string, to: string, guard?: Guard): Promise<void> =>
+  change(host, { path, mode: 'unlink', to }, guard, () => host.files.rename(path, to));
+
+/** Deletes a file, if it exists. */
+export const deleteFile = (host: FileSystem, path: string, guard?: Guard): Promise<void> =>
+  change(host, { path, mode: 'unlink' }, guard, () => host.files.unlink(path)).catch(ignoreAbsent);
+
+/** Writes in place, without a flush. */
+export const writeFile = (host: FileSystem, path: string, bytes: Uint8Array, guard?: Guard): Promise<void> =>
+  change(host, { path, mode: 'write' }, guard, () => host.files.writeFile(path, bytes));
+
+/** The content is durable, but the name is not before its folder is flushed. */
+export async function writeDurably(host: FileSystem, path: string, bytes: Uint8Array, guard?: Guard): Promise<void> {
+  const { files, writesThrough } = host;
+  const { O_CREAT, O_SYNC, O_TRUNC, O_WRONLY } = files.constants;
+  await change(host, { path, mode: 'write' }, guard, async () => {
+    const file = await openFile(host, path, writesThrough ? O_CREAT | O_SYNC | O_TRUNC | O_WRONLY : 'w');
+    try {
+      await writeTo(file, bytes);
+      if (!writesThrough && bytes.length > 0) await file.sync();
+    } finally {
+      await file.close();
+    }
+  });
+}
+
+const MISSING_FOLDER_ATTEMPTS = 10;
+
+/** Runs `work`, which creates the file at `path`, and creates its folder if necessary. */
+export async function inFolderOf<Result>(
+  host: FileSystem,
+  path: string,
+  work: () => Promise<Result>,
+  guard?: Guard,
+): Promise<Result> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      if (attempt > 1) {
+        await guard?.();
+        await makeFolder(host, host.paths.dirname(path));
+      }
+      return await work();
+    } catch (error) {
+      // A deletion may have found the folder empty just then.
+      if (!isAbsent(error) || attempt === MISSING_FOLDER_ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** How Windows, FUSE and network file systems reject opening or flushing a folder. */
+const NO_FOLDER_FLUSH = ['EISDIR', 'EPERM', 'EACCES', 'EINVAL', 'EBADF', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'];
+
+/** Makes the names in a folder durable, where the system supports that. Returns whether the folder could be opened. */
+export async function flushFolder(host: FileSystem, path: string): Promise<boolean> {
+  if (host.isConfined) return false;
+  return retryLocked(host, { path, mode: 'read' }, async () => {
+    let handle: OpenFile | undefined;
+    try {
+      handle = await openFile(host, path, 'r');
+      await handle.sync();
+    } catch (error) {
+      if (!NO_FOLDER_FLUSH.includes(codeOf(error))) ignoreMissing(error);
+    } finally {
+      await handle?.close();
+    }
+    return handle !== undefined;
+  });
+}
+
+/** Creates a folder and its parents. Node's recursive `mkdir` reports a full disk as ENOENT, so plain calls find the real error. */
+export async function makeFolder(host: FileSystem, path: string): Promise<void> {
+  const { files, paths } = host;
+  try {
+    await retryLocked(host, { path, mode: 'write' }, () => files.mkdir(path, { recursive: true }));
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT' || paths.dirname(path) === path) throw error;
+    await makeFolder(host, paths.dirname(path));
+    await files.mkdir(path).catch((cause) => (codeOf(cause) === 'EEXIST' ? undefined : Promise.reject(cause)));
   }
 }

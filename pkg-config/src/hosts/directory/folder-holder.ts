@@ -1,5 +1,6 @@
 // Reads a lock file, and decides whether its holder is alive. A holder that is wrongly taken for dead is fenced, so it loses no data.
 import { delay } from '../../base/host-timers.js';
+import { openToRead } from './folder-files.js';
 import { codeOf, type DenoLike, type FolderHost, ignoreAbsent, type ProcessIdentity } from './folder-host.js';
 
 /** The content of a lock file. It is a stored format: see docs/internals/storage-format.md. */
@@ -30,9 +31,9 @@ const WRITING_MS = 500;
 const POLL_MS = 250;
 
 /** Undefined if there is no lock. It opens the file, because a network file system serves `stat` of a path from its cache. */
-export async function readLock({ files }: FolderHost, path: string): Promise<LockState | undefined> {
+export async function readLock(host: FolderHost, path: string): Promise<LockState | undefined> {
   try {
-    const file = await files.open(path, 'r');
+    const file = await openToRead(host, path);
     try {
       const text = await file.readFile('utf8');
       const { ino, mtimeMs } = await file.stat();

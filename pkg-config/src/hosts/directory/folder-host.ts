@@ -27,12 +27,11 @@ export interface DenoFile {
   close(): void;
 }
 
-export interface FolderHost {
+export interface FileSystem {
   readonly files: typeof import('node:fs/promises');
   readonly syncFiles: typeof import('node:fs');
   readonly paths: typeof import('node:path');
-  readonly identity: ProcessIdentity;
-  readonly deno: DenoLike | undefined;
+  readonly isWindows: boolean;
   /** Whether this is Node under its permission model, where newer releases forbid `fsync`. */
   readonly isConfined: boolean;
   /**
@@ -42,23 +41,37 @@ export interface FolderHost {
   readonly writesThrough: boolean;
   /** Whether the directory is on a local file system of Linux, where `stat` is never stale. See {@link hostOf}. */
   readonly isLocal?: boolean;
+}
+
+export interface FolderHost extends FileSystem {
+  readonly identity: ProcessIdentity;
+  readonly deno: DenoLike | undefined;
   /** False only if it is certain that no process has this id. */
   mayBeRunning(pid: number): boolean;
 }
 
 let systemId: Promise<string | undefined> | undefined;
 
-export async function realHost(): Promise<FolderHost> {
-  const [files, syncFiles, paths, { isMainThread, threadId }, host] = await Promise.all([
+export async function realFileSystem(): Promise<FileSystem> {
+  const [files, syncFiles, paths] = await Promise.all([
     nodeModule('node:fs/promises'),
     nodeModule('node:fs'),
     nodeModule('node:path'),
+  ]);
+  const isConfined = (process as { permission?: object }).permission !== undefined;
+  const writesThrough = isConfined || (!('Deno' in globalThis || 'Bun' in globalThis) && process.platform === 'linux');
+  return { files, syncFiles, paths, isWindows: process.platform === 'win32', isConfined, writesThrough };
+}
+
+export async function realHost(): Promise<FolderHost> {
+  const [fileSystem, { isMainThread, threadId }, host] = await Promise.all([
+    realFileSystem(),
     nodeModule('node:worker_threads'),
     nodeModule('node:os')
       .then((os) => os.hostname())
       .catch(() => ''),
   ]);
-  systemId ??= readSystemId(files).catch(() => undefined);
+  systemId ??= readSystemId(fileSystem.files).catch(() => undefined);
   const system = await systemId;
   const identity = {
     pid: process.pid,
@@ -68,8 +81,6 @@ export async function realHost(): Promise<FolderHost> {
     ...(!isMainThread && { thread: threadId }),
   };
   const { Deno: deno } = globalThis as { Deno?: DenoLike };
-  const isConfined = (process as { permission?: object }).permission !== undefined;
-  const writesThrough = isConfined || (deno === undefined && !('Bun' in globalThis) && process.platform === 'linux');
   const mayBeRunning = (pid: number): boolean => {
     try {
       if (deno?.permissions?.querySync({ name: 'run' }).state !== 'prompt') process.kill(pid, 0);
@@ -78,7 +89,7 @@ export async function realHost(): Promise<FolderHost> {
       return codeOf(error) !== 'ESRCH';
     }
   };
-  return { files, syncFiles, paths, identity, deno, isConfined, writesThrough, mayBeRunning };
+  return { ...fileSystem, identity, deno, mayBeRunning };
 }
 
 /** The magic numbers of statfs(2) for ext4, XFS, Btrfs, F2FS, ZFS, tmpfs and OverlayFS. */
@@ -124,14 +135,7 @@ export function ignoreAbsent(error: unknown): undefined {
   throw error;
 }
 
-/** Creates a folder and its parents. Node's recursive `mkdir` reports a full disk as ENOENT, so plain calls find the real error. */
-export async function makeFolder(host: FolderHost, path: string): Promise<void> {
-  const { files, paths } = host;
-  try {
-    await files.mkdir(path, { recursive: true });
-  } catch (error) {
-    if (codeOf(error) !== 'ENOENT' || paths.dirname(path) === path) throw error;
-    await makeFolder(host, paths.dirname(path));
-    await files.mkdir(path).catch((cause) => (codeOf(cause) === 'EEXIST' ? undefined : Promise.reject(cause)));
-  }
+/** For a path from an option. One that leads through a file is wrong, and must not look like an empty folder. */
+export function ignoreMissing(error: unknown): undefined {
+  if (codeOf(error) !== 'ENOENT') throw error;
 }

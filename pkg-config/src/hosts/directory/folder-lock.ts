@@ -9,6 +9,8 @@ import { ignoreFull, StorageError, storageError } from '../../base/storage-error
 import { ENTRIES } from '../../database/storage/file-names.js';
 import { hex } from '../../database/storage/keys.js';
 import type { RevocableLock } from '../../database/storage/revocable-lock.js';
+import { mayBeLocked, retryLocked } from './brief-locks.js';
+import { deleteFile, openToRead } from './folder-files.js';
 import { type Holder, isLockedBySystem, readLock, whyHeld } from './folder-holder.js';
 import { codeOf, type DenoFile, type DenoLike, type FolderHost, ignoreAbsent, isAbsent, isSameFile } from './folder-host.js';
 import { LEASE_MS, Lease } from './folder-lease.js';
@@ -46,6 +48,16 @@ export const takenError = (root: string, why: string): StorageError =>
   );
 
 export const newToken = (): string => Array.from(crypto.getRandomValues(new Uint32Array(4)), (word) => hex(word, 8)).join('');
+
+/** On Windows, a deleted file may keep its name while a suspended process has it open. A rename frees the name immediately. */
+async function removeLock(host: FolderHost, path: string): Promise<void> {
+  if (!host.isWindows) return host.files.unlink(path);
+  const deleted = `${path}.${newToken()}.deleted`;
+  await host.files.rename(path, deleted).then(
+    () => deleteFile(host, deleted).catch(() => {}),
+    (error) => ignoreFull(error) ?? host.files.unlink(path),
+  );
+}
 
 /** The lock interface of an open directory. */
 export type DirectoryLock = Omit<FolderLock, 'outlastLease'>;
@@ -87,7 +99,7 @@ export class FolderLock extends LosableLock implements RevocableLock {
   /** @throws StorageError `busy`, which says who has the directory open */
   static async take(host: FolderHost, root: string, path = host.paths.join(root, LOCK)): Promise<FolderLock> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-      const lock = await FolderLock.#create(host, root, path);
+      const lock = await retryLocked(host, { path, mode: 'write' }, () => FolderLock.#create(host, root, path));
       if (lock !== undefined) return lock;
       const state = await readLock(host, path).catch(async (error) => {
         // Earlier releases in Deno keep a mandatory lock.
@@ -102,7 +114,9 @@ export class FolderLock extends LosableLock implements RevocableLock {
       // On a full disk that race is accepted: it only fences the first process.
       const removal = await FolderLock.take(host, root, removalPath).catch(ignoreFull);
       try {
-        if ((await readLock(host, path))?.version === state.version) await host.files.unlink(path).catch(ignoreAbsent);
+        await retryLocked(host, { path, mode: 'unlink' }, async () => {
+          if ((await readLock(host, path))?.version === state.version) await removeLock(host, path).catch(ignoreAbsent);
+        });
       } finally {
         await removal?.release();
       }
@@ -199,7 +213,7 @@ export class FolderLock extends LosableLock implements RevocableLock {
     try {
       if (!this.#isUnchanged()) this.#checkSync();
     } catch (error) {
-      return failed(this.#failure(error));
+      return mayBeLocked(error) ? this.#checks.run() : failed(this.#failure(error));
     }
     this.#lease.renew(began, date);
     this.#slowChecks = elapsedMs() - began > SLOW_MS ? this.#slowChecks + 1 : 0;
@@ -255,10 +269,10 @@ export class FolderLock extends LosableLock implements RevocableLock {
     if (this.ended !== undefined) throw this.ended;
     const { files } = this.host;
     const beats = this.#isBeatDue;
-    const openToRead = () => files.open(this.path, 'r');
+    const open = () => openToRead(this.host, this.path);
     try {
       // Reads continue on a file system that has become read-only.
-      const file = await (beats ? files.open(this.path, 'r+').catch(openToRead) : openToRead());
+      const file = await (beats ? files.open(this.path, 'r+').catch(open) : open());
       try {
         const bytes = new Uint8Array(this.#buffer.length);
         const { bytesRead } = await file.read(bytes, 0, bytes.length, 0);
@@ -333,7 +347,9 @@ export class FolderLock extends LosableLock implements RevocableLock {
     await this.#checks.settled;
     try {
       // Before the descriptors are closed: from then on, a contender may replace the file.
-      if ((await this.isHeld()) || this.#isHeldOnRetry()) await this.host.files.unlink(this.path).catch(ignoreAbsent);
+      await retryLocked(this.host, { path: this.path, mode: 'unlink' }, async () => {
+        if ((await this.isHeld()) || this.#isHeldOnRetry()) await removeLock(this.host, this.path).catch(ignoreAbsent);
+      });
     } finally {
       this.lose('it was closed');
     }

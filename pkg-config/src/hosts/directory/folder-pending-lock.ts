@@ -5,6 +5,7 @@ import { fromStore, ignoreFull, isFull, type StorageError } from '../../base/sto
 import type { StorageOperation } from '../../database/storage/adapter.js';
 import { ENTRIES } from '../../database/storage/file-names.js';
 import { entryPath, listEntries } from './folder-entries.js';
+import { deleteFile, openToRead } from './folder-files.js';
 import { readLock } from './folder-holder.js';
 import { type FolderHost, ignoreAbsent, isAbsent } from './folder-host.js';
 import { busyError, type DirectoryLock, FolderLock, LOCK, named, newToken, takenError } from './folder-lock.js';
@@ -27,7 +28,7 @@ async function shrinkReserve(host: FolderHost, root: string): Promise<void> {
   // An application may store keys of its own in the directory.
   const databases = new Set(keys.flatMap((key) => /^(.+)\/(?:journal|manifest)\/[0-9a-f-]{16,}$/.exec(key)?.[1] ?? []));
   const reserved = keys.filter((key) => databases.has(/^(.+)\/reserve\/[0-9a-f]{8}$/.exec(key)?.[1] ?? ''));
-  for (const key of reserved.slice(0, 2)) await host.files.unlink(entryPath(host, root, key)).catch(ignoreAbsent);
+  for (const key of reserved.slice(0, 2)) await deleteFile(host, entryPath(host, root, key));
 }
 
 export class PendingLock extends LosableLock implements DirectoryLock {
@@ -90,7 +91,7 @@ export class PendingLock extends LosableLock implements DirectoryLock {
 
   async #versionOf(key: string): Promise<string> {
     // A network file system serves `stat` of a path from its cache.
-    const file = await this.host.files.open(entryPath(this.host, this.root, key), 'r').catch(ignoreAbsent);
+    const file = await openToRead(this.host, entryPath(this.host, this.root, key)).catch(ignoreAbsent);
     const stats = await file?.stat().finally(() => file.close());
     return `${stats?.ino} ${stats?.size} ${stats?.mtimeMs}`;
   }

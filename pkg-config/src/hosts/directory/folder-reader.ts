@@ -1,11 +1,11 @@
 // Reads a database directory without its lock. It shows what `Folder` would find after its recovery, and changes no file.
-import { nodeModule } from '../../base/node-modules.js';
 import { fromStore } from '../../base/storage-error.js';
 import type { StorageReader } from '../../database/storage/adapter.js';
 import { readInto } from '../../database/storage/direct-read.js';
 import { ENTRIES, nameOf, plainNameOf } from '../../database/storage/file-names.js';
-import { type BatchJournal, JOURNAL, listEntries } from './folder-entries.js';
-import { type FolderHost, ignoreAbsent } from './folder-host.js';
+import { retryLocked } from './brief-locks.js';
+import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
+import { type FileSystem, ignoreAbsent, realFileSystem } from './folder-host.js';
 import { named } from './folder-lock.js';
 import { OpenFiles } from './open-files.js';
 
@@ -16,30 +16,26 @@ export class FolderReader implements StorageReader {
   readonly #openFiles: OpenFiles;
 
   private constructor(
-    private readonly host: Pick<FolderHost, 'files' | 'syncFiles' | 'paths'>,
+    private readonly host: FileSystem,
     private readonly root: string,
   ) {
     this.#openFiles = new OpenFiles(host.syncFiles, (key) => this.#fileOf(key, this.#batch()));
   }
 
-  static async open(directory: string): Promise<FolderReader> {
-    const [files, syncFiles, paths] = await Promise.all([
-      nodeModule('node:fs/promises'),
-      nodeModule('node:fs'),
-      nodeModule('node:path'),
-    ]);
-    return new FolderReader({ files, syncFiles, paths }, paths.resolve(directory));
+  /** `root` is an absolute path. */
+  static async open(root: string, simulated?: FileSystem): Promise<FolderReader> {
+    return new FolderReader(simulated ?? (await realFileSystem()), root);
   }
 
   get(key: string): Promise<Uint8Array | undefined> {
-    return this.#read(async () => {
+    return this.#read(key, async () => {
       const batch = this.#batch();
       return batch?.delete.includes(key) ? undefined : new Uint8Array(await this.host.files.readFile(this.#fileOf(key, batch)));
     });
   }
 
   getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
-    return this.#read(async () => this.#openFiles.read(key, offset, length));
+    return this.#read(key, async () => this.#openFiles.read(key, offset, length));
   }
 
   [readInto](key: string, offset: number, target: Uint8Array): boolean {
@@ -48,7 +44,7 @@ export class FolderReader implements StorageReader {
 
   async list(prefix: string): Promise<string[]> {
     const list = async () => {
-      const batch = this.#batch();
+      const batch = await retryLocked(this.host, { path: this.#journal, mode: 'read' }, () => this.#batch());
       const keys = new Set([...(await listEntries(this.host, prefix, (key) => this.#pathOf(key))), ...(batch?.put ?? [])]);
       for (const key of batch?.delete ?? []) keys.delete(key);
       return [...keys].filter((key) => key.startsWith(prefix)).sort();
@@ -60,14 +56,19 @@ export class FolderReader implements StorageReader {
     this.#openFiles.close();
   }
 
-  #read(read: () => Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
-    return fromStore(named(this.root), read().catch(ignoreAbsent));
+  #read(key: string, read: () => Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
+    const retried = async () => retryLocked(this.host, { path: entryPath(this.host, this.root, key), mode: 'read' }, read);
+    return fromStore(named(this.root), retried().catch(ignoreAbsent));
+  }
+
+  get #journal(): string {
+    return this.host.paths.join(this.root, JOURNAL);
   }
 
   /** The batch that is committed and incomplete. It is read each time, because an owner may be running. */
   #batch(): BatchJournal | undefined {
     try {
-      return JSON.parse(this.host.syncFiles.readFileSync(this.host.paths.join(this.root, JOURNAL), 'utf8'));
+      return JSON.parse(this.host.syncFiles.readFileSync(this.#journal, 'utf8'));
     } catch (error) {
       return ignoreAbsent(error);
     }

@@ -2,14 +2,29 @@
 // and the operation. So each owner has a staging folder, creates files by renaming them out of it, and deletes files by renaming them into
 // it. Its successor removes that folder before it reads anything, and the file system then rejects the late operations.
 import { ignoreFull } from '../../base/storage-error.js';
-import { isFolder, openFile, writeTo } from './folder-files.js';
-import { codeOf, type FolderHost, ignoreAbsent, isAbsent, makeFolder } from './folder-host.js';
+import { mayBeLocked, retryLocked } from './brief-locks.js';
+import {
+  deleteFile,
+  type Guard,
+  inFolderOf,
+  isFolder,
+  makeFolder,
+  namesIn,
+  openToWrite,
+  readText,
+  renameFile,
+  writeDurably,
+  writeTo,
+} from './folder-files.js';
+import { codeOf, type FolderHost, ignoreAbsent, isAbsent } from './folder-host.js';
 import type { DirectoryLock } from './folder-lock.js';
 
 /** The parent of the staging folders. */
 export const STAGING = 'entries.tmp';
 /** Its first line is the key of the file that is open for appends. */
 const APPENDING = 'appending';
+/** Marks a file or folder in the parent that only awaits its deletion. */
+const DELETED = '.deleted';
 const ATTEMPTS_MAX = 10;
 
 export class Staging {
@@ -17,6 +32,7 @@ export class Staging {
   #folder = '';
   #names = 0;
   #renewal: Promise<void> | undefined;
+  readonly #confirm: Guard = () => this.lock.confirm();
 
   constructor(
     private readonly host: FolderHost,
@@ -35,10 +51,45 @@ export class Staging {
     await this.#create().catch(ignoreFull);
     for (const name of names.filter((name) => /^[0-9a-f]{32}-\d+$|~$/.test(name))) {
       const former = paths.join(this.#parent, name);
-      const text = await files.readFile(paths.join(former, APPENDING), 'utf8').catch(ignoreAbsent);
+      const text = await readText(this.host, paths.join(former, APPENDING));
       if (text?.includes('\n')) await seal(text.slice(0, text.indexOf('\n')));
-      await files.rm(former, { recursive: true, force: true, maxRetries: 3 });
+      await retryLocked(this.host, { path: former, mode: 'unlink' }, () => this.#revoke(former));
     }
+    for (const name of names.filter((name) => name.endsWith(DELETED))) {
+      await files.rm(paths.join(this.#parent, name), { recursive: true, force: true }).catch(() => {});
+    }
+  }
+
+  /** Removes a former owner's folder. Emptying it is not enough, because that owner could still rename a file into it. */
+  async #revoke(former: string): Promise<void> {
+    const { files, isLocal, isWindows, paths } = this.host;
+    for (const name of await namesIn(this.host, former)) await this.#discard(paths.join(former, name)).catch(() => {});
+    try {
+      await files.rm(former, { recursive: true, force: true });
+    } catch (error) {
+      // An earlier release may have left a pending deletion in it. On NFS a rename does not fence, because clients keep the folder's handle.
+      if (!mayBeLocked(error) || !(isLocal || isWindows)) throw error;
+      await files.rename(former, this.#deletedPath());
+    }
+  }
+
+  /** Deletes a staged file. On FAT, SMB and NFS it keeps a name while a reader has it open, so it first leaves the folder, which must stay removable. */
+  async #discard(path: string): Promise<void> {
+    const { files, isLocal, syncFiles } = this.host;
+    const deleted = this.#deletedPath();
+    try {
+      await (isLocal ? syncFiles.renameSync(path, deleted) : files.rename(path, deleted));
+    } catch (error) {
+      if (mayBeLocked(error)) throw error;
+      // A full disk may have no room for the name.
+      return files.unlink(path);
+    }
+    // If it stays locked, the next owner deletes it.
+    await deleteFile(this.host, deleted).catch((error) => mayBeLocked(error) || Promise.reject(error));
+  }
+
+  #deletedPath(): string {
+    return this.host.paths.join(this.#parent, `${this.lock.token}-${this.#names++}${DELETED}`);
   }
 
   /** The name is never reused, and is not used before the lock is confirmed: then every successor lists it. */
@@ -77,24 +128,25 @@ export class Staging {
 
   /** Replaces a file atomically. The content is durable, but the name is not before its folder is flushed. */
   async write(path: string, bytes: Uint8Array, beforeRename?: () => void): Promise<void> {
-    const { files } = this.host;
-    const writeVia = async (temporary: string): Promise<void> => {
+    const { host } = this;
+    const guardRename = async (): Promise<void> => {
+      await this.lock.confirm();
+      beforeRename?.();
+    };
+    const writeVia = async (temporary: string, guardWrite?: Guard): Promise<void> => {
       try {
-        await this.#writeDurably(temporary, bytes);
-        await this.#inFolderOf(path, () => {
-          beforeRename?.();
-          return files.rename(temporary, path);
-        });
+        await writeDurably(host, temporary, bytes, guardWrite);
+        await inFolderOf(host, path, () => renameFile(host, temporary, path, guardRename), this.#confirm);
       } catch (error) {
         // Otherwise each retry on a full disk would leave another file.
-        if (await this.lock.isHeld()) await files.unlink(temporary).catch(() => {});
+        if (await this.lock.isHeld()) await host.files.unlink(temporary).catch(() => {});
         throw error;
       }
     };
     await this.#withTemporary(writeVia).catch((error) => {
       // The entries are on another file system, behind a mount point or a symbolic link. Only the checks of the lock protect them.
       if (codeOf(error) !== 'EXDEV') throw error;
-      return this.#inFolderOf(path, () => writeVia(path.endsWith('~') ? path : `${path}~`));
+      return inFolderOf(host, path, () => writeVia(path.endsWith('~') ? path : `${path}~`, this.#confirm), this.#confirm);
     });
   }
 
@@ -104,19 +156,17 @@ export class Staging {
     return this.#withTemporary(async (temporary) => {
       if (await isFolder(this.host, path)) return;
       try {
-        await this.lock.confirm();
-        await files.rename(path, temporary);
+        await renameFile(this.host, path, temporary, this.#confirm);
       } catch (error) {
         // Either the file is missing, or the staging folder is, and then this fails too.
         if (isAbsent(error)) return void (await files.readdir(paths.dirname(temporary)));
         throw error;
       }
-      await files.unlink(temporary);
+      await retryLocked(this.host, { path: temporary, mode: 'unlink' }, () => this.#discard(temporary));
     }).catch(async (error) => {
       // A deletion must also work where a rename does not.
       if (codeOf(error) !== 'EXDEV') ignoreFull(error);
-      await this.lock.confirm();
-      await files.unlink(path).catch(ignoreAbsent);
+      await deleteFile(this.host, path, this.#confirm);
     });
   }
 
@@ -126,7 +176,7 @@ export class Staging {
     const { O_CREAT, O_WRONLY } = files.constants;
     return this.#withTemporary(async () => {
       // Truncating it would make ext4 write it to the disk each time.
-      const file = await openFile(this.host, paths.join(this.#folder, APPENDING), O_CREAT | O_WRONLY);
+      const file = await openToWrite(this.host, paths.join(this.#folder, APPENDING), O_CREAT | O_WRONLY);
       await writeTo(file, new TextEncoder().encode(`${key}\n`)).finally(() => file.close());
     });
   }
@@ -134,31 +184,5 @@ export class Staging {
   /** If this fails, the next owner removes the folder. */
   async close(): Promise<void> {
     if (this.#folder !== '') await this.host.files.rm(this.#folder, { recursive: true, force: true }).catch(() => {});
-  }
-
-  /** Runs `work`, which creates the file at `path`, and creates its folder if necessary. */
-  async #inFolderOf(path: string, work: () => Promise<void>): Promise<void> {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        await this.lock.confirm();
-        if (attempt > 1) await makeFolder(this.host, this.host.paths.dirname(path));
-        return await work();
-      } catch (error) {
-        // A deletion may have found the folder empty just then.
-        if (!isAbsent(error) || attempt === ATTEMPTS_MAX) throw error;
-      }
-    }
-  }
-
-  async #writeDurably(path: string, bytes: Uint8Array): Promise<void> {
-    const { files, writesThrough } = this.host;
-    const { O_CREAT, O_SYNC, O_TRUNC, O_WRONLY } = files.constants;
-    const file = await openFile(this.host, path, writesThrough ? O_CREAT | O_SYNC | O_TRUNC | O_WRONLY : 'w');
-    try {
-      await writeTo(file, bytes);
-      if (!writesThrough && bytes.length > 0) await file.sync();
-    } finally {
-      await file.close();
-    }
   }
 }

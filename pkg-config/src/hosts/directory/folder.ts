@@ -7,9 +7,19 @@ import { revocableLock } from '../../database/storage/revocable-lock.js';
 import { deferredPut } from '../../database/storage/values.js';
 import { AppendFile } from './append-file.js';
 import { AppendPace } from './append-pace.js';
+import { mayBeLocked, retryLocked } from './brief-locks.js';
 import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
-import { type OpenFile, openFile, removeFolder } from './folder-files.js';
-import { codeOf, type FolderHost, hostOf, ignoreAbsent, isAbsent, makeFolder, realHost } from './folder-host.js';
+import {
+  flushFolder,
+  makeFolder,
+  openToWrite,
+  readFile,
+  readText,
+  removeFolder,
+  renameFile,
+  writeFile,
+} from './folder-files.js';
+import { type FolderHost, hostOf, ignoreAbsent, isAbsent, realHost } from './folder-host.js';
 import { type DirectoryLock, named } from './folder-lock.js';
 import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
@@ -112,8 +122,12 @@ export class Folder implements StorageAdapter {
       return this.#openFiles.read(key, offset, length);
     } catch (error) {
       if (isAbsent(error)) return undefined;
-      throw storageError(named(this.#root), error);
+      if (!mayBeLocked(error)) throw storageError(named(this.#root), error);
     }
+    const read = retryLocked(this.#host, { path: this.#place(key), mode: 'read' }, () =>
+      this.#openFiles.read(key, offset, length),
+    );
+    return fromStore(named(this.#root), read.catch(ignoreAbsent));
   }
 
   [readInto](key: string, offset: number, target: Uint8Array): boolean {
@@ -212,7 +226,7 @@ export class Folder implements StorageAdapter {
     const place = this.#place(key);
     if (this.#padded.has(key)) throw new Error(`${place} could not be truncated`);
     const { O_DSYNC, O_RDWR, O_SYNC } = this.#files.constants;
-    const open = () => openFile(this.#host, place, O_RDWR | (this.#host.writesThrough ? (O_DSYNC ?? O_SYNC) : 0));
+    const open = () => openToWrite(this.#host, place, O_RDWR | (this.#host.writesThrough ? (O_DSYNC ?? O_SYNC) : 0));
     await this.#staging.announceAppends(key);
     let isNew = false;
     const handle = await open().catch(async (error) => {
@@ -266,8 +280,8 @@ export class Folder implements StorageAdapter {
     // A process that was killed may not have flushed its last rename.
     if (staged?.length) await this.#flushFolder(this.#root);
     const [committed, draft] = await Promise.all([
-      this.#files.readFile(this.#paths.join(this.#root, JOURNAL), 'utf8').catch(ignoreAbsent),
-      this.#files.readFile(this.#draft, 'utf8').catch(ignoreAbsent),
+      readText(this.#host, this.#paths.join(this.#root, JOURNAL)),
+      readText(this.#host, this.#draft),
     ]);
     if (committed !== undefined) await this.#apply(JSON.parse(committed) as BatchJournal);
     if (draft !== undefined) await this.#rollBack(keysInDraft(draft));
@@ -287,7 +301,7 @@ export class Folder implements StorageAdapter {
 
   async #read(key: string): Promise<Uint8Array | undefined> {
     try {
-      return new Uint8Array(await this.#files.readFile(this.#place(key)));
+      return new Uint8Array(await readFile(this.#host, this.#place(key)));
     } catch (error) {
       if (isAbsent(error)) return undefined;
       throw error;
@@ -336,7 +350,7 @@ export class Folder implements StorageAdapter {
     try {
       // The draft comes first, so that recovery finds the temporary files without a scan. They are written beside their entries,
       // where earlier releases expect them when they replay the journal.
-      if (journal.put.length > 0) await this.#files.writeFile(this.#draft, text);
+      if (journal.put.length > 0) await writeFile(this.#host, this.#draft, text, () => this.#lock.confirm());
       for (const { key, value } of operations) if (value !== undefined) await this.#staging.write(this.#beside(key), value);
       await this.#staging.write(this.#paths.join(this.#root, JOURNAL), text);
     } catch (error) {
@@ -380,11 +394,12 @@ export class Folder implements StorageAdapter {
 
   async #apply(journal: BatchJournal): Promise<void> {
     for (const key of journal.put) {
-      await this.#lock.confirm();
+      const guard = async (): Promise<void> => {
+        await this.#lock.confirm();
+        this.#openFiles.evict(key);
+      };
       // Absent when a crash came after this rename: then it is done already.
-      await this.#unlinking(key, () => this.#files.rename(this.#beside(key), this.#place(key))).catch((error: unknown) => {
-        if (!isAbsent(error)) throw error;
-      });
+      await this.#unlinking(key, () => renameFile(this.#host, this.#beside(key), this.#place(key), guard)).catch(ignoreAbsent);
     }
     for (const folder of this.#foldersOf(journal.put)) await this.#flushFolder(folder);
     await this.#remove(journal.delete);
@@ -392,20 +407,11 @@ export class Folder implements StorageAdapter {
     await this.#flushFolder(this.#root);
   }
 
-  /** A rename is only durable once its folder is. Some systems refuse to open folders, and need no flush; nor does one that is gone. */
+  /** A rename is only durable once its folder is. */
   async #flushFolder(folder: string): Promise<void> {
-    if (this.#host.isConfined) return;
-    let handle: OpenFile | undefined;
-    try {
-      handle = await openFile(this.#host, folder, 'r');
-      await handle.sync();
-    } catch (error) {
-      if (!['EISDIR', 'EPERM', 'EACCES', 'EINVAL', 'ENOENT'].includes(codeOf(error))) throw error;
-    } finally {
-      await handle?.close();
-    }
+    const isFlushed = await flushFolder(this.#host, folder);
     // A power loss could otherwise take a new folder, with all that was flushed in it.
-    if (handle === undefined || this.#linked.has(folder) || !folder.startsWith(this.#paths.join(this.#root, ENTRIES))) return;
+    if (!isFlushed || this.#linked.has(folder) || !folder.startsWith(this.#paths.join(this.#root, ENTRIES))) return;
     await this.#flushFolder(this.#paths.dirname(folder));
     this.#linked.add(folder);
   }
@@ -423,7 +429,7 @@ export class Folder implements StorageAdapter {
       const text = textOf(name);
       if (text === undefined) continue;
       const named = this.#paths.join(folder, nameOf(text) + mark);
-      if (named !== place) await this.#files.rename(place, named);
+      if (named !== place) await renameFile(this.#host, place, named, () => this.#lock.confirm());
       if (entry.isDirectory()) await this.#forgetEmpty(named);
       else if (mark !== '') halves.push(named);
     }

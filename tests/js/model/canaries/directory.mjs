@@ -44,21 +44,27 @@ export default {
   },
   'a successor rejects the late renames of a former owner': {
     file: 'hosts/directory/folder-staging.js',
-    find: 'await files.rm(former,',
-    replace: 'if (!CANARY) $&',
+    find: 'this.#revoke(former)',
+    replace: 'CANARY || $&',
     seed: 3,
   },
   'a file is flushed before it is renamed': {
-    file: 'hosts/directory/folder-staging.js',
+    file: 'hosts/directory/folder-files.js',
     find: 'await file.sync();',
     replace: 'if (!CANARY) $&',
     seed: 2,
   },
   'a new name is flushed': {
-    file: 'hosts/directory/folder.js',
+    file: 'hosts/directory/folder-files.js',
     find: 'await handle.sync();',
     replace: 'if (!CANARY) $&',
     seed: 2,
+  },
+  'a brief lock is retried': {
+    file: 'hosts/directory/brief-locks.js',
+    find: '!mayBeLocked(error)',
+    replace: 'CANARY || $&',
+    seed: 5,
   },
   'an append is flushed': {
     file: 'hosts/directory/append-file.js',

@@ -29,7 +29,7 @@ export default class Directory extends Deployment {
     replaceByCopy: { weight: 2, needs: 'takeovers', run: () => this.#replaceByCopy() },
     powerFailure: { weight: 4, needs: 'powerFailures', run: () => this.#losePower() },
   };
-  #volume = new Volume();
+  #volume;
   #machines;
   #processes = new Map();
   #outages = new Set();
@@ -48,6 +48,16 @@ export default class Directory extends Deployment {
     if (has.takeovers) this.maxInstances = 2;
     const wait = () => host.sleep((0.5 + random.next()) * config.callMs);
     const { platform, isLocal } = config;
+    const isWindows = platform === 'win32';
+    // A brief lock is no disturbance: it must fail no request.
+    config.scannedShare = isWindows ? random.pick([0, 0.1, 0.5]) : 0;
+    config.delaysDeletions = isWindows && world.chance(0.6);
+    this.#volume = new Volume({
+      ignoresCase: platform !== 'linux',
+      reservesNames: isWindows,
+      delaysDeletions: config.delaysDeletions,
+      scanMs: () => (isWindows && world.chance(config.scannedShare) ? random.pick([1, 5, 60]) : 0),
+    });
     this.#machines = ['a', 'b'].map((name) => new Machine(this.#volume, { name, platform, isLocal, wait }));
   }
 

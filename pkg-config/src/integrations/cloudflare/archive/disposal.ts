@@ -91,8 +91,8 @@ export class Disposal implements ObjectService {
   /** It covers earlier incarnations too, such as one whose storage was lost. */
   async #dispose(job: Job): Promise<void> {
     const { host } = this;
-    const { Archive, erase, ignoreDamage, listArchives, openBucket } = await lazyModule('archive');
-    const bucket = openBucket(host.settings.archive!.storage);
+    const { Archive, erase, ignoreDamage, listArchives, openObjectBucket } = await lazyModule('archive');
+    const bucket = openObjectBucket(host.settings.archive!.storage);
     const ids = await listArchives(bucket, host.ctx.id.toString());
     const successor = host.isEmpty() ? undefined : await this.uploads.incarnation();
     const incarnations = new Set([...ids.map(({ incarnation }) => incarnation), job.incarnation]);

@@ -1,7 +1,7 @@
 // The options of `snowglobe serve`.
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { OpenOptions, RegionNetworkOptions } from 'snowglobe';
 import type { ServedBuckets } from '../../server/buckets.js';
@@ -296,10 +296,11 @@ function latency(option: string, text: string): [number, number] {
 /** Each subdirectory is a bucket, including those created later. */
 function bucketsIn(folder: string): ServedBuckets {
   if (!existsSync(folder)) throw new UsageError(`--buckets: directory not found: ${folder}`);
+  const root = resolve(folder);
   return {
     folder,
     names: async () => {
-      const entries = await readdir(folder, { withFileTypes: true });
+      const entries = await readdir(root, { withFileTypes: true });
       return entries
         .filter((entry) => entry.isDirectory())
         .map(({ name }) => name)
@@ -307,7 +308,7 @@ function bucketsIn(folder: string): ServedBuckets {
         .sort();
     },
     find: (name) => {
-      const directory = join(folder, name);
+      const directory = join(root, name);
       return isBucketName(name) && existsSync(directory) ? directory : undefined;
     },
   };

@@ -2,7 +2,7 @@
 // of its own, which the other commands can open like any database.
 import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { OpenOptions } from 'snowglobe';
 import type { AccessCheck } from '../../../database/client/http.js';
 import type { ServerRequest } from '../../server/messages.js';
@@ -56,7 +56,7 @@ export class SeparateDatabases {
     authenticator: Endpoint,
     openDatabase: (options: OpenOptions) => Promise<Opened>,
   ): Promise<SeparateDatabases> {
-    const parent = directory === undefined ? undefined : join(directory, SUBDIRECTORY);
+    const parent = directory === undefined ? undefined : resolve(directory, SUBDIRECTORY);
     const stored = parent === undefined ? [] : await readdir(parent).catch(() => []);
     const names = new Set(stored.filter((name) => /_[0-9a-f]{16}$/.test(name)));
     return new SeparateDatabases(limits, options, parent, authenticator, openDatabase, names);
