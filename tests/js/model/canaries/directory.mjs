@@ -10,7 +10,7 @@ export default {
       },
       { file: 'hosts/directory/folder-lock.js', find: '?.version === state.version', replace: '$& || CANARY' },
     ],
-    seed: 24,
+    seed: 14,
   },
   'a process id that is in use does not prove that the holder is alive': {
     file: 'hosts/directory/folder-holder.js',
@@ -28,19 +28,19 @@ export default {
     file: 'hosts/directory/folder.js',
     find: 'return this.#lock.confirm();',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 3,
   },
   'the lock is checked for a consistent read': {
     file: 'database/owner/persistence.js',
     find: 'this.#checkEpoch() :',
     replace: '$& CANARY ? undefined :',
-    seed: 2,
+    seed: 0,
   },
   'a copy of the lock is not the lock': {
     file: 'hosts/directory/folder-lock.js',
     find: 'const isOriginal =',
     replace: '$& CANARY ||',
-    seed: 0,
+    seed: 31,
   },
   'a successor rejects the late renames of a former owner': {
     file: 'hosts/directory/folder-staging.js',
@@ -64,12 +64,12 @@ export default {
     file: 'hosts/directory/brief-locks.js',
     find: '!mayBeLocked(error)',
     replace: 'CANARY || $&',
-    seed: 5,
+    seed: 0,
   },
   'an append is flushed': {
     file: 'hosts/directory/append-file.js',
     find: 'this.file.datasync()',
     replace: 'CANARY || $&',
-    seed: 8,
+    seed: 2,
   },
 };
