@@ -90,6 +90,16 @@ for (const [name, openStore] of Object.entries(STORES)) {
 }
 
 for (const name of ['storage', 'archive']) {
+  test(`${name}: a write that does not fit frees its space, although a scanner holds the file`, () =>
+    simulate({ scanMs: () => 50 }, async ({ owner, volume }) => {
+      const store = await STORES[name](owner);
+      await store.put('a', bytes('1'));
+      const { usedBytes } = volume;
+      volume.quotaBytes = usedBytes + 10_000;
+      await assert.rejects(store.put('b', new Uint8Array(20_000)), /ENOSPC/);
+      assert.equal(volume.usedBytes, usedBytes);
+    }));
+
   test(`${name}: a folder's flush may be unsupported, but must not fail otherwise`, () =>
     simulate({ platform: 'darwin' }, async ({ owner, volume }) => {
       const store = await STORES[name](owner);

@@ -5,6 +5,7 @@ import { differInCase, isReserved } from '../../database/storage/file-names.js';
 import { applyEach, keysOf, objectName } from '../object-stores/object-store.js';
 import { retryLocked } from './brief-locks.js';
 import {
+  abandonFile,
   deleteFile,
   exists,
   flushFolder,
@@ -161,7 +162,7 @@ export class ArchiveFolder implements StorageAdapter {
       await deleteFile(host, staged).catch(() => {});
       return result;
     } catch (error) {
-      await host.files.unlink(staged).catch(() => {});
+      await abandonFile(host, staged, error);
       throw error;
     }
   }

@@ -1,7 +1,7 @@
 // The file operations of database directories, archives and buckets. Under load, each call through the thread pool takes a whole turn of the
 // event loop. So on a local file system, those that normally stay in the kernel's caches are synchronous.
 import type { FileHandle } from 'node:fs/promises';
-import { type Access, retryLocked } from './brief-locks.js';
+import { type Access, mayBeLocked, retryLocked } from './brief-locks.js';
 import { codeOf, type FileSystem, ignoreAbsent, ignoreMissing, isAbsent } from './folder-host.js';
 
 export interface OpenFile {
@@ -146,6 +146,10 @@ export const renameFile = (host: FileSystem, path: string, to: string, guard?: G
 /** Deletes a file, if it exists. */
 export const deleteFile = (host: FileSystem, path: string, guard?: Guard): Promise<void> =>
   change(host, { path, mode: 'unlink' }, guard, () => host.files.unlink(path)).catch(ignoreAbsent);
+
+/** Deletes the temporary file of a write that has failed with `error`. It does not wait again for a lock that has timed out. */
+export const abandonFile = (host: FileSystem, path: string, error: unknown, guard?: Guard): Promise<void> =>
+  (mayBeLocked(error) ? host.files.unlink(path) : deleteFile(host, path, guard)).catch(() => {});
 
 /** Writes in place, without a flush. */
 export const writeFile = (host: FileSystem, path: string, bytes: Uint8Array, guard?: Guard): Promise<void> =>

@@ -4,6 +4,7 @@
 import { ignoreFull } from '../../base/storage-error.js';
 import { mayBeLocked, retryLocked } from './brief-locks.js';
 import {
+  abandonFile,
   deleteFile,
   type Guard,
   inFolderOf,
@@ -139,7 +140,7 @@ export class Staging {
         await inFolderOf(host, path, () => renameFile(host, temporary, path, guardRename), this.#confirm);
       } catch (error) {
         // Otherwise each retry on a full disk would leave another file.
-        if (await this.lock.isHeld()) await host.files.unlink(temporary).catch(() => {});
+        if (await this.lock.isHeld()) await abandonFile(host, temporary, error, guardWrite);
         throw error;
       }
     };
@@ -183,6 +184,7 @@ export class Staging {
 
   /** If this fails, the next owner removes the folder. */
   async close(): Promise<void> {
-    if (this.#folder !== '') await this.host.files.rm(this.#folder, { recursive: true, force: true }).catch(() => {});
+    const remove = () => this.host.files.rm(this.#folder, { recursive: true, force: true });
+    if (this.#folder !== '') await retryLocked(this.host, { path: this.#folder, mode: 'unlink' }, remove).catch(() => {});
   }
 }
