@@ -1,7 +1,9 @@
 // The entry of the lazy module `archive`. Other code imports only the archive's types, and reaches the rest by `lazyModule('archive')`.
 
 import { restoresOf as restoresWith } from '../database/archive/restores.js';
+import type { Shipper } from '../database/archive/shipper.js';
 import type { Session } from '../database/engine/session.js';
+import type { Shipping } from '../database/engine/shipping.js';
 import type { Settings } from '../database/options/options.js';
 import { openBucket, openObjectBucket } from './archive-bucket.js';
 
@@ -14,5 +16,8 @@ export { erase, eraseShard, prune } from '../database/archive/retention.js';
 export { deleteArchived, Shipper } from '../database/archive/shipper.js';
 export { supersededKey } from '../database/archive/shipping-state.js';
 export { openBucket, openObjectBucket };
+
+/** {@link Shipping} lacks it, because the layers below the archive cannot name its result. */
+export const shippedArchive = (shipper: Shipping) => (shipper as Shipper).archive();
 
 export const restoresOf = (session: Session, settings: Settings) => restoresWith(session, { ...settings, openBucket });

@@ -52,7 +52,7 @@ export function runLocalBackups(session: Session, settings: Settings): void {
   const shipper = session.persistence?.shipper;
   if (shipper === undefined || settings.archiveHost !== undefined) return;
   runBackups(session, settings, {
-    archive: () => shipper.archive(),
+    archive: async () => (await lazyModule('archive')).shippedArchive(shipper),
     flush: async () => ({ time: session.time(), positions: [await shipper.flush()] }),
     restoreTable: (request) => restoreTable(session, settings, request),
   });

@@ -92,7 +92,7 @@ function resumeRestores(settings: Settings, { opened: { backend } }: DatabaseHan
     if (session === known || session?.isOpen !== true) return;
     known = session;
     if (session.use(storedJobs).length === 0) return;
-    void lazyModule('archive').then(({ restoresOf }) => restoresOf(session, settings).runInBackground());
+    void lazyModule('archive').then(({ restoresOf }) => restoresOf(session, settings).resume());
   };
   resume();
   // A Durable Object's engine may be evicted and loaded again.

@@ -52,6 +52,7 @@ import { DenoKvStorage } from '../hosts/object-stores/deno-kv.js';
 import { R2Storage } from '../hosts/object-stores/r2.js';
 import { type HeldLock, hostLocks } from '../hosts/remote/web-lock.js';
 import { Corrections } from './correction/corrections.js';
+import { engineJobs, sharedJobs } from './jobs.js';
 import { openJointly } from './joint-opening.js';
 import { lazyModule } from './lazy-modules.js';
 import { compact, type SalvageReport } from './maintenance.js';
@@ -153,7 +154,7 @@ async function openWithManyWriters(settings: Settings): Promise<OpenDatabase> {
   const module = await engineModule();
   const storage = (await openStorage(settings)) as SharedStorage;
   const encrypt = (plain: StorageAdapter, surveyed: Survey) => encrypted(settings.name, masterKeys(settings), plain, surveyed);
-  return openShared(module, formatOf(module), settings, storage, encrypt);
+  return openShared(module, formatOf(module), settings, storage, sharedJobs(settings.host), encrypt);
 }
 
 const reopen: Opener = (module, settings, storage, notify) => fromStorage(module, settings, undefined, storage, notify);
@@ -294,8 +295,8 @@ async function restored(
   bytes: SnapshotSource,
 ): Promise<OpenDatabase> {
   if (!isPageBuild && deployment === 'object') {
-    const restore: Opener = (module, _settings, storage, notify) =>
-      intoStorage(module, settings, async () => storage, bytes, notify);
+    const restore: Opener = (module, current, storage, notify) =>
+      intoStorage(module, current, async () => storage, bytes, notify);
     return ObjectDatabase.open(settings.storage as DurableObjectStorage, settings, restore, reopen);
   }
   const module = await engineModule();
@@ -371,7 +372,8 @@ async function intoStorage(
     await persistence.storeAll();
     // An interrupted restore may have left its data key.
     await encryption?.rewrap(settings.encryptionKey!);
-    return shipper ? shipper.start() : stored;
+    if (shipper) shipper.start();
+    return stored;
   } catch (error) {
     // Otherwise only this master key could create a database of that name.
     if (ownsKey && persistence === undefined) await storage!.delete(cipherKey(settings.name)).catch(() => {});
@@ -484,7 +486,8 @@ async function fromStorage(
     // Tabs rotate in `checkKey`.
     await encryption?.encryptRest(tabKeys ? encryption.masterKey : encryptionKey!, () => persistence!.compact());
     if (tabKeys === undefined) await encryption?.rewrap(encryptionKey!);
-    return shipper ? shipper.start() : stored;
+    if (shipper) shipper.start();
+    return stored;
   } catch (error) {
     // Neither the storage's lock nor a retry of a write may outlive a failed attempt.
     await (persistence?.abandon(error) ?? release(storage));
@@ -546,7 +549,15 @@ function persist(
 ): StoredDatabase['persistence'] {
   const isVirtual = clock !== 'real' && typeof clock !== 'function';
   const lifecycle = isPage() ? { beforeLeft: beforePageLeft, onLeft: onPageLeft, onRestored: onPageRestored } : undefined;
-  const options = { host, lifecycle, durability, isEncrypted: encryptionKey !== undefined, isVirtual, reservedBytes };
+  const options = {
+    host,
+    jobs: engineJobs(host),
+    lifecycle,
+    durability,
+    isEncrypted: encryptionKey !== undefined,
+    isVirtual,
+    reservedBytes,
+  };
   const args = [format, storage, name, engine, found, options, notify] as const;
   if (!(adapter instanceof IndexedDbStorage || adapter instanceof OpfsStorage)) return new Persistence(...args);
   void adapter.siteData.emptied.then(() => notify({ state: 'failing', reason: 'emptied', error: emptiedError(name) }));

@@ -13,6 +13,7 @@ import { warnOfFallback } from '../database/owner/recovery.js';
 import { withShared } from '../database/owner/sharing.js';
 import { StorageEvents } from '../database/owner/storage-events.js';
 import { DurableObjectStorage } from '../hosts/durable-object/durable-object.js';
+import { engineJobs } from './jobs.js';
 import { isInMemory, type OpenDatabase } from './open.js';
 import { type Format, missingDatabase, type Recovered, Source } from './source.js';
 
@@ -71,14 +72,14 @@ async function tryRecover(source: Source): Promise<Recovered | undefined> {
 }
 
 async function start(module: EngineModule, source: Source, { engine, refused }: Recovered): Promise<OpenDatabase> {
-  const { name, seed, clock } = source.settings;
+  const { name, seed, clock, host } = source.settings;
   checkVersion(engine, source.settings);
   source.reads.dropJournal();
   for (const reason of refused) warnOfFallback(name, reason);
   engine.makeReadOnly();
   await backfilled(engine);
   const events = new StorageEvents();
-  const persistence = new ReadOnlyPersistence(source, name, engine, refused, (event) => events.tell(event));
+  const persistence = new ReadOnlyPersistence(source, name, engine, refused, engineJobs(host), (event) => events.tell(event));
   const backend = new Session(engine, module, makeClock(clock, engine.now()), { seed, sequence: 0 }, persistence);
   return {
     backend,

@@ -9,7 +9,7 @@ export const transferHost = (session: Session, settings: Settings): TransferHost
   useLoaded: (use) => session.useLoaded(use),
   change: (change) => session.change(change),
   putLine: (id, line) => session.putLine(id, line),
-  whenReserved: () => session.persistence?.whenReserved?.(),
+  whenReserved: () => session.persistence?.whenReserved(),
   now: () => session.clock.now(),
   isOpen: () => session.isOpen,
   buckets: settings.buckets,

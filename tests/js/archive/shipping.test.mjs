@@ -73,7 +73,7 @@ describe('uploads', () => {
   test('follow the interval, and nothing is due afterwards', async (t) => {
     const site = await open(t, { intervalMs: 5 });
     await site.write();
-    await until(() => site.shipper.nextTime === Number.POSITIVE_INFINITY);
+    await until(() => site.db.session.persistence.jobs.own.every((job) => job.status()?.name !== 'upload'));
     assert.deepEqual(site.shipper.status(), { intervalMs: 5, unshippedBytes: 0 });
     assert.equal(await site.restored(), 1);
   });

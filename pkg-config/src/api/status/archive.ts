@@ -1,7 +1,7 @@
-// The checks of the archive, and of restores from it.
-import type { Shipper } from '../../database/archive/shipper.js';
 import { restoreStatus } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
+import type { Shipping } from '../../database/engine/shipping.js';
+import { lazyModule } from '../lazy-modules.js';
 import { CHECK_TIMEOUT_MS, describeError, type Report, seconds, withTimeout } from './report.js';
 
 /** Added to `intervalMs`. */
@@ -44,10 +44,10 @@ export async function checkArchive(report: Report, session: Session, isRoot: boo
 }
 
 /** The window takes many calls, so a bucket that is only slow may not deliver it in time. That is no failure. */
-function readWindow(shipper: Shipper) {
+function readWindow(shipper: Shipping) {
   let isOnlySlow = false;
   const read = async () => {
-    const archive = await shipper.archive();
+    const archive = await (await lazyModule('archive')).shippedArchive(shipper);
     await archive.windowStart();
     isOnlySlow = true;
     return archive.window().finally(() => (isOnlySlow = false));

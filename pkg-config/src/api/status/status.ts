@@ -71,31 +71,43 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
   await Promise.all([
     !isCore && checkArchive(report, session, !source.isChild),
     checkStreams(report, source, session),
-    session.persistence && checkStorage(report, source),
+    session.persistence && checkStorage(report, source, session),
   ]);
   if (report.shard.usesPreviousKey)
     report.add('warning', 'previousKey', 'A previous key is still in use', 'Keep it in encryptionKey');
   return report;
 }
 
-async function checkStorage(report: Report, { opened: { backend, events }, settings }: StatusSource): Promise<void> {
-  const [host, probeError] = await Promise.all([
+async function checkStorage(report: Report, { opened, settings }: StatusSource, session: Session): Promise<void> {
+  const { backend, events } = opened;
+  const [host, probeError, isFull] = await Promise.all([
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
     withTimeout(CHECK_TIMEOUT_MS, backend.probeStorage()).catch(describeError),
+    report.shard.space!.isFull && isStillFull(opened, session),
   ]);
+  report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
   const { fault, error, readError, isTaken, writingSince = Number.NaN } = backend.storageState()!;
   const writingMs = elapsedMs() - writingSince;
   const failure =
     fault ?? readError ?? (writingMs >= SHARD_TIMEOUT_MS ? `No response within ${seconds(writingMs)}` : probeError);
   const space = Object.assign(report.shard.space!, host) as Draft<ResourceUsage>;
   const isOverflow = isFullError(error);
-  space.isFull ||= isOverflow;
+  space.isFull = isFull || isOverflow;
   if (failure !== undefined && !isOverflow)
     report.add('critical', 'storageFailing', describeError(failure), isTaken ? 'Open the database again' : 'Check the storage');
   if (events.growth) report.add('warning', 'checkpointFailing', describeError(events.growth), 'Check the storage');
   if (space.isFull) report.add('critical', 'storageFull', 'The storage is full', FREE_SPACE);
   else if (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
     report.add('warning', 'spaceLow', 'The storage is almost full', FREE_SPACE);
+}
+
+/** Where no timer runs the probe, only a write would notice that there is space again. */
+function isStillFull({ shared }: OpenDatabase, session: Session): Promise<boolean> {
+  const probe = async (current: Session): Promise<boolean> => {
+    await current.persistence!.probeSpace();
+    return current.use((engine) => engine.resources()[1] === 1);
+  };
+  return withTimeout(CHECK_TIMEOUT_MS, shared?.control('database.status', [], probe) ?? probe(session)).catch(() => true);
 }
 
 async function checkStreams(report: Report, { opened, deliveringSince }: StatusSource, session: Session): Promise<void> {

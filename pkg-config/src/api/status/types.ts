@@ -1,8 +1,9 @@
 // The result of `status()`. It is plain JSON, and travels between tabs and objects of different releases, so fields are only ever added.
 import type { RestoreStatus } from '../../database/engine/restore-state.js';
+import type { ScheduledJob } from '../../database/jobs/status.js';
 import type { StorageJob } from '../maintenance.js';
 
-export type { RestoreStatus };
+export type { RestoreStatus, ScheduledJob };
 
 /** The health of a database. */
 export interface DatabaseStatus {
@@ -80,6 +81,8 @@ export interface ShardStatus {
   };
   /** Its incomplete background jobs. */
   readonly jobs?: readonly StorageJob[];
+  /** Its background work that is scheduled, is running or has failed. Absent in memory. */
+  readonly scheduledJobs?: readonly ScheduledJob[];
   /** Set with the option `archive`. */
   readonly archive?: {
     readonly unshippedBytes: number;

@@ -50,7 +50,6 @@ export async function prepareRestore(
   });
   return async (session) => {
     const restores = new Restores(session, settings);
-    restores.host = { onJob() {} };
     const job = restores.jobFor(request) ?? (await restores.restoreDatabase(request, found));
     const report = (progress: number) => onProgress?.({ from: job.from, at: job.at, progress });
     try {

@@ -1,5 +1,6 @@
 // The I/O of DynamoDB's backup, PITR and export operations on the archive. The engine validates the requests and builds the responses.
 import { joined } from '../../base/bytes.js';
+// biome-ignore lint/style/noRestrictedImports: it is the deadline of a request.
 import { clearHostTimeout, delay, hostTimeout } from '../../base/host-timers.js';
 import type { TableDescription } from '../../base/types/api.js';
 import type {

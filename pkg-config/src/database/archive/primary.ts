@@ -10,6 +10,7 @@ import type { ArchiveFormat } from '../engine/archive-format.js';
 import type { DatabaseEvent, Location, StoredEngine } from '../engine/stored-format.js';
 import type { Settings } from '../options/options.js';
 import type { StoredDatabase } from '../owner/local-database.js';
+import type { ObservedLog } from '../owner/observed-log.js';
 import { checked, isDamage } from '../owner/recovery.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { type JournalValue, journalPrefix, journalValue, partKey, segmentKey } from '../storage/keys.js';
@@ -50,6 +51,7 @@ function skipDamage(error: unknown): undefined {
 
 export class Primary {
   readonly name: string;
+  readonly log: ObservedLog;
   readonly headerBytes: number;
   /** Whether the load has skipped the start of the journal. */
   hasUnlistedKeys = false;
@@ -68,7 +70,8 @@ export class Primary {
     /** Whether the storage reads values to list their keys. */
     readonly hasCostlyListing: boolean,
   ) {
-    for (const key of openedKeys) if (key.startsWith(journalPrefix(name))) database.persistence.parts.log.journal.keys.add(key);
+    this.log = database.persistence.observedLog();
+    for (const key of openedKeys) if (key.startsWith(journalPrefix(name))) this.log.addJournalKey(key);
     this.name = name;
     this.#openedAt = clockStart(clock).startMs;
     this.#format = database.module.archive as ShippingFormat;
@@ -78,7 +81,7 @@ export class Primary {
 
   /** Returns undefined once the engine is gone. */
   use<Result>(call: (engine: ShippedEngine) => Result): Result | undefined {
-    return this.database.persistence.parts.driver.use((engine) => call(engine as ShippedEngine));
+    return this.log.use((engine) => call(engine as ShippedEngine));
   }
 
   /** On the database's clock, which the engine learns only with its first call. */
@@ -95,12 +98,8 @@ export class Primary {
     return JSON.parse(this.#format.describeRoot(Uint8Array.from(root), generation)).catalog;
   }
 
-  get #journalKeys(): ReadonlySet<string> {
-    return this.database.persistence.parts.log.journal.keys;
-  }
-
   /** In order, each with the last batch that may be taken from it: a later writer epoch voids the rest. */
-  journal(keys = this.#journalKeys): (JournalValue & { last: number })[] {
+  journal(keys = this.log.journalKeys): (JournalValue & { last: number })[] {
     const values = [...keys].sort().flatMap((key) => journalValue(this.name, key) ?? []);
     const live: (JournalValue & { last: number })[] = [];
     for (const value of values.reverse()) {
@@ -113,7 +112,7 @@ export class Primary {
 
   /** The last of the first journal values, as long as they begin at or before a batch. */
   async lastValueUpTo(batch: number): Promise<ShippingState['superseded']> {
-    const keys = [...this.#journalKeys].sort();
+    const keys = [...this.log.journalKeys].sort();
     const end = keys.findIndex((key) => (journalValue(this.name, key)?.first ?? 0) > batch);
     const key = keys[(end < 0 ? keys.length : end) - 1];
     const value = key === undefined ? undefined : await getValue(this.storage, key);
@@ -124,13 +123,13 @@ export class Primary {
   async readLog(from: number, to: number): Promise<{ body: Uint8Array; changes: Change[] } | undefined> {
     const { persistence, encryption } = this.database;
     if (this.hasUnlistedKeys) {
-      for (const key of await this.storage.list(journalPrefix(this.name))) persistence.parts.log.journal.keys.add(key);
+      for (const key of await this.storage.list(journalPrefix(this.name))) this.log.addJournalKey(key);
       this.hasUnlistedKeys = false;
     }
     let parts = await this.#readGroups(from, to);
     if (parts.length === 0 && encryption !== undefined) {
       // A value that has grown during the read may have failed its authentication.
-      persistence.parts.log.journal.seal();
+      this.log.sealJournal();
       await persistence.save();
       parts = await this.#readGroups(from, to);
     }
@@ -141,7 +140,7 @@ export class Primary {
   }
 
   async #readGroups(from: number, to: number): Promise<Uint8Array[]> {
-    const keys = this.#journalKeys;
+    const keys = this.log.journalKeys;
     const values = this.journal(keys);
     const parts: Uint8Array[] = [];
     for (let [next, bytes, end] = [from, 0, 0]; next <= to && bytes < LOG_BYTES; ) {

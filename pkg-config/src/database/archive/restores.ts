@@ -5,7 +5,7 @@
 
 import { backoffMs } from '../../base/backoff.js';
 import { DynamoDBServiceException } from '../../base/errors.js';
-import { backgroundTimeout, delay } from '../../base/host-timers.js';
+import { delay } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import {
   addJob,
@@ -23,6 +23,8 @@ import {
 } from '../engine/restore-state.js';
 import { setSchemaState } from '../engine/schema-version.js';
 import type { Session } from '../engine/session.js';
+import { type Job as BackgroundJob, type JobKind, NEVER } from '../jobs/job.js';
+import type { Jobs } from '../jobs/jobs.js';
 import { masterKeys, type Settings } from '../options/options.js';
 import { Archive } from './archive.js';
 import type { BucketOpener } from './bucket.js';
@@ -32,6 +34,9 @@ import { command, writePiece } from './restore-target.js';
 import type { ArchiveId, Cut } from './types.js';
 
 const RETRY_MS = { first: 50, max: 60_000 };
+const RESTORE: JobKind = { name: 'restore', backoff: RETRY_MS, isUrgent: true, isStored: true };
+/** The interval of the steps while the only job is being started. */
+const START_MS = 1_000;
 /** The retry limit of a foreground call. Its backoff totals about six seconds. */
 const ATTEMPTS_MAX = 8;
 
@@ -50,14 +55,6 @@ export interface DatabaseRequest {
 export interface TableRequest extends ArchiveId, Required<Pick<Job, 'cut' | 'selector' | 'at'>> {
   /** The records of the table to create. */
   readonly definition: Uint8Array;
-}
-
-/** A host that schedules the jobs itself. */
-export interface RestoreHost {
-  /** Called before a new job is stored, and again once it can run. */
-  onJob(): void;
-  /** Runs `activate`, which makes a restored database available. */
-  aroundActivation?(activate: () => Promise<void>): Promise<void>;
 }
 
 const isThrottled = (error: unknown): boolean => (error as Error).name === 'ThrottlingException';
@@ -104,7 +101,10 @@ export const locate = (
 const requestKey = ({ source, at, incarnation }: DatabaseRequest): string => JSON.stringify([source, at, incarnation]);
 
 export class Restores {
-  host: RestoreHost = { onJob: () => this.runInBackground() };
+  /** Runs `activate`, which makes a restored database available. */
+  aroundActivation = (activate: () => Promise<void>): Promise<void> => activate();
+  /** Undefined if the caller takes the steps. */
+  readonly #background: BackgroundJob | undefined;
   readonly #session: Session;
   readonly #settings: RestoreSettings;
   /** The jobs whose tables are being created. */
@@ -112,11 +112,12 @@ export class Restores {
   /** The open source of a job, and the piece at its stored cursor if that was read ahead. */
   #source: { readonly job: number; readonly reader: CutReader; ahead?: ReturnType<CutReader['next']> } | undefined;
   #failures = 0;
-  #isScheduled = false;
+  #hasWork = false;
 
-  constructor(session: Session, settings: RestoreSettings) {
+  constructor(session: Session, settings: RestoreSettings, jobs?: Jobs) {
     this.#session = session;
     this.#settings = settings;
+    this.#background = jobs?.add(RESTORE, { waitMs: () => (this.#hasWork ? 0 : NEVER), step: () => this.#stepInBackground() });
   }
 
   get #unfinished(): Job[] {
@@ -160,7 +161,7 @@ export class Restores {
     const session = this.#session;
     const job = { id: crypto.getRandomValues(new Uint32Array(1))[0]!, ...description };
     this.#starting.add(job.id);
-    this.host.onJob();
+    this.resume();
     try {
       session.use((engine) => addJob(engine, job));
       await withRetries(
@@ -175,7 +176,7 @@ export class Restores {
       throw error;
     } finally {
       this.#starting.delete(job.id);
-      this.host.onJob();
+      this.resume();
     }
   }
 
@@ -192,41 +193,36 @@ export class Restores {
     });
   }
 
-  /** Takes steps up to a time, and returns the wait before the next call: infinite without work. It never rejects. Calls must not overlap. */
-  async run(until: number): Promise<number> {
-    const { engine } = this.#session;
+  /** Continues the jobs in the background, without a backoff. It must precede the write of a new one. */
+  resume(): void {
+    if (!this.#session.isOpen) return;
+    this.#hasWork = this.#starting.size + this.#unfinished.length > 0;
+    this.#background?.succeed();
+    this.#background?.pause(0);
+  }
+
+  async #stepInBackground(): Promise<void> {
+    const session = this.#session;
+    const { engine } = session;
     try {
-      do {
-        const jobs = this.#unfinished.filter(({ id }) => !this.#starting.has(id));
-        // One that keeps failing must not block the others.
-        const job = jobs[this.#failures % jobs.length];
-        if (job === undefined) return Number.POSITIVE_INFINITY;
-        await this.step(job);
-        this.#failures = 0;
-        retriedErrors.delete(engine);
-      } while (Date.now() < until);
-      return 0;
+      const jobs = this.#unfinished.filter(({ id }) => !this.#starting.has(id));
+      // One that keeps failing must not block the others.
+      const job = jobs[this.#failures % jobs.length];
+      if (job === undefined) return this.#background!.pause(START_MS);
+      await this.step(job);
+      this.#failures = 0;
+      retriedErrors.delete(engine);
     } catch (error) {
       this.close();
-      if (!this.#session.isOpen || isThrottled(error)) return RETRY_MS.first;
+      if (!session.isOpen || isThrottled(error)) return this.#background!.pause(RETRY_MS.first);
       const { message } = error as Error;
       if (message !== retriedErrors.get(engine))
         console.error(`snowglobe: a restore has failed${isFinal(error) ? '' : ', and will be retried'}`, error);
       if (!isFinal(error)) retriedErrors.set(engine, message);
-      return backoffMs(RETRY_MS, this.#failures++);
+      this.#background!.fail(error, ++this.#failures);
+    } finally {
+      this.#hasWork = session.isOpen && this.#starting.size + this.#unfinished.length > 0;
     }
-  }
-
-  /** Runs the jobs until the session ends. */
-  runInBackground(waitMs = 0): void {
-    if (this.#isScheduled || !this.#session.isOpen) return;
-    this.#isScheduled = true;
-    backgroundTimeout(async () => {
-      const nextMs = await this.run(Number.POSITIVE_INFINITY);
-      this.#isScheduled = false;
-      if (this.#session.isOpen && this.#unfinished.length > 0)
-        this.runInBackground(Number.isFinite(nextMs) ? nextMs : RETRY_MS.first);
-    }, waitMs);
   }
 
   /** Advances a job by one piece, and returns whether it has ended. A final error is stored before it is thrown. */
@@ -288,7 +284,7 @@ export class Restores {
       setSchemaState(engine, schema);
       setRestoredTables(engine, unfilledTables(engine, job));
     });
-    await (this.host.aroundActivation?.(activate) ?? activate());
+    await this.aroundActivation(activate);
   }
 
   /** Removes a job that has finished or never began. The latter may have suspended the application's tables. */
@@ -315,6 +311,7 @@ export class Restores {
 const instances = new WeakMap<Session, Restores>();
 
 export function restoresOf(session: Session, settings: RestoreSettings): Restores {
-  if (!instances.has(session)) instances.set(session, new Restores(session, settings));
+  if (!instances.has(session))
+    instances.set(session, new Restores(session, settings, session.isOpen ? session.persistence?.jobs : undefined));
   return instances.get(session)!;
 }

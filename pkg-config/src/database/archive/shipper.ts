@@ -1,9 +1,11 @@
 // Ships one loaded database or shard to its archive: when uploads run, their retries, and their end. No commit waits for it.
 
 import { DatabaseClosedError } from '../../base/errors.js';
-import { backgroundTimeout, clearHostTimeout, deadlineTimer } from '../../base/host-timers.js';
+import { deadlineTimer } from '../../base/host-timers.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
+import type { ShippingStatus } from '../engine/shipping.js';
 import type { ActionOf, Batches, DatabaseEvent, Retained } from '../engine/stored-format.js';
+import { type Job, type JobKind, NEVER, type Waker } from '../jobs/job.js';
 import { type ArchiveSettings, masterKeys, type Settings } from '../options/options.js';
 import { messageOf } from '../owner/driver.js';
 import type { StoredDatabase } from '../owner/local-database.js';
@@ -18,59 +20,37 @@ import { isArchiveConflict, isArchiveDamage } from './errors.js';
 import { archivePrefix } from './layout.js';
 import { LOG_BYTES, Primary } from './primary.js';
 import { prune } from './retention.js';
-import { DAY_MS, readState, type ShippingState } from './shipping-state.js';
+import { DAY_MS, readState } from './shipping-state.js';
 import { type Position, ROOT_SHARD, type ShardId } from './types.js';
 import { Uploader } from './uploader.js';
 
-// These layers are below this one.
-declare module '../engine/session-persistence.js' {
-  interface SessionPersistence {
-    readonly shipper?: Shipper;
-  }
-}
-declare module '../owner/local-database.js' {
-  interface StoredDatabase {
-    readonly shipper?: Shipper;
-  }
-}
-
 /** The unshipped journal that is retained. A Durable Object has its keys in memory, and reads the values to list them. */
 export const HELD_BYTES_MAX = { directory: 2 ** 30, object: 128 * 2 ** 20 };
-const RETRY_MS_MIN = 1_000;
-const RETRY_MS_MAX = 60_000;
+const RETRY_MS = { first: 1_000, max: 60_000 };
+const UPLOAD: JobKind = { name: 'upload', backoff: RETRY_MS, isUrgent: true, isStored: true };
+/** A full bucket stops the uploads until it has run. */
+const RETENTION: JobKind = { name: 'retention', isUrgent: true };
 /** How long closing waits for the bucket. */
 const CLOSE_MS = 5_000;
 const PRUNE_DELETES = 1_000;
-const NEVER = Number.POSITIVE_INFINITY;
-
-export interface ShipperStatus {
-  readonly intervalMs: number;
-  readonly unshippedBytes: number;
-  readonly unshippedSince?: number;
-  readonly error?: string;
-  /** Set after a conflict. */
-  readonly isStopped?: true;
-  readonly isKeyPending?: true;
-  /** The latest one. It has no end until a new base is uploaded. */
-  readonly gap?: NonNullable<ShippingState['gap']>;
-}
 
 export class Shipper implements LogObserver {
   readonly #options: ArchiveSettings;
   /** Only for uploads, because it is closed with them. */
   readonly #bucket: ArchiveBucket;
   readonly #uploader: Uploader;
+  readonly #upload: Job;
+  readonly #retention: Job;
+  readonly #waker: Waker;
   #id: ShardId | undefined;
   /** The last batch whose write has begun. */
   #sent = 0;
-  /** The batches up to this one are due. Later ones become due at {@link #dueAt}. */
+  /** The batches up to this one are due. Later ones become due at {@link #dueAt}, on the waker's clock. */
   #target = -1;
   #dueAt = NEVER;
   /** The end of the log is marked once it has this batch. */
   #headAt = NEVER;
   #mayPrune = false;
-  #step: Promise<void> | undefined;
-  #timer: { readonly time: number; readonly id: ReturnType<typeof backgroundTimeout> } | undefined;
   #isStarted = false;
   #ended: Error | undefined;
 
@@ -83,6 +63,13 @@ export class Shipper implements LogObserver {
     this.#options = settings.archive!;
     this.#bucket = openBucket(this.#options.storage);
     this.#uploader = new Uploader(primary, backlog, this.#bucket, this.#options.days);
+    const { jobs } = primary.database.persistence;
+    this.#waker = jobs.waker;
+    this.#upload = jobs.add(UPLOAD, { waitMs: () => this.#waitMs, step: () => this.#attempt() });
+    this.#retention = jobs.add(RETENTION, {
+      waitMs: () => (this.#isActive && this.#mayPrune ? 0 : NEVER),
+      step: () => this.#prune(),
+    });
   }
 
   /** Must precede the database's first write. It does not call the bucket. `storage` is the one below any encryption. */
@@ -102,34 +89,32 @@ export class Shipper implements LogObserver {
     const primary = new Primary(database, storage, settings, found.keys, hasCostlyListing);
     const bytesMax = HELD_BYTES_MAX[hasCostlyListing ? 'object' : 'directory'];
     const shipper = new Shipper(settings, primary, new Backlog(primary, found, state, bytesMax), openBucket);
-    Object.assign(database.persistence, { shipper }).parts.log.observer = shipper;
+    primary.log.observe(shipper);
     return shipper;
   }
 
   /** Called at the end of the opening. */
-  start(): StoredDatabase {
+  start(): void {
     const { backlog } = this;
     const [{ state }, { encryption }] = [backlog, this.primary.database];
     backlog.start();
-    if (encryption !== undefined) encryption.onRewrap = () => this.#schedule();
+    if (encryption !== undefined) encryption.onRewrap = () => this.#upload.update();
     this.#isStarted = true;
-    if (this.settings.archiveHost === undefined) {
-      state.failure &&= { ...state.failure, retryAt: 0 };
-      // Even without a backlog: the option may name another bucket now.
-      if (!backlog.isEmpty || state.progress !== undefined) this.#dueAt = Date.now();
-      this.#schedule();
-    } else if (!backlog.isEmpty) {
+    // Such a host loads the database again and again, so it continues the schedule that the last load has stored.
+    const continues = this.settings.archiveHost !== undefined;
+    // Even without a backlog: the option may name another bucket now.
+    if (!backlog.isEmpty || (!continues && state.progress !== undefined)) {
       // The time of the first unshipped commit is not stored, but it has followed the last upload.
-      const since = backlog.shipped < 0 ? 0 : Math.min(state.since!, state.uploadedAt!);
-      this.#dueAt = Math.max(since + this.#options.intervalMs, Date.now());
+      const since = continues && backlog.shipped >= 0 ? Math.min(state.since!, state.uploadedAt!) : 0;
+      this.#dueAt = this.#waker.now() + this.#options.intervalMs - Math.max(Date.now() - since, 0);
     }
-    return { ...this.primary.database, shipper: this };
+    const { failure } = state;
+    if (failure !== undefined) this.#upload.fail(failure, failure.count, continues ? failure.retryAt - Date.now() : 0);
+    this.#upload.update();
   }
 
-  /** When {@link run} has work, in epoch milliseconds. */
-  get nextTime(): number {
-    if (!this.#isActive) return NEVER;
-    return Math.max(this.#hasWork ? Date.now() : this.#dueAt, this.backlog.state.failure?.retryAt ?? 0);
+  get #waitMs(): number {
+    return !this.#isActive ? NEVER : this.#hasWork ? 0 : this.#dueAt - this.#waker.now();
   }
 
   get #isActive(): boolean {
@@ -138,21 +123,9 @@ export class Shipper implements LogObserver {
 
   get #hasWork(): boolean {
     const { extra, failure } = this.backlog.state;
-    return !this.#uploader.hasShipped(this.#target) || extra !== undefined || failure !== undefined || this.#mayPrune;
+    return !this.#uploader.hasShipped(this.#target) || extra !== undefined || failure !== undefined;
   }
 
-  /** Does the work that is due: one step, and more until that time. It never rejects. */
-  async run(until: number): Promise<void> {
-    while (this.nextTime <= Date.now()) {
-      await this.#nextStep().catch(() => {});
-      if (Date.now() >= until) return;
-    }
-  }
-
-  /**
-   * Resolves when all acknowledged writes are restorable; with `base`, from a base alone. It does not wait for a backoff. `restart`
-   * begins a new incarnation.
-   */
   async flush({ base = false, restart = false } = {}): Promise<Position> {
     const { backlog, primary } = this;
     if (this.#ended !== undefined) throw this.#ended;
@@ -176,14 +149,14 @@ export class Shipper implements LogObserver {
 
   async #restart(target: number): Promise<void> {
     await this.#ship(target).catch((error) => this.backlog.state.conflict ?? Promise.reject(error));
-    while (this.#step !== undefined) await this.#step.catch(() => {});
+    while (this.#upload.running ?? this.#retention.running) await this.#stepsInFlight();
     this.backlog.beginIncarnation();
     this.#id = undefined;
   }
 
   async #ship(target: number): Promise<void> {
     // A failure of that step may predate this call.
-    await this.#step?.catch(() => {});
+    await this.#upload.running?.catch(() => {});
     this.#uploader.recheck();
     this.#target = Math.max(this.#target, target);
     do {
@@ -192,22 +165,23 @@ export class Shipper implements LogObserver {
     } while (!this.#uploader.hasShipped(target));
   }
 
-  #nextStep(): Promise<void> {
-    if (!this.#isActive) return Promise.reject(this.#ended ?? new StorageError('taken', this.backlog.state.conflict!));
-    this.#step ??= this.#attempt().finally(() => {
-      this.#step = undefined;
-      this.#schedule();
-    });
-    return this.#step;
+  #stepsInFlight(): Promise<unknown> {
+    return Promise.allSettled([this.#upload.running, this.#retention.running]);
+  }
+
+  /** For a caller that waits. Retention goes first, because the upload may need its space. */
+  async #nextStep(): Promise<void> {
+    if (this.#mayPrune) await this.#retention.runIfDue();
+    if (!this.#isActive) throw this.#ended ?? new StorageError('taken', this.backlog.state.conflict!);
+    return this.#upload.run();
   }
 
   async #attempt(): Promise<void> {
     const { backlog } = this;
     const { state } = backlog;
-    if (this.#dueAt <= Date.now()) this.#takeDue();
+    if (this.#dueAt <= this.#waker.now()) this.#takeDue();
     try {
       const [id, { progress }] = [await this.identity(), state];
-      if (this.#mayPrune) await this.#prune(id);
       const step = () => this.#uploader.step(id, this.#target);
       const hasBase = state.extra !== undefined || state.chains.some(({ generation }) => generation > 0);
       await (this.settings.archiveHost?.admit(hasBase ? LOG_BYTES : backlog.bytes, step) ?? step());
@@ -226,6 +200,8 @@ export class Shipper implements LogObserver {
       else this.#noteFailure(error);
       await backlog.save();
       throw state.conflict === undefined ? error : new StorageError('taken', state.conflict);
+    } finally {
+      if (this.#ended === undefined) this.settings.archiveHost?.afterUpload();
     }
   }
 
@@ -233,7 +209,7 @@ export class Shipper implements LogObserver {
     const { stored } = this.backlog;
     this.#target = stored;
     // The alarm has to cover a write in flight.
-    this.#dueAt = this.#sent > stored ? Date.now() + Math.max(this.#options.intervalMs, RETRY_MS_MIN) : NEVER;
+    this.#dueAt = this.#sent > stored ? this.#waker.now() + Math.max(this.#options.intervalMs, RETRY_MS.first) : NEVER;
   }
 
   #noteFailure(error: unknown): void {
@@ -241,16 +217,19 @@ export class Shipper implements LogObserver {
     const [message, count] = [messageOf(error), state.failure?.count ?? 0];
     if (count === 0)
       console.warn(`snowglobe: an upload of the database "${this.settings.name}" has failed, and is retried: ${message}`);
-    state.failure = { message, count: count + 1, retryAt: Date.now() + Math.min(RETRY_MS_MIN * 2 ** count, RETRY_MS_MAX) };
+    this.#upload.fail(error, count + 1);
+    state.failure = { message, count: count + 1, retryAt: Date.now() + this.#upload.delayMs };
     if (isFull(error)) this.#allowPruning();
   }
 
   #allowPruning(): void {
     this.#mayPrune = this.settings.archiveHost === undefined && this.primary.now >= this.backlog.state.pruneAt;
+    this.#retention.update();
   }
 
-  /** A failure must not stop the uploads. */
-  async #prune(id: ShardId): Promise<void> {
+  /** After a failure, it waits for the next day's uploads. */
+  async #prune(): Promise<void> {
+    const id = await this.identity();
     const [{ source }, { state }] = [id, this.backlog];
     const { now } = this.primary;
     try {
@@ -261,49 +240,24 @@ export class Shipper implements LogObserver {
       if (isArchiveDamage(error) && error.key.startsWith(archivePrefix(id)))
         state.damage = `${error.message}. ${RESTART_ADVICE}`;
       console.warn(`snowglobe: the archive of the database "${source}" could not be pruned: ${messageOf(error)}`);
+      this.#retention.fail(error);
     }
     this.#mayPrune = false;
     this.#uploader.audit();
+    this.#setDue(0);
     state.pruneAt = now + DAY_MS;
     await this.backlog.save();
   }
 
-  #schedule(): void {
-    const [time, host] = [this.nextTime, this.settings.archiveHost];
-    if (host !== undefined) {
-      if (time !== NEVER) host.onDue(time);
-      return;
-    }
-    const isIdle = time === NEVER || this.#step !== undefined;
-    if (this.#timer !== undefined && !isIdle && this.#timer.time <= time) return;
-    if (this.#timer !== undefined) clearHostTimeout(this.#timer.id);
-    // The clock may have been set back.
-    const ms = Math.min(Math.max(time - Date.now(), 0), Math.max(this.#options.intervalMs, RETRY_MS_MAX));
-    this.#timer = isIdle ? undefined : { time, id: backgroundTimeout(() => this.#onTimer(time), ms) };
-  }
-
-  #onTimer(time: number): void {
-    this.#timer = undefined;
-    // A flush may have done the work, or begun a backoff.
-    if (this.nextTime > Math.max(time, Date.now() + 1)) this.#schedule();
-    else {
-      if (this.#dueAt <= time) this.#takeDue();
-      this.#nextStep().catch(() => {});
-    }
-  }
-
   #setDue(ms: number): void {
-    const time = Date.now() + ms;
-    if (time >= this.#dueAt) return;
-    this.#dueAt = time;
-    this.#schedule();
+    this.#dueAt = Math.min(this.#dueAt, this.#waker.now() + ms);
+    this.#upload.update();
   }
 
   beforeWrite(batch: number): void {
     this.#sent = batch;
     this.backlog.beforeWrite();
     this.#setDue(this.#options.intervalMs);
-    if (this.settings.archiveHost !== undefined) this.#schedule();
   }
 
   onBatches(stored: Batches): void {
@@ -327,7 +281,6 @@ export class Shipper implements LogObserver {
     if (event.kind === 'outage' && event.isFinal) this.#abort(error as Error);
   }
 
-  /** This database's own, once it is stored. It does not call the bucket. */
   incarnation(): Promise<string> {
     return this.backlog.incarnation();
   }
@@ -345,18 +298,14 @@ export class Shipper implements LogObserver {
     return this.#id;
   }
 
-  async bucket(): Promise<ArchiveBucket> {
-    return this.openBucket(this.#options.storage);
-  }
-
   /** A new view of the bucket, which stays usable after {@link stop}. */
   async archive(): Promise<Archive> {
     const { encryption } = this.primary.database;
     const keys = new Set([...(encryption ? [encryption.masterKey] : []), ...masterKeys(this.settings)]);
-    return new Archive(await this.bucket(), await this.identity(), [...keys]);
+    return new Archive(this.openBucket(this.#options.storage), await this.identity(), [...keys]);
   }
 
-  status(): ShipperStatus {
+  status(): ShippingStatus {
     const { state, bytes, isEmpty } = this.backlog;
     const error = state.conflict ?? state.failure?.message ?? state.damage;
     return {
@@ -374,14 +323,13 @@ export class Shipper implements LogObserver {
   close(): Promise<void> {
     return this.#endAfter(async () => {
       if (!this.backlog.isEmpty || this.#sent > 0) await this.#ship(this.backlog.stored);
-      while (this.#hasWork || this.#dueAt <= Date.now()) await this.#nextStep();
+      while (this.#waitMs <= 0 || this.#mayPrune) await this.#nextStep();
     });
   }
 
-  /** Resolves when no upload is in flight, unless the bucket hangs. None follows. */
   async stop(): Promise<void> {
     this.#ended ??= new DatabaseClosedError();
-    await this.#endAfter(async () => this.#step);
+    await this.#endAfter(() => this.#stepsInFlight());
     await this.backlog.close();
   }
 
@@ -390,12 +338,15 @@ export class Shipper implements LogObserver {
     return this.backlog.close();
   }
 
-  async #endAfter(work: () => Promise<void>): Promise<void> {
+  async #endAfter(work: () => Promise<unknown>): Promise<void> {
     await new Promise<void>((resolve) => {
       const cancel = deadlineTimer(resolve, CLOSE_MS);
       work()
         .finally(cancel)
-        .then(resolve, () => resolve());
+        .then(
+          () => resolve(),
+          () => resolve(),
+        );
     });
     this.#abort(new DatabaseClosedError());
   }
@@ -404,7 +355,8 @@ export class Shipper implements LogObserver {
     this.#ended ??= reason;
     this.#bucket.close(reason);
     this.primary.cancel(reason);
-    this.#schedule();
+    this.#upload.close();
+    this.#retention.close();
   }
 }
 

@@ -194,7 +194,7 @@ export abstract class Backend {
 
   /** Checks the storage, so that {@link storageState} is current although no request has used it. */
   probeStorage(): Promise<void> | undefined {
-    return this.session?.persistence?.probe?.();
+    return this.session?.persistence?.probe();
   }
 
   /** These change when a stream gets a record, and when the cluster logs an event. */

@@ -171,13 +171,15 @@ export class Session extends Backend implements EncodedResponse {
     const { window, numbers } = instanceOf(module);
     super(window, clock, ids);
     if (persistence !== undefined) {
-      persistence.onTrap = (cause) => void this.fail(cause);
-      persistence.onSettled = () => this.storageSettled();
-      persistence.onResume = () => {
+      const { hooks } = persistence;
+      hooks.now = () => clock.now();
+      hooks.onTrap = (cause) => void this.fail(cause);
+      hooks.onSettled = () => this.storageSettled();
+      hooks.onResume = () => {
         this.resume(() => true);
         this.onIdle?.();
       };
-      void persistence.cleanUp?.();
+      persistence.cleanUp();
     }
     this.loader = loaders.get(engine);
     this.registers = engine.registers();
@@ -791,8 +793,8 @@ export class Session extends Backend implements EncodedResponse {
 
   private attendStorage(flags: number): void {
     this.isHolding = (flags & Flag.Holding) !== 0;
-    if (this.isHolding) this.persistence?.wake?.();
-    if ((flags & Flag.NeedsCleanup) !== 0) void this.persistence?.cleanUp?.();
+    if (this.isHolding) this.persistence?.wake();
+    if ((flags & Flag.NeedsCleanup) !== 0) this.persistence?.cleanUp();
     if ((flags & Flag.BackupJob) !== 0) this.onBackupJob?.();
   }
 

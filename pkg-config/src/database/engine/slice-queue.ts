@@ -16,6 +16,7 @@ export class SliceQueue {
   get isBlocked(): boolean {
     if (this.#isRunning) return false;
     if (this.#calls.size > 0) return true;
+    // biome-ignore lint/style/noRestrictedGlobals: it starts no timer.
     return (this.#pause ?? nextSlice()) !== undefined && !isUnlimited() && !isFakeTimer(setTimeout);
   }
 

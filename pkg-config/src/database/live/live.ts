@@ -1,4 +1,5 @@
 // `snowglobe/live`: the client of `acceptLive()`. It reconnects, and uses nothing else of the package.
+// biome-ignore-all lint/style/noRestrictedGlobals: this client runs without a database.
 
 import { backoffMs } from '../../base/backoff.js';
 import type { Attributes } from '../../base/types/document.js';

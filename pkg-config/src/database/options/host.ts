@@ -1,3 +1,5 @@
+import type { Jobs } from '../jobs/jobs.js';
+
 /** What a database knows about its host. It is passed in at the opening, so that the database never has to detect one. */
 export interface Host {
   /** Whether I/O, timers and promises end with the request that created them, whose CPU time and calls are limited. */
@@ -6,4 +8,6 @@ export interface Host {
   readonly hasTimers: boolean;
   /** The default of `memoryLimitBytes`, if the host has less memory than WebAssembly can address. */
   readonly memoryBytes: number | undefined;
+  /** Set by a host that replaces engines, so that their jobs outlive them. */
+  readonly jobs?: Jobs;
 }

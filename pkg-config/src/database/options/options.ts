@@ -85,8 +85,8 @@ export type ArchiveSettings = Readonly<Required<ArchiveOptions>>;
 export interface ArchiveHost {
   /** Called before the first upload of each load, and again if it rejects. Without an incarnation, the shard has its own. */
   identity(): Promise<{ source: string; shard: number; incarnation?: string | undefined }>;
-  /** Called synchronously with the epoch milliseconds of the next upload, before each write that needs one and when it moves. */
-  onDue(time: number): void;
+  /** Called after each attempt. The host applies retention, for all its shards. */
+  afterUpload(): void;
   /** Runs an upload of about so many bytes, once there is memory for it. */
   admit(bytes: number, upload: () => Promise<void>): Promise<void>;
 }

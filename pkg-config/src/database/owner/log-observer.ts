@@ -1,7 +1,8 @@
+import type { Shipping } from '../engine/shipping.js';
 import type { ActionOf, Batches, DatabaseEvent, Retained } from '../engine/stored-format.js';
 
-/** Follows the commits of a single owner, for the archive. No method may throw. */
-export interface LogObserver {
+/** Follows the commits of a single owner, for the archive. None of these methods may throw. */
+export interface LogObserver extends Shipping {
   /** Called before a batch, or a root that commits one, is written. */
   beforeWrite(batch: number): void;
   onBatches(stored: Batches): void;

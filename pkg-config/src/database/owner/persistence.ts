@@ -1,30 +1,37 @@
-// The host's part of a database with a single owner: timers, ownership checks, storage events, and closing. The engine decides what is
+// The host's part of a database with a single owner: jobs, ownership checks, storage events, and closing. The engine decides what is
 // stored, and what each response waits for.
 
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
-import { isCore, isPageBuild } from '../../base/edition.js';
+import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
+// biome-ignore lint/style/noRestrictedImports: the pause of `'relaxed'` is part of group commit.
 import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
 import { StorageError } from '../../base/storage-error.js';
 import { hasSlices, isUnlimited } from '../../base/time-slice.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
-import type { ResponseKind } from '../engine/session-persistence.js';
+import { noHooks, type ResponseKind, type SessionPersistence } from '../engine/session-persistence.js';
 import { SliceQueue } from '../engine/slice-queue.js';
 import {
   type DatabaseEvent,
-  type Job,
+  type Job as EngineJob,
   type Loss,
   type StoredEngine,
   type StoredFormat,
   Wait,
 } from '../engine/stored-format.js';
+import { type Job, NEVER } from '../jobs/job.js';
+import type { Jobs } from '../jobs/jobs.js';
+import { COMMIT_RETRY, SPACE_PROBE } from '../jobs/kinds.js';
 import type { Host } from '../options/host.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { lockOf, type RevocableLock } from '../storage/revocable-lock.js';
+import { Cleanup } from './cleanup.js';
 import { Driver, messageOf, reasonOf } from './driver.js';
 import type { Opened } from './fencing.js';
+import type { LogObserver } from './log-observer.js';
+import { type ObservedLog, observedLog } from './observed-log.js';
 import { OwnerLog } from './owner-log.js';
 import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';
@@ -38,23 +45,20 @@ export type Durability = 'strict' | 'relaxed';
 const PAUSE_MS = 100;
 /** With `'relaxed'`, responses wait if the storage is so far behind. */
 const BEHIND_MS = 1_000;
-/** A failed commit is retried after this time. */
-const RETRY_MS = 5_000;
 /** A journal that has outgrown its limit gets a checkpoint after this time. */
 const TRIM_MS = 300;
 /** The rounds of microtasks in which callers may still join a commit. Those that do not wait for the storage could continue forever. */
 const ROUNDS_MAX = 10;
 
-/** The longest timer. A timer does not count the time in which the machine sleeps. */
-const WATCH_MS = 600_000;
 /** The checkpoints of a cleanup that `close()` waits for. */
 const CLOSING_CLEANUPS = 16;
-/** Workerd limits the CPU time of an event. There, a cleanup pauses after so many checkpoints, until a later request or alarm. */
+/** Where a request's CPU time is limited, a cleanup pauses after so many checkpoints. */
 const CLEANUP_SLICE = 4;
-const CLEANUP_PAUSE_MS = 1_000;
 
 interface PersistenceOptions {
   readonly host: Host;
+  /** A scope of its own, which it closes. */
+  readonly jobs: Jobs;
   /** Set on a thread with a user interface. */
   readonly lifecycle: Lifecycle | undefined;
   readonly durability: Durability;
@@ -75,18 +79,12 @@ export async function abandonedStores(): Promise<void> {
 }
 
 /** Stores the changes of one engine. */
-export class Persistence<Engine extends StoredEngine> {
+export class Persistence<Engine extends StoredEngine> implements SessionPersistence {
   readonly damagedCheckpoints: readonly Error[];
   readonly isLegacy: boolean;
   readonly mayWriteUnasked: boolean;
-  /** Set by the owner of the engine. */
-  onTrap: (cause: unknown) => void = () => {};
-  /** Set likewise. Called when changes were stored, or could not be. */
-  onSettled: () => void = () => {};
-  /** Set likewise. */
-  onResume: () => void = () => {};
-  /** If set, a failed write is retried by a later request instead of a timer. */
-  retriesOnDemand = false;
+  readonly hooks = noHooks();
+  readonly jobs: Jobs;
 
   readonly #host: Host;
   readonly #storage: StorageAdapter;
@@ -99,6 +97,11 @@ export class Persistence<Engine extends StoredEngine> {
   readonly #listeners: ((() => void) | undefined)[];
   readonly #isStrict: boolean;
   readonly #health: StorageHealth;
+  readonly #commitRetry: Job;
+  /** It has failures while the storage is full. */
+  readonly #spaceProbe: Job;
+  readonly #trim: Job;
+  readonly #cleanup: Cleanup;
   /** Set on a page's main thread. A commit batch, and the writes that it unblocks, each take a time slice or more. */
   readonly #slices: SliceQueue | undefined;
 
@@ -110,23 +113,14 @@ export class Persistence<Engine extends StoredEngine> {
   /** Resolves when the last call of {@link compact} has ended. */
   #compacted: Promise<void> = Promise.resolve();
   #isCompactionUnfinished = false;
-  /** A backfill keeps its input stored, so a cleanup is repeated after it. A small one would request no checkpoint. */
-  #awaitsBackfill = false;
-  #cleaning: Promise<void> | undefined;
-  #cleanupResumesAt = 0;
-  /** Set while the storage is full: the time until it is checked for space again. */
-  #probeMs: number | undefined;
-  /** Runs while the storage is full, or holds obsolete data. */
-  #watchTimer: Timer | undefined;
+  #isTrimDue = false;
   /** Whether a root of the current format is stored. */
   #hasRoot: boolean;
   /** Resolves when the engine has no more work. */
   #working: Deferred | undefined;
   #isBeginning = false;
-  /** The pause of `'relaxed'`, or the retry of an outage. An idle database has no timer, because any keeps a Durable Object from hibernating. */
+  /** The pause of `'relaxed'`. */
   #timer: Timer | undefined;
-  #trimTimer: Timer | undefined;
-  #retryAt = Number.POSITIVE_INFINITY;
   #behindSince = Number.POSITIVE_INFINITY;
   #closing: Promise<void> | undefined;
 
@@ -136,13 +130,14 @@ export class Persistence<Engine extends StoredEngine> {
     database: string,
     engine: Engine,
     found: Opened,
-    { host, lifecycle, durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
+    { host, jobs, lifecycle, durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
     tell: (event: StorageEvent) => void,
   ) {
     this.#host = host;
     this.#storage = storage;
     this.#engine = engine;
-    this.#health = new StorageHealth(tell);
+    this.#health = new StorageHealth(jobs, tell);
+    this.jobs = jobs;
     this.#isStrict = durability === 'strict';
     if (hasSlices && lifecycle && !isVirtual) this.#slices = new SliceQueue();
     this.#isInDoubt = found.term > found.writtenTerm && found.group > 0;
@@ -181,7 +176,24 @@ export class Persistence<Engine extends StoredEngine> {
     this.#driver = new Driver(engine, this.#loader, this.#log, {
       onEvent: (event, error) => this.#onEvent(event, error),
       onProgress: () => this.wake(),
-      onFailure: (cause) => this.onTrap(cause),
+      onFailure: (cause) => this.hooks.onTrap(cause),
+    });
+    this.#commitRetry = jobs.add(COMMIT_RETRY, { step: () => this.#request('commit') });
+    this.#spaceProbe = jobs.add(SPACE_PROBE, { step: () => this.#tryReserve() });
+    this.#trim = jobs.add(
+      { name: 'trim', isUrgent: true },
+      {
+        waitMs: () => (this.#isTrimDue ? 0 : NEVER),
+        step: () => {
+          this.#isTrimDue = false;
+          return this.#request('trim');
+        },
+      },
+    );
+    this.#cleanup = new Cleanup(jobs, this.#driver, this.hooks, {
+      isVirtual,
+      mayStart: () => this.#outage === undefined && this.#closing === undefined,
+      merge: () => this.#merge('cleanup', CLOSING_CLEANUPS),
     });
     this.#unload = new UnloadWatcher(lifecycle, () => void this.#driver.request('unload'));
     this.#listeners = [
@@ -190,24 +202,28 @@ export class Persistence<Engine extends StoredEngine> {
     ];
   }
 
+  get shipper(): LogObserver | undefined {
+    return this.#log.observer;
+  }
+
   /** For the archive. */
-  get parts(): { readonly log: OwnerLog; readonly driver: Driver } {
-    return { log: this.#log, driver: this.#driver };
+  observedLog(): ObservedLog {
+    return isCore ? (undefined as never) : observedLog(this.#log, this.#driver);
   }
 
   /** To be called after anything that may have changed the state. */
   touch(needsCheckpoint = false): void {
     this.#unload.touch();
-    if (this.#awaitsBackfill) void this.cleanUp();
+    if (this.#cleanup.awaitsBackfill) this.cleanUp();
     if (needsCheckpoint) void this.#request('checkpoint');
     if (this.#outage !== undefined) {
-      if (Date.now() >= this.#retryAt) this.#retry();
+      void this.#commitRetry.runIfDue();
       return;
     }
     const isScheduled = this.#isBeginning || this.#driver.isCommitting || this.#timer !== undefined;
     if (isScheduled || this.#closing !== undefined || this.#engine.isSaved()) return;
     if (this.#isStrict) this.wake();
-    else this.#setTimer(() => this.wake(), PAUSE_MS);
+    else this.#timer = backgroundTimeout(() => this.wake(), PAUSE_MS);
   }
 
   /**
@@ -279,12 +295,16 @@ export class Persistence<Engine extends StoredEngine> {
 
   /** Brings {@link state} up to date. It writes only to retry a failed commit. */
   async probe(): Promise<void> {
-    if (isPageBuild || this.#outage?.isFinal === true) return;
+    if (this.#outage?.isFinal === true) return;
     await Promise.allSettled([
       this.#outage && this.#request('commit'),
       this.#log.fencing.isNeeded ? this.#verifyOwnership() : this.#lock?.confirmRead(),
       this.#health.probe(),
     ]);
+  }
+
+  probeSpace(): Promise<void> | undefined {
+    return this.#spaceProbe.runIfDue();
   }
 
   /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
@@ -318,27 +338,8 @@ export class Persistence<Engine extends StoredEngine> {
     return this.#merge('compact', 0);
   }
 
-  /** When obsolete data is due to be deleted, in epoch milliseconds of the database's clock; NaN if there is none. */
-  get cleanupDue(): number {
-    return this.#driver.use((engine) => engine.cleanupDue()) ?? Number.NaN;
-  }
-
-  /** Deletes obsolete data, if that was due at the engine's last call. A failure is reported as an event, and moves the deadline. */
-  async cleanUp(): Promise<void> {
-    const isDue = this.#driver.use(
-      (engine) => engine.cleanupDue() <= engine.now() || (this.#awaitsBackfill && !engine.isBackfilling()),
-    );
-    if (isDue && this.#outage === undefined && this.#closing === undefined && Date.now() >= this.#cleanupResumesAt) {
-      const end = (): void => {
-        this.#cleaning = undefined;
-        if (this.#host.isRequestScoped && this.#isCompactionUnfinished) this.#cleanupResumesAt = Date.now() + CLEANUP_PAUSE_MS;
-        if (this.#awaitsBackfill && !this.#driver.use((engine) => engine.isBackfilling())) void this.cleanUp();
-      };
-      if (this.#cleaning === undefined) this.#awaitsBackfill = this.#engine.isBackfilling();
-      this.#cleaning ??= this.#merge('cleanup', CLOSING_CLEANUPS).then(end, end);
-    }
-    await this.#cleaning;
-    this.#watch();
+  cleanUp(): void {
+    this.#cleanup.check();
   }
 
   /** Repeats a job until it leaves no merges, but at most `closingRounds` times once the database is closing. */
@@ -369,7 +370,8 @@ export class Persistence<Engine extends StoredEngine> {
   async #finish(): Promise<void> {
     // A process that has lost the database, and no write with it, has nothing to report.
     if (isTaken(this.#outage?.error) && this.#engine.isSaved()) return;
-    if (this.#cleaning !== undefined) await this.#cleaning;
+    const { running } = this.#cleanup.job;
+    if (running !== undefined) await running.catch(() => {});
     void this.#driver.request('close');
     await this.save().catch(async (error) => {
       if (!isCore && this.#log.observer) await this.#log.observer.close();
@@ -399,9 +401,8 @@ export class Persistence<Engine extends StoredEngine> {
     for (const remove of this.#listeners) remove?.();
     this.#unload.close();
     this.#health.close();
-    this.#setTimer();
-    clearHostTimeout(this.#trimTimer);
-    clearHostTimeout(this.#watchTimer);
+    this.#endPause();
+    this.jobs.close();
     const abandoning = isCore ? undefined : this.#log.observer?.abandon();
     await this.#driver.stop(new DatabaseClosedError());
     if (abandoning) await abandoning;
@@ -409,7 +410,7 @@ export class Persistence<Engine extends StoredEngine> {
     await release(this.#storage);
   }
 
-  #request(job: Job): Promise<void> | undefined {
+  #request(job: EngineJob): Promise<void> | undefined {
     if (this.#outage?.isFinal === true) return this.#driver.whenDone() ?? failed(this.#outage.error);
     const done = this.#driver.request(job);
     this.wake();
@@ -421,54 +422,33 @@ export class Persistence<Engine extends StoredEngine> {
     if (this.#outage === undefined && this.#driver.use((engine) => !engine.isSaved())) void this.#request('commit');
   }
 
-  #trim(): void {
-    this.#trimTimer = undefined;
-    void this.#request('trim');
-  }
-
-  #watch(): void {
-    if (this.#watchTimer !== undefined || !this.#host.hasTimers || this.retriesOnDemand || this.#closing !== undefined) return;
-    if (this.#probeMs === undefined && Number.isNaN(this.cleanupDue)) return;
-    // The timer must not keep a database that is never closed in memory.
-    this.#watchTimer = backgroundTimeout(Persistence.#onWatch.bind(undefined, new WeakRef(this)), this.#probeMs ?? WATCH_MS);
-  }
-
-  static #onWatch(reference: WeakRef<Persistence<StoredEngine>>): void {
-    const self = reference.deref();
-    if (self === undefined || self.#outage?.isFinal === true) return;
-    self.#watchTimer = undefined;
-    self.#probeMs &&= Math.min(2 * self.#probeMs, WATCH_MS);
-    self.onResume();
-    if (self.#probeMs !== undefined) void self.#request('probe');
-    self.#watch();
+  async #tryReserve(): Promise<void> {
+    this.hooks.onResume();
+    await this.#request('probe');
+    await this.#working?.promise;
+    if (this.#spaceProbe.failures > 0) throw fullError();
   }
 
   #onSpace(isFull: boolean): void {
-    this.#probeMs = isFull ? RETRY_MS : undefined;
-    clearHostTimeout(this.#watchTimer);
-    this.#watchTimer = undefined;
-    this.#watch();
+    if (isFull) this.#spaceProbe.fail(fullError(), 1);
+    else this.#spaceProbe.succeed();
     if (this.#outage === undefined) this.#tellSpace();
   }
 
   #tellSpace(): void {
-    const error = new StorageError('full', 'the storage is full. Reads and deletes still work');
-    this.#health.tell(this.#probeMs === undefined ? { state: 'saved' } : { state: 'failing', reason: 'full', error });
+    this.#health.tell(
+      this.#spaceProbe.failures > 0 ? { state: 'failing', reason: 'full', error: fullError() } : { state: 'saved' },
+    );
   }
 
-  #retry(): void {
-    this.#retryAt = Number.POSITIVE_INFINITY;
-    void this.#request('commit');
-  }
-
-  #setTimer(callback?: () => void, ms = 0): void {
+  #endPause(): void {
     if (this.#timer !== undefined) clearHostTimeout(this.#timer);
-    this.#timer = callback && backgroundTimeout(callback, ms);
+    this.#timer = undefined;
   }
 
   /** Begins whatever work is due. */
   wake(): void {
-    if (this.#outage === undefined) this.#setTimer();
+    this.#endPause();
     this.#working ??= deferred();
     // The end of the commit wakes it again.
     if (!this.#isBeginning && !this.#driver.isCommitting) void this.#begin();
@@ -503,9 +483,11 @@ export class Persistence<Engine extends StoredEngine> {
     else if (event.kind === 'space') this.#onSpace(event.isFull);
     // The engine may be in the round of a merge.
     else if (event.kind === 'unblocked')
-      hostMicrotask(() => (this.#slices?.isBlocked ? this.#slices.add(this.onResume) : this.onResume()));
-    else if (event.kind === 'trimDue') this.#trimTimer ??= backgroundTimeout(() => this.#trim(), TRIM_MS);
-    else if (event.kind === 'checkpointed') {
+      hostMicrotask(() => (this.#slices?.isBlocked ? this.#slices.add(this.hooks.onResume) : this.hooks.onResume()));
+    else if (event.kind === 'trimDue' && !this.#isTrimDue) {
+      this.#isTrimDue = true;
+      this.#trim.pause(TRIM_MS);
+    } else if (event.kind === 'checkpointed') {
       // If the root of a first checkpoint is lost after its journal was deleted, the rest looks like an interrupted restore.
       this.#isCompactionUnfinished = event.isUnfinished || !this.#hasRoot;
       this.#hasRoot = true;
@@ -520,24 +502,29 @@ export class Persistence<Engine extends StoredEngine> {
     this.#isInDoubt = false;
     if (this.#outage !== undefined) {
       this.#outage = undefined;
-      this.#setTimer();
+      this.#commitRetry.succeed();
+      this.#cleanup.job.update();
       this.#tellSpace();
     }
-    this.#watch();
-    this.onSettled();
+    this.#cleanup.follow();
+    this.hooks.onSettled();
   }
 
   #onOutage(error: unknown, isFinal: boolean): void {
     const isNew = this.#outage === undefined || isFinal;
     this.#outage = { error, isFinal };
-    this.#retryAt = this.retriesOnDemand && !isFinal ? Date.now() + RETRY_MS : Number.POSITIVE_INFINITY;
-    this.#setTimer(this.retriesOnDemand || isFinal ? undefined : () => this.#retry(), RETRY_MS);
-    if (isFinal) this.#health.close();
+    this.#endPause();
+    if (isFinal) {
+      this.jobs.close();
+      this.#health.close();
+    } else this.#commitRetry.fail(error);
     if (!isNew) return;
     this.#health.tell({ state: 'failing', reason: reasonOf(error), error: error as Error });
-    this.onSettled();
+    this.hooks.onSettled();
   }
 }
+
+const fullError = (): StorageError => new StorageError('full', 'the storage is full. Reads and deletes still work');
 
 const isTaken = (error: unknown): boolean => error instanceof StorageError && error.reason === 'taken';
 

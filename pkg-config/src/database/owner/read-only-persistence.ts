@@ -3,8 +3,9 @@ import { DatabaseClosedError } from '../../base/errors.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
-import type { SessionPersistence } from '../engine/session-persistence.js';
+import { noHooks, type SessionPersistence } from '../engine/session-persistence.js';
 import type { StoredEngine } from '../engine/stored-format.js';
+import type { Jobs } from '../jobs/jobs.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { Segments } from './segments.js';
 import type { StorageEvent } from './storage-events.js';
@@ -26,8 +27,9 @@ export const supersededError = (database: string): StorageError =>
   new StorageError('taken', `a writer has replaced the state of the database "${database}" that was being read. Open it again`);
 
 export class ReadOnlyPersistence implements SessionPersistence {
-  onTrap: (cause: unknown) => void = () => {};
-  onSettled: () => void = () => {};
+  readonly mayWriteUnasked = false;
+  readonly shipper = undefined;
+  readonly hooks = noHooks();
   readonly #segments: Segments;
   readonly #health: StorageHealth;
   #taken: StorageError | undefined;
@@ -38,11 +40,12 @@ export class ReadOnlyPersistence implements SessionPersistence {
     private readonly database: string,
     private readonly engine: StoredEngine,
     readonly damagedCheckpoints: readonly Error[],
+    readonly jobs: Jobs,
     notify: (event: StorageEvent) => void,
   ) {
     const segments = new Segments(opened.segments, database);
     this.#segments = segments;
-    this.#health = segments.health = new StorageHealth(notify);
+    this.#health = segments.health = new StorageHealth(jobs, notify);
     const direct = segments.directSource();
     if (direct !== undefined) engine.setDirectSource(direct);
     const loader = new Loader(engine, {
@@ -62,13 +65,17 @@ export class ReadOnlyPersistence implements SessionPersistence {
       this.engine.refuseRequests(this.#taken.message);
       this.#health.close();
       this.#health.tell({ state: 'failing', reason: 'taken', error: this.#taken });
-      this.onSettled();
+      this.hooks.onSettled();
     }
     throw this.#taken;
   }
 
   // Export jobs and subscription positions are not persisted.
   touch(): void {}
+  wake(): void {}
+  cleanUp(): void {}
+  whenReserved(): undefined {}
+  probeSpace(): undefined {}
   whenStored(): undefined {}
   async save(): Promise<void> {}
 

@@ -1,12 +1,13 @@
 // Turns failed reads into one storage event per outage, and detects the recovery even if no request arrives.
-import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
-import { isWorkerd } from '../../base/workerd.js';
+import { elapsedMs } from '../../base/host-timers.js';
+import type { Job } from '../jobs/job.js';
+import type { Jobs } from '../jobs/jobs.js';
+import { READ_PROBE } from '../jobs/kinds.js';
 import { reasonOf } from './driver.js';
 import type { StorageEvent } from './storage-events.js';
 
 /** How long reads must not have failed before the success of another one ends the outage. */
 const QUIET_MS = 1_000;
-const PROBE_MS = 5_000;
 const BAD_BLOCKS_MAX = 1_024;
 
 /** Blocks are read by `get` or `getRange`, and ownership is checked by `list`. Either may fail alone. */
@@ -37,11 +38,21 @@ export class StorageHealth {
   readonly #badBlocks = new Set<string | undefined>();
   #failingSince = 0;
   #reported: StorageEvent['state'] = 'saved';
-  #timer: ReturnType<typeof backgroundTimeout> | undefined;
+  readonly #job: Job;
   #isGrowing = false;
   #isClosed = false;
 
-  constructor(private readonly notify: (event: StorageEvent) => void) {}
+  constructor(
+    jobs: Jobs,
+    private readonly notify: (event: StorageEvent) => void,
+  ) {
+    this.#job = jobs.add(READ_PROBE, {
+      step: async () => {
+        await this.probe();
+        if (this.#failures.size > 0) throw this.readError;
+      },
+    });
+  }
 
   /** Why reads are failing, if they are. */
   get readError(): unknown {
@@ -84,8 +95,8 @@ export class StorageHealth {
     if (this.#isClosed || this.#badBlocks.has(read.id) || ['taken', 'emptied'].includes(reasonOf(error))) return;
     if (this.#failures.size === 0) this.#failingSince = elapsedMs();
     this.#failures.set(read.kind, { read, error: error ?? new Error('a read has failed'), at: elapsedMs() });
+    if (this.#job.failures === 0) this.#job.fail(error);
     this.#report();
-    this.#scheduleProbe();
   }
 
   #recovered(kind: ReadKind): void {
@@ -95,7 +106,7 @@ export class StorageHealth {
 
   #report(): void {
     const error = this.readError as Error | undefined;
-    if (error === undefined) this.#cancelProbe();
+    if (error === undefined) this.#job.succeed();
     if (this.#isClosed || this.#reported !== (error === undefined ? 'unreadable' : 'saved')) return;
     this.tell(error === undefined ? { state: 'saved' } : { state: 'unreadable', reason: reasonOf(error), error });
   }
@@ -117,25 +128,10 @@ export class StorageHealth {
     if (this.#failures.get(read.kind)?.read.id === read.id) this.#recovered(read.kind);
   }
 
-  /** On workerd, a timer would end with its request or keep an object awake. Requests and readiness checks detect the recovery there. */
-  #scheduleProbe(): void {
-    if (isWorkerd || this.#failures.size === 0) return;
-    this.#timer ??= backgroundTimeout(async () => {
-      await this.probe();
-      this.#cancelProbe();
-      this.#scheduleProbe();
-    }, PROBE_MS);
-  }
-
-  #cancelProbe(): void {
-    if (this.#timer !== undefined) clearHostTimeout(this.#timer);
-    this.#timer = undefined;
-  }
-
   close(): void {
     this.#isClosed = true;
     this.#failures.clear();
-    this.#cancelProbe();
+    this.#job.close();
   }
 }
 

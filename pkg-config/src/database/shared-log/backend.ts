@@ -2,6 +2,7 @@
 import { deferred } from '../../base/deferred.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { withFailureCode } from '../../base/failure-code.js';
+// biome-ignore lint/style/noRestrictedImports: polls belong to their subscriber, and to its request.
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import { copyOf, type DatabaseState, type StorageState, type Subscriber } from '../engine/backend.js';

@@ -8,6 +8,7 @@ import { backfilled } from '../engine/backfilled.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
 import { Loader, loaders, type SegmentSource } from '../engine/loader.js';
 import type { Location, StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import type { Jobs } from '../jobs/jobs.js';
 import type { Host } from '../options/host.js';
 import { type Settings, storedEngineOptions } from '../options/options.js';
 import type { Driver } from '../owner/driver.js';
@@ -28,6 +29,7 @@ export const GROUP_TERM = 1;
 /** A shared database's storage, and what reads it. */
 export interface SharedStore {
   readonly host: Host;
+  readonly jobs: Jobs;
   readonly module: EngineModule;
   readonly format: StoredFormat<Engine & StoredEngine>;
   readonly storage: SharedStorage;

@@ -1,5 +1,6 @@
 // Excludes the other instances of a shared store. A lease is a record in the database, so the log orders its changes with all writes. It is
 // renewed only while it has users. See "Leases" in docs/internals/shared-storage.md.
+// biome-ignore lint/style/noRestrictedImports: the heartbeat of a lease ends with its holder.
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
 import type { Engine } from '../engine/engine.js';
 import type { Mutex } from '../streams/mutex.js';

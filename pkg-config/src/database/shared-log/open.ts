@@ -3,6 +3,7 @@
 import { StorageError, storageError } from '../../base/storage-error.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import type { Jobs } from '../jobs/jobs.js';
 import type { Settings } from '../options/options.js';
 import { completeDeletion } from '../owner/deletion.js';
 import { changeKeyOf } from '../owner/local-database.js';
@@ -120,6 +121,7 @@ export async function openShared(
   format: StoredFormat<Engine & StoredEngine>,
   settings: Settings,
   adapter: SharedStorage,
+  jobs: Jobs,
   encrypt: (plain: SharedStorage, surveyed: Survey) => Promise<EncryptedStorage>,
 ) {
   const { name: database, encryptionKey } = settings;
@@ -133,7 +135,7 @@ export async function openShared(
   let backend: SharedBackend | undefined;
   const events = new StorageEvents();
   // A failure of the opening goes to its caller.
-  const health = new StorageHealth((event) => events.tell(event, backend !== undefined));
+  const health = new StorageHealth(jobs, (event) => events.tell(event, backend !== undefined));
   let isReleased = false;
   const close = async (): Promise<void> => {
     await backend?.close();
@@ -152,6 +154,7 @@ export async function openShared(
     const log = new SharedLog(storage, plain, database, anchor, conversion);
     const store = {
       host: settings.host,
+      jobs,
       module,
       format,
       storage,

@@ -1,5 +1,6 @@
 // A pin keeps all instances from deleting segments while one of them reads the whole database. It expires, because its owner may crash. A pin
 // that expires too early fails the read, and damages nothing.
+// biome-ignore lint/style/noRestrictedImports: the heartbeat of a pin ends with its reader.
 import { backgroundTimeout, clearHostTimeout } from '../../base/host-timers.js';
 import { storedKeys } from '../storage/values.js';
 import type { SharedStore } from './engines.js';

@@ -2,6 +2,7 @@
 // with it, and a request that waits only for another one is cancelled. So one request at a time does the work of all, and responds only
 // when that work is complete. The others wait on timers of their own, and one of them continues.
 import { deferred } from '../../base/deferred.js';
+// biome-ignore lint/style/noRestrictedImports: the heartbeat belongs to a request.
 import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../base/host-timers.js';
 
 const POLL_MS = 5;

@@ -3,12 +3,15 @@
 
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
-import { backgroundTimeout, clearHostTimeout, deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
+import { deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
 import type { StorageState } from '../engine/backend.js';
 import type { Session } from '../engine/session.js';
-import type { ResponseKind, SessionPersistence } from '../engine/session-persistence.js';
+import { noHooks, type ResponseKind, type SessionPersistence } from '../engine/session-persistence.js';
 import { Wait } from '../engine/stored-format.js';
+import type { Job } from '../jobs/job.js';
+import type { Jobs } from '../jobs/jobs.js';
+import { COMMIT_RETRY } from '../jobs/kinds.js';
 import { messageOf, reasonOf } from '../owner/driver.js';
 import { Committer, type Step, type StepOutcome } from './committer.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
@@ -18,8 +21,6 @@ import { slowLoadDetector } from './request-driver.js';
 import { SessionProgress } from './session-progress.js';
 import { Upkeep } from './upkeep.js';
 
-/** After a failure, work that no request waits for is retried after this time. */
-const RETRY_MS = 5_000;
 const MARKING_MS = 2_000;
 const UNLIMITED_BYTES = 2 ** 32 - 1;
 
@@ -76,8 +77,11 @@ export class Rounds {
   #rejection: { readonly error: unknown } | undefined;
   /** Why the last commit has failed. */
   #failure: { readonly error: unknown } | undefined;
-  #failedAt = Number.NEGATIVE_INFINITY;
-  #retry: ReturnType<typeof backgroundTimeout> | undefined;
+  /** Set after a failure: work that no request waits for is left to {@link #retry}. */
+  #isBackingOff = false;
+  readonly #retry: Job;
+  /** A successor has its own, because a step of a cancelled request never ends. */
+  readonly #jobs: Jobs;
   /** When the storage last failed to confirm the log. */
   #unconfirmedAt = Number.NEGATIVE_INFINITY;
   #savedAt: number | undefined;
@@ -95,7 +99,23 @@ export class Rounds {
     this.#probeKey = probeKey(store.database);
     this.committer = new Committer(store, (outcome) => this.#checkpointEnded(outcome));
     store.space.log = store.log;
-    this.upkeep = new Upkeep(store, {
+    this.#jobs = store.jobs.scope();
+    this.#retry = this.#jobs.add(COMMIT_RETRY, {
+      step: async () => {
+        this.#isBackingOff = false;
+        this.wake();
+        await this.probeWrites();
+        if (this.#failure !== undefined) throw this.#failure.error;
+      },
+    });
+    this.upkeep = new Upkeep(store, this.#jobs, {
+      isHealthy: () => this.isHealthy,
+      now: () => this.#persistence.hooks.now(),
+      resume: () => {
+        if (!this.isHealthy) return;
+        store.space.limit(this.#loaded, this.upkeep.isRecovering);
+        this.#persistence.wake();
+      },
       loaded: () => {
         if (this.#isStopped) throw new DatabaseClosedError();
         return this.#loaded;
@@ -189,7 +209,10 @@ export class Rounds {
         this.#isHolding ||= loaded === this.#loaded;
         this.wake();
       },
-      cleanUp: async () => this.wake(),
+      cleanUp: () => this.wake(),
+      whenReserved: () => undefined,
+      probe: () => this.probeWrites(),
+      probeSpace: () => this.upkeep.probeSpace(),
       whenStored: (kind, order) => this.#whenStored(kind, order),
       // A failed commit replaces the engine, so a session never serves an outage.
       state: () => (this.#rejection ? this.state() : { isSaved: true, savedAtElapsed: undefined, fault: undefined }),
@@ -204,8 +227,11 @@ export class Rounds {
         void loaded.driver?.stop(failure);
         await this.stop(failure);
       },
-      onTrap() {},
-      onSettled() {},
+      damagedCheckpoints: [],
+      mayWriteUnasked: false,
+      shipper: undefined,
+      jobs: this.#jobs,
+      hooks: noHooks(),
     };
   }
 
@@ -271,7 +297,7 @@ export class Rounds {
     if (this.#next !== undefined || (mayStartTasks && this.tasks.hasQueued)) return true;
     const awaitsUpkeep = this.#loaded.isFull && this.upkeep.running !== undefined;
     if (this.#isHolding && !this.#isInherited && !awaitsUpkeep) return true;
-    if (this.isDeleted || elapsedMs() - this.#failedAt < RETRY_MS) return false;
+    if (this.isDeleted || (this.#isBackingOff && this.#retry.delayMs > 0)) return false;
     return !this.#isCurrent || this.#hasChanges || this.committer.isCheckpointDue;
   }
 
@@ -326,7 +352,7 @@ export class Rounds {
       if (!this.#isInherited) await this.#round(mayStartTasks);
       else if (!this.#isStopped) this.tasks.reject(this.#rejection?.error);
     } catch (error) {
-      this.#persistence.onTrap(error);
+      this.#persistence.hooks.onTrap(error);
     } finally {
       this.#isSealed = false;
       this.#inFlight = this.#progress.committing = undefined;
@@ -370,7 +396,7 @@ export class Rounds {
       if (isConfirmed && isCommit) progress.committed = written;
       this.#inFlight.through = 0;
       this.#confirmedThrough = arrived;
-      this.#failedAt = Number.NEGATIVE_INFINITY;
+      this.#endBackoff();
       if (isConfirmed && isCommit) this.#saved();
       if (isConfirmed && isCommit && hadChanges && !this.#isStopped) this.upkeep.noteWrite();
       // No other round may run meanwhile: a new engine would execute the committed writes again. On workerd, `drive` waits.
@@ -383,7 +409,7 @@ export class Rounds {
       await this.#reload();
       round?.reject(this.state().error);
     } catch (error) {
-      if (isTrap(error)) this.#persistence.onTrap(error);
+      if (isTrap(error)) this.#persistence.hooks.onTrap(error);
       else this.#fail(error, isCommit);
       if (isCommit && !this.isDeleted) await this.#reload({ through: started, error, isOutage: true });
       round?.reject(error);
@@ -400,7 +426,7 @@ export class Rounds {
     else loaded.engine.limitWrites(UNLIMITED_BYTES, 0, 0, false, false);
     if (this.#isHolding) {
       this.#isHolding = false;
-      this.#persistence.onResume?.();
+      this.#persistence.hooks.onResume();
     }
     if (this.#isStopped) return;
     // A later write waits for its own round, because there may be space by then.
@@ -422,7 +448,7 @@ export class Rounds {
     try {
       loaded = await this.engines.load(this.store.log);
     } catch (error) {
-      if (isTrap(error)) return this.#persistence.onTrap(error);
+      if (isTrap(error)) return this.#persistence.hooks.onTrap(error);
       this.#fail(error, true);
       if (!this.isDeleted) this.#reject(error);
       return;
@@ -440,7 +466,8 @@ export class Rounds {
     else this.#loaded.engine.refuseWrites(messageOf(error));
     if (!isTaken(error)) return;
     this.store.health.close();
-    this.#persistence.onSettled();
+    this.#jobs.close();
+    this.#persistence.hooks.onSettled();
   }
 
   #saved(): void {
@@ -448,7 +475,7 @@ export class Rounds {
     this.#recovered();
     // TTL sweeps may have paused for this commit. On workerd, requests continue them.
     if (!this.store.host.isRequestScoped && !this.#isStopped && this.#loaded.engine.hasPostponed())
-      this.#persistence.onSettled();
+      this.#persistence.hooks.onSettled();
   }
 
   /** Ends a write outage if the storage works again. The failed changes are discarded, so no commit is left that would show that. */
@@ -461,7 +488,9 @@ export class Rounds {
     try {
       await log.copy().sync();
       await deadline.run(key, () => storage.create(key, PLACEHOLDER).finally(() => storage.delete(key)));
-      if (isCurrent()) this.#recovered();
+      if (!isCurrent()) return;
+      this.#recovered();
+      this.wake();
     } catch (error) {
       if (isCurrent() && isTaken(error)) this.#fail(error, true);
     }
@@ -470,23 +499,19 @@ export class Rounds {
   #recovered(): void {
     if (this.#failure !== undefined) this.store.health.tell({ state: 'saved' });
     this.#failure = undefined;
+    this.#endBackoff();
   }
 
   /** Fails the compactions that wait, and postpones the work that no request waits for. */
   #backOff(error: unknown): void {
-    this.#failedAt = elapsedMs();
+    this.#isBackingOff = true;
     this.committer.failRequests(error);
-    if (!this.store.host.isRequestScoped) this.#scheduleRetry();
+    this.#retry.fail(error);
   }
 
-  #scheduleRetry(): void {
-    clearHostTimeout(this.#retry);
-    if (this.#isStopped) return;
-    this.#retry = backgroundTimeout(async () => {
-      this.wake();
-      await this.probeWrites();
-      if (this.#failure !== undefined && !this.isDeleted) this.#scheduleRetry();
-    }, RETRY_MS + 1);
+  #endBackoff(): void {
+    this.#isBackingOff = false;
+    if (this.#failure === undefined) this.#retry.succeed();
   }
 
   #fail(error: unknown, isReported: boolean): void {
@@ -502,7 +527,7 @@ export class Rounds {
 
   #checkpointEnded(outcome: StepOutcome): void {
     if (typeof outcome === 'object' && 'error' in outcome && !this.#isStopped) {
-      if (isTrap(outcome.error)) this.#persistence.onTrap(outcome.error);
+      if (isTrap(outcome.error)) this.#persistence.hooks.onTrap(outcome.error);
       else if (isTaken(outcome.error)) this.#fail(outcome.error, true);
       else {
         // A backfill would request the next one at once.
@@ -518,7 +543,7 @@ export class Rounds {
   run(step: Step): Promise<StepOutcome> {
     if (this.#isStopped) return Promise.resolve({ error: new DatabaseClosedError() });
     if (this.#rejection !== undefined) return Promise.resolve(this.#rejection);
-    this.#failedAt = Number.NEGATIVE_INFINITY;
+    this.#endBackoff();
     const outcome = this.committer.request(step);
     this.wake();
     return outcome;
@@ -552,6 +577,8 @@ export class Rounds {
     successor.use(this.#loaded, { through: this.#inFlight?.through ?? 0, error });
     successor.#isInherited = true;
     successor.#failure = this.#failure;
+    if (this.#failure !== undefined) successor.#retry.fail(this.#failure.error, this.#retry.failures);
+    this.#jobs.close();
     successor.#savedAt = this.#savedAt;
     if (this.isDeleted) successor.#rejection = this.#rejection;
     this.#isStopped = true;
@@ -575,8 +602,7 @@ export class Rounds {
   async stop(reason: Error): Promise<void> {
     this.#isStopped = true;
     this.store.health.close();
-    this.upkeep.stop();
-    clearHostTimeout(this.#retry);
+    this.#jobs.close();
     this.#rejectNext(reason);
     this.committer.failRequests(reason);
     this.#onChange?.();

@@ -1,17 +1,18 @@
 // Runs the maintenance that no caller has requested, one job at a time: the cleanup that is due, and the recovery of a full store.
-import { backgroundTimeout, clearHostTimeout, delay, elapsedMs } from '../../base/host-timers.js';
+import { delay, elapsedMs } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
+import { type Job, NEVER } from '../jobs/job.js';
+import type { Jobs } from '../jobs/jobs.js';
+import { CLEANUP, CLEANUP_PAUSE_MS, SPACE_PROBE, waitUntil } from '../jobs/kinds.js';
 import type { Step, StepOutcome } from './committer.js';
 import { Compaction } from './compaction.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
 import { Notice } from './notices.js';
 import { hasLivePin } from './pins.js';
 
-/** How often an idle instance with obsolete data looks at the clock, and when a failed cleanup is retried. */
-const CHECK_MS = 10 * 60_000;
-/** A Worker request has few storage calls. So a cold isolate that only reads takes no step, and the steps go to different requests. */
-const WORKER_COLD_MS = 10_000;
-const WORKER_PAUSE_MS = 1_000;
+const RETRY_MS = { first: 600_000, max: 600_000 };
+/** Where a request has few storage calls, an instance that only reads takes no step in its first seconds. */
+const COLD_MS = 10_000;
 const CLOSING_MERGE_STEPS = 8;
 /** How long a full store that has not changed rejects writes before its reserve is tried again. */
 const REFUSAL_MS = 1_000;
@@ -27,12 +28,19 @@ export interface UpkeepHost {
   /** @throws once the instance has stopped */
   loaded(): LoadedEngine;
   run(step: Step): Promise<StepOutcome>;
+  /** Whether maintenance can be expected to succeed. */
+  isHealthy(): boolean;
+  /** Reads the database's clock. */
+  now(): number;
+  /** Passes new limits to the engine, and continues what has waited for space. */
+  resume(): void;
   /** Lets the engine read the clock. */
   tick(): void;
   wake(): void;
 }
 
 const isDue = ({ engine }: LoadedEngine): boolean => engine.cleanupDue() <= engine.now();
+const fullError = (): StorageError => new StorageError('full', 'the storage is full');
 const reclaimingUntil = (): number => (Math.floor(Date.now() / 1000 / RECLAIMING_SECONDS) + 2) * RECLAIMING_SECONDS;
 
 export class Upkeep {
@@ -42,34 +50,53 @@ export class Upkeep {
   isRecovering = false;
   #compaction: Compaction | undefined;
   #coldUntil: number;
-  #pausedUntil = 0;
-  #timer: ReturnType<typeof backgroundTimeout> | undefined;
+  readonly #cleanup: Job;
+  /** It has failures while the store is full. */
+  readonly #spaceProbe: Job;
+  /** The deadline of the cleanup, on the database's clock; NaN if there is none. */
+  #deadline = Number.NaN;
   /** The state after the last recovery, if that has failed. The times are those of the first rejection. */
   #refusal: { readonly position: number; since?: { readonly elapsed: number; readonly now: number } } | undefined;
   #isReported = false;
 
   constructor(
     private readonly store: SharedStore,
+    jobs: Jobs,
     private readonly host: UpkeepHost,
   ) {
-    this.#coldUntil = store.host.isRequestScoped ? elapsedMs() + WORKER_COLD_MS : 0;
+    this.#coldUntil = store.host.isRequestScoped ? elapsedMs() + COLD_MS : 0;
+    const mayStart = () => this.running === undefined && host.isHealthy();
+    this.#cleanup = jobs.add(
+      { ...CLEANUP, backoff: RETRY_MS },
+      {
+        waitMs: () => (!mayStart() ? NEVER : this.#compaction === undefined ? waitUntil(this.#deadline, host.now) : 0),
+        step: () => this.#stepIfDue(),
+      },
+    );
+    this.#spaceProbe = jobs.add(SPACE_PROBE, {
+      waitMs: () => (mayStart() && this.#spaceProbe.failures > 0 ? 0 : NEVER),
+      step: () => this.#tryReserve(),
+    });
   }
 
-  /** Starts the next step of a cleanup, if one is due. */
+  /** Follows the state of the engine and the store, and starts the next step of a cleanup if one is due. */
   cleanUp(): void {
+    if (!this.store.space.isFull) this.#spaceProbe.succeed();
+    else if (this.#spaceProbe.failures === 0) this.#spaceProbe.fail(fullError());
+    else this.#spaceProbe.update();
+    this.#deadline = this.host.loaded().engine.cleanupDue();
+    if (this.#coldUntil === 0 || elapsedMs() >= this.#coldUntil) void this.#cleanup.runIfDue();
+  }
+
+  #stepIfDue(): Promise<void> | undefined {
     const loaded = this.host.loaded();
-    if (this.running !== undefined || (this.#compaction === undefined && Number.isNaN(loaded.engine.cleanupDue()))) return;
-    if (!this.store.host.isRequestScoped) {
-      this.#timer ??= backgroundTimeout(() => {
-        this.#timer = undefined;
-        this.host.tick();
-        this.host.wake();
-      }, CHECK_MS);
-    }
-    if (elapsedMs() < Math.max(this.#coldUntil, this.#pausedUntil)) return;
+    if (this.#compaction === undefined && !isDue(loaded)) this.host.tick();
     // Its first batch postpones the deadline, so an instance that loses the slot finds nothing due.
     if (isDue(loaded)) this.#compaction ??= new Compaction(['cleanup'], isDue);
-    if (this.#compaction !== undefined) this.#start(this.#step());
+    if (this.#compaction === undefined) this.#cleanup.pause(CLEANUP_PAUSE_MS);
+    else this.#start(this.#step());
+    this.#deadline = loaded.engine.cleanupDue();
+    return this.running;
   }
 
   #start(job: Promise<void>): void {
@@ -79,12 +106,23 @@ export class Upkeep {
     });
   }
 
-  /** The commit or the checkpoint that fails reports that itself. */
+  /** The commit or the checkpoint that fails emits the event. */
   async #step(): Promise<void> {
-    const [{ status }] = await Promise.allSettled([this.#compaction!.step(this.host.run)]);
-    if (status === 'rejected' || this.#compaction!.isDone) this.#compaction = undefined;
-    this.#pausedUntil =
-      elapsedMs() + (status === 'rejected' ? CHECK_MS : this.store.host.isRequestScoped ? WORKER_PAUSE_MS : 0);
+    const [outcome] = await Promise.allSettled([this.#compaction!.step(this.host.run)]);
+    if (outcome.status === 'rejected' || this.#compaction!.isDone) this.#compaction = undefined;
+    if (outcome.status === 'rejected') this.#cleanup.fail(outcome.reason);
+    else if (this.store.host.isRequestScoped) this.#cleanup.pause(CLEANUP_PAUSE_MS);
+  }
+
+  probeSpace(): Promise<void> | undefined {
+    return this.#spaceProbe.runIfDue();
+  }
+
+  async #tryReserve(): Promise<void> {
+    this.recover(false);
+    await this.running;
+    if (this.store.space.isFull) throw fullError();
+    this.host.resume();
   }
 
   /** To be called when changes have been committed. */
@@ -124,8 +162,7 @@ export class Upkeep {
         : undefined;
       if (isFull === this.#isReported) return;
       this.#isReported = isFull;
-      const error = new StorageError('full', 'the storage is full');
-      health.tell(isFull ? { state: 'failing', reason: 'full', error } : { state: 'saved' });
+      health.tell(isFull ? { state: 'failing', reason: 'full', error: fullError() } : { state: 'saved' });
     };
     this.isRecovering = true;
     this.#start(this.#recover().then(end, end));
@@ -200,9 +237,5 @@ export class Upkeep {
       if (this.running === undefined) this.#start(this.#step());
       await this.running;
     }
-  }
-
-  stop(): void {
-    clearHostTimeout(this.#timer);
   }
 }

@@ -3,6 +3,7 @@
 
 import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError, EngineFailedError } from '../../base/errors.js';
+// biome-ignore lint/style/noRestrictedImports: retries belong to the subscriber, which may be in another thread.
 import { hostMicrotask, hostTimeout } from '../../base/host-timers.js';
 import type { StorageError } from '../../base/storage-error.js';
 import { type Feed, positionOf } from '../../base/types/feed.js';

@@ -3,6 +3,7 @@ import { joined } from '../../base/bytes.js';
 import { isRecord } from '../../base/checks.js';
 import { parseDocuments } from '../../base/formats/documents.js';
 import { decodeText } from '../../base/formats/text.js';
+// biome-ignore lint/style/noRestrictedImports: a template may be the path of a file.
 import { nodeModule } from '../../base/node-modules.js';
 import type { Stack } from './cloudformation.js';
 import { type Document, documents, section } from './definition.js';

@@ -222,6 +222,7 @@ export class Variables {
 }
 
 function environmentVariable(name: string): string | undefined {
+  // biome-ignore lint/style/noRestrictedGlobals: a template may refer to environment variables.
   const value = typeof process === 'object' ? process.env?.[name] : undefined;
   return typeof value === 'string' ? value : undefined;
 }

@@ -1,12 +1,14 @@
 // A database in a Durable Object. Its engine is a cache of the storage: the registry may evict it, and the application may remove stored
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
 
-import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
-import { backgroundTimeout, clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
+import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
 import type { Session } from '../../database/engine/session.js';
+import { type Job, NEVER } from '../../database/jobs/job.js';
+import { Jobs } from '../../database/jobs/jobs.js';
+import { TimerWaker } from '../../database/jobs/wakers.js';
 import { engineOptions, type Settings } from '../../database/options/options.js';
 import { changeKeyOf, type StoredDatabase } from '../../database/owner/local-database.js';
 import { release, share } from '../../database/owner/sharing.js';
@@ -35,6 +37,8 @@ const HANDOVER_MS = 1_000;
 /** The minimum time between two reloads that discard a batch for which the storage has no space. */
 const DISCARD_MS = 5_000;
 
+const RELOAD_MS = { first: 1_000, max: 60_000 };
+
 const DELETED = 'the database was deleted';
 
 /** By `ctx.storage` and name, the opening that may write. If a database is opened twice, the two take turns. */
@@ -56,6 +60,9 @@ export class ObjectDatabase implements EngineSource {
   readonly #storage: DurableObjectStorage;
   readonly #writers: Map<string, ObjectDatabase>;
   readonly #reopen: Opener;
+  readonly #jobs: Jobs;
+  /** The stored jobs of the last engine, while there is none. */
+  readonly #suspended: Jobs;
   #module: EngineModule | undefined;
   #onRewind: (() => void) | undefined;
   #loaded: Loaded | undefined;
@@ -74,6 +81,8 @@ export class ObjectDatabase implements EngineSource {
     this.#storage = share(storage) as DurableObjectStorage;
     this.settings = settings;
     this.#reopen = reopen;
+    this.#jobs = settings.host.jobs ?? new Jobs(new TimerWaker(settings.host.hasTimers));
+    this.#suspended = this.#jobs.scope();
     this.backend = new ReloadingBackend(this, settings);
     const host = hostStorageOf(storage);
     this.#writers = writers.get(host) ?? new Map();
@@ -174,7 +183,7 @@ export class ObjectDatabase implements EngineSource {
     await this.#becomeWriter();
     if (this.beforeLoad !== undefined) await this.beforeLoad();
     const isIntact = (await this.#previous?.isIntact()) === true;
-    const settings = this.settings;
+    const settings = { ...this.settings, host: { ...this.settings.host, jobs: this.#jobs } };
     const loaded = await load(
       this.#storage,
       settings,
@@ -192,14 +201,15 @@ export class ObjectDatabase implements EngineSource {
       return;
     }
     this.#loaded = loaded;
+    this.#suspended.close();
     this.#module = module;
     this.#previous = undefined;
     this.fault = undefined;
     this.backend.load(loaded, isUnchanged);
     // The session has set these.
     const session = this.backend.session!;
-    const [{ onSettled }, { onFailure }] = [persistence, session];
-    persistence.onSettled = () => {
+    const [{ onSettled }, { onFailure }] = [persistence.hooks, session];
+    persistence.hooks.onSettled = () => {
       if (!lease.isRevoked) {
         const { isSaved, fault, error } = persistence.state();
         if (isSaved) lease.markSaved(unleased(engine));
@@ -225,17 +235,24 @@ export class ObjectDatabase implements EngineSource {
     this.#loaded = this.#overflow = undefined;
     registry.revoke(lease);
     this.#previous = lease.wasSaved ? guard : undefined;
-    if (!isCore && reason instanceof EvictedError) this.#reloadForArchive(loaded.shipper?.nextTime);
+    for (const job of persistence.jobs.own) this.#suspend(job);
     void persistence.abandon(reason);
     if (!lease.wasSaved) this.fault = reason.message;
     this.backend.unload(reason);
   }
 
-  /** Without an alarm, unshipped commits would wait for the next request. */
-  #reloadForArchive(time = Number.POSITIVE_INFINITY): void {
-    if (this.settings.archiveHost !== undefined || !Number.isFinite(time)) return;
-    const reload = () => this.#writers.get(this.settings.name) === this && this.whenReady(() => {}).catch(() => {});
-    backgroundTimeout(reload, Math.max(time - Date.now(), HANDOVER_MS));
+  /** Keeps the deadline of stored work, which would otherwise wait for the next request. The next engine takes it over. */
+  #suspend({ kind, waitMs }: Job): void {
+    if (!kind.isStored || waitMs === NEVER) return;
+    const job: Job = this.#suspended.add(
+      { ...kind, backoff: RELOAD_MS },
+      {
+        waitMs: () => 0,
+        step: () => (this.#writers.get(this.settings.name) === this ? this.whenReady(() => {}) : job.close()),
+      },
+    );
+    // With timers, two databases could keep evicting each other.
+    job.pause(Math.max(waitMs, this.settings.host.jobs === undefined ? RELOAD_MS.first : 0));
   }
 
   /** Frees the engine, and runs `remove`, which deletes the stored data. Requests in flight fail, and later ones wait for it. */
@@ -243,6 +260,7 @@ export class ObjectDatabase implements EngineSource {
     while (this.#loading !== undefined) await this.#loading.catch(() => {});
     this.discards += 1;
     this.backend.cancelTasks(DELETED);
+    this.#closeJobs();
     this.#unload(new Error(DELETED));
     this.#previous = undefined;
     this.#loading = remove()
@@ -251,6 +269,11 @@ export class ObjectDatabase implements EngineSource {
         this.#loading = undefined;
       });
     await this.#loading;
+  }
+
+  #closeJobs(): void {
+    this.#loaded?.persistence.jobs.close();
+    this.#suspended.close();
   }
 
   /** Whether the last engine was evicted after it had stored everything. */
@@ -330,6 +353,7 @@ export class ObjectDatabase implements EngineSource {
   async #end(reason: Error): Promise<void> {
     if (this.#ended !== undefined) return;
     this.#ended = reason;
+    this.#closeJobs();
     this.#unload(reason);
     if (this.#writers.get(this.settings.name) === this) this.#writers.delete(this.settings.name);
     await release(this.#storage);

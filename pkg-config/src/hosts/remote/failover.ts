@@ -5,8 +5,9 @@ import { delay } from '../../base/host-timers.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
 import type { EncodedRequest, StorageState } from '../../database/engine/backend.js';
 import type { SupersededError } from '../../database/engine/session.js';
-import type { ResponseKind, SessionPersistence } from '../../database/engine/session-persistence.js';
+import type { ResponseKind, SessionHooks, SessionPersistence } from '../../database/engine/session-persistence.js';
 import type { LiveQuery, Task } from '../../database/engine/switching-backend.js';
+import type { Jobs } from '../../database/jobs/jobs.js';
 import type { StoredDatabase } from '../../database/owner/local-database.js';
 import type { Ownership } from '../../database/storage/ownership.js';
 import type { ReadDeadline } from '../../database/storage/read-deadline.js';
@@ -26,9 +27,11 @@ type Request = Pick<EncodedRequest, 'operation'>;
 
 /** Adds the fence's ownership check to the responses of a leader. */
 class FencedPersistence implements SessionPersistence {
-  onTrap: (cause: unknown) => void = () => {};
-  onSettled: () => void = () => {};
-  onResume: () => void = () => {};
+  readonly hooks: SessionHooks;
+  readonly jobs: Jobs;
+  readonly damagedCheckpoints: readonly Error[];
+  readonly mayWriteUnasked = false;
+  readonly shipper = undefined;
   /** The count of storage writes before the last change. None of them contains it. */
   #writesBefore = 0;
   /** That count for the last write that was acknowledged before it was stored, with `'relaxed'`. */
@@ -39,9 +42,9 @@ class FencedPersistence implements SessionPersistence {
     readonly local: FencedDatabase,
     private readonly deadline: ReadDeadline,
   ) {
-    local.persistence.onTrap = (cause) => this.onTrap(cause);
-    local.persistence.onSettled = () => this.onSettled();
-    local.persistence.onResume = () => this.onResume();
+    this.hooks = local.persistence.hooks;
+    this.jobs = local.persistence.jobs;
+    this.damagedCheckpoints = local.persistence.damagedCheckpoints;
   }
 
   touch(needsCheckpoint: boolean): void {
@@ -50,15 +53,23 @@ class FencedPersistence implements SessionPersistence {
   }
 
   wake(): void {
-    this.local.persistence.wake?.();
+    this.local.persistence.wake();
   }
 
   whenReserved(): Promise<unknown> | undefined {
-    return this.local.persistence.whenReserved?.();
+    return this.local.persistence.whenReserved();
   }
 
-  async cleanUp(): Promise<void> {
-    await this.local.persistence.cleanUp?.();
+  cleanUp(): void {
+    this.local.persistence.cleanUp();
+  }
+
+  probe(): Promise<void> {
+    return this.local.persistence.probe();
+  }
+
+  probeSpace(): Promise<void> | undefined {
+    return this.local.persistence.probeSpace();
   }
 
   whenStored(kind: ResponseKind): Promise<void> | undefined {

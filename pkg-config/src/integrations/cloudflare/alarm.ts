@@ -5,10 +5,9 @@
 import { backoffMs } from '../../base/backoff.js';
 import { type Deferred, deferred } from '../../base/deferred.js';
 import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
+import { NEVER } from '../../database/jobs/job.js';
 import { putRecord } from '../../hosts/durable-object/durable-object.js';
 import type { ObjectStorage } from './platform.js';
-
-export const NEVER = Number.POSITIVE_INFINITY;
 
 /** When the alarm resumes work that a crash interrupts. Below the 10 seconds after which an idle object is evicted, so it rarely causes a load. */
 export const RECOVERY_MS = 8_000;
@@ -86,7 +85,7 @@ export class SharedAlarm {
    * that follow. During a run there is nothing to do: the host repeats a run that does not end.
    */
   require(time: number, slackMs = 0): void {
-    if (this.#isRunning || time === NEVER) return;
+    if (this.isRunning || time === NEVER) return;
     const now = Date.now();
     const isInDoubt = this.#isInDoubt;
     const isOverdue = this.#scheduled < now - OVERDUE_MS;
@@ -121,7 +120,7 @@ export class SharedAlarm {
     this.#nextRun = undefined;
   }
 
-  get #isRunning(): boolean {
+  get isRunning(): boolean {
     return this.#interruption !== undefined;
   }
 
@@ -175,7 +174,7 @@ export class SharedAlarm {
     if (this.#work.nextTime() === undefined) await this.refresh();
     const next = Math.min(this.#applicationTime, this.#continuationTime, this.#work.nextTime() ?? this.#scheduled);
     this.#isInDoubt = true;
-    if (!this.#isRunning) await this.#set(next);
+    if (!this.isRunning) await this.#set(next);
   }
 
   /** Clears both shares. The caller deletes all stored values. */

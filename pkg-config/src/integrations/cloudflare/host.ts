@@ -6,7 +6,6 @@ import { Snowglobe } from '../../api/snowglobe.js';
 import { expect, isRecord } from '../../base/checks.js';
 import { isVirtual, makeClock } from '../../base/clock.js';
 import { DatabaseClosedError } from '../../base/errors.js';
-import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import { failureOf } from '../../base/serialized-error.js';
 import type { DocumentClient } from '../../database/client/document-client.js';
 import { isReady } from '../../database/client/readiness.js';
@@ -19,9 +18,9 @@ import type { StorageAdapter } from '../../database/storage/adapter.js';
 import type { StreamHandler, SubscribeOptions } from '../../database/streams/streams.js';
 import { DurableObjectStorage } from '../../hosts/durable-object/durable-object.js';
 import type { ObjectDatabase } from '../../hosts/durable-object/object-database.js';
-import { APPLICATION_KEY, NEVER, SharedAlarm } from './alarm.js';
+import { APPLICATION_KEY, SharedAlarm } from './alarm.js';
+import { AlarmWaker } from './alarm-waker.js';
 import { type DestroyOptions, ObjectArchive } from './archive/object-archive.js';
-import { Cleanup } from './cleanup.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import { ObjectSync, type SyncOptions } from './object-sync.js';
@@ -113,8 +112,7 @@ export class ObjectHost {
   readonly #storage: DurableObjectStorage;
   readonly #settings: Settings;
   readonly #maintenance: Maintenance;
-  /** Undefined with a virtual clock, which does not advance by waiting. */
-  readonly #cleanup: Cleanup | undefined;
+  readonly #waker: AlarmWaker;
   readonly #triggers: readonly StreamTrigger[];
   readonly #archive: ObjectArchive;
   readonly #services: Services;
@@ -173,8 +171,15 @@ export class ObjectHost {
     this.#ctx = ctx;
     this.#storing = storing;
     this.#storage = new DurableObjectStorage(ctx.storage);
+    this.alarm = new SharedAlarm(ctx.storage, {
+      nextTime: () => this.#nextTime(),
+      run: (until, interrupted) => this.#work(until, interrupted),
+    });
+    const waker = new AlarmWaker(this.alarm, () => this.#state === 'destroyed');
+    this.#waker = waker;
     const settingsFrom = (given: ObjectOptions): Settings => {
-      const settings = objectSettings(given, this.#storage);
+      const checked = objectSettings(given, this.#storage);
+      const settings = { ...checked, host: { ...checked.host, jobs: waker.jobs } };
       if (spread === undefined) return settings;
       const conflict = conflictOf(settings);
       if (conflict !== undefined) throw conflict;
@@ -184,21 +189,16 @@ export class ObjectHost {
     this.#template = template;
     this.#newKey = async () =>
       settingsOf({ ...((await application.newOptions?.()) ?? options), storage: this.#storage }).encryptionKey;
-    this.alarm = new SharedAlarm(ctx.storage, {
-      nextTime: () => this.#nextTime(),
-      run: (until, interrupted) => this.#work(until, interrupted),
-    });
-    this.#maintenance = new Maintenance(this.alarm, isVirtual(this.#settings.clock));
-    this.#cleanup = isVirtual(this.#settings.clock) ? undefined : new Cleanup(this.alarm);
+    this.#maintenance = new Maintenance(waker, isVirtual(this.#settings.clock));
     const trigger =
       onStream &&
-      new StreamTrigger(ctx.storage, this.alarm, onStream, stream, initialised, {
+      new StreamTrigger(ctx.storage, waker, onStream, stream, initialised, {
         skipsRecord: (record, feed) => this.sync?.owns(record, feed) === true,
       });
     // The filters and failures of `onStream()` must not affect replicas. Nor does the order of keys matter, so a split needs no handover.
     const syncTrigger =
       application.syncOptions &&
-      new StreamTrigger(ctx.storage, this.alarm, (event) => this.sync!.server.onStream(event), SYNC_STREAM, initialised, {
+      new StreamTrigger(ctx.storage, waker, (event) => this.sync!.server.onStream(event), SYNC_STREAM, initialised, {
         retriesKey: 'snowglobe/sync-retries',
         functionName: SYNC_STREAM.name,
         skipsTable: (table) => !this.sync?.tables.includes(table),
@@ -207,6 +207,7 @@ export class ObjectHost {
     const serviceHost: ServiceHost = {
       ctx,
       alarm: this.alarm,
+      waker,
       settings: this.#settings,
       instance: () => this.instance,
       isEmpty: () => this.#state === 'destroyed',
@@ -270,6 +271,7 @@ export class ObjectHost {
     database.beforeLoad = async () => {
       this.spread?.beforeLoad();
       if (this.#state === 'destroyed') database.settings = { ...database.settings, encryptionKey: await this.#newKey() };
+      this.#waker.isPaused = true;
     };
     const { backend } = database;
     const { clock } = backend;
@@ -282,7 +284,7 @@ export class ObjectHost {
       else this.spread.attach(session);
       for (const trigger of this.#triggers) trigger.attach(backend, session);
       const caughtUp = this.#maintenance.catchUp(session);
-      this.#cleanup?.attach(session);
+      this.#waker.resume();
       const attached = this.#services.attach(session);
       this.#state = 'loaded';
       await Promise.all([caughtUp, attached]);
@@ -302,10 +304,11 @@ export class ObjectHost {
     this.#guarded = storage;
     const mayApply = !this.#skipsTemplate;
     this.#skipsTemplate = false;
+    this.#upgrade?.job.close();
     this.#upgrade = undefined;
     this.#state = 'loading';
-    persistence.retriesOnDemand = true;
     await this.alarm.refresh();
+    this.#waker.isPaused = false;
     const clock = makeClock(settings.clock, engine.now());
     clock.onIdleDeadline = () => {};
     // The lease reports traps.
@@ -323,7 +326,7 @@ export class ObjectHost {
       // An upgrade may begin a backfill or enable TTL. Until here, deadlines are provisional: `catchUp()` follows.
       clock.onIdleDeadline = (deadline) => this.#maintenance.schedule(deadline - clock.now());
       if (schema === undefined || this.#upgrade !== undefined || (mayApply && (await schema.apply(session)))) return true;
-      this.#upgrade = new TemplateUpgrade(schema, this.alarm);
+      this.#upgrade = new TemplateUpgrade(schema, this.#waker);
       if (!mayApply) this.#upgrade.postpone(TEMPLATE_RETRY_MS);
       return true;
     } catch (error) {
@@ -344,7 +347,8 @@ export class ObjectHost {
     await schema.read().catch(() => {});
     await change().finally(() => {
       if (!session.isOpen || session.use(blockingJob) !== undefined) return;
-      this.#upgrade = new TemplateUpgrade(schema, this.alarm);
+      this.#upgrade?.job.close();
+      this.#upgrade = new TemplateUpgrade(schema, this.#waker);
       this.#upgrade.attach(session);
       return this.#upgrade.run();
     });
@@ -406,53 +410,31 @@ export class ObjectHost {
   }
 
   #nextTime(): number | undefined {
-    if (this.#state === 'destroyed') return this.#archive.disposal.nextTime;
     const backend = this.#instance?.database.backend;
     const isKnown = this.#state === 'loaded' && backend?.isOpen === true && backend.storageState().fault === undefined;
-    if (!isKnown) return undefined;
-    const times = [...this.#triggers, this.#upgrade, this.spread, this.#cleanup].map((part) => part?.nextTime ?? NEVER);
-    return Math.min(this.#maintenance.nextTime, this.#services.nextTime, ...times);
+    return isKnown || this.#state === 'destroyed' ? this.#waker.nextTime : undefined;
   }
 
   async #work(until: number, interrupted: Promise<void>): Promise<void> {
-    if (this.#state === 'destroyed') return this.#services.run(until);
+    if (this.#state === 'destroyed') return this.#waker.run(undefined, until, interrupted);
     const { database } = this.instance;
     const { backend } = database;
     const { discards } = database;
-    let timer: ReturnType<typeof hostTimeout> | undefined;
+    let slice: Promise<void> | undefined;
+    const start = (): void => {
+      slice = this.#waker.run(backend, until, interrupted);
+      slice.catch(() => {});
+    };
     try {
-      // An engine that was evicted from memory stays so, unless it has work.
-      const hasWork =
-        this.#maintenance.isDue ||
-        this.#cleanup?.isDue === true ||
-        this.#services.nextTime <= Date.now() ||
-        [this.#upgrade, this.spread].some((part) => (part?.nextTime ?? NEVER) !== NEVER);
-      if (backend.session !== undefined || !database.wasSaved || database.fault !== undefined || hasWork) {
-        let slice: Promise<void> | undefined;
-        await this.#whenLoaded((session) => {
-          slice = this.#maintenance.run(session).then(() => this.#cleanup?.run(session));
-          slice.catch(() => {});
-        });
-        await slice;
-      }
-      const timeout = new Promise((resolve) => {
-        timer = hostTimeout(resolve, Math.max(until - Date.now(), 0));
-      });
-      const work = Promise.all([
-        ...this.#triggers.map((trigger) => trigger.run(backend)),
-        this.spread?.run(),
-        this.#upgrade?.run(),
-        this.#services.run(until),
-      ]);
-      this.#archive.uploads.limitRun();
-      await Promise.race([work, timeout, interrupted]);
+      const mayStayEvicted = backend.session === undefined && database.wasSaved && database.fault === undefined;
+      if (mayStayEvicted && !this.#waker.needsEngine) start();
+      else await this.#whenLoaded(start);
+      await slice;
       // It waits for queued requests, which may wait for a call.
       await Promise.race([backend.flush(), interrupted]);
     } catch (error) {
       // `destroy()` and `db.close()` interrupt it.
       if (database.discards === discards && !(error instanceof DatabaseClosedError)) throw error;
-    } finally {
-      clearHostTimeout(timer);
     }
   }
 
@@ -488,6 +470,7 @@ export class ObjectHost {
       this.#state = 'destroyed';
       this.#queue.rejectAll(DELETED);
       for (const trigger of this.#triggers) trigger.stop();
+      this.#waker.isPaused = false;
       this.#maintenance.reset();
       this.#services.reset();
       try {

@@ -1,8 +1,12 @@
 // Runs the engine's background work (TTL sweeps, backfills) on the alarm instead of a timer, which would keep the object awake.
+
+import type { Backend } from '../../database/engine/backend.js';
 import type { Engine } from '../../database/engine/engine.js';
 import type { Session } from '../../database/engine/session.js';
 import type { StoredEngine } from '../../database/engine/stored-format.js';
-import { NEVER, type SharedAlarm } from './alarm.js';
+import { NEVER } from '../../database/jobs/job.js';
+import type { SharedAlarm } from './alarm.js';
+import type { AlarmWaker, ContinuousWork } from './alarm-waker.js';
 
 /** The minimum time between alarms for timed work. Requests also do what is due. */
 const SPACING_MS = 30_000;
@@ -42,7 +46,8 @@ function step(session: Session): () => Work | undefined {
   return () => (isExpiring && revisionOf(session) !== before ? 'expiry' : isBackfilling ? 'backfill' : undefined);
 }
 
-export class Maintenance {
+export class Maintenance implements ContinuousWork {
+  readonly isSource = true;
   readonly #alarm: SharedAlarm;
   /** A virtual clock does not advance by waiting. */
   readonly #isVirtual: boolean;
@@ -51,8 +56,9 @@ export class Maintenance {
   #notBefore = 0;
   #isRunning = false;
 
-  constructor(alarm: SharedAlarm, isVirtual: boolean) {
-    this.#alarm = alarm;
+  constructor(waker: AlarmWaker, isVirtual: boolean) {
+    this.#alarm = waker.alarm;
+    waker.add('maintenance', this);
     this.#isVirtual = isVirtual;
   }
 
@@ -60,7 +66,7 @@ export class Maintenance {
     return Math.max(this.#deadline, this.#notBefore);
   }
 
-  get isDue(): boolean {
+  get needsEngine(): boolean {
     return this.#deadline <= Date.now();
   }
 
@@ -80,7 +86,8 @@ export class Maintenance {
   }
 
   /** Does a slice of the work, and schedules the rest. */
-  async run(session: Session): Promise<void> {
+  async run({ session }: Backend): Promise<void> {
+    if (session === undefined) return;
     const loading = session.whenJobsLoaded();
     if (loading !== undefined) await loading;
     // After a load, backfills resume with a delay. The object may be evicted before the next alarm, and would never get past it.
@@ -92,7 +99,7 @@ export class Maintenance {
 
   /** It is synchronous unless the engine needs blocks or a commit. */
   async #slice(session: Session, stepsMax: Record<Work, number>): Promise<void> {
-    let hasWorked = this.isDue;
+    let hasWorked = this.needsEngine;
     let hasMore = true;
     let hasDeleted = false;
     this.#unscheduled(() => session.tick());

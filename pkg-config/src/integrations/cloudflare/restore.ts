@@ -1,22 +1,17 @@
-// Runs the restore jobs of a root object from its alarm, and starts that of `connect().restore()`.
+// Resumes the restore jobs of a root object, and starts that of `connect().restore()`.
 
 import { lazyModule } from '../../api/lazy-modules.js';
 import type { DatabaseRequest, Restores } from '../../database/archive/restores.js';
 import { blockingJob, hasWork, retriedErrors, storedJobs } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
-import { NEVER } from './alarm.js';
 import { RESTORE } from './protocol.js';
 import type { ObjectService, ServiceHost } from './service.js';
 import { decodeJson, NO_BYTES } from './spread/peers.js';
-
-/** The alarm's interval while a job is being started. */
-const START_MS = 1_000;
 
 const hasJobs = (session: Session): boolean => session.use((engine) => storedJobs(engine).some((job) => hasWork(engine, job)));
 
 export class ObjectRestores implements ObjectService {
   readonly operations = { [RESTORE]: (body: Uint8Array) => this.#start(decodeJson(body)) };
-  nextTime = NEVER;
   readonly #host: ServiceHost;
   /** Calls take turns, so that a repeated one finds the job of the first. */
   #lastStart: Promise<unknown> = Promise.resolve();
@@ -26,37 +21,14 @@ export class ObjectRestores implements ObjectService {
   }
 
   async attach(session: Session): Promise<void> {
-    this.nextTime = NEVER;
-    if (hasJobs(session)) this.#wake();
     // DynamoDB's restore operations add jobs too.
-    if (this.#host.settings.archive !== undefined) await this.#restores(session);
-  }
-
-  reset(): void {
-    this.nextTime = NEVER;
-  }
-
-  run(until: number): Promise<void> {
-    return this.#use(async (restores, session) => {
-      const waitMs = await restores.run(until);
-      if (!session.isOpen) return;
-      this.nextTime = hasJobs(session) ? Date.now() + (waitMs === NEVER ? START_MS : waitMs) : NEVER;
-      this.#host.alarm.require(this.nextTime);
-    });
-  }
-
-  #wake(): void {
-    this.nextTime = Date.now();
-    this.#host.alarm.require(this.nextTime);
+    if (this.#host.settings.archive !== undefined || hasJobs(session)) (await this.#restores(session)).resume();
   }
 
   async #restores(session: Session): Promise<Restores> {
     const { restoresOf } = await lazyModule('archive');
     const restores = restoresOf(session, this.#host.instance().database.settings);
-    restores.host = {
-      onJob: () => session.isOpen && this.#wake(),
-      aroundActivation: (activate) => this.#host.reapplyTemplate(session, activate),
-    };
+    restores.aroundActivation = (activate) => this.#host.reapplyTemplate(session, activate);
     return restores;
   }
 

@@ -1,7 +1,8 @@
-// The interface between an `ObjectHost` and the features that add RPC operations or alarm work to it.
+// The interface between an `ObjectHost` and the features that add RPC operations or jobs to it.
 import type { Session } from '../../database/engine/session.js';
 import type { Settings } from '../../database/options/options.js';
 import type { SharedAlarm } from './alarm.js';
+import type { AlarmWaker } from './alarm-waker.js';
 import type { Instance } from './host.js';
 import type { ObjectState } from './platform.js';
 import type { ShardIdentity } from './spread/engine.js';
@@ -15,12 +16,8 @@ export interface ObjectService {
   readonly operations?: Readonly<Record<`#${string}`, OperationHandler>>;
   /** The operations of {@link ServiceHost.callShard}, by a name of letters. They run only in the shard that was addressed. */
   readonly shardOperations?: Readonly<Record<string, OperationHandler>>;
-  /** When it next needs the alarm. It calls `alarm.require()` itself, before the write that stores the work. */
-  readonly nextTime?: number;
   /** Follows a new engine, before any request. It must not wait for requests or for other shards. */
   attach?(session: Session): void | Promise<void>;
-  /** Called by the alarm when {@link nextTime} is due. It should end by `until`. Calls do not overlap. */
-  run?(until: number): Promise<void>;
   /** Called before the stored data is deleted. */
   reset?(): void;
 }
@@ -28,6 +25,7 @@ export interface ObjectService {
 export interface ServiceHost {
   readonly ctx: ObjectState;
   readonly alarm: SharedAlarm;
+  readonly waker: AlarmWaker;
   readonly settings: Settings;
   instance(): Instance;
   /** Whether no database is stored, so that a load would create one. */

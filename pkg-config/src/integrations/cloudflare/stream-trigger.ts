@@ -7,6 +7,7 @@ import type { ChangeRecord, StreamEvent } from '../../base/types/streams.js';
 import { jsonCaller, type Operation } from '../../database/client/caller.js';
 import type { Backend } from '../../database/engine/backend.js';
 import type { Session } from '../../database/engine/session.js';
+import { NEVER } from '../../database/jobs/job.js';
 import type { Retry } from '../../database/streams/delivery.js';
 import { type Position, Positions } from '../../database/streams/positions.js';
 import {
@@ -17,7 +18,8 @@ import {
 } from '../../database/streams/streams.js';
 import { type Activity, type Reach, StreamSubscription } from '../../database/streams/subscription.js';
 import { putRecord } from '../../hosts/durable-object/durable-object.js';
-import { NEVER, RECOVERY_MS, type SharedAlarm } from './alarm.js';
+import { RECOVERY_MS, type SharedAlarm } from './alarm.js';
+import type { AlarmWaker, ContinuousWork } from './alarm-waker.js';
 import { withinDepth } from './call-depth.js';
 import type { ObjectStorage } from './platform.js';
 import { outsideTransactions } from './removals.js';
@@ -47,7 +49,9 @@ interface Scope {
 
 const tableStreams = (feeds: readonly Feed[]): Feed[] => feeds.filter(({ kinesis }) => kinesis === undefined);
 
-export class StreamTrigger {
+export class StreamTrigger implements ContinuousWork {
+  /** Its reads load one. */
+  readonly needsEngine = false;
   /** While it returns true, no record is read. Call {@link wake} when that changes. */
   isHeld = (): boolean => false;
   readonly #storage: ObjectStorage;
@@ -71,7 +75,7 @@ export class StreamTrigger {
   /** @throws TypeError for invalid options */
   constructor(
     storage: ObjectStorage,
-    alarm: SharedAlarm,
+    waker: AlarmWaker,
     handler: StreamHandler,
     options: SubscribeOptions,
     gate: Promise<unknown>,
@@ -81,7 +85,8 @@ export class StreamTrigger {
     this.#retriesKey = scope.retriesKey ?? RETRIES_KEY;
     this.#delivery = lambdaDelivery(handler, options);
     this.#storage = storage;
-    this.#alarm = alarm;
+    this.#alarm = waker.alarm;
+    waker.add('stream', this);
     this.#handler = handler;
     this.#options = options;
     // If the handler resets the object each time, the wake must have renewed the alarm before the host drops it.
@@ -208,6 +213,10 @@ export class StreamTrigger {
     const stored =
       retries.size === 0 ? this.#storage.delete(this.#retriesKey) : putRecord(this.#storage, this.#retriesKey, retries);
     await stored.catch(() => {});
+  }
+
+  get failures(): number {
+    return [...this.#retries.values()].reduce((most, { count }) => Math.max(most, count), 0);
   }
 
   get nextTime(): number {

@@ -4,7 +4,9 @@ import { backoffMs } from '../../base/backoff.js';
 import { ResourceNotFoundException } from '../../base/errors.js';
 import type { EncodedRequest } from '../../database/engine/backend.js';
 import type { Session } from '../../database/engine/session.js';
-import { NEVER, type SharedAlarm } from './alarm.js';
+import { type Job, NEVER } from '../../database/jobs/job.js';
+import type { SharedAlarm } from './alarm.js';
+import type { AlarmWaker, ContinuousWork } from './alarm-waker.js';
 import { type Dependency, dependencyOf, HeldRequests } from './held-requests.js';
 import { isServerError, type Schema } from './schema.js';
 import { identityOf, useShard } from './spread/engine.js';
@@ -15,7 +17,9 @@ const SLICE_MS = 1_000;
 const RETRY_MS = { first: 250, max: 30_000 };
 
 /** The upgrade that one loaded engine needs. */
-export class TemplateUpgrade {
+export class TemplateUpgrade implements ContinuousWork {
+  readonly job: Job;
+  failures = 0;
   readonly #schema: Schema;
   readonly #alarm: SharedAlarm;
   readonly #askRoot: ((session: Session) => Promise<boolean>) | undefined;
@@ -24,14 +28,14 @@ export class TemplateUpgrade {
   #attempt: Promise<void> | undefined;
   #attempts = 0;
   #retryTime = 0;
-  #hasFailed = false;
   /** As of the last attempt. */
   #readableIndexes = 0;
 
   /** @param askRoot set in a child, which leaves the work to the root. It returns whether the root has finished. */
-  constructor(schema: Schema, alarm: SharedAlarm, askRoot?: (session: Session) => Promise<boolean>) {
+  constructor(schema: Schema, waker: AlarmWaker, askRoot?: (session: Session) => Promise<boolean>) {
     this.#schema = schema;
-    this.#alarm = alarm;
+    this.#alarm = waker.alarm;
+    this.job = waker.add('template', this);
     this.#askRoot = askRoot;
   }
 
@@ -41,13 +45,17 @@ export class TemplateUpgrade {
 
   /** Whether this object is changing the tables, as opposed to waiting for the root or for a retry. */
   get #isApplying(): boolean {
-    return this.#askRoot === undefined && !this.#hasFailed;
+    return this.#askRoot === undefined && this.failures === 0;
   }
 
   get nextTime(): number {
     if (this.isFinished || this.#session === undefined) return NEVER;
     if (this.#isApplying) return Date.now() + SLICE_MS;
     return this.#attempt === undefined ? this.#retryTime : Date.now() + RETRY_MS.max;
+  }
+
+  get needsEngine(): boolean {
+    return this.nextTime !== NEVER;
   }
 
   /** Begins on the session that serves requests. */
@@ -63,7 +71,8 @@ export class TemplateUpgrade {
 
   /** Pauses it after a failure. */
   postpone(ms = RETRY_MS.max): void {
-    this.#hasFailed = true;
+    if (this.isFinished) return;
+    this.failures += 1;
     this.#retryTime = Math.max(this.#retryTime, Date.now() + ms);
   }
 
@@ -79,7 +88,7 @@ export class TemplateUpgrade {
     // A backfill would reject the change, or the next attempt would undo it.
     if (index === undefined) return this.#isApplying;
     // A lost message only delays a backfill, but a full object stops it.
-    if (this.#hasFailed && identityOf(session) === undefined) return false;
+    if (this.failures > 0 && identityOf(session) === undefined) return false;
     return indexes.includes(index) && !isReadable(session, table, index);
   }
 
@@ -90,7 +99,7 @@ export class TemplateUpgrade {
     const { length } = [...this.#schema.indexes].flatMap(([table, all]) =>
       all.filter((one) => isReadable(session, table, one)),
     );
-    if (length !== this.#readableIndexes && !this.#hasFailed) this.#attempts = this.#retryTime = 0;
+    if (length !== this.#readableIndexes && this.failures === 0) this.#attempts = this.#retryTime = 0;
     if (this.#retryTime > Date.now()) return;
     this.#readableIndexes = length;
     this.#attempt = session.track(this.#apply(session)).then(() => {
@@ -103,7 +112,7 @@ export class TemplateUpgrade {
   async #apply(session: Session): Promise<void> {
     try {
       const isFinished = await (this.#askRoot?.(session) ?? this.#schema.apply(session));
-      this.#hasFailed = false;
+      this.failures = 0;
       this.#retryTime = isFinished ? NEVER : Date.now() + backoffMs(RETRY_MS, this.#attempts++);
     } catch (error) {
       if (session.isOpen) console.error('snowglobe: the template could not be applied', error);

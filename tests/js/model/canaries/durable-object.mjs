@@ -41,4 +41,12 @@ export default {
     with: ['lostMessages'],
     seed: 2,
   },
+  'the alarm wakes a job that is due': {
+    file: 'integrations/cloudflare/alarm-waker.js',
+    find: 'waitMs === NEVER ?',
+    replace: '(CANARY && kind.slackMs) || $&',
+    with: ['longSleeps'],
+    failsWith: 'the secret of',
+    seed: 0,
+  },
 };

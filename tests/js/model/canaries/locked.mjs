@@ -33,9 +33,9 @@ export default {
     seed: 0,
   },
   'obsolete data is deleted by its deadline': {
-    file: PERSISTENCE,
-    find: 'async cleanUp() {',
-    replace: '$& if (CANARY) return;',
+    file: 'database/owner/cleanup.js',
+    find: 'await this.owner.merge();',
+    replace: 'if (CANARY) return this.job.close(); $&',
     with: ['longSleeps'],
     seed: 2,
   },
@@ -141,5 +141,13 @@ export default {
     replace: `$& if (CANARY && error?.name === 'InternalServerError' && execution.bytes)
       queueMicrotask(() => this.isOpen && this.runCopy(execution.operation, execution.bytes));`,
     seed: 0,
+  },
+  'a timer wakes a job that is due': {
+    file: 'database/jobs/wakers.js',
+    find: 'void job.runIfDue();',
+    replace: 'if (!CANARY || job.kind.isUrgent) $&',
+    with: ['longSleeps'],
+    failsWith: 'the secret of',
+    seed: 2,
   },
 };

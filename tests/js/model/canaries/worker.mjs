@@ -28,4 +28,12 @@ export default {
     with: ['cancellations'],
     seed: 2,
   },
+  'a request wakes a job that is due': {
+    file: 'database/shared-log/upkeep.js',
+    find: 'void this.#cleanup.runIfDue();',
+    replace: 'if (!CANARY) $&',
+    with: ['longSleeps'],
+    failsWith: 'the secret of',
+    seed: 0,
+  },
 };

@@ -1,9 +1,10 @@
 // Marks or erases the archives of a destroyed database. It follows the deletion of the data: otherwise a crash could leave a database in
 // use whose archive expires. Until the bucket has confirmed it, the otherwise empty object keeps one record and its alarm.
 import { lazyModule } from '../../../api/lazy-modules.js';
+import { type Job as BackgroundJob, NEVER } from '../../../database/jobs/job.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
-import { NEVER, RECOVERY_MS, retryTime } from '../alarm.js';
-import type { ObjectService, ServiceHost } from '../service.js';
+import { RECOVERY_MS, retryTime } from '../alarm.js';
+import type { ServiceHost } from '../service.js';
 import { SLICE_DELETES } from './upkeep.js';
 import type { Uploads } from './uploads.js';
 
@@ -21,18 +22,24 @@ interface Job {
   readonly failures: number;
 }
 
-export class Disposal implements ObjectService {
+export class Disposal {
   #job: Job | undefined;
   #deletes = false;
+  readonly #background: BackgroundJob;
   #slice: Promise<void> | undefined;
 
   constructor(
     private readonly host: ServiceHost,
     private readonly uploads: Uploads,
-  ) {}
-
-  get nextTime(): number {
-    return this.#job?.retryAt ?? NEVER;
+  ) {
+    this.#background = host.waker.jobs.add(
+      { name: 'disposal', isStored: true },
+      {
+        waitMs: () => (this.#job?.retryAt ?? NEVER) - Date.now(),
+        step: () => this.#step(),
+        failures: () => this.#job?.failures ?? 0,
+      },
+    );
   }
 
   /** Reads the stored state. Returns whether there is a job. */
@@ -60,9 +67,9 @@ export class Disposal implements ObjectService {
   }
 
   async #store(job: Job | undefined): Promise<void> {
-    const { alarm, ctx } = this.host;
+    const { ctx } = this.host;
     this.#job = job;
-    alarm.require(this.nextTime);
+    this.#background.update();
     await (job === undefined ? ctx.storage.delete(KEY) : putRecord(ctx.storage, KEY, job));
   }
 
@@ -70,7 +77,7 @@ export class Disposal implements ObjectService {
     while (this.#job !== undefined) await this.#nextSlice();
   }
 
-  async run(): Promise<void> {
+  async #step(): Promise<void> {
     try {
       await this.#nextSlice();
     } catch (error) {
@@ -78,6 +85,7 @@ export class Disposal implements ObjectService {
       if (job === undefined) throw error;
       console.warn('snowglobe: the archive of a destroyed database could not be updated, and will be retried', error);
       await this.#store({ ...job, retryAt: retryTime(RECOVERY_MS, job.failures), failures: job.failures + 1 });
+      throw error;
     }
   }
 

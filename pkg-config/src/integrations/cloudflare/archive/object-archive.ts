@@ -34,13 +34,13 @@ export class ObjectArchive {
     this.disposal = new Disposal(host, this.uploads);
     const upkeep = new Upkeep(host, this.uploads);
     const operations = { [FLUSH_ARCHIVE]: () => this.flush().then(() => NO_BYTES) };
-    this.services = [this.uploads, upkeep, this.disposal, { operations }];
+    this.services = [this.uploads, upkeep, { operations }];
   }
 
   /** That of the current incarnation. Like a request, it creates the database. @throws TypeError without the option */
   async archive(): Promise<Archive> {
     await this.host.loaded(() => {});
-    return this.uploads.withShipper((shipper) => shipper.archive());
+    return this.uploads.archive();
   }
 
   /** Returns a restorable cut with all writes acknowledged before the call. It works in any shard. */

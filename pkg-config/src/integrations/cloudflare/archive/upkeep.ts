@@ -2,8 +2,9 @@
 
 import { lazyModule } from '../../../api/lazy-modules.js';
 import type { Archive } from '../../../database/archive/archive.js';
+import { type Job, NEVER } from '../../../database/jobs/job.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
-import { NEVER, retryTime } from '../alarm.js';
+import { retryTime } from '../alarm.js';
 import type { ObjectService, ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
 import { decodeJson, isGoneShard, NO_BYTES } from '../spread/peers.js';
@@ -47,14 +48,20 @@ export class Upkeep implements ObjectService {
   #starting: Promise<void> | undefined;
   /** Those of the work in flight. */
   readonly #archives = new Set<Archive>();
+  readonly #job: Job;
 
   constructor(
     private readonly host: ServiceHost,
     private readonly uploads: Uploads,
-  ) {}
-
-  get nextTime(): number {
-    return this.#state?.start?.time ?? this.#state?.pruneTime ?? NEVER;
+  ) {
+    this.#job = host.waker.jobs.add(
+      { name: 'retention', isStored: true },
+      {
+        waitMs: () => (this.#state?.start?.time ?? this.#state?.pruneTime ?? NEVER) - Date.now(),
+        step: () => this.#step(),
+        failures: () => this.#state?.start?.failures ?? 0,
+      },
+    );
   }
 
   async attach(): Promise<void> {
@@ -64,7 +71,7 @@ export class Upkeep implements ObjectService {
     const start = host.identity() && { time: Date.now(), failures: 0 };
     const stored = (await host.ctx.storage.get(KEY)) as State | undefined;
     this.#state = stored ?? { start, pruneAfter: Date.now() + DAY_MS, abandoned: [] };
-    host.alarm.require(this.nextTime);
+    this.#job.update();
     if (stored === undefined) await this.#update({});
   }
 
@@ -78,6 +85,7 @@ export class Upkeep implements ObjectService {
 
   reset(): void {
     this.#state = undefined;
+    this.#job.succeed();
     for (const { bucket } of this.#archives) bucket.close(new Error('the database was deleted'));
   }
 
@@ -91,11 +99,11 @@ export class Upkeep implements ObjectService {
   async #update(changes: Partial<State>): Promise<void> {
     if (this.#state === undefined) return;
     this.#state = { ...this.#state, ...changes };
-    this.host.alarm.require(this.nextTime);
+    this.#job.update();
     await putRecord(this.host.ctx.storage, KEY, this.#state).catch(() => {});
   }
 
-  async run(): Promise<void> {
+  async #step(): Promise<void> {
     const { start } = this.#state!;
     try {
       await (start === undefined ? this.#withArchive((archive) => this.#prune(archive)) : this.#startWindow());
@@ -108,11 +116,12 @@ export class Upkeep implements ObjectService {
       // Retention waits for another upload, because damage would otherwise keep the alarm forever.
       if (start === undefined) await this.#update({ pruneTime: undefined, pruneAfter: Date.now() + HOUR_MS });
       else await this.#update({ start: { time: retryTime(RETRY_MS, start.failures), failures: start.failures + 1 } });
+      throw error;
     }
   }
 
   async #withArchive(work: (archive: Archive) => Promise<void>): Promise<void> {
-    const archive = await this.uploads.withShipper((shipper) => shipper.archive());
+    const archive = await this.uploads.archive();
     this.#archives.add(archive);
     await work(archive).finally(() => this.#archives.delete(archive));
   }

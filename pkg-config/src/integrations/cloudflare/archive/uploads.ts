@@ -1,9 +1,9 @@
-// Runs the shipper of one object on its alarm, and tells it under which name the shard is archived.
-import type { Shipper } from '../../../database/archive/shipper.js';
+import { lazyModule } from '../../../api/lazy-modules.js';
+import type { Archive } from '../../../database/archive/archive.js';
 import type { Session } from '../../../database/engine/session.js';
+import type { Shipping } from '../../../database/engine/shipping.js';
 import type { ArchiveHost } from '../../../database/options/options.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
-import { NEVER } from '../alarm.js';
 import type { ObjectService, ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
 import { INCARNATION_KEY, ROOT_KEY } from '../spread/begin.js';
@@ -13,51 +13,19 @@ import { inUploadSlot } from './upload-slots.js';
 export class Uploads implements ObjectService, ArchiveHost {
   readonly shardOperations = {
     archiveIncarnation: polled(() => this.incarnation()),
-    archiveUpload: polled(() => this.withShipper((shipper) => shipper.flush()).finally(() => this.afterUpload())),
+    archiveUpload: polled(() => this.withShipper((shipper) => shipper.flush())),
   };
   readonly admit = inUploadSlot;
   #session: Session | undefined;
-  /** It outlives an engine that is evicted. */
-  #time = NEVER;
-  #isRunning = false;
 
   /** `afterUpload` also follows a failure: retention may make room in a full bucket. */
   constructor(
     private readonly host: ServiceHost,
-    private readonly afterUpload: () => void,
+    readonly afterUpload: () => void,
   ) {}
 
-  get nextTime(): number {
-    if (this.#session?.isOpen) this.#time = this.#session.persistence!.shipper!.nextTime;
-    return this.#time;
-  }
-
   attach(session: Session): void {
-    if (session.persistence?.shipper === undefined) return;
-    this.#session = session;
-    this.onDue(this.nextTime);
-  }
-
-  onDue(time: number): void {
-    this.#time = time;
-    this.host.alarm.require(time);
-    this.host.alarm.endRunBy(this.#isRunning ? NEVER : time);
-  }
-
-  /** Called when the alarm has started the work that is due. A split or a slow handler must not delay the next upload. */
-  limitRun(): void {
-    this.onDue(this.nextTime);
-  }
-
-  async run(until: number): Promise<void> {
-    this.#isRunning = true;
-    try {
-      await this.withShipper((shipper) => shipper.run(until));
-      this.afterUpload();
-    } finally {
-      this.#isRunning = false;
-    }
-    this.limitRun();
+    if (session.persistence?.shipper !== undefined) this.#session = session;
   }
 
   /** Resolves with the shipper's own incarnation when no upload is in flight. The engine must be discarded afterwards. */
@@ -69,17 +37,20 @@ export class Uploads implements ObjectService, ArchiveHost {
 
   reset(): void {
     this.#session = undefined;
-    this.#time = NEVER;
   }
 
   /** Keeps the engine from being evicted as idle while `use` runs. It does not create a database. */
-  async withShipper<Result>(use: (shipper: Shipper) => Promise<Result>): Promise<Result> {
+  async withShipper<Result>(use: (shipper: Shipping) => Promise<Result>): Promise<Result> {
     if (this.host.settings.archive === undefined) throw new TypeError('This requires the option archive in options()');
     if (this.host.isEmpty()) throw new Error('the database was deleted');
     return this.host.loaded((session) => {
       const result = use(session.persistence!.shipper!);
       return session.track(result).then(() => result);
     });
+  }
+
+  archive(): Promise<Archive> {
+    return this.withShipper(async (shipper) => (await lazyModule('archive')).shippedArchive(shipper));
   }
 
   /** That of the root. Once shards share it, it must outlast a loss of the shipper's own state. */

@@ -4,8 +4,9 @@ import { clearHostTimeout, hostMicrotask, hostTimeout } from '../../../base/host
 import { copyOf, type EncodedResponse } from '../../../database/engine/backend.js';
 import { Pending } from '../../../database/engine/pending.js';
 import type { Session } from '../../../database/engine/session.js';
+import { NEVER } from '../../../database/jobs/job.js';
 import type { Settings } from '../../../database/options/options.js';
-import { NEVER, RECOVERY_MS, type SharedAlarm } from '../alarm.js';
+import { RECOVERY_MS, type SharedAlarm } from '../alarm.js';
 import { ROOT, type Routing } from '../shard-map.js';
 import { beginOf } from './begin.js';
 import { identityOf, type ShardIdentity, type ShardMessage, type ShardStatus, useShard } from './engine.js';

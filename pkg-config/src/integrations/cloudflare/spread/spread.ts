@@ -5,8 +5,9 @@ import { copyOf } from '../../../database/engine/backend.js';
 import { engineModule } from '../../../database/engine/engine.js';
 import { Pending } from '../../../database/engine/pending.js';
 import { Session } from '../../../database/engine/session.js';
+import { NEVER } from '../../../database/jobs/job.js';
 import { engineOptions, type Settings } from '../../../database/options/options.js';
-import { NEVER } from '../alarm.js';
+import type { ContinuousWork } from '../alarm-waker.js';
 import type { ObjectArchive } from '../archive/object-archive.js';
 import type { Namespace } from '../platform.js';
 import { failureFrame, goneFrame, SHARDS, successFrame, WITH_STORED_BYTES, withRouting } from '../protocol.js';
@@ -43,7 +44,7 @@ export interface ShardObject extends ServiceHost {
   restart(settings: Settings, store: () => Promise<void>): Promise<void>;
 }
 
-export class Spread implements Maintainer {
+export class Spread implements Maintainer, ContinuousWork {
   readonly live: LiveForwarder;
   readonly #object: ShardObject;
   readonly #peers: Peers;
@@ -61,6 +62,7 @@ export class Spread implements Maintainer {
     this.#template = new SpreadTemplate(object, this.#peers);
     this.#handover = object.trigger && new StreamHandover(object, object.trigger, this.#peers, () => this.#role !== 'root');
     this.live = new LiveForwarder(object, this.#peers, () => this.#carrier);
+    object.waker.add('shard', this);
   }
 
   /** @throws Error in a shard that was erased: work in flight, such as `onStream()`, would leave a new database that nobody deletes */
@@ -87,7 +89,10 @@ export class Spread implements Maintainer {
     return Math.min(this.#carrier?.nextTime ?? NEVER, this.#handover?.nextTime ?? NEVER);
   }
 
-  /** The alarm's work, once the engine is loaded. The caller limits how long it waits. */
+  get needsEngine(): boolean {
+    return this.nextTime !== NEVER;
+  }
+
   async run(): Promise<void> {
     const carrier = this.#carrier;
     if (carrier?.session.isOpen !== true) return;

@@ -3,8 +3,8 @@
 
 import { backoffMs } from '../../../base/backoff.js';
 import { delay } from '../../../base/host-timers.js';
+import { NEVER } from '../../../database/jobs/job.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
-import { NEVER } from '../alarm.js';
 import type { StreamTrigger } from '../stream-trigger.js';
 import type { ShardIdentity } from './engine.js';
 import { decodeJson, NO_BYTES, type Peers } from './peers.js';

@@ -46,7 +46,7 @@ export class SpreadTemplate {
     await schema.read().catch(() => {});
     if (!isChild || identity?.isActive === true) this.#mayServe = deferred();
     const askRoot = isChild ? (serving: Session) => this.#askRoot(serving, schema) : undefined;
-    this.#upgrade = new TemplateUpgrade(schema, this.#object.alarm, askRoot);
+    this.#upgrade = new TemplateUpgrade(schema, this.#object.waker, askRoot);
     return this.#upgrade;
   }
 
