@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';
 import { ArchivedShop } from '../cloudflare/archive-support.mjs';
 import { sleep, time } from '../cloudflare/simulated-object.mjs';
@@ -216,6 +217,25 @@ test('it outlasts an outage of the bucket, and rejects other calls', async () =>
   assert.match(await site.wait(site.db.fetch('http://shop/', request).then((response) => response.text())), /UnknownOperation/);
   await site.deploy({ options: {} });
   await assert.rejects(site.restore(), /needs the option archive/);
+});
+
+test('its backoff outlasts evictions', async () => {
+  const [[key, count]] = Object.entries(
+    JSON.parse(readFileSync(new URL('../../released/restore-failures.json', import.meta.url))),
+  );
+  const site = new Site(source.bucket, { splitBytes: undefined });
+  await site.restore();
+  site.isDown = () => true;
+  await site.root.advance(300_000);
+  assert.equal(site.root.disk.values.get(key), count);
+  const { alarmRuns } = site.root;
+  await site.root.advance(600_000);
+  // The restore and the upload are each retried once a minute.
+  assert.ok(site.root.alarmRuns - alarmRuns <= 20, `${site.root.alarmRuns - alarmRuns} alarms`);
+  site.isDown = undefined;
+  await site.untilAsleep();
+  await site.check(source.items);
+  assert.equal(site.root.disk.values.has(key), false);
 });
 
 test('destroy() ends a restore, and the next one starts over', async () => {

@@ -103,6 +103,8 @@ const requestKey = ({ source, at, incarnation }: DatabaseRequest): string => JSO
 export class Restores {
   /** Runs `activate`, which makes a restored database available. */
   aroundActivation = (activate: () => Promise<void>): Promise<void> => activate();
+  /** Called after each step in the background, with the number of failures in a row. */
+  onStep: ((failures: number) => Promise<void>) | undefined;
   /** Undefined if the caller takes the steps. */
   readonly #background: BackgroundJob | undefined;
   readonly #session: Session;
@@ -193,8 +195,9 @@ export class Restores {
     });
   }
 
-  /** Continues the jobs in the background, without a backoff. It must precede the write of a new one. */
-  resume(): void {
+  /** Continues the jobs in the background, at once. It must precede the write of a new one. */
+  resume(failures = this.#failures): void {
+    this.#failures = failures;
     if (!this.#session.isOpen) return;
     this.#hasWork = this.#starting.size + this.#unfinished.length > 0;
     this.#background?.succeed();
@@ -223,6 +226,7 @@ export class Restores {
     } finally {
       this.#hasWork = session.isOpen && this.#starting.size + this.#unfinished.length > 0;
     }
+    await this.onStep?.(this.#failures);
   }
 
   /** Advances a job by one piece, and returns whether it has ended. A final error is stored before it is thrown. */

@@ -4,15 +4,21 @@ import { lazyModule } from '../../api/lazy-modules.js';
 import type { DatabaseRequest, Restores } from '../../database/archive/restores.js';
 import { blockingJob, hasWork, retriedErrors, storedJobs } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
+import { putRecord } from '../../hosts/durable-object/durable-object.js';
 import { RESTORE } from './protocol.js';
 import type { ObjectService, ServiceHost } from './service.js';
 import { decodeJson, NO_BYTES } from './spread/peers.js';
+
+const FAILURES_KEY = 'snowglobe/restore-failures';
+/** The counts that are stored. From the first, the backoff outlasts an idle object, and from the last it is constant. */
+const STORED_FAILURES = { min: 8, max: 11 };
 
 const hasJobs = (session: Session): boolean => session.use((engine) => storedJobs(engine).some((job) => hasWork(engine, job)));
 
 export class ObjectRestores implements ObjectService {
   readonly operations = { [RESTORE]: (body: Uint8Array) => this.#start(decodeJson(body)) };
   readonly #host: ServiceHost;
+  #storedFailures = 0;
   /** Calls take turns, so that a repeated one finds the job of the first. */
   #lastStart: Promise<unknown> = Promise.resolve();
 
@@ -21,14 +27,27 @@ export class ObjectRestores implements ObjectService {
   }
 
   async attach(session: Session): Promise<void> {
+    const { ctx, settings } = this.#host;
+    const isRestoring = hasJobs(session);
+    this.#storedFailures = isRestoring ? Number((await ctx.storage.get(FAILURES_KEY)) ?? 0) : 0;
     // DynamoDB's restore operations add jobs too.
-    if (this.#host.settings.archive !== undefined || hasJobs(session)) (await this.#restores(session)).resume();
+    if (settings.archive !== undefined || isRestoring) (await this.#restores(session)).resume(this.#storedFailures);
+  }
+
+  /** If this fails, the backoff only starts over. */
+  async #storeFailures(failures: number): Promise<void> {
+    const count = failures < STORED_FAILURES.min ? 0 : Math.min(failures, STORED_FAILURES.max);
+    if (count === this.#storedFailures || this.#host.isEmpty()) return;
+    this.#storedFailures = count;
+    const { storage } = this.#host.ctx;
+    await (count === 0 ? storage.delete(FAILURES_KEY) : putRecord(storage, FAILURES_KEY, count)).catch(() => {});
   }
 
   async #restores(session: Session): Promise<Restores> {
     const { restoresOf } = await lazyModule('archive');
     const restores = restoresOf(session, this.#host.instance().database.settings);
     restores.aroundActivation = (activate) => this.#host.reapplyTemplate(session, activate);
+    restores.onStep = (failures) => this.#storeFailures(failures);
     return restores;
   }
 

@@ -33,7 +33,7 @@ export default {
     find: 'void this.#cleanup.runIfDue();',
     replace: 'if (!CANARY) $&',
     with: ['longSleeps'],
-    failsWith: 'the secret of',
-    seed: 0,
+    failsWith: 'the secret of Dropped is still stored after a day',
+    seed: 6,
   },
 };
