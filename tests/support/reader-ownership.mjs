@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout } from 'node:timers/promises';
 import { ID_TABLE } from './storage.mjs';
 
 const { TableName } = ID_TABLE;
@@ -77,6 +77,20 @@ export function readerOwnershipTests(openWriter, openReader) {
     await put(writer, 0, 'third');
     await writer.close();
     assert.equal(await get(await openReader(t, { storage: adapterOf(values) }), 0), 'third');
+  });
+
+  test('an opening alone does not fence the writer for an expired item', async (t) => {
+    const values = new Map();
+    const writer = await openWriter(t, { storage: adapterOf(values), template: ID_TABLE });
+    await writer.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'text' } });
+    await put(writer, 0, Math.floor((Date.now() + DAY_MS) / 1000));
+    const storage = adapterOf(values);
+    const reader = await openReader(t, { storage, clock: () => Date.now() + 2 * DAY_MS });
+    // A sweep would have set an earlier timer.
+    await setTimeout(20);
+    await reader.close();
+    assert.deepEqual(storage.writes, []);
+    await put(writer, 0, 'second');
   });
 
   test('a reader without write access stays healthy', async (t) => {

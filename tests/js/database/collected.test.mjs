@@ -51,6 +51,11 @@ describe('a dropped database is collected', () => {
       await fork.documentClient().put({ TableName, Item: { id: 'b' } });
     },
     'with a storage': async (clock) => expiring(await Snowglobe.open({ clock, storage: new MemoryStorage() }), 3600),
+    'with a scheduled cleanup': async (clock) => {
+      const db = await Snowglobe.open({ clock, storage: new MemoryStorage() });
+      await db.createTable(TABLE);
+      await db.deleteTable({ TableName });
+    },
     'with auto scaling': async (clock) => {
       const db = await Snowglobe.open({ clock });
       await db.createTable({

@@ -87,8 +87,25 @@ for (const [name, Storage] of Object.entries({ 'one owner': QuotaStorage, 'a sha
     const status = await db.status();
     assert.deepEqual(codesOf(status), ['storageFailing']);
     assert.match(status.problems[0].message, /the disk is gone/);
+    const retry = status.shards[0].scheduledJobs.find(({ name }) => name === 'commitRetry');
+    assert.ok(retry.failures > 0);
+    assert.match(retry.error, /the disk is gone/);
     storage.onChange = () => {};
     await untilHealthy(db);
+    assert.deepEqual(
+      (await shardOf(db)).scheduledJobs.filter(({ failures }) => failures > 0),
+      [],
+    );
+  });
+
+  test(`${name}: a deletion schedules a cleanup`, async (t) => {
+    const { db, create } = await openOn(t, new Storage());
+    await create('Items');
+    assert.deepEqual((await shardOf(db)).scheduledJobs, []);
+    await db.deleteTable({ TableName: 'Items' });
+    const [{ dueAt, ...job }] = (await shardOf(db)).scheduledJobs;
+    assert.deepEqual(job, { name: 'cleanup', state: 'waiting', failures: 0 });
+    assert.equal(Math.round((dueAt - Date.now()) / 3_600_000), 20);
   });
 
   test(`${name}: a full storage is critical`, async (t) => {
