@@ -1,5 +1,6 @@
 //! Resources that are missing, busy or used up: the causes of three exceptions, with their messages.
 
+use crate::features::Feature;
 use std::fmt;
 
 /// The cause of a ServiceUnavailable: AWS's name for a service that cannot take a request. Nothing of the request has happened.
@@ -36,12 +37,38 @@ pub enum Unavailable {
     },
 }
 
+// Errors cross shards as strings, because an earlier release would treat a reply with a new variant as lost. So these phrases are part of
+// that protocol, and must not change.
+const MEMORY_FULL: &str = "Not enough memory";
+const STORAGE_FULL: &str = "The storage is full.";
+/// Occurs in every message that reports the rollback of a shard.
+pub const ROLLED_BACK: &str = "rolled back";
+
+impl Unavailable {
+    /// Identifies the causes that the host handles specially: `FailureCode` in the package. HTTP responses omit it.
+    pub fn code(&self) -> Option<&'static str> {
+        match self {
+            Unavailable::Memory { .. } => Some("memoryFull"),
+            Unavailable::Full { .. } => Some("storageFull"),
+            Unavailable::Shard { message } if message.starts_with(MEMORY_FULL) => Some("memoryFull"),
+            Unavailable::Shard { message } if message.starts_with(STORAGE_FULL) => Some("storageFull"),
+            Unavailable::Shard { message } => {
+                (Feature::Spread.is_built() && message.contains(ROLLED_BACK)).then_some("rolledBack")
+            }
+            Unavailable::Partition
+            | Unavailable::Storage { .. }
+            | Unavailable::Stale { .. }
+            | Unavailable::Restoring => None,
+        }
+    }
+}
+
 impl fmt::Display for Unavailable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Unavailable::Memory { limit_bytes } => write!(
                 f,
-                "Not enough memory for this request: all databases in a process share {} MB. Reads and deletes still work, and writes resume once memory is freed",
+                "{MEMORY_FULL} for this request: all databases in a process share {} MB. Reads and deletes still work, and writes resume once memory is freed",
                 limit_bytes >> 20
             ),
             Unavailable::Partition => {
@@ -50,7 +77,7 @@ impl fmt::Display for Unavailable {
             Unavailable::Storage { reason } => {
                 write!(f, "Writes are unavailable: {reason}. Reads still work")
             }
-            Unavailable::Full { remedy } => write!(f, "The storage is full. {remedy}"),
+            Unavailable::Full { remedy } => write!(f, "{STORAGE_FULL} {remedy}"),
             Unavailable::Restoring => f.write_str("The database is being restored: see status()"),
             Unavailable::Shard { message } => f.write_str(message),
             Unavailable::Stale { reason } => write!(f, "The current data is not available here: {reason}"),

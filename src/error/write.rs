@@ -41,16 +41,25 @@ impl Error {
         }
     }
 
-    /// Writes the error tree: M {name, message where there is one, status, and the exception's own members}.
+    /// Writes the error tree: M {name, message and failureCode where there is one, status, and the exception's own members}.
     pub fn write_flat(&self, writer: &mut Writer) {
         let message = self.message();
-        let count = 2 + usize::from(message.is_some()) + usize::from(self.has_members());
+        let code = if let Error::ServiceUnavailable(cause) = self {
+            cause.code()
+        } else {
+            None
+        };
+        let count = 2 + usize::from(message.is_some()) + usize::from(code.is_some()) + usize::from(self.has_members());
         let tree = writer.open(Tag::M, count);
         writer.text(b"name");
         writer.scalar(Tag::S, self.name().as_bytes());
         if let Some(message) = message {
             writer.text(b"message");
             writer.scalar(Tag::S, message.as_bytes());
+        }
+        if let Some(code) = code {
+            writer.text(b"failureCode");
+            writer.scalar(Tag::S, code.as_bytes());
         }
         writer.text(b"status");
         writer.scalar(Tag::N, self.http_status().to_string().as_bytes());

@@ -133,3 +133,28 @@ pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Error, 
         }
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_relayed_error_keeps_its_code() {
+        let shard = |message: &str| Unavailable::Shard {
+            message: message.to_owned(),
+        };
+        for (cause, code) in [
+            (Unavailable::Memory { limit_bytes: 1 }, Some("memoryFull")),
+            (Unavailable::Full { remedy: String::new() }, Some("storageFull")),
+            (Unavailable::Partition, None),
+            // As earlier releases send them.
+            (shard("Not enough memory for this request"), Some("memoryFull")),
+            (shard("The storage is full. Delete items"), Some("storageFull")),
+            (shard("Shard 1 was rolled back to an earlier time"), Some("rolledBack")),
+        ] {
+            assert_eq!(cause.code(), code);
+            let relayed = Single::of(&Error::ServiceUnavailable(cause)).into_error();
+            assert!(matches!(relayed, Error::ServiceUnavailable(cause) if cause.code() == code));
+        }
+    }
+}

@@ -12,6 +12,7 @@ use super::relay::unavailable;
 use super::salvage;
 use super::state::{Role, Section};
 use crate::cluster::local;
+use crate::error::resource::ROLLED_BACK;
 use crate::error::{Error, Unavailable};
 use crate::replica::{Canary, is_in};
 use crate::time::{Span, Time};
@@ -26,8 +27,6 @@ const IDLE_DELAY: Span = Span::from_ms(2_000);
 /// The time between calls to the witness while requests keep arriving.
 const WITNESS_INTERVAL: Span = Span::from_ms(60_000);
 const GAPS_MAX: usize = 8;
-/// Identifies the errors, which cross shards as strings.
-const ROLLED_BACK: &str = "rolled back";
 
 /// For the last loads of a shard: the revision that it loaded, and the next one. The next one follows the clock, so the revisions that a
 /// rollback has lost lie between them, however many changes follow. A wrong clock can hide a rollback, but never report a false one.
