@@ -144,6 +144,8 @@ export const bundleOptions = (source, dist, name) => ({
   resolve: { mainFields: ['module'] },
   // Test runners that simulate a page leave out some of what every host has.
   transform: { target: 'es2022', inject: { TextDecoder: [hostText, 'TextDecoder'], TextEncoder: [hostText, 'TextEncoder'] } },
+  // Every start-up parses the index, so it has no comments that name its source files.
+  ...(name === 'index.js' && { experimental: { attachDebugInfo: 'none' } }),
   // What it warns of, a host would meet.
   onLog(level, { message }) {
     if (level === 'warn') throw new Error(message);
