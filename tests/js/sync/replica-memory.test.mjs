@@ -7,9 +7,12 @@ test('an outbox that has filled the memory drains', async (t) => {
   const site = await startSite(t, { hasStream: false });
   const client = await openClient(t, site, { memoryLimitBytes: 2 ** 26 });
   let count = 0;
-  await assert.rejects(async () => {
-    for (; ; count++) await client.put(`${count}`, { text: 'x'.repeat(100_000) });
-  }, /Not enough memory/);
+  await assert.rejects(
+    async () => {
+      for (; ; count++) await client.put(`${count}`, { text: 'x'.repeat(100_000) });
+    },
+    { message: /Not enough memory/, failureCode: 'memoryFull' },
+  );
   await assert.rejects(client.sync.now(), /Not enough memory/);
   assert.deepEqual([await client.sync.pending(), (await site.ids()).length], [[], count]);
   await client.sync.unsubscribe(partition());
