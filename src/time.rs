@@ -59,6 +59,10 @@ impl Span {
     pub const fn from_ms(ms: u64) -> Self {
         Span(ms.saturating_mul(1000))
     }
+    /// Fractional milliseconds, read as by [`Time::from_ms`].
+    pub fn of_host(ms: f64) -> Self {
+        Span(Time::from_ms(ms).0)
+    }
     /// Microseconds.
     pub const fn micros(self) -> u64 {
         self.0
@@ -73,6 +77,28 @@ impl Add<Span> for Time {
     type Output = Time;
     fn add(self, span: Span) -> Time {
         Time(self.0.saturating_add(span.0))
+    }
+}
+
+/// Converts a region's monotonic time to the date. They differ once the host's clock has been set back.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Calendar {
+    /// How far the time is ahead of the date.
+    pub lead: Span,
+    /// When that last changed. Events that were due earlier are dated to then.
+    since: Time,
+}
+
+impl Calendar {
+    /// A calendar that applies from `since` on.
+    pub fn new(since: Time, lead: Span) -> Self {
+        Calendar { lead, since }
+    }
+
+    /// The date at a time.
+    #[inline]
+    pub fn date(self, time: Time) -> Time {
+        Time(time.max(self.since).0.saturating_sub(self.lead.0))
     }
 }
 

@@ -136,7 +136,8 @@ impl BaseRuns {
     pub fn layers(&self, table: TableId, second: Option<u64>) -> Option<Vec<Layer>> {
         let mut layers = self.rows.get(&table).map(|base| layers_of(base)).unwrap_or_default();
         if let Some(second) = second {
-            layers.push(Layer::Undo(self.histories.get(&table)?.clone(), second));
+            let log = self.histories.get(&table)?;
+            layers.push(Layer::Undo(log.clone(), log.eras.locate(second, u64::MAX, None).ok()??));
         }
         Some(layers)
     }

@@ -57,7 +57,7 @@ impl Cluster {
 
     #[inline]
     pub(super) fn deliver_to_replica(&mut self, id: ReplicaId, from: ActorId, message: replica::Message) {
-        if self.backups.is_due(self.runtime.now()) {
+        if self.backups.is_due(self.runtime.date()) {
             backup::close_second(self);
         }
         let may_mirror = self.runtime.allows_mirrors(self.is_stepped);
@@ -116,6 +116,10 @@ impl Cluster {
 
     #[inline(never)]
     fn deliver_to_admin(&mut self, from: ActorId, message: Message) {
+        // Whether a time is ambiguous depends on the changes of the last second.
+        if self.backups.is_due(self.runtime.date()) {
+            backup::close_second(self);
+        }
         let waited = if Feature::Simulation.is_built()
             && let Message::Reply(Reply::ToAdmin(report)) = &message
             && let ToAdmin::Leads { partition, .. } = **report
@@ -150,6 +154,7 @@ impl Cluster {
         let mut out = Output {
             runtime: &mut self.runtime,
             effects: &mut effects,
+            eras: &|table| Some(self.backups.history(table)?.eras().clone()),
         };
         let result = act(&mut self.admin, &mut out);
         self.apply_effects(effects);

@@ -31,6 +31,7 @@
 //! | `snapshot` | snapshots of committed state |
 //! | `restore` | loading tables from stored rows |
 //! | `backup` | backups, PITR history, export and import |
+//! | `date` | corrections of the host's clock |
 //! | `snapshot_read` | read requests on snapshots |
 //! | `suspended` | the reads and messages that are waiting for stored rows |
 //! | `paging` | delivery that waits for stored rows; the cluster's part in a checkpoint |
@@ -45,6 +46,7 @@ mod changes;
 mod consumers;
 mod contributors;
 mod counters;
+mod date;
 mod deliver;
 mod expiry;
 mod fast_path;
@@ -256,8 +258,9 @@ impl Cluster {
         if let Some(ticket) = self.try_fast_path(&work) {
             return ticket;
         }
+        let calendar = self.calendar();
         if let Some(traffic) = self.runtime.traffic() {
-            traffic.count_request(now, &work);
+            traffic.count_request(calendar.date(now), &work);
         }
         let ticket = self.router.new_ticket();
         if self.router.admit(ticket, &mut work, &mut self.runtime)

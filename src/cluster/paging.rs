@@ -11,7 +11,7 @@ use crate::job::JobStatus;
 use crate::replica::{self, Feed, Likeness, Replica, Reply, ToAdmin, ToLeader};
 use crate::request::plan::{ShardRead, Source, Work, Write};
 use crate::rows::{Base, Derivation, Derived, Rebase, TableSnapshot};
-use crate::runs::{Log, Pager, Reader, Round, Unread};
+use crate::runs::{Eras, Log, Pager, Reader, Round, Unread};
 use crate::store::token::Tokens;
 use crate::table::{ChangeStream, FedIndex, TableId};
 use crate::time::Time;
@@ -125,7 +125,7 @@ pub fn next_expiry(cluster: &Cluster) -> Option<u64> {
         .iter()
         .filter_map(|(id, recovery)| {
             let (log, _) = cluster.backups().history(*id)?.parts();
-            let second = log.time(log.segments().first()?.last.as_bytes());
+            let second = Eras::second(log.time(log.segments().first()?.last.as_bytes()));
             Some(second.saturating_add(u64::from(recovery.days) * 86_400))
         });
     expiries.min()
@@ -426,7 +426,7 @@ fn is_caught_up(cluster: &Cluster, table: TableId) -> bool {
 pub fn earliest_expiry(cluster: &Cluster, table: TableId) -> Option<u64> {
     cluster
         .consumers
-        .earliest_expiry(table, cluster.now())
+        .earliest_expiry(table, cluster.date())
         .filter(|_| is_caught_up(cluster, table))
 }
 
@@ -466,7 +466,7 @@ pub fn rebase(cluster: &mut Cluster, rebase: &Rebase) {
         | Message::Moved(_)
         | Message::Halved(_) => {}
     });
-    cluster.consumers.rebase(rebase, cluster.runtime.now());
+    cluster.consumers.rebase(rebase, cluster.runtime.date());
     cluster.backups.rebase(rebase);
     for (_, base) in cluster
         .runtime
@@ -484,7 +484,7 @@ pub fn rebase(cluster: &mut Cluster, rebase: &Rebase) {
 /// The incomplete backfills of stored rows, and the TTL sweeps that are behind.
 pub fn jobs(cluster: &Cluster) -> Vec<JobStatus> {
     let mut jobs = cluster.admin.backfills(&cluster.runtime);
-    for sweep in (cluster.consumers.sweepers.iter()).filter_map(|sweeper| sweeper.status(cluster.now())) {
+    for sweep in (cluster.consumers.sweepers.iter()).filter_map(|sweeper| sweeper.status(cluster.date())) {
         match jobs
             .iter_mut()
             .find(|job| job.kind == sweep.kind && job.table == sweep.table)

@@ -83,7 +83,7 @@ impl Cluster {
                 next_table,
                 next_index,
                 next_stream,
-                now_ms: self.now().whole_ms(),
+                now_ms: self.date().whole_ms(),
             },
             tables: (tables.map(|table| (Rc::clone(table), self.snapshot(table, Source::Table)))).collect(),
             streams: streams.collect(),
@@ -115,7 +115,7 @@ impl Cluster {
                 history.next = record.number.next();
                 Rc::make_mut(&mut history.records).push_back(record);
             }
-            history.trim(self.now());
+            history.trim(self.date());
             history
         };
         let streams = committed.streams.into_iter().map(|(stream, chains)| StreamImage {
@@ -126,7 +126,7 @@ impl Cluster {
             region: committed.region,
             tables: tables.collect(),
             streams: streams.collect(),
-            retained_from: retained_from(self.now()),
+            retained_from: retained_from(self.date()),
         }
     }
 
@@ -183,7 +183,7 @@ pub fn fix_record_times(cluster: &mut Cluster) {
         (chain.subscription()?.received()? < last).then_some((chain.id(), last))
     };
     let chains = cursor.advance(cluster).shard_chains(cluster).into_iter();
-    let (last_entries, now): (Vec<_>, _) = (chains.filter_map(last_unreceived).collect(), cluster.now());
+    let (last_entries, now): (Vec<_>, _) = (chains.filter_map(last_unreceived).collect(), cluster.date());
     cluster.record_times = cursor;
     for (id, last) in last_entries {
         if let Some(chain) = cluster.consumers.shard_chains.get_mut(id) {
@@ -210,10 +210,10 @@ impl ShardChainSnapshot {
             Some((leader.committed_after(subscription.received()?), commits))
         });
         let (committed, commits) = unread.unwrap_or_default();
-        let history = chain.history_with(&committed, cluster.now());
+        let history = chain.history_with(&committed, cluster.date());
         let provisional = match commits.as_slice() {
             [] => Vec::new(),
-            commits => chain.records_after(&history, commits, cluster.now()),
+            commits => chain.records_after(&history, commits, cluster.date()),
         };
         ShardChainSnapshot {
             history,

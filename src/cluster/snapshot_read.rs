@@ -72,7 +72,7 @@ impl SnapshotRead {
                 let chain = cluster.consumers.shard_chains.get_mut(read.shard_chain)?;
                 let (history, table) = chain.snapshot(&mut cluster.runtime);
                 let read = ShardRead::clone(read);
-                Some(SnapshotRead::Records(Box::new((history, table, read, cluster.now()))))
+                Some(SnapshotRead::Records(Box::new((history, table, read, cluster.date()))))
             }
             Work::Write(_) | Work::BatchWrite(_) | Work::TransactWrite(_) | Work::Control(_) | Work::Answer => None,
         }

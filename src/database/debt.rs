@@ -19,6 +19,8 @@ const HOUR: u64 = 3_600;
 /// The delay of a cleanup, and that of one which erases all deleted data. They leave time for retries within a day and within 30.
 const CLEANUP_DELAY: u64 = 20 * HOUR;
 const ERASURE_DELAY: u64 = 27 * 24 * HOUR;
+/// The longest retention period, and a day.
+const DELAY_MAX: u64 = 36 * 24 * HOUR;
 /// Until then, a cleanup rewrites a large tree only if this share of it is obsolete.
 const OBSOLETE_SHARE: i64 = 32;
 
@@ -85,6 +87,11 @@ impl Debt {
     /// Adds the debt of a batch, and records any change in it and in later catalogs.
     pub fn record(&mut self, tally: Tally, now: Time, journal: &mut Journal, out: &mut RecordWriter) {
         for deadlines in std::iter::once(&mut self.current).chain(&mut self.newer) {
+            // Only a clock that was far ahead can have set these.
+            if deadlines.since > seconds(now) + HOUR || deadlines.due > seconds(now) + DELAY_MAX {
+                deadlines.since = deadlines.since.min(seconds(now));
+                deadlines.due = deadlines.due.min(seconds(now) + CLEANUP_DELAY);
+            }
             if tally.obsolete > 0 {
                 deadlines.since = earlier(deadlines.since, seconds(now));
             }
@@ -93,6 +100,7 @@ impl Debt {
             }
             deadlines.has_dropped |= tally.has_dropped;
         }
+        self.retry_at = self.retry_at.min(self.current.due.max(seconds(now)) + HOUR);
         if std::mem::replace(&mut self.recorded, self.current) != self.current {
             let mut content = Encoder::default();
             for number in [self.current.due, self.current.since, self.current.has_dropped.into()] {
@@ -138,9 +146,9 @@ impl Debt {
     /// Takes the end of its last one. `is_erased`: no earlier deletion is left in the runs. `has_garbage`: a reader has kept segments.
     pub fn finish(&mut self, region: &Region, is_erased: bool, has_garbage: bool) {
         let Some(mut left) = self.newer.take() else { return };
-        let soon = seconds(region.now()) + CLEANUP_DELAY;
+        let soon = seconds(region.date()) + CLEANUP_DELAY;
         if !is_erased {
-            left.since = earlier(self.current.since, seconds(region.now()));
+            left.since = earlier(self.current.since, seconds(region.date()));
             left.due = earlier(left.due, (left.since + ERASURE_DELAY).max(soon));
         }
         if let Some(expiry) = has_garbage.then_some(0).or(paging::next_expiry(region.cluster())) {

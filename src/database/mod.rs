@@ -308,7 +308,7 @@ impl Database {
 
     /// When obsolete data is due to be deleted by [`Job::Cleanup`].
     pub fn cleanup_due(&self) -> Option<Time> {
-        self.writer.as_ref()?.cleanup_due()
+        Some(self.writer.as_ref()?.cleanup_due()? + self.region.cluster().calendar().lead)
     }
 
     /// Collects the garbage again after the next [`Database::begin`], because the archive has released some.

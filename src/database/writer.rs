@@ -244,7 +244,7 @@ impl Writer {
                 return Ok(Some(self.maintenance.request_compaction(Goal::Compact, &mut self.out)));
             }
             Job::Cleanup => {
-                let goal = (self.maintenance.debt).plan(contents.region.now(), self.ownership == Ownership::Shared);
+                let goal = (self.maintenance.debt).plan(contents.region.date(), self.ownership == Ownership::Shared);
                 return Ok(Some(self.maintenance.request_compaction(goal, &mut self.out)));
             }
             Job::Probe => {
@@ -437,7 +437,9 @@ impl Writer {
         if is_required && !has_changed {
             journal.end_batch(region, &mut records);
         }
-        self.maintenance.debt.record(tally, region.now(), journal, &mut records);
+        self.maintenance
+            .debt
+            .record(tally, region.date(), journal, &mut records);
         self.mark_taken(contents);
         if !has_changed && !is_required {
             return Ok(None);
@@ -479,7 +481,12 @@ impl Writer {
             expires: !contents.region.catalog().streams().is_empty(),
             ..Tally::default()
         };
-        (self.maintenance.debt).record(tally, contents.region.now(), contents.journal, &mut RecordWriter::new());
+        (self.maintenance.debt).record(
+            tally,
+            contents.region.date(),
+            contents.journal,
+            &mut RecordWriter::new(),
+        );
         contents.journal.mark_persisted(contents.region);
         self.mark_taken(contents);
         // The gap in the journal keeps recovery from taking an earlier root for this one.

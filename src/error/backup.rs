@@ -168,6 +168,13 @@ pub enum NoBackup {
         /// The table's name.
         table: String,
     },
+    /// A time that the clock has shown more than once.
+    Ambiguous {
+        /// The reading before the step.
+        from: String,
+        /// The reading after it.
+        to: String,
+    },
     /// A time that the archive does not cover.
     NotArchived {
         /// The archive's explanation.
@@ -197,6 +204,10 @@ impl fmt::Display for NoBackup {
             NoBackup::RecoveryOff { table } => {
                 write!(f, "Point in time recovery is not enabled for table '{table}'")
             }
+            NoBackup::Ambiguous { from, to } => write!(
+                f,
+                "The time is ambiguous, because the clock jumped back from {from} to {to}. Choose another time, or read the table with db.at() and the option occurrence"
+            ),
             NoBackup::NotArchived { message } => f.write_str(message),
             NoBackup::Time {
                 asked,

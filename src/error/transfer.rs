@@ -110,6 +110,8 @@ pub enum NoTransfer {
     },
     /// A time in the future, or before the table was created.
     Time,
+    /// A time that the PITR history cannot resolve.
+    History(Box<super::backup::NoBackup>),
     /// A time before the PITR window.
     BeforeWindow,
     /// Changes from before there was a table.
@@ -136,6 +138,7 @@ impl fmt::Display for NoTransfer {
             NoTransfer::ExportElsewhere => f.write_str("Export not found: Invalid export arn"),
             // Built like the sentence about exports.
             NoTransfer::Import { arn } => write!(f, "Import not found: Import not found: {arn}"),
+            NoTransfer::History(cause) => write!(f, "{cause}"),
             NoTransfer::Time => f.write_str("Export Time is invalid"),
             NoTransfer::BeforeWindow => {
                 f.write_str("Point in Time Recovery is not available for specified export time")

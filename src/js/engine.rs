@@ -224,8 +224,9 @@ impl Engine {
     /// that of a failure: failures are responses too. Requests may be signed by the time of those who call.
     pub fn exchange(&mut self, length: usize, now_ms: f64, callers_now_ms: f64) -> u32 {
         let now = Time::from_ms(now_ms);
+        let date = self.database.region.cluster().calendar().date(now);
         let clocks = Now {
-            region_ms: now.whole_ms(),
+            region_ms: date.whole_ms(),
             callers_ms: Time::from_ms(callers_now_ms).whole_ms(),
         };
         let tree = self.request.get(..length).unwrap_or_default();
@@ -241,7 +242,7 @@ impl Engine {
                 if let Some(log) = log
                     && let Some((operation, error)) = self.edge.rejection(tree, clocks)
                 {
-                    log.borrow_mut().reject(now, operation, &error);
+                    log.borrow_mut().reject(date, operation, &error);
                 }
                 // It shows no data.
                 self.database.response.may_be_stale = true;
@@ -295,6 +296,17 @@ impl Engine {
             ahead_seconds: ahead as i64,
             ..CallersClock::default()
         });
+    }
+
+    /// See [`crate::cluster::Cluster::set_lead`].
+    #[wasm_bindgen(js_name = setLead)]
+    pub fn set_lead(&mut self, now_ms: f64, lead_ms: f64) {
+        (self.database.region.cluster_mut()).set_lead(Time::from_ms(now_ms), Span::of_host(lead_ms));
+    }
+
+    /// The date at [`Engine::now`].
+    pub fn date(&self) -> f64 {
+        self.database.region.date().as_ms()
     }
 
     /// Lets everything up to `now` happen. Returns how many requests have completed.
@@ -547,9 +559,17 @@ impl Engine {
     /// A database to read, as this one was at the end of a second since the epoch; `undefined` if no table remembers it.
     ///
     /// # Errors
-    /// As [`Engine::fork`].
-    pub fn at(&mut self, second: f64) -> Result<Option<Engine>, JsValue> {
-        let region = self.readable()?.at(second as u64);
+    /// As [`Engine::fork`]. For an ambiguous second, an array: the two seconds of the clock's step, and the occurrences around it.
+    pub fn at(&mut self, second: f64, occurrence: Option<usize>) -> Result<Option<Engine>, JsValue> {
+        let region = self.readable()?.at_occurrence(second as u64, occurrence);
+        let region = region.map_err(
+            |crate::runs::Ambiguity {
+                 step,
+                 occurrences: (before, after),
+             }| {
+                to_js(&[step.from as f64, step.to as f64, before as f64, after as f64]).unwrap_or_default()
+            },
+        )?;
         Ok(region.map(|region| self.copy(region)))
     }
 }

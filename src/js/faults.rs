@@ -50,7 +50,7 @@ impl Engine {
             "denied" => KeyTrouble::Denied,
             _ => return Err(type_error(&format!("Unknown KMS key failure '{trouble}'"))),
         };
-        let since = self.database.region.now();
+        let since = self.database.region.date();
         Ok(self.database.region.faults.lose_key(LostKey { key, trouble, since }).0)
     }
 

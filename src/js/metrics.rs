@@ -138,7 +138,7 @@ impl Engine {
         };
         let span = (Time::from_ms(asked.from), Time::from_ms(asked.to));
         let metrics = self.database.region.cluster().metrics();
-        let periods = metrics.get(&query, span, u64::from(asked.minutes), self.database.region.now());
+        let periods = metrics.get(&query, span, u64::from(asked.minutes), self.database.region.date());
         let periods = periods.iter();
         Ok(periods
             .flat_map(|(at, sample)| numbers(metric.unit(), asked.percentile, *at, sample))
@@ -157,7 +157,7 @@ impl Engine {
         } else {
             (Access::Read, Metric::ReadThrottleEvents)
         };
-        let now = self.database.region.now();
+        let now = self.database.region.date();
         let get = |metric| {
             let query = Query {
                 metric,
@@ -233,7 +233,7 @@ impl Engine {
             .region
             .cluster()
             .metrics()
-            .all(span, self.database.region.now());
+            .all(span, self.database.region.date());
         let described = all.iter().map(|(series, minutes)| {
             let unit = series.key.metric.unit();
             let minutes = minutes.iter();
@@ -251,7 +251,7 @@ impl Engine {
         let totals = self.database.region.cluster().metrics().totals();
         let described = totals.iter().map(|(series, stat)| {
             let unit = series.key.metric.unit();
-            Described::of(series, numbers(unit, 0, self.database.region.now(), &(*stat).into()))
+            Described::of(series, numbers(unit, 0, self.database.region.date(), &(*stat).into()))
         });
         to_js(&described.collect::<Vec<_>>())
     }
@@ -270,7 +270,7 @@ impl Engine {
     /// The units that were read and written in each share of the hashes: for each minute when it began, the reads, the writes.
     pub fn heat(&self, table: &str, index: Option<String>, minutes: u32) -> Vec<f64> {
         let metrics = self.database.region.cluster().metrics();
-        let minutes = metrics.heat(table, index.as_deref(), u64::from(minutes), self.database.region.now());
+        let minutes = metrics.heat(table, index.as_deref(), u64::from(minutes), self.database.region.date());
         let mut numbers = Vec::new();
         for (at, heat) in &minutes {
             numbers.push(at.as_ms());

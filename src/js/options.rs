@@ -65,6 +65,9 @@ struct ClockOptions {
     goes_on: Option<bool>,
     callers_now_ms: Option<f64>,
     callers_until_seconds: f64,
+    lead_ms: f64,
+    skew_ms: Option<f64>,
+    shifts_ttl_from_ms: f64,
     is_paced: bool,
 }
 
@@ -189,6 +192,9 @@ impl EngineOptions {
                 goes_on: self.clock.goes_on.unwrap_or(true),
                 callers_now: self.clock.callers_now_ms.map(Time::from_ms),
                 callers_until_seconds: self.clock.callers_until_seconds as u64,
+                lead: Span::of_host(self.clock.lead_ms),
+                skew_max: self.clock.skew_ms.map(Span::of_host),
+                shifts_ttl_from: Time::from_ms(self.clock.shifts_ttl_from_ms),
             },
         })
     }

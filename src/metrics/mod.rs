@@ -32,7 +32,7 @@ pub use sample::{Sample, Stat};
 use crate::features::Feature;
 use crate::ordered::OrderedMap;
 use crate::table::{Catalog, Table, TableOrIndex, WarmThroughput};
-use crate::time::Time;
+use crate::time::{Calendar, Time};
 use lag::Lags;
 use place::Counted;
 use std::collections::VecDeque;
@@ -59,6 +59,8 @@ pub struct Metrics {
     minute: u64,
     /// When it is over.
     ends: Time,
+    /// Minutes and queries are dates, whereas counting takes the time.
+    calendar: Calendar,
     places: OrderedMap<TableOrIndex, Box<Place>>,
     /// Where among them the last one was that counted something: nearly always the next one, too.
     recent: usize,
@@ -93,6 +95,7 @@ impl Clone for Metrics {
     fn clone(&self) -> Self {
         Metrics {
             traffic: self.traffic.clone(),
+            calendar: self.calendar,
             catalogs: self.catalogs.back().cloned().into_iter().collect(),
             ..Metrics::default()
         }
@@ -106,7 +109,7 @@ impl Metrics {
             return;
         }
         self.places.iter_mut().for_each(|(_, place)| place.leave_partition());
-        let minute = minute_of(now);
+        let minute = minute_of(self.calendar.date(now));
         match self.catalogs.back_mut() {
             Some((known, latest)) if *known == minute => *latest = Rc::clone(catalog),
             _ => self.catalogs.push_back((minute, Rc::clone(catalog))),
@@ -144,6 +147,17 @@ impl Metrics {
             self.places.insert(place, counts);
         }
         self.recent = self.places.place(&place).unwrap_or_default();
+    }
+
+    /// Follows a correction of the clock. Minutes that are now in the future count towards the current one.
+    pub fn set_calendar(&mut self, calendar: Calendar, now: Time) {
+        self.calendar = calendar;
+        self.turn(now);
+        let past = self.past.iter_mut().map(|minute| &mut minute.number);
+        let minutes = past.chain(self.catalogs.iter_mut().map(|(minute, _)| minute));
+        for minute in minutes.chain(self.traffic.minutes_mut()) {
+            *minute = self.minute.min(*minute);
+        }
     }
 
     /// When leaders have applied what.
@@ -189,10 +203,11 @@ impl Metrics {
         }
         self.places.clear();
         self.user_errors = Stat::default();
-        self.minute = minute_of(now);
-        self.ends = Time::from_micros((self.minute + 1).saturating_mul(MINUTE_MICROS));
+        self.minute = minute_of(self.calendar.date(now));
+        self.ends = Time::from_micros((self.minute + 1).saturating_mul(MINUTE_MICROS)) + self.calendar.lead;
         let first = first_kept(self.minute);
-        self.lags.forget(Time::from_micros(first.saturating_mul(MINUTE_MICROS)));
+        self.lags
+            .forget(Time::from_micros(first.saturating_mul(MINUTE_MICROS)) + self.calendar.lead);
         while (self.past.front()).is_some_and(|oldest| oldest.number < first || self.past_bytes > BYTES_MAX) {
             if let Some(oldest) = self.past.pop_front() {
                 self.past_bytes -= oldest.bytes();

@@ -44,6 +44,11 @@ impl Traffic {
         }
     }
 
+    /// The minutes of the traffic that is not due yet.
+    pub fn minutes_mut(&mut self) -> impl Iterator<Item = &mut u64> {
+        self.0.iter_mut().flat_map(|(_, known)| known).map(|(minute, _)| minute)
+    }
+
     /// Whether any traffic is half an hour old.
     pub fn is_due(&self, minute: u64) -> bool {
         let mut firsts = self.0.values().filter_map(VecDeque::front);

@@ -6,10 +6,15 @@
 use super::journal::StoredTable;
 use crate::cluster::backup::PitrHistory;
 use crate::features::Feature;
+use crate::fields::Encoder;
 use crate::rows::TableSnapshot;
+use crate::runs::Eras;
 use crate::store::records::RecordWriter;
 use crate::table::Recovery;
 use crate::time::Time;
+
+/// The tag of the optional record that starts an era of a history: `table:varint from:varint to:varint`.
+pub(super) const CLOCK_STEP: u64 = 62;
 
 /// How much of a table's history is stored.
 #[derive(Clone, Debug, Default)]
@@ -50,21 +55,35 @@ impl StoredTable {
             return;
         };
         let aligned = |state: TableSnapshot| state.partitioned(rows.boundaries());
-        let earliest = recovery.earliest(now.whole_ms());
+        let earliest = history.retained_from(&recovery, now);
         if self.recovery.is_none() {
             self.write_rows(aligned(history.at(earliest)), out);
         }
         if self.recovery.replace(recovery) != Some(recovery) {
             out.recovery(id, Some(&recovery));
         }
-        for (second, state) in history.snapshots_from(self.history.second.max(earliest)) {
+        let mut era = Eras::era(self.history.second);
+        let mut write_steps = |tick: u64, out: &mut RecordWriter| {
+            while let Some(step) = history.eras().step_after(era).filter(|_| era < Eras::era(tick)) {
+                let mut content = Encoder::default();
+                for number in [id.0.into(), step.from, step.to] {
+                    content.uint(number);
+                }
+                out.optional(CLOCK_STEP, &content.0);
+                era += 1;
+            }
+        };
+        for (tick, state) in history.snapshots_from(self.history.second.max(earliest)) {
+            write_steps(tick, out);
             if self.write_rows(aligned(state), out) {
-                out.second(id, second);
+                out.second(id, Eras::second(tick));
             }
         }
+        write_steps(history.current_second(), out);
+        let second = Eras::second(history.current_second());
         // Without a record, replay dates the remaining changes by the batch's time.
-        if self.write_rows(rows, out) && history.current_second() < now.whole_ms() / 1000 {
-            out.second(id, history.current_second());
+        if self.write_rows(rows, out) && second < now.whole_ms() / 1000 {
+            out.second(id, second);
         }
         self.history.epoch = history.epoch();
         self.history.second = history.current_second();

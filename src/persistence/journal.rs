@@ -53,6 +53,8 @@ pub struct Journal {
     catalog: Option<u64>,
     /// The position of the last batch.
     cursor: ChangeCursor,
+    /// The backward steps of the clock up to the last batch. Each changes every PITR history.
+    clock_steps: u32,
     /// The tables that the last batch has compared.
     pub compared: ChangedTables,
     /// Their streams.
@@ -209,7 +211,7 @@ impl Journal {
     /// Writes what every batch ends with. The caller does that for one that it stores although nothing has changed.
     pub fn end_batch(&mut self, region: &Region, out: &mut RecordWriter) {
         self.dedup.write_changes(&|ticket| region.is_queued(ticket), out);
-        out.time(region.now());
+        out.time(region.date());
         for stored in self.compared_streams.iter().filter_map(|id| self.streams.get(id)) {
             (stored.provisional.iter()).for_each(|record| out.coming(stored.stream.id, record));
         }
@@ -217,6 +219,10 @@ impl Journal {
 
     /// The committed state of the tables that may have changed since the last call.
     fn take_changed(&mut self, region: &Region) -> Committed {
+        let steps = region.cluster().backups().steps;
+        if std::mem::replace(&mut self.clock_steps, steps) != steps {
+            self.cursor = ChangeCursor::default();
+        }
         self.compared = self.cursor.advance(region.cluster());
         let committed = region.cluster().committed_part(region.executor.seed(), &self.compared);
         self.compared_streams = committed.streams.iter().map(|(stream, _)| stream.id).collect();
@@ -385,7 +391,7 @@ impl Journal {
         }
         stored.table = table;
         let recovery = cluster.latest_catalog().recovery(id).copied();
-        stored.write_history(rows, recovery.zip(cluster.backups().history(id)), cluster.now(), out);
+        stored.write_history(rows, recovery.zip(cluster.backups().history(id)), cluster.date(), out);
         Ok(())
     }
 

@@ -2,7 +2,7 @@
 //!
 //! A checkpoint of formats 3 to 9 has pages instead. They are all loaded, as an overlay without runs, which the next checkpoint migrates.
 
-use super::history::StoredHistory;
+use super::history::{CLOCK_STEP, StoredHistory};
 use super::journal::{Journal, StoredStream, StoredTable, without_records};
 use super::{Batch, Inventory, Preload, trees};
 use crate::cluster::backup::{self, PitrHistory, jobs};
@@ -13,7 +13,7 @@ use crate::global::{RecoveredVersions, StoredVersions};
 use crate::ordered::OrderedMap;
 use crate::region::{Region, RegionOptions, Restore};
 use crate::rows::{Base, Row, TableSnapshot};
-use crate::runs::{Cache, Location, Log, Pager, SegmentPool, Sizes};
+use crate::runs::{Cache, ClockStep, Location, Log, Pager, SegmentPool, Sizes};
 use crate::shard;
 use crate::store::page::{PageEntry, PageOf, PagePlace};
 use crate::store::records::{self, Record, RunsOf, Was};
@@ -231,6 +231,19 @@ impl Replay {
         true
     }
 
+    fn step_back(&mut self, mut input: Decoder<'_>) -> Result<(), Corrupt> {
+        // An earlier release copies the last such record to its catalogs.
+        if !Feature::Backups.is_built() || !self.has_resumed {
+            return Ok(());
+        }
+        let (id, step) = (TableId(input.u32()?), ClockStep::read(&mut input)?);
+        let (recovery, history) = self.table(id)?.recovery.as_mut().ok_or(Corrupt::Undecodable)?;
+        history.mark_expired(recovery, Time::from_whole_ms(step.from * 1000));
+        history.step_back(step);
+        self.time = Time::from_whole_ms(step.to * 1000);
+        Ok(())
+    }
+
     /// The quiescent region, and the journal that describes its storage.
     ///
     /// # Errors
@@ -240,7 +253,10 @@ impl Replay {
         let mut journal = std::mem::take(&mut self.journal);
         let stored_time = self.time;
         let now = self.restore.now(stored_time);
-        journal.set_back = self.set_back(now).then_some(now);
+        let has_stepped_back = self.restore.has_stepped_back(self.batch_time);
+        if !has_stepped_back {
+            journal.set_back = self.set_back(now).then_some(now);
+        }
         journal.subscriptions.mark_persisted();
         for segment in self.pool.segments.values() {
             segment
@@ -286,9 +302,12 @@ impl Replay {
         for (table, recovery, history) in histories {
             backup::load_history(cluster, table, recovery, history);
         }
+        if has_stepped_back {
+            backup::step_back(cluster, self.batch_time);
+        }
         for (_, transfer) in std::mem::take(&mut self.transfers) {
             // The host that ran an unfinished job is gone.
-            jobs::publish(cluster, transfer.settled(cluster.now().whole_ms()));
+            jobs::publish(cluster, transfer.settled(cluster.date().whole_ms()));
             journal.transfers.push(transfer);
         }
         for (id, mut stored) in std::mem::take(&mut self.streams) {
@@ -351,6 +370,7 @@ impl Replay {
             Record::Delete(id, key) => self.load_row(id, key, false)?,
             Record::Runs(..) if self.has_resumed => return Err(Corrupt::Undecodable),
             Record::Runs(of, bytes) => self.load_runs(of, Decoder(&bytes))?,
+            Record::Extension((CLOCK_STEP, _), bytes) => self.step_back(Decoder(&bytes))?,
             Record::Extension(key, bytes) if bytes.is_empty() && key.0 % 2 == 1 => {
                 drop(Rc::make_mut(&mut self.journal.extensions).remove(&key))
             }
@@ -400,7 +420,16 @@ impl Replay {
             Record::Token(token) => self.tokens.push(*token),
             Record::Second(id, second) => self.table(id)?.end_second(second),
             Record::Backup(backup, origin) => self.put_backup(*backup, origin)?,
-            Record::Recovery(id, recovery) => self.table(id)?.set_pitr(recovery),
+            Record::Recovery(id, recovery) => {
+                // A step of the clock has no record while there is no history.
+                if self.has_resumed
+                    && self.restore.has_stepped_back(self.time)
+                    && self.tables.values().all(|table| table.recovery.is_none())
+                {
+                    self.time = Time::default();
+                }
+                self.table(id)?.set_pitr(recovery);
+            }
             // Only a catalogue lists pages, and only a page has before-images.
             Record::Page(_) | Record::Replaced(..) | Record::Missing(_) => return Err(Corrupt::Undecodable),
         }
@@ -431,7 +460,7 @@ impl Replay {
                     .as_mut()
                     .ok_or(Corrupt::Undecodable)?
                     .1
-                    .set_log(log);
+                    .load_log(log);
             }
             RunsOf::Stream(id, lane) => {
                 let log = Log::read(input, &mut self.pool)?;

@@ -9,6 +9,7 @@ use crate::executor::{MemoryEstimate, is_eventual_read};
 use crate::region::{Region, RegionOptions};
 use crate::request::plan::{Get, Source, Walk, Work};
 use crate::rows::{Rebase, TableSnapshot};
+use crate::runs::Eras;
 use crate::table::{Backup, ChangeStream, History, Recovery, Table, TableId, TableStatus, Transfer};
 use crate::time::Time;
 use std::rc::Rc;
@@ -48,7 +49,7 @@ impl StoredState {
     /// The state of the batch that the journal has just written.
     pub fn of(journal: &Journal, region: &Region) -> Self {
         let mut state = StoredState {
-            time: region.now(),
+            time: region.date(),
             second: region.cluster().backups().open_second(),
             is_partial: false,
             tables: Vec::new(),
@@ -166,6 +167,7 @@ impl StoredState {
         });
         let cluster = region.cluster_mut();
         paging::share_pager(cluster, live.cluster());
+        cluster.set_lead(live.now(), live.cluster().calendar().lead);
         cluster.resume(&committed.region, live.now());
         backup::pause_ttl(cluster);
         for state in &self.tables {
@@ -236,7 +238,10 @@ impl TableState {
             .history(self.table.id)
             .filter(|history| history.epoch() == epoch);
         Some(match history {
-            Some(history) => (recovery, history.truncated(second.max(open_second))),
+            Some(history) => (
+                recovery,
+                history.truncated(second.max(Eras::tick(Eras::era(second), open_second))),
+            ),
             None => {
                 let since_ms = time.whole_ms();
                 let history = PitrHistory::new(epoch, since_ms / 1000, self.rows.clone());

@@ -28,7 +28,7 @@ use crate::live::LiveQueries;
 use crate::replica::HEARTBEAT;
 use crate::request::Operation;
 use crate::request::plan::Plan;
-use crate::runs::{Cache, Pager};
+use crate::runs::{Ambiguity, Cache, Pager};
 use crate::shard::{Input, ShardSlot};
 use crate::store::snapshot::RegionImage;
 use crate::sync::SyncHooks;
@@ -169,10 +169,20 @@ impl Region {
 
     /// A read-only copy as of the end of an epoch second, with the tables whose history covers it. `None` if no table's does.
     pub fn at(&self, second: u64) -> Option<Region> {
+        self.at_occurrence(second, None).ok().flatten()
+    }
+
+    /// [`Region::at`] for a second that the clock may have repeated.
+    ///
+    /// # Errors
+    /// See [`crate::runs::Eras::locate`].
+    pub fn at_occurrence(&self, second: u64, occurrence: Option<usize>) -> Result<Option<Region>, Ambiguity> {
         let mut past = self.executor.fork();
         past.reject_writes(Some("this is a point-in-time view".to_owned()));
-        let is_covered = past.cluster.without_latency(|cluster| backup::rewind(cluster, second));
-        is_covered.then(|| Region::around(past))
+        let is_covered = past
+            .cluster
+            .without_latency(|cluster| backup::rewind(cluster, second, occurrence))?;
+        Ok(is_covered.then(|| Region::around(past)))
     }
 
     /// Runs a request of the database's owner, for a host that needs only the response.
@@ -287,6 +297,10 @@ impl Region {
     /// The current virtual time.
     pub fn now(&self) -> Time {
         self.executor.now()
+    }
+    /// See [`Cluster::date`].
+    pub fn date(&self) -> Time {
+        self.cluster().date()
     }
     /// The tables.
     pub fn catalog(&self) -> &Rc<Catalog> {

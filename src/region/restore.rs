@@ -7,7 +7,7 @@ use super::{Region, RegionOptions, Spill};
 use crate::cluster::{Cluster, Network, RestoreError, TableBuilder, paging};
 use crate::store::snapshot::{RegionRecord, Sink};
 use crate::table::{ChangeStream, History, Scaling, StreamRecord, StreamStatus, Table};
-use crate::time::{CallersClock, FormerClock, Time};
+use crate::time::{CallersClock, FormerClock, Span, Time};
 use crate::value::Item;
 use std::rc::Rc;
 
@@ -22,6 +22,12 @@ pub struct ClockStart {
     pub callers_now: Option<Time>,
     /// As [`CallersClock::until_seconds`].
     pub callers_until_seconds: u64,
+    /// How far the region's time is ahead of `start`, which is a date.
+    pub lead: Span,
+    /// Set on the host's clock. If that is further behind the stored time, it was set back, and PITR history keeps its dates.
+    pub skew_max: Option<Span>,
+    /// TTL values keep their distance only from a stored time that is at least this.
+    pub shifts_ttl_from: Time,
 }
 
 impl Default for ClockStart {
@@ -31,6 +37,9 @@ impl Default for ClockStart {
             goes_on: true,
             callers_now: None,
             callers_until_seconds: 0,
+            lead: Span::ZERO,
+            skew_max: None,
+            shifts_ttl_from: Time::default(),
         }
     }
 }
@@ -53,7 +62,7 @@ impl ClockStart {
         CallersClock {
             until_seconds: self.callers_until_seconds,
             ahead_seconds: now.cast_signed() - callers.cast_signed(),
-            former: (now < seconds(stored)).then(|| FormerClock {
+            former: (now < seconds(stored) && stored >= self.shifts_ttl_from).then(|| FormerClock {
                 last_seconds: seconds(stored),
                 ahead_seconds: seconds(stored) - now,
             }),
@@ -122,6 +131,11 @@ impl Restore {
         self.clock.now(stored)
     }
 
+    /// Whether the host's clock was set back since `stored`.
+    pub(crate) fn has_stepped_back(&self, stored: Time) -> bool {
+        self.clock.skew_max.is_some_and(|skew| self.now(stored) + skew < stored)
+    }
+
     fn close_table(&mut self) {
         if let Some(mut table) = self.table.take() {
             if let Some(spill) = &mut self.spill {
@@ -161,7 +175,7 @@ impl Restore {
 
     /// Clamps a past time to now.
     fn past(&self, stored_ms: u64) -> u64 {
-        stored_ms.min(self.region.now().whole_ms())
+        stored_ms.min(self.region.date().whole_ms())
     }
 }
 
@@ -170,7 +184,9 @@ impl Sink for Restore {
         self.region.executor.restore_seed(region.seed);
         let stored = Time::from_whole_ms(region.now_ms);
         self.region.set_callers_clock(self.clock.callers_clock(stored));
-        self.region.executor.cluster.resume(&region, self.clock.now(stored));
+        let now = self.clock.now(stored) + self.clock.lead;
+        self.region.executor.cluster.set_lead(now, self.clock.lead);
+        self.region.executor.cluster.resume(&region, now);
     }
     fn table(&mut self, table: Table) {
         self.whole_table(self.region.executor.cluster.begin_restore(table));
@@ -200,19 +216,13 @@ impl Sink for Restore {
         for end in history.shards.iter_mut().filter_map(|shard| shard.end.as_mut()) {
             end.closed_ms = self.past(end.closed_ms);
         }
-        let now = self.region.now();
-        history.stored.set_back(now.micros());
-        if history.records.back().is_some_and(|record| record.at > now) {
-            for record in Rc::make_mut(&mut history.records) {
-                record.at = record.at.min(now);
-            }
-        }
+        history.set_back(self.region.date());
         if let Some((_, histories)) = &mut self.stream {
             histories.push(history);
         }
     }
     fn change(&mut self, mut record: StreamRecord) {
-        record.at = record.at.min(self.region.now());
+        record.at = record.at.min(self.region.date());
         let histories = self.stream.as_mut().map(|(_, histories)| histories);
         if let Some(history) = histories.and_then(|histories| histories.last_mut()) {
             Rc::make_mut(&mut history.records).push_back(record);

@@ -76,7 +76,8 @@ impl RequestLog {
     pub fn start(&mut self, executor: &mut Executor, now: Time, request: Request<'_>) {
         // Planned as the owner's, so that a request that is denied or throttled has its keys too.
         let plan = executor.plan(Request::new(request.operation, request.tree)).ok();
-        self.current = Some(Entry::new(now, request, plan.as_ref(), executor.catalog()));
+        let date = executor.cluster.calendar().date(now);
+        self.current = Some(Entry::new(date, request, plan.as_ref(), executor.catalog()));
     }
 
     /// Records the immediate response to the request that was started last.

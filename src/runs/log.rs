@@ -5,12 +5,14 @@
 //! ```
 
 use super::run::PLAIN_LENGTHS;
-use super::{Entry, Pager, Run, RunWriter, Scan, Segment, SegmentPool, Unread};
+use super::{Entry, Eras, Pager, Run, RunWriter, Scan, Segment, SegmentPool, Unread};
+use crate::features::Feature;
 use crate::fields::{self, Decoder, Encoder, FieldError};
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
 
 const RUN: u64 = 1;
+const ERAS: u64 = 2;
 const CEILING: u64 = 3;
 const EXPIRED: u64 = 5;
 
@@ -22,6 +24,8 @@ pub struct Log {
     ceilings: Vec<(u64, u64)>,
     /// The number of the last entry that was dropped.
     pub expired: u64,
+    /// Of a PITR history, whose times are ticks. Its keys have only their seconds.
+    pub eras: Eras,
 }
 
 impl PartialEq for Log {
@@ -59,7 +63,8 @@ impl Log {
     /// The time of the entry with this key.
     pub fn time(&self, key: &[u8]) -> u64 {
         let ceilings = self.ceilings.iter().filter(|(last, _)| Log::number(key) <= *last);
-        ceilings.fold(word(key, 8), |time, (_, ceiling)| time.min(*ceiling))
+        let tick = Eras::tick(self.eras.of_batch(Log::number(key)), word(key, 8));
+        ceilings.fold(tick, |time, (_, ceiling)| time.min(*ceiling))
     }
 
     /// Its segments.
@@ -112,6 +117,9 @@ impl Log {
             });
         }
         out.field(EXPIRED, |out| out.uint(self.expired));
+        if Feature::Backups.is_built() && !self.eras.is_empty() {
+            out.field(ERAS, |out| self.eras.write(out));
+        }
     }
 
     /// Reads what [`Log::write`] wrote.
@@ -125,6 +133,7 @@ impl Log {
                 PLAIN_LENGTHS => lengths = Some(content),
                 RUN => log.run = Run::read(content, lengths.take(), pool)?,
                 CEILING => log.ceilings.push((content.uint()?, content.uint()?)),
+                ERAS if Feature::Backups.is_built() => log.eras = Eras::read(content)?,
                 EXPIRED => log.expired = content.uint()?,
                 _ => fields::skip(tag)?,
             }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`Runs`] | the runs of one tree, in tiers, and their merges |
 //! | [`Log`] | an append-only run that expires from its start |
+//! | [`Eras`] | the dates of a log whose clock was set back |
 //! | [`Run`], [`Segment`] | a run is a list of segments. A segment is the unit of writing: a head and blocks |
 //! | [`Scan`] | reads several runs in key order |
 //! | [`Pager`], [`Cache`] | the misses of the running reader; the blocks and rows in memory |
@@ -15,6 +16,7 @@
 mod block;
 mod cache;
 mod entry;
+mod eras;
 mod filter;
 mod head;
 mod location;
@@ -34,6 +36,7 @@ mod writer;
 
 pub use cache::{Cache, CachedRow, Sizes, Usage};
 pub use entry::{Entry, Sums, Value};
+pub use eras::{Ambiguity, ClockStep, Eras};
 pub use head::verify_checksums;
 pub use location::{Location, SegmentName};
 pub use log::{Log, LogAppend};

@@ -57,7 +57,7 @@ fn publish_ending(node: &Node, id: TransferId, ending: Ending) -> Option<()> {
     let current = node.definitions();
     let job = current.catalog.transfer(id).filter(|_| node.is_active())?;
     let mut catalog = Catalog::clone(&current.catalog);
-    catalog.set_transfer(job.at(Progress::Ended(Rc::new(ending))), node.now().whole_ms());
+    catalog.set_transfer(job.at(Progress::Ended(Rc::new(ending))), node.date().whole_ms());
     let (tables, streams) = (catalog.after(None), catalog.streams().iter());
     let next = Definitions::new(
         current.version + 1,

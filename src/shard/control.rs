@@ -130,7 +130,7 @@ pub async fn execute(node: &Rc<Node>, control: Control) -> Reply<Outcome> {
         Some(table) if table.status == TableStatus::Deleting && totals.is_some() => {
             return Ok(Outcome::Table(table, Box::default()));
         }
-        Some(_) | None => apply(&planned, node.now(), control)?,
+        Some(_) | None => apply(&planned, node.date(), control)?,
     };
     if let (Outcome::Table(table, statistics), Some(totals)) = (&mut outcome, totals) {
         *table = in_transition.unwrap_or_else(|| Rc::clone(table));

@@ -312,6 +312,7 @@ impl Shard {
     fn run(&mut self, executor: &mut Executor, live: &mut LiveQueries, now: Time) {
         let node = &self.node;
         node.scheduler.advance_to(now);
+        node.scheduler.calendar.set(executor.cluster.calendar());
         if node.is_split() {
             executor.cluster.catch_up(now);
             executor.collect();

@@ -156,7 +156,7 @@ async fn change(
         &current.catalog,
         current.counters.as_ref().ok_or(Error::InternalServerError)?,
     );
-    cluster.resume(counters, node.now());
+    cluster.resume(counters, node.date());
     for table in catalog.after(None) {
         let restored = cluster.restore(cluster.begin_restore(Table::clone(table)));
         restored.map_err(|_| Error::InternalServerError)?;

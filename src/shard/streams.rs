@@ -109,7 +109,7 @@ pub fn reconcile(node: &Node, parents: &[StreamShard]) {
             .and_then(|parent| parent.end)
             .map_or(RecordNumber::ZERO, |end| end.last);
         let mut history = History::new(PartitionHash(0), last.next_of(lane));
-        history.open(stream.id, parent.map(|parent| parent.id), cluster.now().whole_ms());
+        history.open(stream.id, parent.map(|parent| parent.id), cluster.date().whole_ms());
         cluster.restore_stream(ChangeStream::clone(stream), vec![history]);
     }
 }
@@ -123,10 +123,10 @@ fn directory(node: &Node) -> Rc<Catalog> {
         .clone()
         .filter(|(version, _)| *version == definitions.version);
     let mut catalog = cached.map_or_else(|| Rc::clone(&definitions.catalog), |(_, catalog)| catalog);
-    if catalog.streams().iter().any(|stream| has_expired(stream, node.now())) {
+    if catalog.streams().iter().any(|stream| has_expired(stream, node.date())) {
         Rc::make_mut(&mut catalog)
             .streams_mut()
-            .retain(|stream| !has_expired(stream, node.now()));
+            .retain(|stream| !has_expired(stream, node.date()));
     }
     catalog
 }

@@ -9,7 +9,7 @@ use super::tracker;
 use crate::cluster::{Cluster, Ticket};
 use crate::error::Error;
 use crate::request::plan::Outcome;
-use crate::time::{Span, Time};
+use crate::time::{Calendar, Span, Time};
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -21,6 +21,7 @@ pub type Task<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
 #[derive(Default)]
 pub struct Scheduler {
     now: Cell<Time>,
+    pub calendar: Cell<Calendar>,
     has_progressed: Cell<bool>,
     deadline: Cell<Option<Time>>,
     spawned: RefCell<Vec<Task<'static, ()>>>,
@@ -53,6 +54,10 @@ impl Scheduler {
 impl Node {
     pub fn now(&self) -> Time {
         self.scheduler.now.get()
+    }
+
+    pub fn date(&self) -> Time {
+        self.scheduler.calendar.get().date(self.now())
     }
 
     pub fn spawn(self: &Rc<Self>, task: impl Future<Output = ()> + 'static) {

@@ -165,7 +165,7 @@ pub fn annotate(
             if slot.document != *document {
                 // The answer was made of the revision that planning saw.
                 let overtaken = slot.revision != planned.policy_slot(*of).revision;
-                if overtaken || settling && now_ms < slot.revision + POLICY_SETTLING_MS {
+                if overtaken || settling && now_ms.abs_diff(slot.revision) < POLICY_SETTLING_MS {
                     let table = name.to_owned();
                     return Err(Error::ResourceInUseException(Busy::PolicyPending { table }));
                 }

@@ -187,6 +187,13 @@ impl Catalog {
         }
     }
 
+    /// Moves the start of a PITR window after a step of the clock. The version stays, because a step alone must not cause a commit.
+    pub fn set_recovery_start(&mut self, table: TableId, since_ms: u64) {
+        if let Some(recovery) = self.recoveries.get_mut(&table) {
+            recovery.since_ms = since_ms;
+        }
+    }
+
     /// The jobs that move data, in the order in which they were begun.
     pub fn transfers(&self) -> &[Rc<Transfer>] {
         &self.transfers

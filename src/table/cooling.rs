@@ -38,14 +38,14 @@ pub struct Changes {
 
 /// How many of these moments lie within a span before now.
 fn within(moments: &[u64], span_ms: u64, now_ms: u64) -> usize {
-    let recent = moments.iter().filter(|at| now_ms.saturating_sub(**at) < span_ms);
+    let recent = moments.iter().filter(|at| now_ms.abs_diff(**at) < span_ms);
     recent.count()
 }
 
 /// When something can be changed again, if that is not yet so.
 fn again(changed_ms: Option<u64>, after_ms: u64, now_ms: u64) -> Option<String> {
     let again = changed_ms?.saturating_add(after_ms);
-    (now_ms < again).then(|| shown(again))
+    (now_ms < again && again - now_ms <= after_ms).then(|| shown(again))
 }
 
 fn shown(at_ms: u64) -> String {

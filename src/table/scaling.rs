@@ -196,7 +196,7 @@ impl ScalableTarget {
             )
         };
         let is_cool = match (changed_ms, cooldown) {
-            (Some(changed), Some(seconds)) => now_ms >= changed.saturating_add(seconds.saturating_mul(1_000)),
+            (Some(changed), Some(seconds)) => now_ms.abs_diff(changed) >= seconds.saturating_mul(1_000),
             (None, _) | (_, None) => true,
         };
         is_cool && (wanted > current || throughput.may_be_lowered(now_ms))

@@ -78,7 +78,7 @@ impl TimeToLiveChange {
             Some(_) if self.enabled => return Err(TimeToLiveFault::EnabledAlready),
             None | Some(_) => {}
         }
-        if current.is_some_and(|current| now_ms < current.changed_ms.saturating_add(CHANGE_INTERVAL_MS)) {
+        if current.is_some_and(|current| now_ms.abs_diff(current.changed_ms) < CHANGE_INTERVAL_MS) {
             return Err(TimeToLiveFault::TooSoon);
         }
         Ok(TimeToLive {

@@ -188,7 +188,13 @@ impl BackupRequests {
             _ => (Backup::system_name(table), BackupKind::System, 0),
         };
         // Backups are listed by time, and a clock may stand still.
-        self.last_created_ms = region.now().whole_ms().max(self.last_created_ms + 1);
+        let (date_ms, next_ms) = (region.date().whole_ms(), self.last_created_ms + 1);
+        // Ids ascend, unless the clock was set back.
+        self.last_created_ms = if next_ms > date_ms + 1000 {
+            date_ms
+        } else {
+            date_ms.max(next_ms)
+        };
         let created_ms = self.last_created_ms;
         let backup = Rc::new(Backup {
             id: BackupId { created_ms, mark },
@@ -242,7 +248,7 @@ impl Waiting {
             }),
             Work::Control(Control::Restore(restore)) => {
                 let (table, mut out) = (
-                    archived::restored_table(*restore.clone(), &view, region.now())?,
+                    archived::restored_table(*restore.clone(), &view, region.date())?,
                     RecordWriter::new(),
                 );
                 let source = out

@@ -95,7 +95,7 @@ impl ImportReader {
     pub fn finish(self, region: &mut Region, now: Time, id: TransferId, ending: Ending) {
         region.step(now);
         region.executor.add_unpersisted(MemoryEstimate::Grow(self.bytes()));
-        let at_ms = now.whole_ms();
+        let at_ms = region.cluster().calendar().date(now).whole_ms();
         jobs::finish_import(region.cluster_mut(), id, self.builder, Ending { at_ms, ..ending });
     }
 

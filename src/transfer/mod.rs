@@ -41,7 +41,7 @@ pub fn add_processed_bytes(cluster: &Cluster, id: TransferId, bytes: u64) {
 /// Ends a job that creates no table, at `now`.
 pub fn finish(region: &mut Region, now: Time, id: TransferId, ending: Ending) {
     region.step(now);
-    let at_ms = now.whole_ms();
+    let at_ms = region.cluster().calendar().date(now).whole_ms();
     let ending = Ending { at_ms, ..ending };
     match region.shard.get().filter(|shard| shard.is_split()) {
         Some(shard) => shard.end_export(id, ending),

@@ -88,8 +88,7 @@ fn reopened(door: &Door, start: Time, goes_on: bool) -> Door {
         clock: ClockStart {
             start,
             goes_on,
-            callers_now: None,
-            callers_until_seconds: 0,
+            ..ClockStart::default()
         },
         ..RegionOptions::default()
     };

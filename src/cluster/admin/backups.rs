@@ -8,6 +8,7 @@ use crate::error::backup::NoBackup;
 use crate::features::Feature;
 use crate::replica::State;
 use crate::request::plan::{Outcome, RecoveryChange, RecoveryState, Restore, RestoreSource};
+use crate::runs::Eras;
 use crate::table::{
     Backup, BackupId, BackupKind, Catalog, Counts, RECOVERY_DAYS, Recovery, Second, Table, TableId, TableStatistics,
     TableStatus, settled,
@@ -37,7 +38,7 @@ impl Admin {
     #[inline(never)]
     pub(super) fn back_up(&mut self, request: RequestId, table: &Rc<Table>, name: Rc<str>, out: &mut Output<'_>) {
         Feature::Backups.assert_built();
-        if !self.is_ready(table, out.runtime.now()) {
+        if !self.is_ready(table, out.runtime.date()) {
             return out.fail(request, unavailable(table));
         }
         out.effects.push(Effect::Backup(BackupEffect::Create(Box::new(BackUp {
@@ -51,14 +52,14 @@ impl Admin {
     /// Whether a table can be backed up yet.
     fn is_ready(&self, table: &Table, now: Time) -> bool {
         let made = Time::from_whole_ms(table.created_ms) + CREATING + PREPARING;
-        !self.options.transient_states || now >= made
+        !self.options.transient_states || now >= made || now.whole_ms() < table.created_ms
     }
 
     /// Lists a backup whose rows have been taken, and answers whoever asked for it.
     pub(in crate::cluster) fn enter_backup(&mut self, taken: BackUp, counts: Counts, out: &mut Output<'_>) -> TableId {
         let rows = TableId(take(&mut self.next.table));
         let mut id = BackupId {
-            created_ms: out.runtime.now().whole_ms(),
+            created_ms: out.runtime.date().whole_ms(),
             mark: match taken.kind {
                 BackupKind::User => self.random.bits() as u32,
                 BackupKind::System => 0,
@@ -88,7 +89,7 @@ impl Admin {
     pub(in crate::cluster) fn list_backup(&mut self, backup: Rc<Backup>, out: &mut Output<'_>) {
         self.next.table = self.next.table.max(backup.rows.0 + 1);
         if let Some(expires_ms) = backup.expires_ms() {
-            let left = Time::from_whole_ms(expires_ms).since(out.runtime.now());
+            let left = Time::from_whole_ms(expires_ms).since(out.runtime.date());
             out.set_timer(left, Step::BackupExpired(backup.rows));
         }
         self.catalog.add_backup(backup);
@@ -138,7 +139,7 @@ impl Admin {
         out: &mut Output<'_>,
     ) {
         Feature::Backups.assert_built();
-        let now = out.runtime.now();
+        let now = out.runtime.date();
         let now_ms = now.whole_ms();
         let is_ready = self.is_ready(table, now);
         if change.is_some() && !is_ready {
@@ -183,6 +184,22 @@ impl Admin {
         self.tell_router(out);
     }
 
+    /// See [`Catalog::set_recovery_start`].
+    pub(in crate::cluster) fn set_recovery_start(&mut self, table: TableId, since_ms: u64) {
+        self.catalog.set_recovery_start(table, since_ms);
+    }
+
+    /// Deletes a system backup, unless the clock was set back since its timer was set.
+    pub(super) fn expire_backup(&mut self, rows: TableId, out: &mut Output<'_>) {
+        Feature::Backups.assert_built();
+        let backup = self.catalog.backups().iter().find(|backup| backup.rows == rows);
+        let expires_ms = backup.and_then(|backup| backup.expires_ms()).unwrap_or(0);
+        match Time::from_whole_ms(expires_ms).since(out.runtime.date()) {
+            Span::ZERO => self.forget_backup(rows, out),
+            left => out.set_timer(left, Step::BackupExpired(rows)),
+        }
+    }
+
     /// Takes a table away at once, without a backup.
     pub(in crate::cluster) fn discard(&mut self, table: TableId, out: &mut Output<'_>) {
         self.switch_recovery(table, None, out);
@@ -196,7 +213,7 @@ impl Admin {
             return;
         }
         if let Some(days) = self.options.history_days {
-            let since_ms = out.runtime.now().whole_ms();
+            let since_ms = out.runtime.date().whole_ms();
             self.switch_recovery(table, Some(Recovery { since_ms, days }), out);
         }
     }
@@ -205,8 +222,15 @@ impl Admin {
     #[inline(never)]
     pub(super) fn restore_from(&mut self, request: RequestId, mut restore: Restore, out: &mut Output<'_>) {
         Feature::Backups.assert_built();
-        if let Err(error) = resolve_source(&self.catalog, &mut restore.source, out.runtime.now()) {
+        let is_latest = matches!(restore.source, RestoreSource::Table(_, None));
+        if let Err(error) = resolve_source(&self.catalog, &mut restore.source, out.runtime.date()) {
             return out.fail(request, error);
+        }
+        if let RestoreSource::Table(table, Some(second)) = &restore.source
+            && !is_latest
+            && let Some(cause) = ambiguity(table.id, *second, out)
+        {
+            return out.fail(request, Error::InvalidRestoreTimeException(cause));
         }
         if self.catalog.get(restore.spec.name.as_str()).is_some() {
             let table = restore.spec.name.to_string();
@@ -219,7 +243,7 @@ impl Admin {
     /// The table that a restore makes, before anything of it is there.
     pub(in crate::cluster) fn restored_table(&mut self, restore: Restore, out: &Output<'_>) -> Table {
         let restoring = restore.source.summary();
-        let mut table = self.new_table(restore.spec, out.runtime.now());
+        let mut table = self.new_table(restore.spec, out.runtime.date());
         table.restoring = Some(Rc::new(restoring));
         table
     }
@@ -303,6 +327,22 @@ pub fn resolve_source(catalog: &Catalog, source: &mut RestoreSource, now: Time) 
         }
     }
     Ok(())
+}
+
+/// The error for a second that a table's history does not have exactly once.
+pub(super) fn ambiguity(table: TableId, second: u64, out: &Output<'_>) -> Option<NoBackup> {
+    check_second(&(out.eras)(table)?, second, out.runtime.date()).err()
+}
+
+/// Checks that a second within the PITR window stands for one state.
+pub fn check_second(eras: &Eras, second: u64, now: Time) -> Result<(), NoBackup> {
+    let step = match eras.locate(second, now.whole_ms() / 1000, None) {
+        Ok(Some(_)) => return Ok(()),
+        Ok(None) => eras.step_after(Eras::era(eras.floor)).unwrap_or_default(),
+        Err(ambiguity) => ambiguity.step,
+    };
+    let [from, to] = [step.from, step.to].map(|second| Second(second).to_string());
+    Err(NoBackup::Ambiguous { from, to })
 }
 
 fn unavailable(table: &Table) -> Error {

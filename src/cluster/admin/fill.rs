@@ -8,7 +8,7 @@ use crate::table::{IndexId, PolicySlot, ProvisionedThroughput, Table, TableId, U
 impl Admin {
     /// Creates an empty table from an archived definition, with new ids. Settings that start background work are off.
     pub(in crate::cluster) fn create_unfilled(&mut self, archived: &Table, out: &mut Output<'_>) {
-        let now_ms = out.runtime.now().whole_ms();
+        let now_ms = out.runtime.date().whole_ms();
         let mut table = Table {
             id: TableId(take(&mut self.next.table)),
             uuid: Uuid::from_random(self.random.bytes()),

@@ -29,7 +29,7 @@ mod tables;
 mod transfers;
 
 pub use backups::BackUp;
-pub(super) use backups::resolve_source;
+pub(super) use backups::{check_second, resolve_source};
 pub(super) use output::Output;
 pub use output::{BackupEffect, Effect};
 pub use transfers::Exported;
@@ -255,7 +255,7 @@ impl Admin {
             | TableAsk::Recovery(_)
             | TableAsk::Export(_) => Ok(()),
         };
-        let refused = refused.and_then(|()| Admin::check_source(&table, &ask, out.runtime.now()));
+        let refused = refused.and_then(|()| Admin::check_source(&table, &ask, out.runtime.date()));
         if let Err(error) = refused {
             return out.fail(request, error);
         }
@@ -299,7 +299,7 @@ impl Admin {
             Step::Filled(table, index) => self.activate(table, index, out),
             Step::Kinesis(table) => self.settle_kinesis(table, out),
             Step::StreamExpired(stream) => self.forget_stream(stream, out),
-            Step::BackupExpired(id) => self.forget_backup(id, out),
+            Step::BackupExpired(id) => self.expire_backup(id, out),
             Step::Split(partition) => self.ask_to_split(partition, out),
             Step::Repair(partition) => self.go_on(partition, out),
             Step::Scale(table) => self.scale(table, out),

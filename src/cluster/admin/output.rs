@@ -12,6 +12,7 @@ use crate::cluster::topology::Route;
 use crate::error::Error;
 use crate::replica::{Replica, Reply};
 use crate::request::plan::Restore;
+use crate::runs::Eras;
 use crate::table::{Recovery, Table, TableId, TransferId};
 use crate::time::Span;
 use std::rc::Rc;
@@ -58,6 +59,8 @@ pub enum BackupEffect {
 
 /// Collects the admin actor's messages and effects.
 pub(in crate::cluster) struct Output<'a> {
+    /// The dates of a table's PITR history.
+    pub eras: &'a dyn Fn(TableId) -> Option<Eras>,
     pub(in crate::cluster) runtime: &'a mut Runtime,
     pub(in crate::cluster) effects: &'a mut Vec<Effect>,
 }

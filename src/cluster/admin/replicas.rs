@@ -68,7 +68,7 @@ impl Admin {
         let mut global = next.global.as_deref().cloned().unwrap_or_default();
         let source = ReplicaSource {
             region: None,
-            until_ms: out.runtime.now().whole_ms() + SOURCE_MS,
+            until_ms: out.runtime.date().whole_ms() + SOURCE_MS,
         };
         let mut settings = next.regions.as_deref().cloned().unwrap_or_default();
         // Only a replica that comes or goes has the stream switched on.

@@ -68,7 +68,7 @@ impl Admin {
         }
         let is_scaled = self.table(id).is_some_and(|table| table.scaled().next().is_some());
         if is_scaled && self.followed.insert(id) {
-            let after = Span::from_micros(MINUTE.micros() - runtime.now().micros() % MINUTE.micros());
+            let after = Span::from_micros(MINUTE.micros() - runtime.date().micros() % MINUTE.micros());
             runtime.set_timer(ActorId::Admin, after, ControlMessage::Step(Step::Scale(id)).into());
         }
     }
@@ -87,7 +87,7 @@ impl Admin {
         let Some(table) = self.table(id).filter(|_| !self.is_expiry_paused).cloned() else {
             return;
         };
-        let now = out.runtime.now();
+        let now = out.runtime.date();
         let mut is_at_rest = true;
         let change = self.capacity_change(&table, &mut |target, current| {
             let minutes = last_minutes(&table, target, now, out);

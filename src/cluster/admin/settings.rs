@@ -25,7 +25,7 @@ impl Admin {
         out: &mut Output<'_>,
     ) {
         let (id, mut next) = (table.id, table.clone());
-        match change.applied(next.time_to_live.as_ref(), out.runtime.now().whole_ms()) {
+        match change.applied(next.time_to_live.as_ref(), out.runtime.date().whole_ms()) {
             Ok(changed) => next.time_to_live = Some(changed),
             Err(fault) => return out.fail(request, Error::invalid(fault)),
         }
@@ -92,7 +92,7 @@ impl Admin {
         match change.asked {
             KinesisAsked::Enable(precision) => {
                 let reader = StreamReader::Kinesis(Rc::clone(&change.arn));
-                let label_ms = self.next_label(&next.name, out.runtime.now().whole_ms());
+                let label_ms = self.next_label(&next.name, out.runtime.date().whole_ms());
                 let stream = self.open_stream(&next, StreamView::NewAndOldImages, label_ms, reader, out);
                 next.kinesis.retain(|known| known.arn != change.arn);
                 next.kinesis.push(KinesisDestination {
@@ -149,7 +149,7 @@ impl Admin {
         change: &Annotation,
         out: &mut Output<'_>,
     ) {
-        let now_ms = out.runtime.now().whole_ms();
+        let now_ms = out.runtime.date().whole_ms();
         let next = match annotate(planned, table, change, now_ms, self.options.transient_states) {
             Ok(next) => next,
             Err(error) => return out.fail(request, error),

@@ -45,7 +45,7 @@ impl Admin {
         out: &mut Output<'_>,
     ) {
         let statistics = Box::new(TableStatistics {
-            counted_ms: out.runtime.now().whole_ms(),
+            counted_ms: out.runtime.date().whole_ms(),
             ..statistics
         });
         out.send(

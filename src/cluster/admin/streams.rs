@@ -74,7 +74,7 @@ impl Admin {
     /// Makes the stream that a table is to have from now on.
     #[inline(never)]
     pub(super) fn begin_stream(&mut self, table: &mut Table, out: &mut Output<'_>) {
-        let label_ms = self.next_label(&table.name, out.runtime.now().whole_ms());
+        let label_ms = self.next_label(&table.name, out.runtime.date().whole_ms());
         let Some(stream) = &mut table.stream else { return };
         stream.enabled_ms = label_ms;
         if let Some(view) = stream.view {
@@ -119,7 +119,7 @@ impl Admin {
         let Some(stream) = self.stream_mut(id).map(|stream| stream.clone()) else {
             return;
         };
-        let now = out.runtime.now();
+        let now = out.runtime.date();
         let partitions = match stream.status.is_recording() {
             true => self.layout.get(TableOrIndex::table(stream.table)).cloned(),
             false => None,
@@ -224,7 +224,7 @@ impl Admin {
             let free = lanes.max().unwrap_or(0);
             for (lane, child) in (free..).zip(&end.children) {
                 let mut history = History::new(child.first, last.next_of(lane));
-                history.open(id, Some(parent), out.runtime.now().whole_ms());
+                history.open(id, Some(parent), out.runtime.date().whole_ms());
                 let (shard_chain, shards) = self.start_shard_chain(&recording, history, Some(child.route()), out);
                 self.replace_shards(id, shard_chain, shards);
             }
@@ -263,7 +263,7 @@ impl Admin {
 
     /// Sets the status of a stream that is disabled now, and schedules its removal. Returns it, unless it was disabled before.
     fn mark_disabled(&mut self, id: StreamId, out: &mut Output<'_>) -> Option<ChangeStream> {
-        let now_ms = out.runtime.now().whole_ms();
+        let now_ms = out.runtime.date().whole_ms();
         let transient = self.options.transient_states;
         let stream = self.stream_mut(id).filter(|stream| stream.status.is_recording())?;
         let status = StreamStatus::Disabling(now_ms);
@@ -275,7 +275,7 @@ impl Admin {
 
     fn expire_stream(&self, id: StreamId, disabled_ms: u64, out: &mut Output<'_>) {
         let expiry = Time::from_whole_ms(disabled_ms) + RETENTION;
-        let left = expiry.micros().saturating_sub(out.runtime.now().micros());
+        let left = expiry.micros().saturating_sub(out.runtime.date().micros());
         out.set_timer(Span::from_micros(left), Step::StreamExpired(id));
     }
 

@@ -18,7 +18,7 @@ impl Admin {
         if let Err(error) = self.catalog.check_creatable(&spec.name) {
             return out.fail(request, error);
         }
-        let mut table = self.new_table(spec, out.runtime.now());
+        let mut table = self.new_table(spec, out.runtime.date());
         self.build(&table, &[], out);
         self.begin_stream(&mut table, out);
         out.runtime
@@ -54,7 +54,7 @@ impl Admin {
     #[inline(never)]
     pub(super) fn update(&mut self, request: RequestId, table: &Table, change: &TableChange, out: &mut Output<'_>) {
         if self.options.transient_states {
-            let now_ms = out.runtime.now().whole_ms();
+            let now_ms = out.runtime.date().whole_ms();
             let after = apply_change(table, change, IndexId(self.next.index), now_ms);
             let changes = self.changes.get_or_insert_with(table.id, Changes::default);
             if let Err(error) = changes.update(table, &after, change, now_ms) {
@@ -74,7 +74,7 @@ impl Admin {
     /// Changes a table, as somebody or its own scaling asks for. Returns it as it is shown meanwhile.
     pub(super) fn carry_out(&mut self, table: &Table, change: &TableChange, out: &mut Output<'_>) -> Table {
         let id = table.id;
-        let now_ms = out.runtime.now().whole_ms();
+        let now_ms = out.runtime.date().whole_ms();
         let index = IndexId(take(&mut self.next.index));
         let mut updating = apply_change(table, change, index, now_ms);
         match change.stream {

@@ -50,7 +50,7 @@ impl Admin {
         out: &mut Output<'_>,
     ) {
         Feature::Transfers.assert_built();
-        let now_ms = out.runtime.now().whole_ms();
+        let now_ms = out.runtime.date().whole_ms();
         if let Some(known) = self.known(TransferKind::Export, &asked, now_ms).cloned() {
             return if ContentDigest::of_all(&known.request) == ContentDigest::of_all(&asked.request) {
                 answer(request, known, out);
@@ -61,6 +61,14 @@ impl Admin {
         match exported(table, self.catalog.recovery(table.id), span, now_ms) {
             Err(error) => out.fail(request, error),
             Ok((exported, until_ms)) => {
+                let (Exported::At(from @ to) | Exported::Between(from, to)) = exported;
+                if let Some(cause) = [from, to]
+                    .iter()
+                    .find_map(|second| super::backups::ambiguity(table.id, *second, out))
+                {
+                    let cause = NoTransfer::History(Box::new(cause));
+                    return out.fail(request, Error::InvalidExportTimeException(cause));
+                }
                 let of = (table.name.clone(), table.uuid);
                 let transfer = self.begin(TransferKind::Export, of, asked, until_ms, out);
                 out.effects.push(Effect::Backup(BackupEffect::Export(
@@ -81,7 +89,7 @@ impl Admin {
             let table = name.to_string();
             return out.fail(request, Error::ResourceInUseException(Busy::TableExists { table }));
         }
-        let now_ms = out.runtime.now().whole_ms();
+        let now_ms = out.runtime.date().whole_ms();
         if let Some(known) = self.known(TransferKind::Import, &asked, now_ms).cloned() {
             // Another prefix is no conflict to AWS, another table is.
             return if known.table == name {
@@ -105,7 +113,7 @@ impl Admin {
         out: &mut Output<'_>,
     ) {
         Feature::Transfers.assert_built();
-        let now_ms = out.runtime.now().whole_ms();
+        let now_ms = out.runtime.date().whole_ms();
         if let Some(known) = self.known(TransferKind::BulkPut, &asked, now_ms).cloned() {
             return if ContentDigest::of_all(&known.request) == ContentDigest::of_all(&asked.request) {
                 answer(request, known, out);
@@ -145,7 +153,7 @@ impl Admin {
                         code: CANCELLED.into(),
                         message: CANCELLED_SENTENCE.into(),
                     });
-                    let at_ms = out.runtime.now().whole_ms();
+                    let at_ms = out.runtime.date().whole_ms();
                     let ending = Ending {
                         at_ms,
                         failure,
@@ -181,7 +189,7 @@ impl Admin {
         out: &mut Output<'_>,
     ) -> Rc<Transfer> {
         let mut id = TransferId {
-            created_ms: out.runtime.now().whole_ms(),
+            created_ms: out.runtime.date().whole_ms(),
             mark: self.random.bits() as u32,
         };
         // Those of one millisecond are in the order in which they were begun, too.
@@ -214,26 +222,26 @@ impl Admin {
 
     /// A new table that is to be filled, before anything of it is there.
     pub(in crate::cluster) fn filled_table(&mut self, spec: TableSpec, out: &Output<'_>) -> Table {
-        self.new_table(spec, out.runtime.now())
+        self.new_table(spec, out.runtime.date())
     }
 
     /// The table that an import makes, before anything of it is there.
     pub(in crate::cluster) fn imported_table(&mut self, spec: TableSpec, uuid: Uuid, out: &Output<'_>) -> Table {
         Table {
             uuid,
-            ..self.new_table(spec, out.runtime.now())
+            ..self.new_table(spec, out.runtime.date())
         }
     }
 
     /// Takes in a job, or what has become of it.
     pub(in crate::cluster) fn note_transfer(&mut self, transfer: Rc<Transfer>, out: &mut Output<'_>) {
-        self.catalog.set_transfer(transfer, out.runtime.now().whole_ms());
+        self.catalog.set_transfer(transfer, out.runtime.date().whole_ms());
         self.tell_router(out);
     }
 
     /// Lets every job fail that the host has not ended: it is gone.
     pub(in crate::cluster) fn settle_transfers(&mut self, out: &mut Output<'_>) {
-        let now_ms = out.runtime.now().whole_ms();
+        let now_ms = out.runtime.date().whole_ms();
         let under_way = |transfer: &&Rc<Transfer>| !matches!(transfer.progress, Progress::Ended(_));
         let lost: Vec<_> = self.catalog.transfers().iter().filter(under_way).cloned().collect();
         for transfer in lost {
@@ -269,7 +277,8 @@ fn exported(
 ) -> Result<(Exported, u64), Error> {
     let refused = |cause| Err(Error::InvalidExportTimeException(cause));
     if let ExportSpan::Incremental { from_ms, to_ms } = span {
-        if from_ms < table.created_ms {
+        // The table may have been created while the clock was ahead.
+        if from_ms < table.created_ms && recovery.is_none_or(|recovery| from_ms < recovery.since_ms) {
             let from = Second(from_ms / 1000).to_string();
             return refused(NoTransfer::FromBeforeTable { from });
         }

@@ -13,14 +13,15 @@ pub use net_changes::{NetChange, NetChanges};
 pub use pitr::{PitrHistory, UndoBatch};
 pub use store::{BackupStore, ExportRows};
 
-use super::admin::{BackupEffect, resolve_source};
+use super::admin::{BackupEffect, check_second, resolve_source};
 use super::{Cluster, TableBuilder};
 use crate::error::Error;
 use crate::features::Feature;
 use crate::request::plan::{RestoreSource, Source};
 use crate::rows::TableSnapshot;
-use crate::runs::Log;
+use crate::runs::{Ambiguity, Log};
 use crate::table::{Backup, Recovery, Table, TableId};
+use crate::time::Time;
 use std::rc::Rc;
 
 impl BackupEffect {
@@ -81,12 +82,33 @@ pub(super) fn close_second(cluster: &mut Cluster) {
     with_store(cluster, BackupStore::advance);
 }
 
+/// Continues the PITR histories after the date was set back from `before`.
+pub fn step_back(cluster: &mut Cluster, before: Time) {
+    let now_ms = cluster.date().whole_ms();
+    if !Feature::Backups.is_built() || before.whole_ms() / 1000 <= now_ms / 1000 {
+        return;
+    }
+    with_store(cluster, |store, cluster| store.step_back(cluster, before));
+    for (table, recovery) in cluster.latest_catalog().recoveries().clone() {
+        // The window must not extend over expired history, nor start in the future.
+        let retained_ms = recovery.since_ms.max(recovery.earliest(before.whole_ms()) * 1000);
+        cluster.admin.set_recovery_start(table, retained_ms.min(now_ms));
+    }
+}
+
 /// The rows of a restore that another region executes.
 ///
 /// # Errors
 /// The service's error if the source cannot be restored.
 pub fn source_rows(cluster: &mut Cluster, source: &mut RestoreSource) -> Result<TableSnapshot, Error> {
-    resolve_source(cluster.latest_catalog(), source, cluster.now())?;
+    let is_latest = matches!(source, RestoreSource::Table(_, None));
+    resolve_source(cluster.latest_catalog(), source, cluster.date())?;
+    close_second(cluster);
+    if let RestoreSource::Table(table, Some(second)) = source
+        && let Some(history) = cluster.backups.history(table.id).filter(|_| !is_latest)
+    {
+        check_second(history.eras(), *second, cluster.date()).map_err(Error::InvalidRestoreTimeException)?;
+    }
     Ok(with_store(cluster, |store, cluster| store.restore_source(cluster, source)).unwrap_or_default())
 }
 
@@ -106,6 +128,9 @@ pub fn begin_checkpoint(cluster: &mut Cluster) {
         for (id, history) in store.histories.iter_mut() {
             if let Some(table) = cluster.admin.table(*id) {
                 history.record(0, cluster.snapshot(table, Source::Table));
+            }
+            if let Some(recovery) = cluster.latest_catalog().recovery(*id) {
+                history.mark_expired(recovery, cluster.date());
             }
         }
         for (_, rows) in store.backups.iter_mut() {
@@ -142,8 +167,14 @@ pub fn load_history(cluster: &mut Cluster, table: TableId, recovery: Recovery, h
 }
 
 /// Resets every table to the end of `second`, and drops those whose history does not reach it. Returns false if no table is left.
-pub fn rewind(cluster: &mut Cluster, second: u64) -> bool {
-    let now_ms = cluster.now().whole_ms();
+///
+/// # Errors
+/// [`Ambiguity`], if the second is ambiguous for any table.
+pub fn rewind(cluster: &mut Cluster, second: u64, occurrence: Option<usize>) -> Result<bool, Ambiguity> {
+    if cluster.backups.is_due(cluster.date()) {
+        close_second(cluster);
+    }
+    let now_ms = cluster.date().whole_ms();
     let tables: Vec<Rc<Table>> = cluster.latest_catalog().after(None).cloned().collect();
     let mut has_tables = false;
     pause_ttl(cluster);
@@ -151,8 +182,11 @@ pub fn rewind(cluster: &mut Cluster, second: u64) -> bool {
         let recovery = cluster.latest_catalog().recovery(table.id);
         let is_retained = recovery.is_some_and(|recovery| recovery.earliest(now_ms) <= second);
         let history = cluster.backups.history(table.id).filter(|_| is_retained);
-        let rows = history.map(|history| match history.is_closed(second) {
-            true => history.at(second),
+        let tick = history.map_or(Ok(None), |history| {
+            history.eras().locate(second, now_ms / 1000, occurrence)
+        })?;
+        let rows = history.zip(tick).map(|(history, tick)| match history.is_closed(tick) {
+            true => history.at(tick),
             false => cluster.snapshot(&table, Source::Table),
         });
         cluster.with_admin(|admin, out| admin.discard(table.id, out));
@@ -168,7 +202,7 @@ pub fn rewind(cluster: &mut Cluster, second: u64) -> bool {
     {
         cluster.step(next);
     }
-    has_tables
+    Ok(has_tables)
 }
 
 /// Stops TTL deletions, for a cluster that shows a fixed state.

@@ -2,7 +2,7 @@
 
 use super::PitrHistory;
 use crate::rows::{READ_AHEAD_BYTES, Row, TableSnapshot};
-use crate::runs::{Log, Scan, Unread};
+use crate::runs::{Eras, Log, Scan, Unread};
 use crate::sort;
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::ops::Range;
@@ -40,7 +40,7 @@ struct Change {
 }
 
 impl NetChanges {
-    /// The changes of these seconds.
+    /// The changes of these ticks.
     pub fn new(history: PitrHistory, seconds: Range<u64>) -> Self {
         NetChanges {
             after: history.at(seconds.end.saturating_sub(1)),
@@ -74,7 +74,7 @@ impl NetChanges {
             changes.push(Change {
                 key,
                 order,
-                second,
+                second: Eras::second(second),
                 before,
             });
         };

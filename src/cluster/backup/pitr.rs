@@ -4,13 +4,15 @@
 //! reversed: its value is the row before, and it replaces the row after.
 
 use crate::rows::{Build, ChangedRow, Rebase, Row, TableSnapshot};
-use crate::runs::Log;
+use crate::runs::{ClockStep, Eras, Log};
+use crate::table::Recovery;
+use crate::time::Time;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// The PITR history of a table. Current rows are shared with the table, so it costs only the rows that were replaced or deleted.
 ///
-/// Seconds count from the Unix epoch.
+/// Changes are recorded by epoch second. The history is ordered and read by tick, which differs once the clock was set back: see [`Eras`].
 #[derive(Clone, Debug)]
 pub struct PitrHistory {
     epoch: u64,
@@ -63,11 +65,13 @@ impl PitrHistory {
     /// Starts with `rows`, in the middle of `second`. Later changes in that second are dated to the next one, so that `rows` can be
     /// restored.
     pub fn new(epoch: u64, second: u64, rows: TableSnapshot) -> Self {
+        let mut stored = Log::default();
+        stored.eras = Eras::new(second, second);
         PitrHistory {
             epoch,
             rows,
             current: second + 1,
-            stored: Log::default(),
+            stored,
             undo_log: VecDeque::new(),
             next_number: 1,
         }
@@ -75,15 +79,15 @@ impl PitrHistory {
 
     /// Closes the open second and opens `second`, at whose start the table has `rows`.
     pub fn advance(&mut self, second: u64, rows: TableSnapshot) {
-        if second > self.current {
-            self.record(self.current, rows);
-            self.current = second;
+        if self.tick(second) > self.current {
+            self.record(0, rows);
+            self.skip_to(second);
         }
     }
 
     /// [`PitrHistory::advance`] for a table without unrecorded changes.
     pub(super) fn skip_to(&mut self, second: u64) {
-        self.current = self.current.max(second);
+        self.current = self.current.max(self.tick(second));
     }
 
     /// Whether all changes up to `rows` are recorded.
@@ -93,7 +97,7 @@ impl PitrHistory {
 
     /// Records the changes that lead to `rows`, dated to `second` or to the open second if that is later.
     pub fn record(&mut self, second: u64, rows: TableSnapshot) {
-        self.current = self.current.max(second);
+        self.current = self.current.max(self.tick(second));
         let changes = rows.changes_since(&self.rows);
         let changes = changes
             .iter()
@@ -112,6 +116,7 @@ impl PitrHistory {
                 changes,
             });
             self.next_number += 1;
+            self.stored.eras.note_change(Eras::second(second));
         }
     }
 
@@ -134,16 +139,55 @@ impl PitrHistory {
             self.push(batch.first().map_or(0, |(second, ..)| *second), images.collect());
         }
         self.rows = rows;
-        self.current = self.current.max(second);
+        self.current = self.current.max(self.tick(second));
     }
 
-    /// Dates all later changes to `second`, and reopens it: the clock was set back.
+    /// Dates all later changes to `second`, and reopens it: they were made on another clock.
     pub fn set_back(&mut self, second: u64) {
+        self.stored.eras.clamp(second);
+        let second = self.tick(second);
         self.current = self.current.min(second);
         self.stored.set_back(second);
         for batch in &mut self.undo_log {
             batch.second = batch.second.min(second);
         }
+    }
+
+    /// Starts an era. All changes so far must be recorded.
+    pub fn step_back(&mut self, step: ClockStep) {
+        self.stored.eras.begin(self.next_number, step);
+        self.current = self.tick(step.to);
+    }
+
+    /// Its dates.
+    pub fn eras(&self) -> &Eras {
+        &self.stored.eras
+    }
+
+    /// The tick of a second in the current era.
+    pub fn tick(&self, second: u64) -> u64 {
+        Eras::tick(self.eras().current(), second)
+    }
+
+    /// The earliest tick that is retained at `now`.
+    pub fn retained_from(&self, recovery: &Recovery, now: Time) -> u64 {
+        let now_ms = now.whole_ms();
+        self.eras().retained_from(recovery.earliest(now_ms), now_ms / 1000)
+    }
+
+    /// Marks the expired ticks, so that they do not return if the clock is set back.
+    pub fn mark_expired(&mut self, recovery: &Recovery, now: Time) {
+        self.stored.eras.floor = self.retained_from(recovery, now);
+    }
+
+    /// Takes the log of a checkpoint that is being loaded.
+    pub fn load_log(&mut self, log: Log) {
+        let first = self.eras().floor;
+        self.stored.eras = match log.eras.is_empty() {
+            true => Eras::new(first, log.last().map_or(first, |(_, last)| last)),
+            false => log.eras.clone(),
+        };
+        self.set_log(log);
     }
 
     /// Distinguishes this history from one that the table had before PITR was disabled. Zero for one that was read from storage.
@@ -162,10 +206,13 @@ impl PitrHistory {
     }
 
     /// Replaces the stored log, and drops the batches that it has or that it has expired.
-    pub fn set_log(&mut self, log: Log) {
+    pub fn set_log(&mut self, mut log: Log) {
+        let floor = log.eras.floor.max(self.eras().floor);
+        log.eras = std::mem::take(&mut self.stored.eras);
+        log.eras.floor = floor;
         let last = log.last().map_or(0, |(number, _)| number).max(log.expired);
         self.undo_log.retain(|batch| batch.number > last);
-        self.next_number = self.next_number.max(last.saturating_add(1));
+        self.next_number = self.next_number.max(last.saturating_add(1)).max(log.eras.first_batch());
         self.stored = log;
     }
 

@@ -7,6 +7,7 @@ use crate::features::Feature;
 use crate::ordered::OrderedMap;
 use crate::request::plan::{RestoreSource, Source};
 use crate::rows::{Rebase, TableSnapshot};
+use crate::runs::{ClockStep, Eras};
 use crate::table::{Table, TableId, TransferId};
 use crate::time::Time;
 use std::ops::Range;
@@ -33,6 +34,8 @@ pub struct BackupStore {
     last_enabled: u64,
     /// The position at which the open second began.
     cursor: ChangeCursor,
+    /// Counts the backward steps of the clock.
+    pub steps: u32,
 }
 
 /// The content of an export.
@@ -94,16 +97,16 @@ impl BackupStore {
                 self.histories.insert(id, history);
             }
         }
-        let now = cluster.now().whole_ms() / 1000;
+        let now = cluster.date().whole_ms() / 1000;
         self.second = (!self.histories.is_empty()).then(|| self.second.unwrap_or(now));
     }
 
     /// Closes the open second if it has ended, and applies the retention period.
     pub(super) fn advance(&mut self, cluster: &Cluster) {
-        if !self.is_due(cluster.now()) {
+        if !self.is_due(cluster.date()) {
             return;
         }
-        let now_ms = cluster.now().whole_ms();
+        let now_ms = cluster.date().whole_ms();
         let (mut changed, open) = (self.cursor.advance(cluster), self.open_second());
         // A new history dates the rest of its first second to the next one, and records it when that ends.
         if open <= self.last_enabled + 1 || open / IDLE_EXPIRY_SECONDS < now_ms / 1000 / IDLE_EXPIRY_SECONDS {
@@ -127,7 +130,8 @@ impl BackupStore {
             });
             if let Some(recovery) = cluster.latest_catalog().recovery(*id) {
                 let (first, earliest) = (recovery.since_ms / 1000, recovery.earliest(now_ms));
-                history.expire_before(earliest);
+                history.mark_expired(recovery, cluster.date());
+                history.expire_before(history.eras().floor);
                 if earliest > first {
                     self.first_seconds.remove(id);
                 } else if let Some(rows) = rows.filter(|_| self.second == Some(first)) {
@@ -138,12 +142,32 @@ impl BackupStore {
         self.second = Some(now_ms / 1000);
     }
 
+    /// Starts an era in each history: the date was `before`, and is earlier now.
+    pub(super) fn step_back(&mut self, cluster: &Cluster, before: Time) {
+        let to = cluster.date().whole_ms() / 1000;
+        for (id, history) in self.histories.iter_mut() {
+            if let Some((table, recovery)) = cluster.admin.table(*id).zip(cluster.latest_catalog().recovery(*id)) {
+                history.record(0, cluster.snapshot(table, Source::Table));
+                history.mark_expired(recovery, before);
+                let from = Eras::second(history.current_second()).max(before.whole_ms() / 1000);
+                history.step_back(ClockStep { from, to });
+            }
+        }
+        self.first_seconds.clear();
+        self.second = self.second.and(Some(to));
+        self.last_enabled = self.last_enabled.min(to);
+        self.steps = self.steps.wrapping_add(1);
+    }
+
     /// The rows from which a table is restored.
     pub(super) fn restore_source(&mut self, cluster: &Cluster, source: &RestoreSource) -> Option<TableSnapshot> {
         self.advance(cluster);
         match source {
             RestoreSource::Backup(backup) => self.backups.get(&backup.rows).cloned(),
-            RestoreSource::Table(table, second) => Some(self.history(table.id)?.at(second.unwrap_or_default())),
+            RestoreSource::Table(table, second) => {
+                let history = self.history(table.id)?;
+                Some(history.at(tick_of(history, second.unwrap_or_default(), cluster)))
+            }
             RestoreSource::Copy(..) => None,
         }
     }
@@ -154,16 +178,17 @@ impl BackupStore {
         let Some(history) = self.history(table.id) else {
             return;
         };
-        let now = cluster.now().whole_ms() / 1000;
+        let now = cluster.date().whole_ms() / 1000;
         let recovery = cluster.latest_catalog().recovery(table.id);
+        let tick = |second| tick_of(history, second, cluster);
         let present = || cluster.snapshot(&table, Source::Table);
         let at = |second| match second < now {
-            true => history.at(second),
+            true => history.at(tick(second)),
             false => present(),
         };
         let rows = match period {
             // The history dates the writes of its first second to the next one.
-            Exported::At(second) if recovery.is_some_and(|recovery| recovery.since_ms / 1000 == second) => {
+            Exported::At(second) if recovery.is_some_and(|recovery| recovery.since_ms / 1000 == tick(second)) => {
                 let pinned = self.first_seconds.get(&table.id).cloned();
                 ExportRows::Full(pinned.unwrap_or_else(|| at(second + 1)))
             }
@@ -171,10 +196,16 @@ impl BackupStore {
             Exported::Between(from, to) if to > now => {
                 let mut history = history.clone();
                 history.record(now, present());
-                ExportRows::Incremental(history, from..to)
+                ExportRows::Incremental(history, tick(from)..tick(to))
             }
-            Exported::Between(from, to) => ExportRows::Incremental(history.clone(), from..to),
+            Exported::Between(from, to) => ExportRows::Incremental(history.clone(), tick(from)..tick(to)),
         };
         self.exports.insert(id, (table, rows));
     }
+}
+
+/// The tick of a second that the admin actor has accepted.
+fn tick_of(history: &PitrHistory, second: u64, cluster: &Cluster) -> u64 {
+    let tick = history.eras().locate_last(second, cluster.date().whole_ms() / 1000);
+    tick.unwrap_or(history.eras().floor)
 }

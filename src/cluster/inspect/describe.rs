@@ -83,7 +83,7 @@ impl Inspector<'_> {
             }
         }
         Description {
-            now: self.runtime.now().as_ms(),
+            now: self.runtime.date().as_ms(),
             partitions,
         }
     }

@@ -127,7 +127,7 @@ impl Watcher {
         let (partitions, network) = (cluster.describe().partitions, Some(cluster.describe_network()));
         let log = cluster.event_log(self.events_seen);
         let update = WatchUpdate {
-            now: cluster.runtime.now().as_ms(),
+            now: cluster.runtime.date().as_ms(),
             partitions: (full || partitions != self.partitions).then(|| partitions.clone()),
             network: network.clone().filter(|_| full || network != self.network),
             events: log.events,

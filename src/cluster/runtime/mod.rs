@@ -18,7 +18,7 @@ use crate::limits;
 use crate::metrics::Metrics;
 use crate::replica::{HEARTBEAT, Timing};
 use crate::store::token::Tokens;
-use crate::time::{CallersClock, Span, Time};
+use crate::time::{Calendar, CallersClock, Span, Time};
 use budget::{CallKind, WorkBudget};
 use link_faults::LinkFaults;
 use network::{Links, Network};
@@ -33,6 +33,7 @@ use traffic::TrafficLog;
 #[derive(Clone, Debug)]
 pub struct Runtime {
     now: Time,
+    pub calendar: Calendar,
     callers_clock: CallersClock,
     /// Number of messages sent; breaks ties between equal arrival times.
     sent: u64,
@@ -129,6 +130,7 @@ impl Runtime {
     pub fn new(seed: u64, network: Network, is_paced: bool) -> Self {
         Runtime {
             now: Time::default(),
+            calendar: Calendar::default(),
             callers_clock: CallersClock::default(),
             sent: 0,
             due: VecDeque::new(),
@@ -170,6 +172,10 @@ impl Runtime {
 
     pub fn now(&self) -> Time {
         self.now
+    }
+    #[inline]
+    pub fn date(&self) -> Time {
+        self.calendar.date(self.now)
     }
     /// The callers' clock, relative to the region's.
     pub fn callers_clock(&self) -> CallersClock {
@@ -282,7 +288,7 @@ impl Runtime {
     }
     /// Appends an event to the trace.
     pub fn record(&mut self, actor: ActorId, kind: EventKind) {
-        let at = self.now;
+        let at = self.date();
         self.trace.record(TraceEvent { at, actor, kind });
     }
 
@@ -306,7 +312,8 @@ impl Runtime {
         };
         let Envelope { from, to, ref message } = envelope;
         if let Some(traffic) = &mut self.traffic {
-            traffic.log(from, to, message, self.now, arrival);
+            let date = |time| self.calendar.date(time);
+            traffic.log(from, to, message, date(self.now), arrival.map(date));
         }
         match arrival {
             None => {

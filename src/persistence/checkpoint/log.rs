@@ -2,7 +2,7 @@
 
 use crate::cluster::backup::UndoBatch;
 use crate::features::Feature;
-use crate::runs::{Entry, Log, LogAppend, Pager, Segment, Slice, Unread, Value};
+use crate::runs::{Entry, Eras, Log, LogAppend, Pager, Segment, Slice, Unread, Value};
 use crate::store::stream_log;
 use crate::table::StreamRecord;
 use std::collections::VecDeque;
@@ -133,7 +133,9 @@ impl LogJob {
                 Ok(_) => self.unchecked -= 1,
                 Err(Unread::Miss) => return Err(Unread::Miss),
                 Err(Unread::Failed) => {
-                    self.lost_until = Some(self.log().time(segment.last.as_bytes()));
+                    let time = self.log().time(segment.last.as_bytes());
+                    self.lost_until = Some(time);
+                    self.append.log.eras.floor = self.log().eras.floor.max(time);
                     self.append.log.drop_segments(std::mem::take(&mut self.unchecked));
                 }
             }
@@ -166,7 +168,7 @@ impl Entries {
                     return Some(false);
                 };
                 *at += 1;
-                let key = Log::key(batch.number, batch.second, change.row.key());
+                let key = Log::key(batch.number, Eras::second(batch.second), change.row.key());
                 add(Entry {
                     key: &key,
                     ..change.entry()

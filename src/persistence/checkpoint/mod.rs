@@ -183,7 +183,7 @@ impl Journal {
         if let Some(region) = &self.region {
             records.region(region)?;
         }
-        records.time(now);
+        records.time(region.date());
         records.unknown_fields();
         for transfer in &self.transfers {
             records.transfer(transfer)?;
@@ -222,7 +222,7 @@ impl Journal {
             let chains = chains.into_iter().map(|chain| {
                 let History { stored, records, .. } = &chain.history;
                 let count = records.partition_point(|record| record.number < chain.recorded);
-                let mut job = LogJob::of_stream(stored, records, count, retained_from(now).micros(), &pager);
+                let mut job = LogJob::of_stream(stored, records, count, retained_from(region.date()).micros(), &pager);
                 if options.mode == Mode::Salvage {
                     job.salvage();
                 }

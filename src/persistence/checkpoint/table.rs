@@ -7,7 +7,7 @@ use crate::cluster::{Cluster, backup, paging};
 use crate::persistence::journal::{StoredTable, write_shares};
 use crate::persistence::trees;
 use crate::rows::{Derivation, Derived, Rebase};
-use crate::runs::{Segment, Slice, Unread};
+use crate::runs::{Eras, Segment, Slice, Unread};
 use crate::store::Corrupt;
 use crate::store::records::{RecordWriter, RunsOf};
 use crate::table::{Backup, Recovery, Table};
@@ -51,7 +51,7 @@ impl TableJob {
         }
         let mut history = (stored.recovery.zip(cluster.backups().history(table.id))).map(|(recovery, history)| {
             let (log, batches) = history.parts();
-            let retained_from = recovery.earliest(cluster.now().whole_ms()) + 1;
+            let retained_from = history.retained_from(&recovery, cluster.date()) + 1;
             (
                 recovery,
                 history.epoch(),
@@ -86,8 +86,12 @@ impl TableJob {
             return Ok(None);
         };
         let worked = job.work(slice)?;
-        if let Some(second) = job.lost_until.take() {
-            recovery.since_ms = recovery.since_ms.max(second.saturating_mul(1000));
+        if let Some(tick) = job.lost_until.take() {
+            let second = Eras::second(tick);
+            // The date of an earlier era may be in the future.
+            if Eras::era(tick) == job.log().eras.current() {
+                recovery.since_ms = recovery.since_ms.max(second.saturating_mul(1000));
+            }
             losses.push(Loss::History(self.table.name.to_string(), second));
         }
         Ok(worked)

@@ -59,7 +59,7 @@ async fn read(node: &Node, history: &History, number: RecordNumber) -> Option<St
     };
     node.until(|| stream_log::scan(history, number, 1, &mut visit) != Err(Unread::Miss))
         .await;
-    found.filter(|record| record.number == number && record.at >= retained_from(node.now()))
+    found.filter(|record| record.number == number && record.at >= retained_from(node.date()))
 }
 
 /// Samples the stored records of the keys that the shard owns. Returns their hashes, each with the bytes that it stands for.

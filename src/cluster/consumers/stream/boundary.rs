@@ -41,13 +41,13 @@ impl ShardChain {
         let before = self.history.records.len();
         if let Some((source, received)) = source.zip(self.subscription().and_then(Subscription::received)) {
             for entry in source.committed_after(received) {
-                let at = self.times.take(&entry, out.now());
+                let at = self.times.take(&entry, out.date());
                 self.history.record(&self.recording, &entry, at);
             }
         }
         let recorded = self.history.records.len() - before;
-        self.history.close(out.now());
-        self.history.trim(out.now());
+        self.history.close(out.date());
+        self.history.trim(out.date());
         if let Some(subscription) = self.subscription.take() {
             subscription.send(ActorId::ShardChain(self.id), ToLeader::Unsubscribe, out);
         }

@@ -109,6 +109,10 @@ impl ShardChain {
     pub fn set_log(&mut self, log: Log) {
         self.history.set_log(log);
     }
+    /// See [`History::set_back`].
+    pub(in crate::cluster) fn set_back(&mut self, date: Time) {
+        self.history.set_back(date);
+    }
     /// Its position in the log.
     pub fn subscription(&self) -> Option<&Subscription> {
         self.subscription.as_ref()
@@ -142,16 +146,16 @@ impl ShardChain {
 
     /// Closes the open shard and opens its child. Returns the closed one.
     pub(in crate::cluster) fn roll_over(&mut self, out: &mut Runtime) -> Option<Shard> {
-        self.history.is_open().then(|| self.history.close(out.now()))?;
+        self.history.is_open().then(|| self.history.close(out.date()))?;
         let closed = *self.history.shards.last()?;
-        self.history.open(self.stream(), Some(closed.id), out.now().whole_ms());
+        self.history.open(self.stream(), Some(closed.id), out.date().whole_ms());
         self.report_shards(out);
         Some(closed)
     }
 
     /// Returns the number of new records.
     pub(super) fn handle(&mut self, from: ActorId, message: Message, out: &mut Runtime) -> usize {
-        let (own, now) = (ActorId::ShardChain(self.id), out.now());
+        let (own, now) = (ActorId::ShardChain(self.id), out.date());
         match (message, &mut self.subscription) {
             (Message::Reply(Reply::Feed(Feed::Entries(entries))), Some(subscription)) => {
                 let history = &mut self.history;
@@ -195,7 +199,7 @@ impl ShardChain {
 
     /// A snapshot of its shards and records, and the name of the table.
     pub(in crate::cluster) fn snapshot(&mut self, out: &mut Runtime) -> (History, TableName) {
-        if self.history.trim(out.now()) {
+        if self.history.trim(out.date()) {
             self.report_shards(out);
         }
         (self.history.clone(), self.recording.table.clone())

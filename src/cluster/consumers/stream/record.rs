@@ -55,6 +55,19 @@ impl History {
         }
     }
 
+    /// Dates no record later than `date` or than its successor. Retention and searches need ascending times.
+    pub fn set_back(&mut self, mut date: Time) {
+        let times = self.records.iter().map(|record| record.at);
+        if !times.chain([date]).is_sorted() {
+            for record in Rc::make_mut(&mut self.records).iter_mut().rev() {
+                date = date.min(record.at);
+                record.at = date;
+            }
+        }
+        let first = self.records.front().map_or(date, |record| record.at);
+        self.stored.set_back(first.micros());
+    }
+
     /// True if the last shard is open.
     pub fn is_open(&self) -> bool {
         self.shards.last().is_some_and(|last| last.end.is_none())

@@ -162,7 +162,7 @@ impl Sweeper {
             }
             Message::Control(ControlMessage::Tick) => {
                 let rows_max = self.rows_max(out);
-                let cutoff = Time::from_micros(out.now().micros().saturating_sub(lag(out).micros()));
+                let cutoff = Time::from_micros(out.date().micros().saturating_sub(lag(out).micros()));
                 let Ok(due) = self.queue.due(cutoff, rows_max) else {
                     return out.stall(own, own, message);
                 };
@@ -299,7 +299,7 @@ impl Sweeper {
     /// Returns its deadline.
     pub(super) fn expedite(&mut self, out: &mut Runtime) -> Option<Time> {
         let (own, now) = (ActorId::Sweeper(self.id), out.now());
-        let has_expired = self.has_expired(now);
+        let has_expired = self.has_expired(out.date());
         self.deadline = has_expired.then_some(now);
         if has_expired {
             out.set_timer(own, Span::ZERO, ControlMessage::Tick.into());
@@ -352,10 +352,10 @@ impl Sweeper {
     }
 
     fn arm_timer_after(&mut self, time: Time, out: &mut Runtime) {
-        let Some(first) = self.queue.earliest(out.now()) else {
+        let Some(first) = self.queue.earliest(out.date()) else {
             return;
         };
-        let expired = (Time::from_whole_ms(first.0.saturating_mul(1000)) + lag(out)).max(time);
+        let expired = (Time::from_whole_ms(first.0.saturating_mul(1000)) + lag(out) + out.calendar.lead).max(time);
         let step = SWEEP_STEP.micros();
         let deadline = Time::from_micros((expired.micros() / step + 1).saturating_mul(step));
         if self.deadline.is_none_or(|set| deadline < set) {

@@ -1,0 +1,273 @@
+//! The dates of a PITR history whose clock may have been set back. Each backward step starts an *era*, within which dates ascend.
+//! A *tick* is an era's index and an epoch second in one number, so ticks ascend throughout. In the first era, it is the second.
+//!
+//! docs/internals/time.md explains how a date selects an era.
+
+use crate::fields::{Decoder, Encoder, FieldError};
+
+const SECOND_BITS: u32 = 48;
+const PAUSES_MAX: usize = 16;
+/// A closed database sees no clock, so an era may have lasted beyond its last change: for this share of the step, up to a day.
+const GRACE_SHARE: u64 = 10;
+const GRACE_SECONDS_MAX: u64 = 86_400;
+
+/// The eras of one history, oldest first. A stream has none.
+#[derive(Clone, Debug, Default)]
+pub struct Eras {
+    list: Vec<Era>,
+    /// The earliest tick that can be restored.
+    pub floor: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Era {
+    /// The number of its first batch.
+    number: u64,
+    step: ClockStep,
+    /// The seconds of its first and last change; 0 without any.
+    first: u64,
+    last: u64,
+    /// The seconds of consecutive changes that are far apart. A forward step shows as one of these.
+    pauses: Vec<(u64, u64)>,
+}
+
+/// A backward step of the clock, in epoch seconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ClockStep {
+    /// The last reading before it.
+    pub from: u64,
+    /// The first reading after it.
+    pub to: u64,
+}
+
+/// A date that stands for several states.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ambiguity {
+    /// The step that has repeated it.
+    pub step: ClockStep,
+    /// Which occurrences of the date precede and follow that step, counted from 1.
+    pub occurrences: (usize, usize),
+}
+
+impl Era {
+    /// No change is later than the result and at or before `second`. It is 0 if there is none up to then.
+    fn change_before(&self, second: u64) -> u64 {
+        let pause = self.pauses.iter().find(|(from, to)| (*from..*to).contains(&second));
+        match second < self.first {
+            true => 0,
+            false => pause.map_or(second.min(self.last), |(from, _)| *from),
+        }
+    }
+
+    /// When the clock is corrected, its forward step is longer than all later pauses. So such pauses are dropped last.
+    fn drop_pause(&mut self) {
+        let mut longest = 0;
+        let ranks = self.pauses.iter().enumerate().rev().map(|(at, (from, to))| {
+            let length = to.saturating_sub(*from);
+            let rank = (length > longest, length, at);
+            longest = longest.max(length);
+            rank
+        });
+        if let Some((.., at)) = ranks.min() {
+            self.pauses.remove(at);
+        }
+    }
+}
+
+impl Eras {
+    /// The tick of a second in an era.
+    pub fn tick(era: usize, second: u64) -> u64 {
+        (era as u64) << SECOND_BITS | second
+    }
+
+    /// The era of a tick.
+    pub fn era(tick: u64) -> usize {
+        (tick >> SECOND_BITS) as usize
+    }
+
+    /// The epoch second of a tick.
+    pub fn second(tick: u64) -> u64 {
+        tick & ((1 << SECOND_BITS) - 1)
+    }
+
+    /// One era, which may have changes in every second from `first` to `last`.
+    pub fn new(first: u64, last: u64) -> Self {
+        let era = Era {
+            first,
+            last,
+            ..Era::default()
+        };
+        Eras {
+            list: vec![era],
+            floor: first,
+        }
+    }
+
+    /// True for a stream, and for the history of an earlier release.
+    pub fn is_empty(&self) -> bool {
+        self.list.is_empty()
+    }
+
+    /// The current era.
+    pub fn current(&self) -> usize {
+        self.list.len().saturating_sub(1)
+    }
+
+    /// The number of the current era's first batch.
+    pub fn first_batch(&self) -> u64 {
+        self.list.last().map_or(0, |era| era.number)
+    }
+
+    /// The era of a batch.
+    pub fn of_batch(&self, number: u64) -> usize {
+        self.list.iter().rposition(|era| era.number <= number).unwrap_or(0)
+    }
+
+    /// The step that has ended an era.
+    pub fn step_after(&self, era: usize) -> Option<ClockStep> {
+        self.list.get(era + 1).map(|next| next.step)
+    }
+
+    /// Starts an era with the batch `number`.
+    pub fn begin(&mut self, number: u64, step: ClockStep) {
+        self.list.push(Era {
+            number,
+            step,
+            ..Era::default()
+        });
+    }
+
+    /// Records a change in the current era.
+    pub fn note_change(&mut self, second: u64) {
+        let Some(era) = self.list.last_mut() else { return };
+        if era.first == 0 {
+            era.first = second;
+        } else if second.saturating_sub(era.last) > 1 {
+            era.pauses.push((era.last, second));
+        }
+        era.last = second;
+        if era.pauses.len() > PAUSES_MAX {
+            era.drop_pause();
+        }
+    }
+
+    /// Dates the later changes of the current era to `second`.
+    pub fn clamp(&mut self, second: u64) {
+        self.floor = self.floor.min(Eras::tick(self.current(), second));
+        if let Some(era) = self.list.last_mut() {
+            (era.first, era.last) = (era.first.min(second), era.last.min(second));
+            era.pauses.retain(|(_, to)| *to <= second);
+        }
+    }
+
+    /// The earliest tick that a restore between two seconds can need. Changes with a future date expire with the step that follows them.
+    pub fn retained_from(&self, earliest: u64, now: u64) -> u64 {
+        let has_expired = |(era, next): &(&Era, &Era)| next.step.to < earliest && era.change_before(now) < earliest;
+        let first = Eras::era(self.floor);
+        let ended = self.list.iter().zip(self.list.iter().skip(1)).skip(first);
+        Eras::tick(first + ended.take_while(has_expired).count(), earliest).max(self.floor)
+    }
+
+    /// The tick for which a date stands, or that of its given occurrence; `None` if it is not retained.
+    /// The current second, `now`, is the present.
+    ///
+    /// # Errors
+    /// [`Ambiguity`], unless there is an occurrence.
+    pub fn locate(&self, second: u64, now: u64, occurrence: Option<usize>) -> Result<Option<u64>, Ambiguity> {
+        if self.current() == 0 || second >= now && occurrence.is_none() {
+            return Ok(Some(Eras::tick(self.current(), second)));
+        }
+        let (mut shown, mut likely) = (Vec::new(), Vec::new());
+        // An era without a change since an earlier one began has skipped the date.
+        let mut since = 0;
+        for (at, era) in self.list.iter().enumerate() {
+            if second < era.step.to || Eras::tick(at, second) < self.floor || self.has_ended(at, second) {
+                continue;
+            }
+            shown.push(at);
+            let change = era.change_before(second);
+            // So has one without a change since a later one began. A new history dates changes up to a second late.
+            let is_superseded = self.list.iter().skip(at + 1).any(|later| {
+                (change.saturating_sub(1)..=second).contains(&later.step.to)
+                    && (later.change_before(second) > 0 || era.last > now)
+            });
+            if !is_superseded && change >= since.max(1) {
+                since = since.max(era.first);
+                likely.push((at, shown.len()));
+            }
+        }
+        let era = match (occurrence, likely.as_slice()) {
+            (Some(count), _) => shown.iter().take(count).next_back(),
+            (None, []) => shown.last(),
+            (None, [(era, _)]) => Some(era),
+            (None, [(era, before), .., (_, after)]) => {
+                let mut steps = self.list.iter().skip(era + 1).map(|later| later.step);
+                return Err(Ambiguity {
+                    step: steps.find(|step| step.to <= second).unwrap_or_default(),
+                    occurrences: (*before, *after),
+                });
+            }
+        };
+        Ok(era.map(|era| Eras::tick(*era, second)))
+    }
+
+    /// As [`Eras::locate`], with the last occurrence of an ambiguous date.
+    pub fn locate_last(&self, second: u64, now: u64) -> Option<u64> {
+        let last = |Ambiguity { occurrences, .. }| self.locate(second, now, Some(occurrences.1));
+        self.locate(second, now, None).or_else(last).ok().flatten()
+    }
+
+    /// Whether the clock was set back before an era reached `second`.
+    fn has_ended(&self, era: usize, second: u64) -> bool {
+        self.step_after(era).is_some_and(|ClockStep { from, to }| {
+            let grace = (from.saturating_sub(to) / GRACE_SHARE).min(GRACE_SECONDS_MAX);
+            let mut later = self.list.iter().skip(era + 1);
+            second > from.saturating_add(grace) || later.any(|later| later.change_before(second) > from)
+        })
+    }
+
+    pub(super) fn write(&self, out: &mut Encoder) {
+        out.uint(self.floor);
+        for era in &self.list {
+            let count = era.pauses.len() as u64;
+            for number in [era.number, era.step.from, era.step.to, era.first, era.last, count] {
+                out.uint(number);
+            }
+            for (from, to) in &era.pauses {
+                out.uint(*from);
+                out.uint(to.saturating_sub(*from));
+            }
+        }
+    }
+
+    pub(super) fn read(mut input: Decoder<'_>) -> Result<Eras, FieldError> {
+        let (floor, mut list) = (input.uint()?, Vec::new());
+        while !input.0.is_empty() {
+            let mut era = Era {
+                number: input.uint()?,
+                step: ClockStep::read(&mut input)?,
+                first: input.uint()?,
+                last: input.uint()?,
+                pauses: Vec::new(),
+            };
+            for _ in 0..input.uint()? {
+                let from = input.uint()?;
+                era.pauses.push((from, from.saturating_add(input.uint()?)));
+            }
+            list.push(era);
+        }
+        crate::fields::require(Eras::era(floor) < list.len())?;
+        Ok(Eras { list, floor })
+    }
+}
+
+impl ClockStep {
+    /// Reads its two seconds.
+    ///
+    /// # Errors
+    /// [`FieldError`]
+    pub fn read(input: &mut Decoder<'_>) -> Result<Self, FieldError> {
+        let (from, to) = (Eras::second(input.uint()?), Eras::second(input.uint()?));
+        Ok(ClockStep { from, to })
+    }
+}
