@@ -108,7 +108,7 @@ function bundleLinks(name) {
  */
 function sharedWithIndex(publicNames) {
   const isOwn = (id) =>
-    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|base64-json|host-buffers)\.js$/.test(
+    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live|jobs|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|base64-json|host-buffers)\.js$/.test(
       id,
     );
   const reexports = [];
