@@ -7,7 +7,7 @@
 )]
 
 use snowglobe::replica::{Canary, put_in};
-use snowglobe::sim::database::{Coverage, Finding, Scenario, Steps, run, run_call_order, run_regions};
+use snowglobe::sim::database::{Coverage, Finding, Scenario, Steps, run, run_call_order, run_quota, run_regions};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -147,6 +147,25 @@ fn results_are_those_of_call_order() {
 }
 
 #[test]
+fn a_quota_stops_only_growth() {
+    let hard_states = [
+        "batch that exceeds the quota",
+        "checkpoint that exceeds the quota",
+        "cleanup in a full storage",
+        "crash during a cleanup",
+        "crash while the reserve is released",
+        "delete in a full storage",
+        "deleted data erased by a cleanup",
+        "put rejected by a full storage",
+        "quota raised",
+        "reserve that exceeds the quota",
+        "space freed by deletes",
+        "write that waits for the reserve",
+    ];
+    check_seeds(run_quota, 40, &hard_states);
+}
+
+#[test]
 fn several_regions_converge() {
     let hard_states = [
         "GSI created or deleted",
@@ -217,7 +236,7 @@ fn every_mutation_of_the_commit_path_fails_a_seed() {
 #[test]
 fn a_seed_repeats_its_run() {
     for seed in 0..4 {
-        for simulator in [run, run_regions] {
+        for simulator in [run, run_quota, run_regions] {
             assert_eq!(simulator(&scenario(seed)), simulator(&scenario(seed)));
         }
     }

@@ -13,6 +13,7 @@ pub(super) mod item;
 mod model;
 pub(super) mod node;
 mod outage;
+mod quota;
 mod regions;
 mod register;
 pub(super) mod report;
@@ -23,6 +24,7 @@ mod subscriptions;
 mod timeline;
 
 pub use call_order::run_call_order;
+pub use quota::run_quota;
 pub use regions::run_regions;
 pub use report::{Coverage, Finding, Scenario, Steps};
 pub use run::run;

@@ -7,7 +7,8 @@ use super::storage::Storage;
 use super::timeline::Tick;
 use crate::cluster::paging;
 use crate::database::{
-    Action, Database, Event, Failure, Id, Job, Layout, Outcome, Output, Ownership, RootId, StorageOptions, Violation,
+    Action, Database, Event, Failure, Id, Job, Layout, Outcome, Output, Ownership, Patience, RootId, StorageOptions,
+    Violation,
 };
 use crate::job::JobKind;
 use crate::persistence::{Journal, Mode, Verification};
@@ -52,6 +53,9 @@ struct Process {
     /// Counts the decisions about them.
     decisions: u64,
     is_trim_due: bool,
+    /// Whether a write may have stopped waiting for the reserve.
+    is_unblocked: bool,
+    is_full: bool,
 }
 
 impl Process {
@@ -80,12 +84,21 @@ fn failure() -> Outcome {
     Outcome::Failed(Failure::Transient, "the storage fails".to_owned())
 }
 
+fn full() -> Outcome {
+    Outcome::Failed(Failure::Full, "the storage is full".to_owned())
+}
+
 pub(in crate::sim) fn corrupt(cause: Corrupt) -> Finding {
     finding!("stored data does not open", "{cause}")
 }
 
 impl Node {
     pub fn new(options: RegionOptions) -> Self {
+        Node::with_quota(options, None)
+    }
+
+    /// With a quota, the database decides when it commits, so [`Node::step`] has to drive it.
+    pub fn with_quota(options: RegionOptions, quota: Option<u64>) -> Self {
         let mut node = Node {
             database: Database::new(Region::new(options), Journal::new()),
             storage: Storage::default(),
@@ -97,6 +110,7 @@ impl Node {
             epoch: 0,
             process: Process::default(),
         };
+        node.storage.quota = quota;
         node.attach(0);
         node
     }
@@ -117,9 +131,8 @@ impl Node {
             has_newer_root: false,
             batch,
             journal: self.storage.journal_size(),
-            // The model test covers the budgets, together with the adapters that they depend on.
-            reserve: None,
-            patience: Default::default(),
+            reserve: self.storage.quota.map(|_| self.storage.reserve),
+            patience: self.storage.quota.map_or(Patience::Never, |_| Patience::Always),
             is_interactive: false,
             // Some processes find an overdue checkpoint, and meet backpressure.
             journal_divisor: if self.epoch.is_multiple_of(3) { 32 } else { 1 },
@@ -166,6 +179,34 @@ impl Node {
 
     pub fn is_writing(&self) -> bool {
         self.process.commit != Commit::None
+    }
+
+    pub fn has_outage(&self) -> bool {
+        self.process.commit == Commit::Failed
+    }
+
+    /// Whether the database has reported a full storage.
+    pub fn is_full(&self) -> bool {
+        self.process.is_full
+    }
+
+    /// Continues the writes that wait, begins what is due, and performs one action. Returns false if nothing was left to do.
+    pub fn step(&mut self, coverage: &mut Coverage) -> Checked<bool> {
+        if std::mem::take(&mut self.process.is_unblocked) {
+            while self.database.region.run_queued() {}
+        }
+        self.unstall();
+        let is_busy = self.database.begin(true)?;
+        self.poll()?;
+        let is_batch_next = self.process.background.is_empty() || self.process.decide(2) == 0;
+        let Some(id) = self.process.batch_action.take_if(|_| is_batch_next) else {
+            return Ok(self.write_checkpoint(coverage)? || is_busy || self.process.is_unblocked);
+        };
+        let fits = self.storage.fits(&self.process.value);
+        coverage.hit_if(!fits, "batch that exceeds the quota");
+        self.write_batch(self.process.value.len());
+        self.complete(id, if fits { Outcome::Done } else { full() })?;
+        Ok(true)
     }
 
     /// Whether a response of that tick may be sent in strict mode.
@@ -292,13 +333,9 @@ impl Node {
                     (process.commit, self.stored) = (Commit::None, process.landed.take().unwrap_or(self.stored));
                 }
                 Output::Event(Event::Outage { .. }) => process.commit = Commit::Failed,
-                Output::Event(
-                    Event::Rejected { .. }
-                    | Event::Checkpointed { .. }
-                    | Event::CheckpointFailed
-                    | Event::Space { .. }
-                    | Event::Unblocked,
-                ) => {}
+                Output::Event(Event::Space { is_full }) => process.is_full = is_full,
+                Output::Event(Event::Unblocked) => process.is_unblocked = true,
+                Output::Event(Event::Rejected { .. } | Event::Checkpointed { .. } | Event::CheckpointFailed) => {}
             }
             output = self.next_output()?;
         }
@@ -313,7 +350,11 @@ impl Node {
         Ok(output)
     }
 
+    /// Stores a prefix of the batch, if the quota allows it.
     fn write_batch(&mut self, length: usize) {
+        if !self.storage.fits(&self.process.value[..length]) {
+            return;
+        }
         let key = (self.epoch, self.database.last_batch());
         self.storage.put_group(key, &self.process.value[..length]);
         if length == self.process.value.len() {
@@ -356,9 +397,19 @@ impl Node {
         coverage.hit_if(self.is_failing, "failed checkpoint");
         coverage.hit_if(self.process.batch_action.is_some(), "checkpoint beside a commit");
         let cluster = self.database.region.cluster();
+        let mut outcome = Outcome::Done;
         match action {
             // Every other process has a storage whose failed calls take effect.
             _ if self.is_failing && self.epoch.is_multiple_of(2) => {}
+            Action::WriteSegment { value, .. } | Action::CommitRoot { value, .. } if !self.storage.fits(&value) => {
+                coverage.hit("checkpoint that exceeds the quota");
+                outcome = full();
+            }
+            Action::Reserve { bytes } if self.storage.quota.is_some() => {
+                self.storage.reserve = bytes.min(self.storage.reserve + self.storage.free());
+                coverage.hit_if(self.storage.reserve < bytes, "reserve that exceeds the quota");
+                outcome = Outcome::Reserved(self.storage.reserve);
+            }
             Action::WriteSegment { location, value } => self.storage.put_segment(location, value),
             Action::CommitRoot {
                 generation,
@@ -380,7 +431,7 @@ impl Node {
             Action::DeleteGarbage { segments } => self.storage.delete_segments(&segments),
             other => return Err(finding!("an action has no cause", "{other:?}")),
         }
-        self.complete(id, if self.is_failing { failure() } else { Outcome::Done })?;
+        self.complete(id, if self.is_failing { failure() } else { outcome })?;
         Ok(true)
     }
 

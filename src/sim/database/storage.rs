@@ -124,6 +124,10 @@ pub(in crate::sim) struct Storage {
     /// Values with one group each. A group that was retried is there more than once.
     journal: Vec<(ValueKey, Vec<u8>)>,
     pub disk: Disk,
+    /// The limit of all stored bytes. Without one, the database keeps no reserve.
+    pub quota: Option<u64>,
+    /// The size of the reserve.
+    pub reserve: u64,
     current: Option<StoredCheckpoint>,
     /// The checkpoint before it, until the owner has said whether it retains that.
     replaced: Option<StoredCheckpoint>,
@@ -145,6 +149,8 @@ impl Storage {
             recording: None,
             journal: self.journal.clone(),
             disk: Disk(Rc::new(RefCell::clone(&self.disk.0))),
+            quota: self.quota,
+            reserve: self.reserve,
             current: self.current.clone(),
             replaced: self.replaced.clone(),
             spare: self.spare.clone(),
@@ -260,6 +266,24 @@ impl Storage {
 
     pub fn bytes(&self) -> usize {
         self.journal.iter().map(|(_, value)| value.len()).sum::<usize>() + self.segment_bytes()
+    }
+
+    /// The bytes that the quota leaves.
+    pub fn free(&self) -> u64 {
+        let Some(quota) = self.quota else { return u64::MAX };
+        let roots = [&self.current, &self.replaced, &self.spare].into_iter().flatten();
+        let bytes = self.bytes() + roots.map(|(_, value)| value.len()).sum::<usize>();
+        quota.saturating_sub(bytes as u64 + self.reserve)
+    }
+
+    pub fn fits(&self, value: &[u8]) -> bool {
+        value.len() as u64 <= self.free()
+    }
+
+    /// All journal values and segments.
+    pub fn values(&self) -> Vec<Vec<u8>> {
+        let journal = self.journal.iter().map(|(_, value)| value);
+        journal.chain(self.disk.0.borrow().values()).cloned().collect()
     }
 
     pub fn recover(&self, options: RegionOptions) -> Result<Recovered, Corrupt> {
