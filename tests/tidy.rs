@@ -78,6 +78,7 @@ const CLUSTER_LAYERS: &[&str] = &[
     "snapshot",
     "restore",
     "backup",
+    "date",
     "snapshot_read",
     "suspended",
     "paging",
