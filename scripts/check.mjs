@@ -7,25 +7,16 @@ import { biome, Checks, clippy, native, rustfmt, tsc } from './lib/checks.mjs';
 import { runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
 import { main } from './lib/terminal.mjs';
+import { QUICK_NATIVE } from './lib/test-plan.mjs';
 import { ensureNpm } from './setup/npm.mjs';
 import { buildWasm } from './setup/rust-build.mjs';
 
-/** The integration tests without the simulators and the model check, which take minutes. */
-const NATIVE_TESTS = ['api', 'cluster', 'conformance', 'determinism', 'differences', 'messages', 'precedence', 'tidy'];
 const API_TESTS = ['tests/js/client', 'tests/js/sdk', 'tests/js/public-api'];
 
 const NATIVE_CHECKS = {
   rustfmt,
   'native tests': () =>
-    runOpen('cargo', [
-      'test',
-      '--quiet',
-      '--profile=edit',
-      '--no-fail-fast',
-      '--lib',
-      ...NATIVE_TESTS.flatMap((name) => ['--test', name]),
-      ...native,
-    ]),
+    runOpen('cargo', ['test', '--quiet', '--profile=edit', '--no-fail-fast', ...QUICK_NATIVE, '--test=cluster', ...native]),
   clippy: () => clippy(['--lib', ...native]),
 };
 

@@ -1,29 +1,23 @@
-// npm test [-- SUITE...] [-- --dev]: sets up what is missing and runs the default suites, or the named ones, even after a failure. Ends with
-// a table and the totals, `N passed, N failed, N skipped`. With CI=true, an unexpected skip is a failure. --dev tests a build with debug
-// assertions instead of the release build.
+// `npm test` runs the quick tests, on the module of `npm start` unless a release build exists. `npm run test:extended [-- SUITE...]` runs the
+// others, and `npm test -- SUITE...` whole suites, both on the release build. --dev tests a build with debug assertions instead.
+//
+// Each sets up what is missing, continues after a failure, and ends with `N passed, N failed, N skipped`. With CI=true, an unexpected skip
+// is a failure.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build, buildKind, buildOptions } from './build.mjs';
-import { browserTestFlags, browserTestNames } from './lib/browser-tests.mjs';
+import { browserTestFlags } from './lib/browser-tests.mjs';
+import { measure } from './lib/cpu-time.mjs';
 import { fuzz } from './lib/fuzz.mjs';
+import { NodeTests } from './lib/node-tests.mjs';
 import { cargoTargets, inRoot, isCi } from './lib/paths.mjs';
 import { ask, runInBackground, runOpen, sideBySide } from './lib/run.mjs';
-import { filesUnder } from './lib/stamp.mjs';
-import {
-  add,
-  cargoCounts,
-  failUnexpectedSkips,
-  NONE,
-  nextestCounts,
-  nodeCounts,
-  nodeFailures,
-  result,
-  summary,
-} from './lib/tally.mjs';
-import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
+import { add, cargoCounts, failUnexpectedSkips, NONE, nextestCounts, result, summary } from './lib/tally.mjs';
+import { main, report, StepFailed, say, seconds, step } from './lib/terminal.mjs';
+import { nativeRuns, omissions, planOf } from './lib/test-plan.mjs';
 import { availableBrowsers } from './setup/browser.mjs';
 import { ensureLibraries, ensurePackaging, ensureRuntimes } from './setup/npm.mjs';
 import { ensurePython, ensureVirtualEnv } from './setup/python.mjs';
@@ -31,21 +25,26 @@ import { ensureReleasedBuild } from './setup/released-build.mjs';
 import { ensureTestToolchain } from './toolchain.mjs';
 import { buildWheel } from './wheel.mjs';
 
+const FAILURES_SHOWN = 5;
+const SLOWEST_SHOWN = 20;
+
+const nodeTests = new NodeTests();
+
 /** Native unit tests, integration tests and doctests. `execute` runs a command like `runOpen`. */
-async function rust(execute = runOpen) {
-  const target = ['--target-dir', cargoTargets.native];
-  if (ask('cargo', ['nextest', '--version']) === undefined) {
-    const all = await execute('cargo', ['test', '--no-fail-fast', ...target]);
-    return result(all.code, cargoCounts(all.output));
+async function rust(_targets, part, execute = runOpen) {
+  const hasNextest = ask('cargo', ['nextest', '--version']) !== undefined;
+  let total = NONE;
+  for (const args of nativeRuns(part)) {
+    const isDoc = args.includes('--doc');
+    // nextest runs no doctests, and would count the tests that a filter excludes as skipped.
+    const usesNextest = hasNextest && !isDoc && !args.includes('--');
+    const command = [...(usesNextest ? ['nextest', 'run'] : ['test']), '--no-fail-fast', '--target-dir', cargoTargets.native];
+    const { code, output } = await execute('cargo', [...command, ...args]);
+    const counts = (usesNextest ? nextestCounts : cargoCounts)(output);
+    // A crate may have no doctest.
+    total = add(total, isDoc && code === 0 ? counts : result(code, counts));
   }
-  const tests = await execute('cargo', ['nextest', 'run', '--no-fail-fast', ...target]);
-  const examples = await execute('cargo', ['test', '--doc', ...target]);
-  // A crate may have no doctest; a failing one is counted.
-  const documented = cargoCounts(examples.output);
-  return add(
-    result(tests.code, nextestCounts(tests.output)),
-    examples.code === 0 ? documented : result(examples.code, documented),
-  );
+  return total;
 }
 
 /** Runs a suite's commands at a low priority. Their output is appended to `transcript`. */
@@ -59,9 +58,9 @@ const inBackground = (transcript) => async (command, args) => {
 const withoutChromium = (files) => ({ ...NONE, skipped: files, note: files ? `${files} files need Chromium` : '' });
 
 /** wasm-bindgen-test in headless Chromium: every tests/browser*.rs. */
-async function browser() {
+async function browser(names) {
   const chromium = await availableBrowsers(['Chromium']);
-  if (chromium.CHROMIUM === undefined) return withoutChromium(browserTestNames().length);
+  if (chromium.CHROMIUM === undefined) return withoutChromium(names.length);
   const env = { ...(await ensureTestToolchain()), ...chromium };
   const { code, output } = await runOpen('cargo', ['test', '--no-fail-fast', ...browserTestFlags()], { env });
   return result(code, cargoCounts(output));
@@ -79,119 +78,86 @@ async function withArchive(run) {
   }
 }
 
-const testFiles = (folder) => filesUnder(`tests/${folder}`).filter((file) => file.endsWith('.test.mjs'));
-
-/** A file that does not exit fails after this time, and the other files still run. */
-const FILE_TIMEOUT_MS = 900_000;
-
-/** This file needs workerd to evict some objects and not others, which a busy machine upsets. */
-const runsAlone = (file) => /runtimes.cloudflare\.test\.mjs$/.test(file);
-
-/** Repeated at the end, which may be all that a CI service keeps of the log. */
-const failures = [];
-const FAILURES_SHOWN = 5;
-
-async function nodeFiles(files, env) {
-  if (files.length === 0) return NONE;
-  const flags = [
-    ...['--test', '--test-reporter=spec', `--test-timeout=${FILE_TIMEOUT_MS}`],
-    `--test-concurrency=${availableParallelism()}`,
-  ];
-  const { code, output } = await runOpen(process.execPath, [...flags, ...files], { env });
-  failures.push(...nodeFailures(output));
-  return result(code, nodeCounts(output));
-}
-
-async function node(folder, { env, files = testFiles(folder) } = {}) {
-  if (files.length === 0) return undefined;
-  const others = files.filter((file) => !runsAlone(file));
-  return add(await nodeFiles(others, env), await nodeFiles(files.filter(runsAlone), env));
-}
-
 /** Whether a file starts Chromium itself. Tests of `tests/support/browsers.mjs` skip a missing browser on their own. */
 const needsChromium = (file) => /support\/(chromium|console)\.mjs/.test(readFileSync(inRoot(file), 'utf8'));
 
 /** A suite with tests in browsers. */
-async function inBrowsers(folder, { env } = {}) {
+async function inBrowsers(all, env) {
   const browsers = await availableBrowsers();
-  const all = testFiles(folder);
   const files = browsers.CHROMIUM === undefined ? all.filter((file) => !needsChromium(file)) : all;
-  const outcome = await node(folder, { env: { ...env, ...browsers }, files });
-  return add(outcome ?? NONE, withoutChromium(all.length - files.length));
+  return add(await nodeTests.run(files, { ...env, ...browsers }), withoutChromium(all.length - files.length));
 }
 
 /**
- * In order. `built` suites need the package, and do not run if its build failed. `concurrent` suites run at the same time: each spends
- * most of its time in single-threaded phases of the compiler. A `background` suite has no timeouts, so it can run at a low priority
- * beside the later suites, and use the CPU while they wait for downloads, browsers and timers. An `optional` suite runs only if it is named.
+ * `run` takes the files or targets that lib/test-plan.mjs selects, and the part. `built` suites need the package, and do not run if its build failed.
+ * A `background` suite has no timeouts, so it can run at a low priority beside the later suites, and use the CPU while they wait for
+ * downloads, browsers, timers and single-threaded phases of the compiler.
  */
 const SUITES = {
-  browser: { title: 'Rust in Chromium', concurrent: true, run: browser },
-  fuzz: { title: 'Fuzz targets', concurrent: true, run: fuzz },
-  rust: { title: 'Rust: units, properties, doctests', background: true, run: rust },
-  js: { title: 'JavaScript: the package in Node', built: true, run: () => node('js') },
+  rust: { title: 'Rust: native tests', background: true, run: rust },
+  browser: { title: 'Rust in Chromium: wasm-bindgen-test', run: browser },
+  fuzz: { title: 'Fuzz targets', run: fuzz },
+  js: {
+    title: 'JavaScript: the package in Node',
+    built: true,
+    run: (files, MODEL_PART) => nodeTests.run(files, { MODEL_PART }),
+  },
   python: {
     title: 'boto3 over HTTP, and pytest-snowglobe from its wheel',
     built: true,
-    async run() {
+    async run(files) {
       const packages = ['aiobotocore', 'boto3', 'moto', 'pynamodb', 'pytest-socket', 'pytest-xdist'];
       const withPlugin = async () => ensureVirtualEnv('python-plugin', [await buildWheel(), ...packages]);
       const [env, PLUGIN_PYTHON] = await sideBySide(ensurePython, withPlugin);
-      return node('python', { env: { ...env, PLUGIN_PYTHON } });
+      return nodeTests.run(files, { ...env, PLUGIN_PYTHON });
     },
   },
   libraries: {
     title: 'Libraries over the SDK: electrodb, dynamodb-toolbox, dynamoose, dynamodb-onetable',
     built: true,
-    async run() {
-      if (testFiles('libraries').length === 0) return undefined;
+    async run(files) {
       await ensureLibraries();
-      return node('libraries');
+      return nodeTests.run(files);
     },
   },
   runtimes: {
     title: 'Browsers, Deno, Bun, workerd from the packed tarball',
     built: true,
-    async run() {
-      if (testFiles('runtimes').length === 0) return undefined;
+    async run(files) {
       await ensureRuntimes();
       // Some of them also run in workerd.
       await ensureLibraries();
       // The AWS CLI and boto3 call a Worker.
       const python = await ensurePython();
-      return withArchive((env) => inBrowsers('runtimes', { env: { ...env, ...python } }));
+      return withArchive((env) => inBrowsers(files, { ...env, ...python }));
     },
   },
   packaging: {
     title: 'The package from git, and in the tools of web projects',
     built: true,
-    async run() {
-      if (testFiles('packaging').length === 0) return undefined;
+    async run(files) {
       await ensurePackaging();
       // The guide for web applications uses ElectroDB.
       await ensureLibraries();
       // The browser driver is a dependency of tests/runtimes.
       await ensureRuntimes();
-      return withArchive((env) => inBrowsers('packaging', { env }));
+      return withArchive((env) => inBrowsers(files, env));
     },
   },
   console: {
     title: 'The console page in Chromium',
     built: true,
-    async run() {
-      if (testFiles('console').length === 0) return undefined;
+    async run(files) {
       await ensureRuntimes();
-      return inBrowsers('console', { env: await ensurePython() });
+      return inBrowsers(files, await ensurePython());
     },
   },
   gradual: {
     title: 'The previous release beside this one',
     built: true,
-    // It needs a second release build.
-    optional: true,
-    async run() {
+    async run(files) {
       await sideBySide(ensureReleasedBuild, ensureRuntimes);
-      return inBrowsers('gradual');
+      return inBrowsers(files);
     },
   },
 };
@@ -207,78 +173,88 @@ async function attempt(work) {
   }
 }
 
-function table(rows) {
+/** Returns a row of the closing table. */
+async function record(title, work) {
+  say(`\n— ${title}`);
+  const { value, ...time } = await measure(() => attempt(work));
+  return { title, outcome: isCi ? failUnexpectedSkips(value) : value, ...time };
+}
+
+/** Returns a function that waits for the suite, prints its output and returns its row. */
+function startInBackground({ title, run }, tests, part) {
+  const transcript = [];
+  const recorded = record(`${title} (in the background)`, () => run(tests, part, inBackground(transcript)));
+  return async () => {
+    const row = await step(title, () => recorded);
+    process.stdout.write(transcript.join(''));
+    return row;
+  };
+}
+
+/** Returns the rows of the closing table. */
+async function runPlan(plan, part, kind) {
+  const [rows, waits] = [[], []];
+  let built;
+  for (const [name, tests] of Object.entries(plan)) {
+    const suite = SUITES[name];
+    if (suite.background && Object.keys(plan).length > 1) {
+      waits.push(startInBackground(suite, tests, part));
+      continue;
+    }
+    if (suite.built && built === undefined) {
+      built = await record('Build', () => build(kind).then(() => NONE));
+      rows.push(built);
+    }
+    const run = async () => {
+      if (suite.built && built.outcome.failed) return { ...NONE, failed: 1, note: 'not run: no package' };
+      const counts = await suite.run(tests, part);
+      // A suite that counts no test fails.
+      return counts.note ? counts : result(0, counts);
+    };
+    rows.push(await record(suite.title, run));
+  }
+  for (const wait of waits) rows.push(await wait());
+  return rows;
+}
+
+const timeColumns = ({ elapsedMs, cpuMs }) =>
+  `${seconds(elapsedMs).padStart(12)} ${(cpuMs === undefined ? '' : `${seconds(cpuMs)} CPU`).padStart(16)}`;
+
+function printSlowest(times) {
+  const cost = ({ cpuMs, elapsedMs }) => cpuMs ?? elapsedMs;
+  const slowest = times.toSorted((a, b) => cost(b) - cost(a)).slice(0, SLOWEST_SHOWN);
+  if (slowest.length > 0) console.log('\nThe slowest files:');
+  for (const time of slowest) console.log(`${timeColumns(time)}  ${time.file}`);
+}
+
+function printTable(rows) {
   const width = Math.max(...rows.map(({ title }) => title.length));
-  for (const { title, outcome, time } of rows) {
-    const counted = outcome
-      ? `${String(outcome.passed).padStart(6)} passed ${String(outcome.failed).padStart(4)} failed ${String(outcome.skipped).padStart(4)} skipped`
-      : 'no such tests'.padStart(38);
+  console.log();
+  for (const { title, outcome, ...time } of rows) {
+    const counts = ['passed', 'failed', 'skipped'].map((name) => `${String(outcome[name]).padStart(5)} ${name}`).join(' ');
     console.log(
-      `${outcome?.failed ? '✗' : outcome ? '✓' : '-'} ${title.padEnd(width)} ${counted}  ${seconds(time).padStart(12)}  ${outcome?.note ?? ''}`.trimEnd(),
+      `${outcome.failed ? '✗' : '✓'} ${title.padEnd(width)} ${counts} ${timeColumns(time)}  ${outcome.note ?? ''}`.trimEnd(),
     );
   }
 }
 
 await main(async () => {
-  const { values, positionals } = parseArgs({ options: buildOptions, allowPositionals: true });
+  const { values, positionals } = parseArgs({
+    options: { ...buildOptions, extended: { type: 'boolean' } },
+    allowPositionals: true,
+  });
+  const part = values.extended ? 'extended' : positionals.length > 0 ? 'all' : 'quick';
   // Builds that npm starts during the tests use the same profile.
   if (values.dev) process.env.SNOWGLOBE_BUILD = 'dev';
-  const unknown = positionals.filter((name) => !(name in SUITES));
-  if (unknown.length) {
-    throw new StepFailed(`There is no suite ${unknown.join(', ')}.`, `choose from ${Object.keys(SUITES).join(', ')}.`);
-  }
-  const chosen = Object.entries(SUITES).filter(([name, { optional }]) =>
-    positionals.length === 0 ? !optional : positionals.includes(name),
-  );
-  const rows = [];
-  const record = async (title, work) => {
-    const started = Date.now();
-    say(`\n— ${title}`);
-    const counts = await attempt(work);
-    const outcome = counts && isCi ? failUnexpectedSkips(counts) : counts;
-    rows.push({ title, outcome, time: Date.now() - started });
-    return outcome;
-  };
+  const kind = buildKind(values, part === 'quick' ? 'quick' : 'release');
+  const { value: rows, ...time } = await measure(() => runPlan(planOf(part, positionals), part, kind));
+  const total = rows.map(({ outcome }) => outcome).reduce(add);
 
-  let packaged;
-  const running = [];
-  let finishBackground;
-  for (const [index, [, suite]] of chosen.entries()) {
-    if (suite.concurrent) {
-      running.push(record(suite.title, suite.run));
-      continue;
-    }
-    await Promise.all(running);
-    if (suite.background && index < chosen.length - 1) {
-      const transcript = [];
-      const recorded = record(`${suite.title} (in the background)`, () => suite.run(inBackground(transcript)));
-      finishBackground = async () => {
-        say(`\n— ${suite.title}`);
-        await recorded;
-        process.stdout.write(transcript.join(''));
-      };
-      continue;
-    }
-    if (suite.built && packaged === undefined) {
-      const built = await record('Build', async () => {
-        await build(buildKind(values));
-        return { ...NONE, note: '' };
-      });
-      packaged = built.failed === 0;
-    }
-    if (suite.built && !packaged) {
-      rows.push({ title: suite.title, outcome: { ...NONE, failed: 1, note: 'not run: no package' }, time: 0 });
-      continue;
-    }
-    await record(suite.title, suite.run);
-  }
-  await Promise.all(running);
-  await finishBackground?.();
-
-  for (const failure of failures.slice(0, FAILURES_SHOWN)) console.log(`\n${failure}`);
-  console.log();
-  table(rows);
-  const total = rows.reduce((sum, { outcome }) => add(sum, outcome ?? NONE), NONE);
+  printSlowest(nodeTests.times);
+  // The end of the log may be all that a CI service keeps.
+  for (const failure of nodeTests.failures.slice(0, FAILURES_SHOWN)) console.log(`\n${failure}`);
+  printTable([...rows, { title: 'Total', outcome: { ...total, note: '' }, ...time }]);
+  if (part === 'quick') console.log(`\n${omissions().join('\n')}`);
   console.log(`\n${summary(total)}`);
   return total.failed ? 1 : 0;
 });

@@ -15,16 +15,31 @@ concurrency:
 
 jobs:
   linux:
-    name: Lint and all tests
+    name: ${{ matrix.name }}
     runs-on: ubuntu-latest
     # The tests install Debian's Chromium, Firefox and WebKitGTK. --init reaps the processes that the crash tests kill.
     container:
       image: rust:1.95-bookworm
       options: --init --shm-size=2g
     timeout-minutes: 60
+    env:
+      CARGO_INCREMENTAL: '0'
+    # Together these run what .ci/run does. tests/js/package/test-plan.test.mjs checks that.
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { name: lint, command: npm run lint }
+          - { name: quick, command: npm run build && npm test }
+          - { name: rust, command: npm run test:extended -- rust fuzz }
+          - { name: js, command: npm run test:extended -- js }
+          - { name: runtimes, command: npm run test:extended -- runtimes }
+          - { name: tools, command: npm run test:extended -- python libraries packaging console }
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
+        with:
+          cache: ${{ matrix.name }}
       # Provides actionlint, cargo-deny and SeaweedFS.
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -33,11 +48,11 @@ jobs:
           apt-get update
           apt-get install --yes --no-install-recommends python3-pip
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: ${{ matrix.command }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs
+          name: logs-${{ matrix.name }}
           include-hidden-files: true
           path: |
             .tools/logs

@@ -32,13 +32,13 @@ async function buildTargets(optLevel) {
   const host = ask('rustc', ['--print', 'host-tuple']);
   if (host === undefined) throw new CommandMissing('rustc');
   // With an explicit --target, RUSTFLAGS does not apply to build scripts and macros.
-  const output = ['--target', host, '--target-dir', cargoTargets.native];
+  const output = ['--target', host, '--target-dir', cargoTargets.fuzz];
   const profile = ['--config', `profile.dev.opt-level=${optLevel}`, '--config', 'profile.dev.debug=false'];
   await run('fuzz: compile', 'cargo', ['build', '--bins', ...fuzzManifest, ...output, ...profile], {
     env: { RUSTFLAGS },
     hint: 'fix the error above.',
   });
-  return join(cargoTargets.native, host, 'debug');
+  return join(cargoTargets.fuzz, host, 'debug');
 }
 
 /** Counts one test for each target. */

@@ -34,6 +34,11 @@ const cargoOutput = process.env.CARGO_TARGET_DIR
 
 /**
  * The wasm build may use another rustc than the native one: a folder each, or they would undo each other's work. cargo locks
- * its folder, so the core module, which is compiled concurrently, has a third.
+ * its folder, so the core module and the fuzz targets, which are compiled concurrently with those, have their own.
  */
-export const cargoTargets = { native: cargoOutput, wasm: join(cargoOutput, 'wasm'), core: join(cargoOutput, 'wasm-core') };
+export const cargoTargets = {
+  native: cargoOutput,
+  wasm: join(cargoOutput, 'wasm'),
+  core: join(cargoOutput, 'wasm-core'),
+  fuzz: join(cargoOutput, 'fuzz'),
+};

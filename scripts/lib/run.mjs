@@ -5,6 +5,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { chargeOnExit } from './cpu-time.mjs';
 import { root, tools } from './paths.mjs';
 import { StepFailed, step } from './terminal.mjs';
 
@@ -18,7 +19,7 @@ export function ask(command, args, options = {}) {
 }
 
 function start(command, args, { cwd = root, env, stdio }) {
-  return spawn(command, args, { cwd, env: { ...process.env, ...env }, stdio });
+  return chargeOnExit(spawn(command, args, { cwd, env: { ...process.env, ...env }, stdio }));
 }
 
 const RUST = 'install Rust 1.95 or later (https://rustup.rs), open a new terminal, and run the same command again.';
@@ -118,18 +119,22 @@ export async function runOpen(command, args, { cwd, env } = {}) {
   return { code: await finished(child, command), output };
 }
 
-/** Like `runOpen`, but at a lower CPU priority and without showing the output, so that it does not disturb the foreground. */
-export async function runInBackground(command, args) {
-  // os.setPriority() would miss the threads and processes that the command has already started.
-  const [program, ...rest] = [...(process.platform === 'win32' ? [] : ['nice', '-n', '10']), command, ...args];
-  const child = start(program, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
+/** Like `runOpen`, but without showing the output. */
+export async function runCaptured(command, args, { env } = {}) {
+  const child = start(command, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (chunk) => {
       output += chunk;
     });
   }
-  return { code: await finished(child, program), output };
+  return { code: await finished(child, command), output };
+}
+
+/** Like `runCaptured`, but at a lower CPU priority, so that it does not disturb the foreground. */
+export function runInBackground(command, args) {
+  // os.setPriority() would miss the threads and processes that the command has already started.
+  return process.platform === 'win32' ? runCaptured(command, args) : runCaptured('nice', ['-n', '10', command, ...args]);
 }
 
 /**

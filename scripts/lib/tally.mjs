@@ -37,6 +37,9 @@ export function nodeCounts(output) {
   };
 }
 
+export const withoutNodeCounts = (output) =>
+  output.replace(/^ℹ (tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+\n/gmu, '');
+
 /** The lines of one failure that the end of a run repeats. */
 const FAILURE_LINES = 12;
 

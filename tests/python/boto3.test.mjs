@@ -10,7 +10,9 @@ import { startServer } from '../support/server.mjs';
 const python = process.env.PYTHON ?? 'python3';
 const found = spawnSync(python, ['-c', 'import boto3; print(boto3.__version__)'], { encoding: 'utf8' });
 const missing =
-  found.status === 0 ? false : `${python} has no boto3: run \`npm test\`, which installs it, or \`pip install boto3\``;
+  found.status === 0
+    ? false
+    : `${python} has no boto3: run \`npm test -- python\`, which installs it, or \`pip install boto3\``;
 
 for (const [what, program] of [
   ['its client, resource, paginators, waiters and errors', 'items.py'],

@@ -8,7 +8,7 @@ import { startServer } from '../support/server.mjs';
 
 const python = process.env.PYTHON ?? 'python3';
 const found = spawnSync(python, ['-c', 'import boto3']);
-const missing = found.status === 0 ? false : `${python} has no boto3: run \`npm test\`, which installs it`;
+const missing = found.status === 0 ? false : `${python} has no boto3: run \`npm test -- python\`, which installs it`;
 
 const program = `
 import datetime, sys

@@ -5,6 +5,9 @@ inputs:
   node:
     description: The Node version.
     default: '20'
+  cache:
+    description: Separates the caches of the jobs in a matrix.
+    default: all
 
 runs:
   using: composite
@@ -23,4 +26,4 @@ runs:
       uses: actions/cache@v4
       with:
         path: ~/.cache/snowglobe
-        key: ${{ github.job }}-${{ runner.os }}-${{ hashFiles('Cargo.*', 'scripts/setup/*/Cargo.*', '.github/actions/**') }}
+        key: ${{ github.job }}-${{ inputs.cache }}-${{ runner.os }}-${{ hashFiles('Cargo.*', 'scripts/setup/*/Cargo.*', '.github/actions/**') }}

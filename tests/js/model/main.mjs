@@ -5,7 +5,7 @@ import { PERIODIC_FEATURES, SCENARIOS } from './config.mjs';
 import { host } from './host.mjs';
 import { imports, installPatches } from './patches.mjs';
 import { countOvertaking, runSeed } from './run.mjs';
-import { checkCoverage, checkSeeds, name, runModel, seeds, selection } from './runner.mjs';
+import { checkCoverage, checkPart, checkSeeds, isQuick, name, runModel, seeds, selection } from './runner.mjs';
 
 const { MODEL_SEEDS, MODEL_BUILD } = process.env;
 
@@ -24,10 +24,10 @@ await host.until(countOvertaking(Deployment.entry));
 async function checkWorkloads() {
   if (!selection.with?.includes('callOrder')) {
     const regressions = (MODEL_SEEDS === undefined && Deployment.regressionSeeds) || [];
-    const coverage = await checkSeeds([...seeds(Deployment.seeds), ...regressions], selection, 'seeds');
+    const coverage = await checkPart([...seeds(Deployment.seeds), ...regressions], Deployment.scenarioCoverage);
     checkCoverage('seeds', coverage, Deployment.scenarioCoverage);
   }
-  if (selection.without?.includes('callOrder') || Deployment.callOrderSeeds === 0) return;
+  if (isQuick || selection.without?.includes('callOrder') || Deployment.callOrderSeeds === 0) return;
   const features = { ...selection, with: [...new Set(selection.with).add('callOrder')] };
   const coverage = await checkSeeds(seeds(Deployment.callOrderSeeds), features, 'call order seeds');
   checkCoverage('call order seeds', coverage, Deployment.coverage);

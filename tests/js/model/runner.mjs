@@ -6,11 +6,15 @@ import assert from 'node:assert/strict';
 const SEARCHED_SEEDS = 300;
 /** So many seeds of a longer list run twice, to check that they are deterministic. */
 const REPEATED_SEEDS = 2;
+/** `npm test` runs so many seeds of the main workload, and `npm run test:extended` everything else. */
+const QUICK_SEEDS = 2;
 
 export const [name] = process.argv.slice(2);
-const { MODEL_SEED, MODEL_SEEDS, MODEL_CANARY, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD } = process.env;
+const { MODEL_SEED, MODEL_SEEDS, MODEL_CANARY, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD, MODEL_PART } = process.env;
 export const selection = { with: MODEL_WITH?.split(','), without: MODEL_WITHOUT?.split(',') };
-export const isDefaultRun = [MODEL_SEEDS, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD].every((value) => value === undefined);
+export const isQuick = MODEL_PART === 'quick';
+export const isDefaultRun =
+  !isQuick && [MODEL_SEEDS, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD].every((value) => value === undefined);
 
 // The test has been killed.
 process.on('disconnect', () => process.exit(1));
@@ -76,6 +80,15 @@ export async function checkSeeds(all, features, title) {
     .map((situation) => `; ${situation}: ${total[situation]}`);
   console.log(`${name}: ${all.length} ${title} in ${((user + system) / 1e6).toFixed(1)} CPU seconds${counts.join('')}`);
   return total;
+}
+
+/** Checks those seeds of the main workload that belong to `MODEL_PART`, and returns their coverage. */
+export async function checkPart(all, expected) {
+  const [quick, extended] = [all.slice(0, QUICK_SEEDS), all.slice(QUICK_SEEDS)];
+  const coverage = await checkSeeds({ quick, extended }[MODEL_PART] ?? all, selection, 'seeds');
+  if (MODEL_PART !== 'extended' || expected.every((situation) => situation in coverage)) return coverage;
+  // Coverage is required of both parts together.
+  return { ...(await checkSeeds(quick, selection, 'quick seeds')), ...coverage };
 }
 
 export function checkCoverage(title, coverage, expected) {

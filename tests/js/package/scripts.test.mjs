@@ -27,7 +27,7 @@ test('options that there are not', () => {
 test('a suite and a level that there are not', () => {
   assert.match(
     run('test', ['nothing'], process.env).stderr,
-    /There is no suite nothing\.\nHint: choose from browser, fuzz, rust/,
+    /There is no suite nothing\.\nHint: choose from rust, browser, fuzz/,
   );
   assert.match(run('build', ['--wasm-opt=x'], process.env).stderr, /--wasm-opt=x is not a level\.\nHint: use O0/);
 });

@@ -3,7 +3,7 @@
 import { host } from '../../model/host.mjs';
 import { imports, installPatches, switches } from '../../model/patches.mjs';
 import { intercept } from '../../model/run.mjs';
-import { checkCoverage, checkSeeds, isDefaultRun, name, runModel, seeds, selection } from '../../model/runner.mjs';
+import { checkCoverage, checkPart, checkSeeds, isDefaultRun, name, runModel, seeds, selection } from '../../model/runner.mjs';
 import { load } from '../../support/compiled.mjs';
 import { templateOf } from './application.mjs';
 import { CANARIES } from './canaries.mjs';
@@ -65,7 +65,7 @@ async function runSeed(seed, { forced, canary }) {
 }
 
 async function checkWorkloads() {
-  const coverage = await checkSeeds(seeds(Deployment.seeds), selection, 'seeds');
+  const coverage = await checkPart(seeds(Deployment.seeds), Deployment.coverage);
   // A change of the package's timing changes what the seeds reach, so a rare situation may need further ones.
   const isCovered = () => Deployment.coverage.every((situation) => situation in coverage);
   for (let seed = Deployment.seeds; isDefaultRun && !isCovered() && seed < COVERAGE_SEEDS_MAX; seed += FURTHER_SEEDS) {

@@ -1,0 +1,150 @@
+// Divides the tests into two parts: 'quick' for `npm test`, and 'extended' for `npm run test:extended`. The part 'all' has both.
+// Whatever is not listed as quick is extended, so a new test always runs.
+
+import { relative, sep } from 'node:path';
+import { browserTestNames } from './browser-tests.mjs';
+import { root } from './paths.mjs';
+import { filesUnder } from './stamp.mjs';
+import { StepFailed } from './terminal.mjs';
+
+/** cargo's flags for the native tests that run for seconds even without optimisation. */
+export const QUICK_NATIVE = [
+  '--lib',
+  ...['api', 'conformance', 'determinism', 'differences', 'messages', 'precedence', 'tidy'].map((name) => `--test=${name}`),
+];
+
+/** The randomized tests in those targets that take seconds each, by a part of their name. They are extended. */
+const SLOW_NATIVE = [
+  'what_is_told_is_what_the_operation_answers',
+  'crashes_and_io_errors_lose_no_acknowledged_write',
+  'reads_and_changes_match_a_map',
+  'reads_match_a_map_during_merges',
+  'careless_and_careful_spellings_are_one_item',
+  'damaged_bytes_are_refused_or_still_an_item',
+  'different_values_are_not_equal',
+  'order_of_entries_is_not_seen',
+  'a_value_is_read_whole_or_not_at_all',
+  'bytes_to_tree_and_back_are_the_same_bytes',
+];
+
+/** The quick files in each folder of tests/js, chosen by their CPU time. Without a list, all are quick. */
+export const QUICK_NODE = {
+  access: { except: ['routes'] },
+  archive: { only: ['directory-backups', 'released'] },
+  'bad-input': { only: ['methods'] },
+  base: {},
+  capabilities: { except: ['core'] },
+  cli: { only: ['arguments', 'readiness', 'windows-command'] },
+  client: {},
+  cloudflare: {
+    only: ['adding-spread', 'channel', 'error-causes', 'readiness', 'routing', 'spread-features', 'unknown-outcome'],
+  },
+  cluster: { only: ['cluster-faults', 'faults', 'throttling'] },
+  database: { only: ['backups', 'deletion', 'lifecycle', 'upgrades'] },
+  docs: { only: ['reference'] },
+  formats: { only: ['csv-changes', 'csv-types', 'other-formats'] },
+  health: { only: ['status'] },
+  jobs: { only: ['jobs'] },
+  live: {},
+  metrics: { only: ['metrics'] },
+  options: {},
+  package: { only: ['lazy-modules', 'test-plan'] },
+  'public-api': {},
+  regions: { only: ['cross-region', 'shared-clock'] },
+  remote: { only: ['opening', 'protocol'] },
+  scheduler: { only: ['stalled-reads'] },
+  sdk: {},
+  server: { only: ['live-sharing', 'metrics-http', 'past-http', 'table-delays'] },
+  shared: { only: ['hosts', 'misses', 'short-lived'] },
+  storage: {
+    only: [
+      'cleanup',
+      'close-marker',
+      'directory-calls',
+      'errors',
+      'file-layer',
+      'flush',
+      'folder',
+      'format',
+      'idle-timers',
+      'integrity',
+      'merges',
+      'outage',
+    ],
+  },
+  streams: {},
+  sync: { only: ['connection', 'server-format', 'server-outages', 'server-push', 'transport'] },
+  tabs: { only: ['fence', 'quota'] },
+  template: { only: ['serverless', 'skipped', 'upgrade', 'workbench'] },
+  testing: { only: ['loaded', 'shake-storage'] },
+  transfers: { only: ['export-time'] },
+};
+
+/** These run in both parts, and divide their seeds by `MODEL_PART`. */
+export const MODELS = ['tests/js/model/model.test.mjs', 'tests/js/sync/model/model.test.mjs'];
+
+const pathsUnder = (folder) => filesUnder(folder).map((file) => relative(root, file).split(sep).join('/'));
+const nodeFiles = (suite) => pathsUnder(`tests/${suite}`).filter((file) => file.endsWith('.test.mjs'));
+
+function nativeTargets() {
+  const names = pathsUnder('tests').flatMap((file) => /^tests\/([^/]+)(?:\/main)?\.rs$/.exec(file)?.[1] ?? []);
+  // Natively, those for the browser are empty.
+  return ['--lib', ...names.filter((name) => !name.startsWith('browser')).map((name) => `--test=${name}`)];
+}
+
+function isQuickFile(file) {
+  const [, folder, name] = /^tests\/js\/(.*?)\/?([^/]+)\.test\.mjs$/.exec(file);
+  const { only, except = [] } = QUICK_NODE[folder] ?? { only: [] };
+  return only?.includes(name) ?? !except.includes(name);
+}
+
+/** In the order in which they start. `list` returns a suite's files or targets. An optional suite runs only if it is named. */
+const SUITES = {
+  rust: { list: nativeTargets, isQuick: (target) => QUICK_NATIVE.includes(target) },
+  browser: { list: browserTestNames, isQuick: () => true },
+  fuzz: { list: () => pathsUnder('fuzz/fuzz_targets') },
+  js: { list: nodeFiles, isQuick: isQuickFile },
+  python: { list: nodeFiles },
+  libraries: { list: nodeFiles },
+  runtimes: { list: nodeFiles },
+  packaging: { list: nodeFiles },
+  console: { list: nodeFiles },
+  // It needs a second release build.
+  gradual: { list: nodeFiles, isOptional: true },
+};
+
+/** The files or targets of a part, by suite: of the named suites, or of the default ones. It omits suites that have none. */
+export function planOf(part, names = []) {
+  const unknown = names.filter((name) => !Object.hasOwn(SUITES, name));
+  if (unknown.length) {
+    throw new StepFailed(`There is no suite ${unknown.join(', ')}.`, `choose from ${Object.keys(SUITES).join(', ')}.`);
+  }
+  const plan = {};
+  for (const [name, { list, isQuick, isOptional }] of Object.entries(SUITES)) {
+    if (names.length === 0 ? isOptional : !names.includes(name)) continue;
+    const partOf = (test) => (isQuick?.(test) ? 'quick' : 'extended');
+    const tests = list(name).filter((test) => part === 'all' || MODELS.includes(test) || partOf(test) === part);
+    if (tests.length > 0) plan[name] = tests;
+    else if (names.length > 0) throw new StepFailed(`The suite ${name} has no such tests.`, `run \`npm test -- ${name}\`.`);
+  }
+  return plan;
+}
+
+/** The arguments of each `cargo test` of a part. Both parts use one build of the quick targets. */
+export function nativeRuns(part) {
+  const unoptimized = ['--profile=unoptimized', ...QUICK_NATIVE, '--'];
+  if (part === 'quick') return [[...unoptimized, ...SLOW_NATIVE.map((name) => `--skip=${name}`)]];
+  return [planOf(part).rust, ['--doc'], ...(part === 'extended' ? [[...unoptimized, ...SLOW_NATIVE]] : [])];
+}
+
+/** What `npm test` does not run, as lines of text. */
+export function omissions() {
+  const { rust, js, ...others } = planOf('extended');
+  return [
+    'Omitted here, and run by `npm run test:extended`:',
+    `  rust: ${rust.join(', ').replaceAll('--test=', '')}, the doctests, and the slow randomized tests of the other targets`,
+    `  js: ${js.length - MODELS.length} of ${nodeFiles('js').length} files, and the other seeds and the canaries of both models`,
+    `  all of: ${Object.keys(others).join(', ')}`,
+    '`npm test -- gradual` runs the previous release beside this one.',
+  ];
+}
