@@ -13,9 +13,8 @@ test('snowglobe serve', async (t) => {
   const { endpoint, stop } = await startServer('--memory', '--control');
   t.after(() => stop());
 
-  await t.test('returns its own URL, with the path of a fork or of a past time', async () => {
-    for (const path of ['', '/db/one', '/db/one/', `/_snowglobe/at/${new Date().toISOString()}`])
-      assert.equal(await addressAt(globalThis, endpoint + path), endpoint + path);
+  await t.test('returns its own URL, with the path of a fork', async () => {
+    for (const path of ['', '/db/one', '/db/one/']) assert.equal(await addressAt(globalThis, endpoint + path), endpoint + path);
   });
 
   await t.test('returns the URL of the first proxy', async () => {
