@@ -4,6 +4,7 @@ import { breather } from '../base/breather.js';
 import { joined } from '../base/bytes.js';
 import type { Clock } from '../base/clock.js';
 import { isTrap } from '../base/errors.js';
+import { type Ambiguity, describeAmbiguity } from '../base/restore-point.js';
 import type { Backend } from '../database/engine/backend.js';
 import type { Engine } from '../database/engine/engine.js';
 import { Loader, loaders } from '../database/engine/loader.js';
@@ -105,12 +106,24 @@ export async function forkOf(session: Session): Promise<Copy> {
 
 /**
  * @param isPermanent whether the session keeps its storage until it is closed. An eviction or a failover leaves no time to load the view.
- * @throws RangeError if the time is in the future, or outside the PITR history of every table
+ * @throws RangeError if the time is in the future, ambiguous, or outside the PITR history of every table
  */
-export async function pastOf(session: Session, ms: number, isPermanent: boolean): Promise<Copy> {
+export async function pastOf(session: Session, ms: number, isPermanent: boolean, occurrence?: number): Promise<Copy> {
   const time = new Date(ms).toISOString();
   if (ms > session.time()) throw new RangeError(`${time} is in the future: db.at() requires a past time`);
-  const engine = await storedCopy(session, (present) => present.at(Math.floor(ms / 1000)));
+  // An idle engine may not know yet that the clock was set back.
+  if (session.clock.isReal) session.tick();
+  let ambiguity: Ambiguity | undefined;
+  const engine = await storedCopy(session, (present) => {
+    try {
+      return present.at(Math.floor(ms / 1000), occurrence);
+    } catch (error) {
+      if (!Array.isArray(error)) throw error;
+      ambiguity = [error[0] * 1000, error[1] * 1000, error[2], error[3]];
+      return undefined;
+    }
+  });
+  if (ambiguity !== undefined) throw new RangeError(describeAmbiguity(ms, ambiguity));
   if (engine === undefined) {
     throw new RangeError(
       `No table has history for ${time}; the database's time is ${new Date(session.time()).toISOString()}. ` +

@@ -7,6 +7,7 @@ import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { preferWholeModule } from '../base/module-files.js';
 import { CWD, workingDirectory } from '../base/paths.js';
+import { occurrenceOf, type TimeOptions } from '../base/restore-point.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../base/types/api.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { ArchiveSource } from '../database/archive/local-restore.js';
@@ -185,8 +186,8 @@ export class Snowglobe {
       },
       flushArchive: (options: { restart?: boolean }) => this.flushArchive(options),
       snapshot: () => this.snapshot(),
-      at: async (ms: number) => {
-        const past = await this.at(ms);
+      at: async (ms: number, options?: TimeOptions) => {
+        const past = await this.at(ms, options);
         return past.snapshot().finally(() => past.close());
       },
       changeKey: (key: EncryptionKey) => this.changeKey(key),
@@ -463,12 +464,15 @@ export class Snowglobe {
    * Returns a read-only view of the database at a past time. It has the current tables that can be restored to that second: those with
    * point-in-time recovery (PITR), or all with the option `history`.
    */
-  async at(time: Date | number): Promise<Snowglobe> {
+  async at(time: Date | number, options?: TimeOptions): Promise<Snowglobe> {
     if (isCore) throw missingFeature('db.at()');
     this.shards?.checkMethod('at');
     const ms = typeof time === 'number' ? time : time?.getTime?.();
     if (!Number.isFinite(ms)) throw new TypeError(`db.at() expects a Date or epoch milliseconds, not ${String(time)}`);
-    const copy = await this.backend.control('database.at', [ms], (session) => pastOf(session, ms, session === this.backend));
+    const occurrence = occurrenceOf(options ?? {});
+    const copy = await this.backend.control('database.at', [ms, { occurrence }], (session) =>
+      pastOf(session, ms, session === this.backend, occurrence),
+    );
     const past = await this.openCopy(copy);
     // A snapshot does not record that it is read-only.
     if (!('local' in copy))

@@ -1,3 +1,4 @@
+import { dateOf } from '../base/clock.js';
 import { absolutePath } from '../base/paths.js';
 import type { Session } from '../database/engine/session.js';
 import type { Settings } from '../database/options/options.js';
@@ -10,7 +11,7 @@ export const transferHost = (session: Session, settings: Settings): TransferHost
   change: (change) => session.change(change),
   putLine: (id, line) => session.putLine(id, line),
   whenReserved: () => session.persistence?.whenReserved(),
-  now: () => session.clock.now(),
+  now: () => dateOf(session.clock),
   isOpen: () => session.isOpen,
   buckets: settings.buckets,
   openFolder: async (directory) => (await lazyModule('transfers')).FolderBucket.open(absolutePath(directory, settings.cwd)),

@@ -1,7 +1,8 @@
 // The clocks of a region: the host's, a virtual one that advances only as far as requests need, and a custom function. A clock reports the
 // time and wakes the session at a deadline; it never calls the engine.
 //
-// A region's time is monotonic, and a virtual time differs from the application's. So each clock also reports the callers' time.
+// A region's time is monotonic, so it leads the date once the host's clock was set back: see docs/internals/time.md.
+// A fake or virtual time differs from the application's. So each clock also reports the callers' time.
 // Timestamps that callers supply (a TTL, the date of a signature) refer to their clock.
 
 import { hostIdle } from './host-timers.js';
@@ -26,11 +27,13 @@ export interface Clock {
   readonly isReal?: boolean | undefined;
   /** The region's time, in epoch milliseconds. */
   now(): number;
+  /** How far that is ahead of the region's date, as of the last `now()`. */
+  readonly leadMs: number;
   /** The callers' time: `Date.now()`, or the result of their clock function. */
   callersNow(): number;
   /** A caller's timestamp before this second refers to the callers' clock; a later one to the region's. */
   readonly callersUntilSeconds: number;
-  /** How many seconds the region's time is ahead of the callers', as of the last `now()`. */
+  /** How many seconds the region's date is ahead of the callers', as of the last `now()`. */
   readonly aheadSeconds: number;
   /**
    * Calls `due` at `deadline`. A later call replaces an earlier one. `needed` means that a request waits for it: only then does a virtual
@@ -45,6 +48,8 @@ export interface Clock {
    * does not keep the database from being garbage collected.
    */
   retain(): () => void;
+  /** Continues from the date, for an engine that has just been loaded. Otherwise the lead would elapse for it at once. */
+  dropLead?(): void;
   /** Advances a virtual clock. @throws Error for any other clock */
   advanceTo(time: number): void;
   /** The pause before a virtual clock advances to the deadline of a waiting request. */
@@ -56,7 +61,7 @@ export interface Clock {
 /** Creates the clock of a region whose time is `regionMs`, which is 0 for a new region. */
 export function makeClock(option: ClockOption, regionMs: number): Clock {
   const startMs = virtualStart(option);
-  if (startMs === undefined) return new TimerClock(callersClock(option));
+  if (startMs === undefined) return new TimerClock(callersClock(option), regionMs);
   return new VirtualClock(Math.max(startMs, regionMs), startMs);
 }
 
@@ -72,13 +77,33 @@ export interface ClockStart {
   readonly goesOn: boolean;
   readonly callersNowMs?: number;
   readonly callersUntilSeconds: number;
+  /** Set on the host's clock. If that is further behind the stored time, it was set back. */
+  readonly skewMs?: number;
+  /** Stored TTL values keep their distance from a stored time that is ahead, if that is at least this. */
+  readonly shiftsTtlFromMs?: number;
 }
+
+/** The date of a region. */
+export const dateOf = (clock: Clock): number => clock.now() - clock.leadMs;
+
+/** The wait for a stored deadline that was at most `maxMs` away. One far beyond that is from before a correction of the clock, and is due. */
+export function timeUntil(deadline: number, maxMs: number, now = Date.now()): number {
+  const ms = deadline - now;
+  return Number.isFinite(ms) && ms > 2 * maxMs ? 0 : ms;
+}
+
+/** Whether the fake timers of Jest, Vitest, Sinon or Node have replaced `Date`. */
+const isFakeDate = (): boolean =>
+  'clock' in Date || 'isFake' in Date || 'isMock' in Date || /MockDate/.test((Date as DateConstructor).name);
 
 export function clockStart(option: ClockOption): ClockStart {
   const clock = makeClock(option, 0);
   const { callersUntilSeconds } = clock;
   try {
-    return { startMs: clock.now(), goesOn: option === 'virtual', callersNowMs: clock.callersNow(), callersUntilSeconds };
+    const start = { startMs: clock.now(), goesOn: option === 'virtual', callersNowMs: clock.callersNow(), callersUntilSeconds };
+    if (!clock.isReal || isFakeDate()) return start;
+    // A TTL is a date, unless a virtual clock has stored it.
+    return { ...start, skewMs: 1000, shiftsTtlFromMs: start.startMs < virtualEpochMs ? virtualEpochMs : timeMsMax };
   } catch {
     // The clock function does not work yet. The first request reports the error.
     return { startMs: 0, goesOn: true, callersUntilSeconds };
@@ -130,6 +155,7 @@ const wholeSeconds = (ms: number): number => Math.floor(ms / 1000);
 /**
  * Follows the callers' clock, but stays monotonic: if that jumps back, as a fake or corrected clock may, this one continues from its latest
  * time. If tests replace `Date`, the gap between the two clocks does not elapse here, unless the new one is ahead of the latest time.
+ * The date follows the host's clock back, but not a fake clock or a function.
  */
 class TimerClock implements Clock {
   readonly callersUntilSeconds = Number.MAX_SAFE_INTEGER;
@@ -138,30 +164,46 @@ class TimerClock implements Clock {
   private pending: { readonly deadline: number; readonly needed: boolean; readonly due: () => void } | undefined;
   private observers = 0;
   private source: unknown;
+  private isHost = false;
 
   constructor(
     readonly callersNow: () => number,
+    private readonly loadedMs: number,
     private aheadMs = 0,
     private latest = 0,
+    public leadMs = 0,
   ) {}
 
   readonly now = (): number => {
     const callers = this.callersNow();
-    const source = Date.now;
-    if (source !== this.source && this.source !== undefined) this.aheadMs = Math.max(this.latest - callers, 0);
-    this.source = source;
-    const time = callers + this.aheadMs;
-    if (time >= this.latest) this.latest = time;
-    else this.aheadMs += this.latest - time;
+    if (Date.now !== this.source || callers + this.aheadMs < this.latest) this.adjust(callers);
+    this.latest = Math.max(this.latest, callers + this.aheadMs);
     return this.latest;
   };
+
+  private adjust(callers: number): void {
+    const [isFirst, isHost] = [this.source === undefined, this.isReal && !isFakeDate()];
+    // The clock may have been set back between the load and the first request.
+    if (isFirst && isHost) this.latest = Math.max(this.latest, this.loadedMs);
+    const aheadMs = Math.max(this.latest - callers, isFirst ? this.aheadMs : 0);
+    if (isHost && (isFirst || this.isHost)) this.leadMs += aheadMs - this.aheadMs;
+    this.leadMs = Math.min(Math.max(this.leadMs, 0), aheadMs);
+    [this.source, this.isHost, this.aheadMs] = [Date.now, isHost, aheadMs];
+  }
+
+  dropLead(): void {
+    if (this.isReal) this.now();
+    this.aheadMs -= this.leadMs;
+    this.latest -= this.leadMs;
+    this.leadMs = 0;
+  }
 
   get isReal(): boolean {
     return this.callersNow === realNow;
   }
 
   get aheadSeconds(): number {
-    return Math.round(this.aheadMs / 1000);
+    return Math.round((this.aheadMs - this.leadMs) / 1000);
   }
 
   schedule(deadline: number, needed: boolean, due: () => void): void {
@@ -212,7 +254,7 @@ class TimerClock implements Clock {
   }
 
   fork(): Clock {
-    return new TimerClock(this.callersNow, this.aheadMs, this.latest);
+    return new TimerClock(this.callersNow, this.loadedMs, this.aheadMs, this.latest, this.leadMs);
   }
 }
 
@@ -221,6 +263,7 @@ const twoTurns = (): Promise<void> => Promise.resolve().then(() => undefined);
 
 class VirtualClock implements Clock {
   readonly callersUntilSeconds: number;
+  readonly leadMs = 0;
   private turn = 0;
 
   constructor(

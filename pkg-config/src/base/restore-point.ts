@@ -1,8 +1,34 @@
-// The arguments that select a state in an archive.
+// The arguments that select a past state.
 import { expect } from './checks.js';
 
+/** Selects among the states at a time that the clock has shown more than once. */
+export interface TimeOptions {
+  /** Counted from 1: after one backward jump, 1 is the state before it, and 2 the state after it. */
+  readonly occurrence?: number | undefined;
+}
+
+/** A backward jump in epoch milliseconds, and which occurrences of a time precede and follow it. */
+export type Ambiguity = readonly [from: number, to: number, before: number, after: number];
+
+export function describeAmbiguity(at: number, [from, to, before, after]: Ambiguity): string {
+  const [time, high, low] = [at, from, to].map((ms) => new Date(ms).toISOString());
+  const advice = `Choose another time, or set occurrence to ${before} for the state before that jump, or to ${after} for the state after it`;
+  return `${time} is ambiguous, because the clock jumped back from ${high} to ${low}. ${advice}`;
+}
+
+/** @throws TypeError if it is invalid */
+export function occurrenceOf({ occurrence }: TimeOptions): number | undefined {
+  expect(
+    occurrence === undefined || (occurrence > 0 && occurrence === (occurrence | 0)),
+    'occurrence',
+    occurrence,
+    'a positive integer',
+  );
+  return occurrence;
+}
+
 /** Selects the state to restore from an archive. */
-export interface RestorePointOptions {
+export interface RestorePointOptions extends TimeOptions {
   /** The source database. By default, it has the name of the target. */
   readonly from?: string | undefined;
   /** A `Date` or epoch milliseconds. By default, the latest state is restored. */
@@ -11,7 +37,7 @@ export interface RestorePointOptions {
   readonly incarnation?: string | undefined;
 }
 
-export const RESTORE_POINT_OPTIONS = ['from', 'at', 'incarnation'];
+export const RESTORE_POINT_OPTIONS = ['from', 'at', 'incarnation', 'occurrence'];
 
 /** @throws TypeError for invalid options */
 export function restorePointOf(options: RestorePointOptions, targetName: string) {
@@ -26,5 +52,5 @@ export function restorePointOf(options: RestorePointOptions, targetName: string)
     'a Date or epoch milliseconds',
   );
   expect(incarnation === undefined || typeof incarnation === 'string', 'incarnation', incarnation, 'a string');
-  return { from, at: at && Math.floor(at), incarnation };
+  return { from, at: at && Math.floor(at), incarnation, occurrence: occurrenceOf(options) };
 }

@@ -5,10 +5,12 @@ import { sameItems, scan } from './contents.mjs';
 import { Deployment } from './deployment.mjs';
 import { host } from './host.mjs';
 import { tick } from './register.mjs';
+import { Client } from './requests.mjs';
 import { traffic } from './steps.mjs';
 
 /** The longest call that hangs, and the longest backoff. */
 const RECOVERY_MS = 200_000;
+const AHEAD_MS = 3_600_000;
 const RETENTION_MS = 34 * 86_400_000;
 
 const isLasting = (item) => item.expires === undefined;
@@ -130,9 +132,22 @@ export class ArchiveModel {
     return tables;
   }
 
+  /** Writes while the clock is ahead, and after its correction. The dates that it has skipped are not ambiguous. */
+  async #runAhead(instance) {
+    const world = this.#world;
+    const client = new Client(world, instance, world.table('Orders'), world.config.regions[0]);
+    world.log(`the clock is ${AHEAD_MS} ms ahead for one write`);
+    host.moveClock(AHEAD_MS);
+    const shownFrom = host.now;
+    await client.put();
+    host.moveClock(-AHEAD_MS, shownFrom);
+    await client.put();
+  }
+
   /** The bucket may stay down during an audit, so that its contents have to wait in the primary storage. */
   async audit(instance, isLast = false) {
     const [world, db] = [this.#world, this.#db(instance)];
+    if (world.has.clockChanges && !isLast && world.chance(0.5)) await this.#runAhead(instance);
     const tables = await this.#contents(instance, db);
     await host.sleep(2_000);
     this.#points.push({ ms: host.now - 1_000, tables });
@@ -145,7 +160,7 @@ export class ArchiveModel {
     }
     const mayHaveGaps = this.#mayHaveGaps || (world.keys[0] && !world.isAlwaysEncrypted);
     world.check(mayHaveGaps || status().gap === undefined, 'the archive has a gap');
-    const earlier = this.#points.slice(0, -1).filter(({ ms }) => !host.wasSetBack && ms > host.now - RETENTION_MS);
+    const earlier = this.#points.slice(0, -1).filter(({ ms }) => host.occurrences(ms) === 1 && ms > host.now - RETENTION_MS);
     for (const { ms, tables: expected } of [{ tables }, ...(isLast ? earlier : [])]) {
       const restored = await this.#restore(undefined, ms).catch((error) => {
         if (!(ms && mayHaveGaps && error.name === 'InvalidRestoreTimeException')) throw error;

@@ -1,5 +1,6 @@
 // An audit ends all faults, lets the database catch up, and compares everything in it with the model.
 
+import { isDeepStrictEqual } from 'node:util';
 import { difference, readStreams, sameItems, scan } from './contents.mjs';
 import { host } from './host.mjs';
 import { auditHandled, observe } from './observers.mjs';
@@ -215,6 +216,20 @@ async function createBackup(world, instance, { name: TableName, home }) {
   return (await instance.must('create a backup', () => instance.db(home).createBackup(input))).BackupDetails.BackupArn;
 }
 
+/** One of the states at a date that the clock has repeated must be the noted one. */
+async function auditOccurrences(world, instance, { name: TableName, home }, { ms, items }, what) {
+  const byId = (list) => new Map(list.map((item) => [item.id, item]));
+  let found;
+  for (let occurrence = host.occurrences(ms); occurrence > 0; occurrence -= 1) {
+    const past = await instance.must(`open ${what}`, () => instance.db(home).at(ms, { occurrence }));
+    found = await scan(instance, past.documentClient(), { TableName, ConsistentRead: true });
+    await instance.must(`close ${what}`, () => past.close());
+    if (isDeepStrictEqual(byId(found), byId(items))) break;
+  }
+  sameItems(world, `every occurrence of ${what}`, found, items);
+  world.count('repeated times');
+}
+
 /** Restores earlier backups and points in time, and notes the present ones. */
 async function auditArchive(world, instance, table, { items, ms, backup }) {
   const { name: TableName, home } = table;
@@ -236,6 +251,11 @@ async function auditArchive(world, instance, table, { items, ms, backup }) {
   }
   for (const point of table.points.slice(-3)) {
     const what = `${TableName} at ${new Date(point.ms).toISOString()}`;
+    if (point.ms > host.now) continue;
+    if (host.occurrences(point.ms) > 1) {
+      await auditOccurrences(world, instance, table, point, what);
+      continue;
+    }
     const past = await instance.must(`open ${what}`, () => db.at(point.ms));
     await host.sleep(world.random.pick([0, 6_000]));
     sameItems(world, what, await scan(instance, past.documentClient(), { TableName, ConsistentRead: true }), point.items);

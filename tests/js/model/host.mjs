@@ -13,6 +13,8 @@ const idle = () => new Promise((resolve) => setImmediate(resolve));
 class Host {
   /** Whether the wall clock was ever set back. */
   wasSetBack = false;
+  /** The ranges of dates that it may have shown twice. */
+  #overlaps = [];
   #elapsed = 0;
   /** A deployment's own event loop, and the wall clock at the start of the run. */
   #scheduler;
@@ -49,6 +51,7 @@ class Host {
     this.use(undefined);
     this.#elapsed = this.#offset = this.#forward = 0;
     this.wasSetBack = false;
+    this.#overlaps = [];
     this.#timers = [];
     this.#random = generator(~seed);
   }
@@ -74,11 +77,18 @@ class Host {
     return this.#startMs + Math.floor(this.elapsed) + this.#forward;
   }
 
-  /** Moves the wall clock. Timers are not affected. */
-  moveClock(ms) {
+  /** Moves the wall clock. Timers are not affected. `shownFrom` is given if the clock has skipped the dates before it. */
+  moveClock(ms, shownFrom = this.now + ms) {
+    if (ms < 0) this.#overlaps.push([shownFrom, this.now]);
     this.#offset += ms;
     if (ms < 0) this.wasSetBack = true;
     else this.#forward += ms;
+  }
+
+  /** How often a database may have seen a date. It has whole seconds, and extends an era by a tenth of the step after it. */
+  occurrences(ms) {
+    const graceMs = (this.#forward - this.#offset) / 10 + 2_000;
+    return 1 + this.#overlaps.filter(([from, to]) => from - 2_000 <= ms && ms <= to + graceMs).length;
   }
 
   sleep(ms) {

@@ -202,9 +202,6 @@ export class World {
     const { has, random } = this;
     // A response that arrived just before a crash reaches the model just after it.
     if (has.relaxed && this.instances.length === 0) this.#noteProcessEnd();
-    // History that is ahead of the clock moves to the second in which loading starts, which is this one at the earliest.
-    const second = Math.floor(host.now / 1000) * 1000;
-    for (const table of this.tables) table.points = table.points.filter(({ ms }) => ms < second);
     const latencyMs = has.latency ? random.pick([undefined, [1, 20], [10, 10]]) : undefined;
     const options = {
       name: 'db',

@@ -8,6 +8,11 @@ import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 
+// The package captures this function when it is imported.
+const elapsedMs = performance.now.bind(performance);
+let skippedMs = 0;
+performance.now = () => elapsedMs() + skippedMs;
+
 const { DurableObjectStorage, Snowglobe } = await load('entries/node.js');
 const { registry } = await load('hosts/durable-object/registry.js');
 const { GuardedStorage } = await load('hosts/durable-object/guarded-storage.js');
@@ -96,11 +101,6 @@ async function reloads({ host, ids }) {
   return host.lists > lists;
 }
 
-function advanceWallClock(t, ms) {
-  const later = Date.now() + ms;
-  t.mock.method(Date, 'now', () => later);
-}
-
 for (const hasSqlite of [true, false]) {
   describe(hasSqlite ? 'with SQLite' : 'without SQLite', () => {
     const newHost = () => hostStorage(new Map(), { hasSqlite });
@@ -127,13 +127,13 @@ for (const hasSqlite of [true, false]) {
       assert.deepEqual(await shopOf(await Snowglobe.restore(await snapshot)).ids(), [1]);
     });
 
-    test('an engine with unstored relaxed writes is never freed', async (t) => {
+    test('an engine with unstored relaxed writes is never freed', async () => {
       const shop = await create(newHost(), { durability: 'relaxed' });
       const resume = shop.host.stall();
       await shop.put(1);
       assert.equal(registry.evict(), false);
       await until(() => shop.host.stalled > 0);
-      advanceWallClock(t, 3_600_000);
+      skippedMs += 3_600_000;
       assert.equal(registry.evict(), false);
       resume();
       await shop.db.flush();
@@ -141,14 +141,14 @@ for (const hasSqlite of [true, false]) {
       assert.deepEqual(await shop.ids(), [1]);
     });
 
-    test('a busy engine is freed after 30 s without progress, and its unanswered requests fail', async (t) => {
+    test('a busy engine is freed after 30 s without progress, and its unanswered requests fail', async () => {
       const shop = await create(newHost());
       await shop.put(1);
       const resume = shop.host.stall();
       const write = shop.put(2);
       await until(() => shop.host.stalled > 0);
       assert.equal(registry.evict(), false);
-      advanceWallClock(t, 30_000);
+      skippedMs += 30_000;
       assert.equal(registry.evict(), true);
       resume();
       await assert.rejects(write, { name: 'InternalServerError', message: /evicted from memory/ });
@@ -390,18 +390,16 @@ test('a damaged database is an error of open(), and leaves no engine behind', as
   assert.equal(registry.hasOthers(), false);
 });
 
-test('a read that is waiting for a block is repeated after an eviction', async (t) => {
+test('a read that is waiting for a block is repeated after an eviction', async () => {
   const host = hostStorage();
   const shop = await create(host, { cacheBytes: 0 });
   await shop.put(1);
   await shop.db.compact();
   const { get } = host;
-  let now = Date.now();
-  t.mock.method(Date, 'now', () => now);
   host.get = async (key) => {
     if (key.includes('/segment/')) {
       host.get = get;
-      now += 30_000;
+      skippedMs += 30_000;
       while (registry.evict());
     }
     return get(key);

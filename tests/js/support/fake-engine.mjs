@@ -215,6 +215,10 @@ export function fakeModule() {
     now() {
       return 0;
     }
+    date() {
+      return 0;
+    }
+    setLead() {}
     setCallersClock() {}
     setNetwork({ latencyMs }) {
       this.latency = latencyMs[0];

@@ -18,6 +18,7 @@ globalThis.setTimeout = (work, ms) => {
   return timer;
 };
 globalThis.clearTimeout = (timer) => timers.delete(timer);
+performance.now = () => now;
 const { linkOf } = await import('../../../target/js/integrations/sync/replica/transport.js');
 const { Scheduler } = await import('../../../target/js/integrations/sync/replica/scheduler.js');
 Object.assign(globalThis, real);
@@ -94,9 +95,8 @@ async function roundsAfter(run, action, ms = 100) {
 }
 
 describe('transport and scheduler', () => {
-  beforeEach((t) => {
+  beforeEach(() => {
     [now, sockets, schedulers, session, onConnect] = [0, [], [], new AbortController(), (socket) => socket.onopen()];
-    t.mock.method(Date, 'now', () => now);
     Object.assign(globalThis, {
       fetch: fail,
       location: undefined,

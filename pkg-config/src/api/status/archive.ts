@@ -1,3 +1,6 @@
+// The checks of the archive, and of restores from it.
+
+import { SKEW_MS } from '../../database/archive/types.js';
 import { restoreStatus } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
 import type { Shipping } from '../../database/engine/shipping.js';
@@ -27,7 +30,7 @@ export async function checkArchive(report: Report, session: Session, isRoot: boo
   } else if (error !== undefined) report.add('warning', 'archiveFailing', `An upload has failed: ${error}`, CHECK_BUCKET);
   else if (lagMs >= intervalMs + UPLOAD_LAG_MS)
     report.add('warning', 'archiveLag', `The archive is ${seconds(lagMs)} behind`, CHECK_BUCKET);
-  if (gap !== undefined && now - (gap.to ?? now) < GAP_REPORTED_MS) {
+  if (gap !== undefined && Math.abs(now - (gap.to ?? now)) < GAP_REPORTED_MS) {
     const [from, to] = [gap.from, gap.to ?? now].map((time) => new Date(time).toISOString());
     const action = gap.to === undefined ? CHECK_BUCKET : 'Find out why uploads failed. Archiving has resumed';
     report.add('warning', 'archiveGap', `The time from ${from} to ${to} cannot be restored`, action);
@@ -35,7 +38,10 @@ export async function checkArchive(report: Report, session: Session, isRoot: boo
   if (!isRoot) return;
   try {
     const window = await readWindow(shipper);
-    if (window !== undefined) report.database.archive = { from: window.earliest, to: window.latest, gaps: window.gaps };
+    if (window === undefined) return;
+    // The last commit may be from before a correction of the clock.
+    const to = session.clock.isReal && window.latest > session.time() + SKEW_MS ? now : window.latest;
+    report.database.archive = { from: Math.min(window.earliest, to), to, gaps: window.gaps };
   } catch (cause) {
     if (error !== undefined) return;
     const action = "Check the archive's bucket and its credentials, and run 'snowglobe archive verify'";

@@ -1,9 +1,11 @@
 // The archive of one incarnation of a database: its cuts, its window and its backups. It caches only data keys.
 
+import { describeAmbiguity } from '../../base/restore-point.js';
 import { StorageError } from '../../base/storage-error.js';
 import { type MasterKey, unwrapKey } from '../storage/encryption/wrapped-key.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import { type Choice, chooseCut, floorOf } from './cut.js';
+import type { TimeRule } from './eras.js';
 import {
   type ArchiveDamage,
   ignoreDamage,
@@ -12,7 +14,7 @@ import {
   isoTime,
   withRestorableTime,
 } from './errors.js';
-import { isRestoringAt, timeAt } from './headers.js';
+import { type ClockStep, isRestoringAt, timeAt } from './headers.js';
 import {
   archivePrefix,
   backupKey,
@@ -26,7 +28,7 @@ import {
 } from './layout.js';
 import { ShardHistory } from './shard-history.js';
 import { Timeline } from './timeline.js';
-import { type ArchiveId, type Cut, type Position, type RestorableWindow, ROOT_SHARD } from './types.js';
+import { type ArchiveId, type Cut, isAtOrBefore, type Position, type RestorableWindow, ROOT_SHARD } from './types.js';
 import { ArchiveValue, type DataKeySource, encodeValue } from './value.js';
 
 export const LATEST = Number.POSITIVE_INFINITY;
@@ -48,6 +50,16 @@ export function isDuringRestore({ points }: Choice): boolean {
   const { header, group } = points.get(ROOT_SHARD)!;
   return isRestoringAt(header, group);
 }
+
+/** The backward steps of the clock between the start of the window and a cut. */
+export const stepsSince = (start: Cut | undefined, { points }: Choice): ClockStep[] =>
+  [...points].flatMap(([shard, point]) => {
+    const first = start?.positions.find((position) => position.shard === shard);
+    return point.header.steps?.filter((step) => isAtOrBefore(step, point) && !(first && isAtOrBefore(step, first))) ?? [];
+  });
+
+const includes = ({ positions }: Cut, earlier: Cut): boolean =>
+  earlier.positions.every((old) => positions.some((own) => own.shard === old.shard && isAtOrBefore(old, own)));
 
 export class Archive {
   readonly id: ArchiveId;
@@ -95,27 +107,36 @@ export class Archive {
     const time = numbersOf(await this.bucket.list(windowPrefix(this.id))).at(-1);
     if (time === undefined) return undefined;
     const value = await ArchiveValue.find<Cut>(this.bucket, numbered(windowPrefix(this.id), time)).catch(ignoreDamage);
-    return { time, positions: value?.header.positions ?? [] };
+    return { time: value?.header.time ?? time, positions: value?.header.positions ?? [] };
   }
 
   /** Moves the start of the window forward to a cut. */
-  async startWindow({ positions }: Cut): Promise<void> {
+  async startWindow(cut: Cut): Promise<void> {
+    const { positions } = cut;
     const timeOf = async ({ shard, log, group }: Position) => timeAt((await this.timeline(shard).end(log)).header, group);
-    const key = numbered(windowPrefix(this.id), Math.max(...(await mapConcurrently(positions, timeOf))));
+    const time = Math.max(...(await mapConcurrently(positions, timeOf)));
     const stored = await this.bucket.list(windowPrefix(this.id));
-    if (stored.every((other) => other < key)) await this.bucket.create(key, await encodeValue(key, { positions }));
+    const last = numbersOf(stored).at(-1) ?? -1;
+    // After a backward step of the clock, a later cut has an earlier time. Its key must still be the last.
+    const start = time < last ? await this.windowStart() : undefined;
+    const isLater = start !== undefined && start.positions.length > 0 && includes(cut, start) && !includes(start, cut);
+    const key = numbered(windowPrefix(this.id), isLater ? last + 1 : time);
+    if (isLater || last < time) await this.bucket.create(key, await encodeValue(key, { positions, ...(isLater && { time }) }));
     await this.bucket.remove(stored.filter((other) => other < key));
   }
 
-  /** The latest cut up to a time, even if that is in a gap. Undefined if there is none in the window. */
-  async choose(at = LATEST): Promise<Choice | undefined> {
+  /** The latest cut up to a time, even if that is in a gap or ambiguous. Undefined if there is none in the window. */
+  async choose(at = LATEST, rule?: TimeRule): Promise<Choice | undefined> {
     const start = await this.windowStart();
-    return start !== undefined && at < start.time ? undefined : chooseCut((shard) => this.timeline(shard), start, at);
+    const choosing = chooseCut((shard) => this.timeline(shard), start, at, rule);
+    if (start === undefined || at >= start.time) return choosing;
+    const choice = await choosing.catch(ignoreDamage);
+    return choice && stepsSince(start, choice).length > 0 && includes(choice.cut, start) ? choice : undefined;
   }
 
   /** The cut for a restore, by default the latest. @throws InvalidRestoreTimeException; ArchiveDamage */
-  async chooseCut(at = LATEST): Promise<Cut> {
-    return this.accept(await this.choose(at), at);
+  async chooseCut(at = LATEST, rule?: TimeRule): Promise<Cut> {
+    return this.accept(await this.choose(at, rule), at);
   }
 
   /** @throws InvalidRestoreTimeException unless the choice restores that time */
@@ -126,6 +147,7 @@ export class Archive {
       if (window === undefined) throw invalidRestoreTime(`The first upload of ${name} is incomplete, so it cannot be restored`);
       throw invalidRestoreTime(`The earliest restorable time of ${name} is ${isoTime(window.earliest)}`);
     }
+    if (choice.ambiguity !== undefined) throw invalidRestoreTime(describeAmbiguity(at, choice.ambiguity));
     if (choice.gap !== undefined && at !== LATEST) {
       const { from, to } = choice.gap;
       throw invalidRestoreTime(
@@ -148,8 +170,11 @@ export class Archive {
       earliest = Math.max(earliest, first?.header.times[0] ?? 0);
       for (const [, other] of first?.header.needs ?? []) founders.add(other);
     }
+    const steps = stepsSince(start, choice);
+    earliest = Math.min(earliest, ...steps.map(({ to }) => to));
+    const latest = Math.max(choice.cut.time, earliest, ...steps.map(({ from }) => from).filter((from) => from <= Date.now()));
     const gaps = [...choice.points.values()].flatMap(({ header }) => header.gaps).filter(({ to }) => to > earliest);
-    return { earliest, latest: Math.max(choice.cut.time, earliest), gaps: gaps.sort((a, b) => a.from - b.from) };
+    return { earliest, latest, gaps: gaps.sort((a, b) => a.from - b.from) };
   }
 
   /** Checks that the values of a cut exist. It does not read them. @throws ArchiveDamage */

@@ -1,9 +1,12 @@
 // Chooses the latest consistent cut up to a time. Clocks only give each shard an upper bound: the dependencies decide.
 
+import type { Ambiguity } from '../../base/restore-point.js';
 import { mapConcurrently } from './bucket.js';
+import { locate, type TimeRule } from './eras.js';
+import { ignoreDamage } from './errors.js';
 import { revisionAt, timeAt } from './headers.js';
 import type { Point, Timeline } from './timeline.js';
-import { type Cut, type Gap, ROOT_SHARD } from './types.js';
+import { type Cut, type Gap, ROOT_SHARD, SKEW_MS } from './types.js';
 
 /** A cut, and what was learned in choosing it. */
 export interface Choice {
@@ -14,14 +17,16 @@ export interface Choice {
   readonly lastCommit: number;
   /** Set if a gap has kept it from reaching the time. */
   readonly gap: Gap | undefined;
+  readonly ambiguity: Ambiguity | undefined;
 }
 
-/** The position of one shard, which only moves back. */
+/** The position of one shard. */
 class Cursor {
   point: Point | undefined;
   /** -1 without a point. */
   revision = -1;
   gap: Gap | undefined;
+  ambiguity: Ambiguity | undefined;
   /** The time of the earliest batch that it has given up. */
   excludedSince = Number.POSITIVE_INFINITY;
 
@@ -30,11 +35,43 @@ class Cursor {
     private readonly floor: number,
   ) {}
 
-  async seek(time: number): Promise<void> {
-    const found = await this.timeline?.at(time, this.floor);
-    const gap = found?.next?.followsGap ? found.next.gaps.at(-1) : undefined;
+  async seek(time: number, rule: TimeRule): Promise<void> {
+    if (this.timeline === undefined) return;
+    const { point, ambiguity } = await locate(this.timeline, time, this.floor, rule);
+    const next = point && (await this.timeline.next(point, time));
+    const gap = next?.followsGap ? next.gaps.at(-1) : undefined;
     if (gap !== undefined && gap.from <= time) this.gap = gap;
-    this.#moveTo(found?.point);
+    this.ambiguity = ambiguity;
+    this.#moveTo(point);
+  }
+
+  /**
+   * Moves forward to a revision that is dated long after `time`, although `dependent` has followed it. The log of a shard that was idle after
+   * a correction shows no step by then, and would hold back the correctly dated commits of the others.
+   */
+  async includeMisdated(revision: number, dependent: Point, time: number, { occurrence }: TimeRule): Promise<boolean> {
+    if (revision <= this.revision || occurrence === 1) return false;
+    const point = await this.#firstWith(revision).catch(ignoreDamage);
+    if (point === undefined) return false;
+    const [from, to] = [timeAt(point.header, point.group), Math.min(timeAt(dependent.header, dependent.group), time)];
+    if (from <= to + SKEW_MS) return false;
+    const isAmbiguous = this.point !== undefined && timeAt(this.point.header, this.point.group) > to + SKEW_MS;
+    if (isAmbiguous && occurrence === undefined) this.ambiguity = [from, to, 1, 2];
+    this.#moveTo(point);
+    return true;
+  }
+
+  async #firstWith(revision: number): Promise<Point | undefined> {
+    const { timeline } = this;
+    if (timeline === undefined) return undefined;
+    const [first, last] = [this.point?.log ?? this.floor, await timeline.lastLog()];
+    const before = await timeline.search(first, last, (header) => revisionAt(header) < revision);
+    const log = (before?.log ?? first - 1) + 1;
+    if (log > last) return undefined;
+    const { header } = await timeline.end(log);
+    const at = header.times.findIndex((_, index) => revisionAt(header, header.first + index) >= revision);
+    // A base after a gap is later for another reason.
+    return at < 0 || header.followsGap || log === 0 ? undefined : { header, log, group: header.first + at };
   }
 
   get needs() {
@@ -69,15 +106,29 @@ export async function chooseCut(
   timelineOf: (shard: number) => Timeline | undefined,
   start: Cut | undefined,
   time: number,
+  rule: TimeRule = {},
 ): Promise<Choice | undefined> {
   const cursors = new Map<number, Cursor>();
   const load = (shards: readonly number[]) =>
     mapConcurrently([...new Set(shards.filter((shard) => !cursors.has(shard)))], (shard) => {
       const cursor = new Cursor(timelineOf(shard), floorOf(start, shard));
       cursors.set(shard, cursor);
-      return cursor.seek(time);
+      return cursor.seek(time, rule);
     });
   await load([ROOT_SHARD]);
+  if (Number.isFinite(time) && rule.retainsUntil === undefined) {
+    const pending = new Set(cursors.values());
+    for (const cursor of pending) {
+      pending.delete(cursor);
+      const known = cursors.size;
+      await load(cursor.needs.map(([, shard]) => shard));
+      for (const loaded of [...cursors.values()].slice(known)) pending.add(loaded);
+      for (const [shard, revision] of new Map(cursor.needs.map(([, ...need]) => need))) {
+        const needed = cursors.get(shard)!;
+        if (await needed.includeMisdated(revision, cursor.point!, time, rule)) pending.add(needed);
+      }
+    }
+  }
   let members = new Set<number>();
   for (let hasMoved = true; hasMoved; ) {
     hasMoved = false;
@@ -102,5 +153,6 @@ export async function chooseCut(
     time: Math.min(lastCommit, ...[...members].map((shard) => cursors.get(shard)!.excludedSince - 1)),
     positions: [...points].map(([shard, { log, group }]) => ({ shard, log, group })),
   };
-  return { cut, points, lastCommit, gap: [...cursors.values()].find(({ gap }) => gap !== undefined)?.gap };
+  const ambiguity = [...members].map((shard) => cursors.get(shard)!.ambiguity).find(Boolean);
+  return { cut, points, lastCommit, ambiguity, gap: [...cursors.values()].find(({ gap }) => gap !== undefined)?.gap };
 }

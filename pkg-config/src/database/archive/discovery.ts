@@ -1,5 +1,6 @@
 // Finds the archives in a bucket, and the one that a restore reads.
 
+import type { TimeOptions } from '../../base/restore-point.js';
 import type { MasterKey } from '../storage/encryption/wrapped-key.js';
 import { Archive, isDuringRestore, LATEST } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
@@ -15,7 +16,7 @@ export interface RestorePoint {
   readonly cut: Cut;
 }
 
-export interface RestoreQuery {
+export interface RestoreQuery extends TimeOptions {
   /** In epoch milliseconds; by default the latest. */
   readonly at?: number | undefined;
   readonly keys?: readonly MasterKey[] | undefined;
@@ -49,7 +50,12 @@ interface Candidate {
 }
 
 /** An earlier incarnation may have outlived the latest, if that was a rehearsal. A wrong choice looks like success, so it is logged. */
-async function lastWritten(latest: Candidate, earlier: readonly ArchiveId[], at: number): Promise<Candidate> {
+async function lastWritten(
+  latest: Candidate,
+  earlier: readonly ArchiveId[],
+  at: number,
+  rule: TimeOptions,
+): Promise<Candidate> {
   const writtenAt = ({ lastCommit, points }: Choice): number =>
     at === LATEST ? Math.max(...[...points.values()].map(({ header }) => header.uploadedAt ?? 0)) : lastCommit;
   const { bucket, id, keys } = latest.archive;
@@ -57,7 +63,7 @@ async function lastWritten(latest: Candidate, earlier: readonly ArchiveId[], at:
   let best = latest;
   for (const archive of earlier.map((other) => new Archive(bucket, other, keys))) {
     if ((await archive.destroyedAt().catch(ignoreDamage)) !== undefined) continue;
-    const choice = await archive.choose(at).catch(async (error) => {
+    const choice = await archive.choose(at, rule).catch(async (error) => {
       const root = archive.timeline(ROOT_SHARD);
       const last = (await root.lastReadable(0, await root.lastLog()))?.header;
       const time = last && (at === LATEST ? last.uploadedAt : Math.min(timeAt(last), at));
@@ -91,14 +97,14 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
       archive = new Archive(bucket, id, keys);
       const existed = Number.parseInt(id.incarnation, 16) <= at;
       // The damage of a later incarnation must not matter.
-      const choice = await archive.choose(at).catch((error) => (existed ? Promise.reject(error) : ignoreDamage(error)));
+      const choice = await archive.choose(at, query).catch((error) => (existed ? Promise.reject(error) : ignoreDamage(error)));
       // Without a cut, the time has left its window. An earlier incarnation would be the wrong data.
       const decides = choice === undefined ? existed && id.incarnation !== except : hasData(choice);
       if (decides || (best?.choice === undefined && id.incarnation !== except)) best = { archive, choice };
       if (decides) break;
     }
     if (best === undefined) throw noArchive(incarnation === undefined ? source : `${source}/${incarnation}`);
-    if (best.choice !== undefined) best = await lastWritten(best, ids.reverse(), at);
+    if (best.choice !== undefined) best = await lastWritten(best, ids.reverse(), at, query);
     archive = best.archive;
     const cut = await archive.accept(best.choice, at);
     await archive.check(cut);

@@ -1,8 +1,15 @@
 // The headers of log values and bases. They are a stored format: members may be added, but never changed.
 
-import type { Change, Gap } from './types.js';
+import type { Change, Gap, Progress } from './types.js';
 
 const GAPS_MAX = 8;
+export const STEPS_MAX = 16;
+
+/** A batch whose time, `to`, is before that of its predecessor. */
+export interface ClockStep extends Progress {
+  readonly from: number;
+  readonly to: number;
+}
 
 /** From a commit batch on, a cut must include this revision of that shard. */
 type Dependency = readonly [group: number, shard: number, revision: number];
@@ -31,6 +38,8 @@ export interface LogHeader {
   readonly gaps: readonly Gap[];
   /** Whether the last of them directly precedes this value. */
   readonly followsGap: boolean;
+  /** Those of this value, after the last {@link STEPS_MAX} earlier ones. Omitted if there are none. */
+  readonly steps?: readonly ClockStep[];
   /** The retention period. */
   readonly days: number;
   /** On the host's clock. The other times are on the database's, which may be virtual. */
@@ -57,10 +66,10 @@ export const revisionAt = (header: LogHeader, group = lastGroup(header)): number
 export const isRestoringAt = ({ restores }: LogHeader, group: number): boolean =>
   restores.filter((toggle) => toggle <= group).length % 2 === 1;
 
-/** The batch before the first one that is later than `time`. */
-export function groupAt({ first, times }: LogHeader, time: number): number {
-  let count = 0;
-  for (let sum = 0; count < times.length && sum + times[count]! <= time; count += 1) sum += times[count]!;
+/** The batch before the first one from `start` on that is later than `time`. */
+export function groupAt({ first, times }: LogHeader, time: number, start = first): number {
+  let count = start - first;
+  for (let sum = total(times, count); count < times.length && sum + times[count]! <= time; count += 1) sum += times[count]!;
   return first + count - 1;
 }
 
@@ -83,8 +92,11 @@ export function nextHeader(previous: LogHeader | undefined, { log, chain, first,
   const restores = before !== undefined && isRestoringAt(before, first) ? [0] : [];
   const [times, revisions]: [number[], number[]] = [[], []];
   let [time, revision, rowsFrom] = [0, before === undefined ? 0 : revisionAt(before), previous?.rowsFrom];
+  const steps = previous?.steps?.slice(-STEPS_MAX) ?? [];
   for (const change of changes) {
     const group = first + times.length;
+    const from = group === first && previous !== undefined ? timeAt(previous) : time;
+    if (change.time < from) steps.push({ log, group, from, to: change.time });
     times.push(change.time - time);
     const next = Math.max(change.revision ?? 0, revision);
     revisions.push(group === first ? next : next - revision);
@@ -111,6 +123,7 @@ export function nextHeader(previous: LogHeader | undefined, { log, chain, first,
     pending: Object.fromEntries(pending),
     gaps: [...(previous?.gaps ?? []), ...(gap ? [gap] : [])].slice(-GAPS_MAX),
     followsGap: gap !== undefined,
+    ...(steps.length > 0 && { steps }),
     uploadedAt: Date.now(),
   };
 }

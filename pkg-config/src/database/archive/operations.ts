@@ -15,13 +15,13 @@ import type {
   UploadJob,
 } from '../engine/backup-jobs.js';
 import type { Session } from '../engine/session.js';
-import type { Archive } from './archive.js';
+import { type Archive, LATEST, stepsSince } from './archive.js';
 import { findBackups, HISTORY, type ListedBackup } from './backup-list.js';
-import { isInvalidRestoreTime } from './errors.js';
+import { ignoreDamage, isInvalidRestoreTime } from './errors.js';
 import { readExport, type TablePoint } from './export-source.js';
 import { timeAt } from './headers.js';
 import { type TableRequest, withRetries } from './restores.js';
-import type { Cut } from './types.js';
+import { type Cut, SKEW_MS } from './types.js';
 
 const TIMEOUT_SECONDS = 60;
 /** A restore responds after its table is ACTIVE or after these waits, so that a small table is usable at once, as without an archive. */
@@ -134,14 +134,20 @@ export class ArchiveOperation {
   }
 
   /** @throws InvalidRestoreTimeException */
-  async #pointAt(time: number): Promise<TablePoint> {
+  async #pointAt(time: number, isPresent = false): Promise<TablePoint> {
     const archive = await this.#host.archive();
     const pinned = await archive.backupCut(HISTORY);
-    if (pinned !== undefined && time <= pinned.time)
-      return { archive, cut: pinned, history: { second: Math.floor(time / 1000) } };
+    const history = pinned !== undefined &&
+      time <= pinned.time && { archive, cut: pinned, history: { second: Math.floor(time / 1000) } };
     // Otherwise a shard whose uploads lag would silently contribute an earlier state.
-    await this.#host.flush();
-    return { archive, cut: await archive.chooseCut(time) };
+    const latest = await this.#host.flush().catch((error) => (history ? undefined : Promise.reject(error)));
+    // The present includes the commits from before a correction of the clock.
+    if (isPresent && latest !== undefined && latest.time > this.#session.time() + SKEW_MS) return { archive, cut: latest };
+    const choosing = archive.choose(time, isPresent ? { occurrence: LATEST } : {});
+    const choice = await (history ? choosing.catch(ignoreDamage) : choosing);
+    // After such a correction, an earlier time than that of the history may follow it.
+    if (history && (choice === undefined || stepsSince(pinned, choice).length === 0)) return history;
+    return { archive, cut: await archive.accept(choice, time) };
   }
 
   #export(job: ExportJob): Promise<void> {
@@ -151,7 +157,13 @@ export class ArchiveOperation {
     return this.#host.runExport(job, async (write) => {
       // It may be the cause of the restarts.
       if (this.#session.time() > StartTime * 1000 + DAY_MS) throw new Error('The export has not finished within 24 hours');
-      return readExport(this.#session, job.id, TableId, await withRetries(() => this.#pointAt(time), mayRetry), write);
+      return readExport(
+        this.#session,
+        job.id,
+        TableId,
+        await withRetries(() => this.#pointAt(time, ExportTime >= Math.floor(StartTime)), mayRetry),
+        write,
+      );
     });
   }
 

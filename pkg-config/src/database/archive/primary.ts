@@ -86,7 +86,7 @@ export class Primary {
 
   /** On the database's clock, which the engine learns only with its first call. */
   get now(): number {
-    return Math.floor(Math.max(this.use((engine) => engine.now()) ?? 0, this.#openedAt));
+    return Math.floor(this.use((engine) => engine.now() >= this.#openedAt && engine.date()) || this.#openedAt);
   }
 
   /** The state before the first batch. */

@@ -6,6 +6,7 @@
 import { backoffMs } from '../../base/backoff.js';
 import { DynamoDBServiceException } from '../../base/errors.js';
 import { delay } from '../../base/host-timers.js';
+import type { TimeOptions } from '../../base/restore-point.js';
 import { StorageError } from '../../base/storage-error.js';
 import {
   addJob,
@@ -45,7 +46,7 @@ export interface Job extends JobHeader, ArchiveId {
   readonly selector?: { readonly table: number; readonly second?: number };
 }
 
-export interface DatabaseRequest {
+export interface DatabaseRequest extends TimeOptions {
   readonly from: string;
   readonly source: string;
   readonly at?: number | undefined;
@@ -93,12 +94,15 @@ function bucketOf({ archive, openBucket }: RestoreSettings) {
 
 export const locate = (
   settings: RestoreSettings,
-  { source, at, incarnation }: DatabaseRequest,
+  { source, at, incarnation, occurrence }: DatabaseRequest,
   except?: string,
 ): Promise<RestorePoint> =>
-  withRetries(() => findRestorePoint(bucketOf(settings), source, { at, incarnation, except, keys: masterKeys(settings) }));
+  withRetries(() =>
+    findRestorePoint(bucketOf(settings), source, { at, incarnation, occurrence, except, keys: masterKeys(settings) }),
+  );
 
-const requestKey = ({ source, at, incarnation }: DatabaseRequest): string => JSON.stringify([source, at, incarnation]);
+const requestKey = ({ source, at, incarnation, occurrence }: DatabaseRequest): string =>
+  JSON.stringify([source, at, incarnation, ...(occurrence ? [occurrence] : [])]);
 
 export class Restores {
   /** Runs `activate`, which makes a restored database available. */

@@ -5,6 +5,7 @@ import { Archive } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import { listArchives } from './discovery.js';
 import { ignoreDamage } from './errors.js';
+import { timeAt } from './headers.js';
 import {
   archivePrefix,
   type BaseName,
@@ -103,8 +104,9 @@ async function* expired(archive: Archive, { now, days }: PruneOptions): Garbage 
   const period = days ?? (await root.lastReadable(0, await root.lastLog()))?.header.days;
   if (period === undefined) return;
   const start = now - period * DAY_MS;
-  if (destroyedAt !== undefined && destroyedAt < start) return yield* everything(archive);
-  const cut = (await archive.choose(start))?.cut;
+  if (destroyedAt !== undefined && destroyedAt < start && !(await hasCommitBetween(root, start, now)))
+    return yield* everything(archive);
+  const cut = (await archive.choose(start, { retainsUntil: now }))?.cut;
   if (cut === undefined) return;
   // Until then, an earlier base may be the only way to the latest state.
   await archive.check(cut);
@@ -118,6 +120,13 @@ async function* expired(archive: Archive, { now, days }: PruneOptions): Garbage 
     const own = pinned.filter(({ shard }) => shard === position.shard);
     yield* expiredInShard(archive.timeline(position.shard), position, own);
   }
+}
+
+/** A database may have been destroyed while its clock was behind. */
+async function hasCommitBetween(timeline: Timeline, from: number, to: number): Promise<boolean> {
+  const header = (await timeline.lastReadable(0, await timeline.lastLog()))?.header;
+  const ends = header === undefined ? [] : [timeAt(header), ...(header.steps ?? []).map((step) => step.from)];
+  return ends.some((time) => from <= time && time <= to);
 }
 
 /** Bases go last, because the next run finds the rest by them. */

@@ -1,5 +1,6 @@
 // Ships one loaded database or shard to its archive: when uploads run, their retries, and their end. No commit waits for it.
 
+import { timeUntil } from '../../base/clock.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
@@ -223,7 +224,8 @@ export class Shipper implements LogObserver {
   }
 
   #allowPruning(): void {
-    this.#mayPrune = this.settings.archiveHost === undefined && this.primary.now >= this.backlog.state.pruneAt;
+    this.#mayPrune =
+      this.settings.archiveHost === undefined && timeUntil(this.backlog.state.pruneAt, DAY_MS, this.primary.now) <= 0;
     this.#retention.update();
   }
 

@@ -2,7 +2,7 @@
 
 import type { ArchiveBucket } from './bucket.js';
 import { archiveDamage, ignoreDamage } from './errors.js';
-import { type BaseHeader, groupAt, type LogHeader, lastGroup, timeAt } from './headers.js';
+import { type BaseHeader, type ClockStep, groupAt, type LogHeader, lastGroup, STEPS_MAX, timeAt } from './headers.js';
 import {
   type BaseName,
   baseKey,
@@ -89,11 +89,11 @@ export class Timeline {
   }
 
   /** Binary search for the last readable value that `isEarly`. Damage elsewhere in the log does not affect it. */
-  async search(first: number, last: number, isEarly: (header: LogHeader) => boolean): Promise<Point | undefined> {
+  async search(first: number, last: number, isEarly: (header: LogHeader, log: number) => boolean): Promise<Point | undefined> {
     let found: Point | undefined;
     for (let [low, high, middle] = [first, last, last]; low <= high; middle = Math.ceil((low + high) / 2)) {
       const point = await this.lastReadable(low, middle);
-      if (point === undefined || isEarly(point.header)) [found, low] = [point ?? found, middle + 1];
+      if (point === undefined || isEarly(point.header, point.log)) [found, low] = [point ?? found, middle + 1];
       else high = point.log - 1;
     }
     return found;
@@ -109,14 +109,34 @@ export class Timeline {
     return { ...point, group: point.header.first };
   }
 
-  /** The last batch up to `time`; undefined if the log starts later. `next` is the value after it, if it ends one. */
-  async at(time: number, floor: number): Promise<{ point: Point; next?: LogHeader } | undefined> {
-    const last = await this.lastLog();
-    const found = await this.search(floor, last, ({ times }) => times[0]! <= time);
-    if (found === undefined) return void (await this.start(floor));
-    const point = { ...found, group: groupAt(found.header, time) };
-    if (point.group < found.group || found.log === last || timeAt(found.header) === time) return { point };
-    return { point, next: (await this.end(found.log + 1)).header };
+  /** The backward steps of the clock from the value `floor` on. */
+  async steps(floor: number): Promise<ClockStep[]> {
+    const steps: ClockStep[] = [];
+    for (let last = await this.lastLog(); ; ) {
+      const listed = (await this.lastReadable(floor, last))?.header.steps ?? [];
+      const earlier = listed.filter((step) => step.log >= floor && (steps[0] === undefined || !isAtOrBefore(steps[0], step)));
+      steps.unshift(...earlier);
+      if (listed.length < STEPS_MAX || earlier.length === 0) return steps;
+      last = earlier[0]!.log;
+    }
+  }
+
+  /** The last batch up to `time` between two consecutive steps; undefined if they start later. */
+  async at(time: number, floor: number, start?: ClockStep, end?: ClockStep): Promise<Point | undefined> {
+    if (start !== undefined && time < start.to) return undefined;
+    const isEarly = ({ first, times }: LogHeader, log: number): boolean =>
+      log === start?.log || (times[0]! <= time && (log !== end?.log || first < end.group));
+    const found = await this.search(start?.log ?? floor, end?.log ?? (await this.lastLog()), isEarly);
+    // These throw if the first value is damaged.
+    if (found === undefined) return void (await (start === undefined ? this.start(floor) : this.end(start.log)));
+    const group = groupAt(found.header, time, found.log === start?.log ? start.group : undefined);
+    return { ...found, group: found.log === end?.log ? Math.min(group, end.group - 1) : group };
+  }
+
+  /** The value after a point, if it could have had an earlier batch than `time`. @throws ArchiveDamage */
+  async next({ header, log, group }: Point, time: number): Promise<LogHeader | undefined> {
+    if (group < lastGroup(header) || log === (await this.lastLog()) || timeAt(header) === time) return undefined;
+    return (await this.end(log + 1)).header;
   }
 
   /** The base from which a position is restored. */

@@ -60,4 +60,7 @@ export interface RestorableWindow {
 
 export const ROOT_SHARD = 0;
 
+/** If two clocks differ by more than this, one of them has jumped. */
+export const SKEW_MS = 60_000;
+
 export const isAtOrBefore = (a: Progress, b: Progress): boolean => a.log < b.log || (a.log === b.log && a.group <= b.group);

@@ -1,5 +1,6 @@
 // Decides what to upload next. A step sends at most one log or a few segments, so a long base does not delay the logs.
 
+import { timeUntil } from '../../base/clock.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Location } from '../engine/stored-format.js';
 import type { Backlog } from './backlog.js';
@@ -90,7 +91,7 @@ export class Uploader {
       this.#writer = new ShardWriter(this.bucket, id, options, progress);
       this.recheck();
     }
-    const isAuditDue = this.#auditAt <= Date.now();
+    const isAuditDue = timeUntil(this.#auditAt, AUDIT_MS) <= 0;
     if (isAuditDue || this.#checkedAt === undefined || Math.abs(Date.now() - this.#checkedAt) > CHECK_MS) {
       this.#checkedAt = Date.now();
       let loss = (await this.#writer.check()) ? undefined : 'the last upload';
@@ -143,7 +144,7 @@ export class Uploader {
     if (base === undefined || chains.length > 0 || restartFrom !== undefined) return;
     const isLong = base.logBytes > Math.max(BASE_AFTER_BYTES, primary.use((engine) => engine.checkpointBytes()) ?? 0);
     // Retention can only delete what precedes a base, so a quiet database would keep its deleted items for good.
-    const isOld = primary.now - base.time > Math.max(this.days, 30) * DAY_MS;
+    const isOld = Math.abs(primary.now - base.time) > Math.max(this.days, 30) * DAY_MS;
     if (!isLong && !isOld) return;
     if (backlog.root !== undefined && backlog.root.group > base.group) backlog.addExtra();
     else primary.database.persistence.touch(true);

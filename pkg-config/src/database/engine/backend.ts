@@ -248,8 +248,13 @@ export abstract class Backend {
     return serviceException({ name, status, metadata: this.metadata(status), message });
   }
 
-  /** The database's time, even if the engine has been idle. */
+  /** The database's date, even if the engine has been idle. */
   time(): number {
+    return this.monotonicTime() - this.clock.leadMs;
+  }
+
+  /** The time of the engine's timers. */
+  monotonicTime(): number {
     return Math.max(
       this.clock.now(),
       this.use((state) => state.now()),

@@ -50,6 +50,10 @@ export interface Engine {
   exchange(length: number, now: number, callersNow: number): number;
   /** Declares that timestamps before `untilSeconds` use the callers' clock, and that the region's clock is `aheadSeconds` ahead of it. */
   setCallersClock(untilSeconds: number, aheadSeconds: number): void;
+  /** Declares that from `now` on, the region's time is `leadMs` ahead of the date. */
+  setLead(now: number, leadMs: number): void;
+  /** The date at the region's time. */
+  date(): number;
   /** The region's time: 0 before anything has happened. */
   now(): number;
   /** Processes all events up to `now`; returns how many requests completed. */
@@ -117,7 +121,7 @@ export interface Engine {
     add(kind: number, state: number, table: string, index: string | undefined, figures: Float64Array): void;
   }): void;
   fork(): Engine;
-  at(second: number): Engine | undefined;
+  at(second: number, occurrence?: number): Engine | undefined;
   /** Starts a snapshot of the current state. */
   startSnapshot(): SnapshotWriter;
   /** Whether the next `step` has work to do, regardless of the time. */

@@ -84,7 +84,7 @@ export const hasWork = (engine: Engine, job: JobHeader): boolean =>
 
 export function hasExpired(engine: Engine, job: JobHeader): boolean {
   const { failure } = jobState(engine, job);
-  return job.request === undefined && !hasWork(engine, job) && failure!.time + FAILURE_KEPT_MS < engine.now();
+  return job.request === undefined && !hasWork(engine, job) && Math.abs(engine.date() - failure!.time) > FAILURE_KEPT_MS;
 }
 
 /** The job for which the database rejects requests. */

@@ -121,6 +121,7 @@ export class Session extends Backend implements EncodedResponse {
   private idleDeadline = Number.NaN;
   /** The offset from the callers' clock that the engine knows. */
   private aheadSeconds = 0;
+  private leadMs = 0;
   /** The storage's fault when it last settled. */
   private fault: string | undefined;
   private jobs = 0;
@@ -766,7 +767,11 @@ export class Session extends Backend implements EncodedResponse {
   /** The time for the next engine call. It is read outside the handler for traps: an error of a clock function is no engine failure. */
   private now(): number {
     const now = this.clock.now();
-    const { aheadSeconds, callersUntilSeconds } = this.clock;
+    const { aheadSeconds, callersUntilSeconds, leadMs } = this.clock;
+    if (leadMs !== this.leadMs) {
+      this.engine.setLead(now, leadMs);
+      this.leadMs = leadMs;
+    }
     if (aheadSeconds !== this.aheadSeconds) {
       this.engine.setCallersClock(callersUntilSeconds, aheadSeconds);
       this.aheadSeconds = aheadSeconds;

@@ -111,6 +111,7 @@ export interface StoredEngine {
   hasBackpressure(): boolean;
   /** The time of the last call, in epoch milliseconds. */
   now(): number;
+  date(): number;
   /** The data that the last checkpoint could not salvage: an array of {@link Loss}, as JSON. */
   checkpointLosses(): string;
   setDirectSource(source: DirectSource): void;

@@ -54,7 +54,7 @@ export interface LiveQuery {
 }
 
 /** A backend that never has an engine schedules nothing. */
-const CLIENT_CLOCK = { now: () => Date.now(), callersNow: () => Date.now(), retain: () => () => {} } as Clock;
+const CLIENT_CLOCK = { now: () => Date.now(), leadMs: 0, callersNow: () => Date.now(), retain: () => () => {} } as Clock;
 
 export abstract class SwitchingBackend extends Backend {
   recordCount = 0;
@@ -104,6 +104,7 @@ export abstract class SwitchingBackend extends Backend {
     if (!hasEngine) throw new Error('snowglobe/connect has no engine');
     // A virtual clock has stood still here while the database ran elsewhere.
     if (this.#isVirtual) this.clock.advanceTo(engine.now());
+    else if (engine.now() === engine.date()) this.clock.dropLead?.();
     const session = new Session(engine, module, this.clock, this.ids, persistence);
     this.#session = session;
     this.switchSource(engine);

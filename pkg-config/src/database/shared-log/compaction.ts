@@ -54,7 +54,7 @@ export class Compaction {
   #prepare(job: Step['job'], loaded: LoadedEngine): void {
     const { engine } = loaded;
     if (job === 'compact' || job === 'cleanup') {
-      if (this.#unmerged === undefined) [loaded.compaction, this.#beganMs] = [this, engine.now()];
+      if (this.#unmerged === undefined) [loaded.compaction, this.#beganMs] = [this, engine.date()];
       engine.resumeCompaction(this.#unmerged);
     } else if (job === 'commit' && !this.isPinned && !Number.isNaN(engine.cleanupDue())) {
       engine.finishCompaction(this.#isErased, loaded.compaction === this ? undefined : this.#beganMs);

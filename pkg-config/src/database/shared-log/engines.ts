@@ -2,6 +2,7 @@
 // instance has written, a new engine costs a replay and no storage call.
 
 import type { Clock } from '../../base/clock.js';
+import { dateOf } from '../../base/clock.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
 import { StorageError } from '../../base/storage-error.js';
 import { backfilled } from '../engine/backfilled.js';
@@ -113,7 +114,8 @@ export class EngineFactory {
     this.#cache = new ReadCache(cacheBytes);
     this.#options = () => {
       const options: { cacheBytes: number; clock?: object } = storedEngineOptions(settings);
-      return { ...options, cacheBytes, clock: { ...options.clock, ...startOf(this.clock) } };
+      // A later stored time may be from another instance's clock, and is no step of this one.
+      return { ...options, cacheBytes, clock: { ...options.clock, skewMs: undefined, ...startOf(this.clock) } };
     };
     this.#onProgress = settings.onProgress;
   }
@@ -240,9 +242,9 @@ export class EngineFactory {
   }
 }
 
-function startOf(clock: Clock | undefined): { startMs: number } | undefined {
+function startOf(clock: Clock | undefined): { startMs: number; leadMs: number } | undefined {
   try {
-    return clock && { startMs: clock.now() };
+    return clock && { startMs: dateOf(clock), leadMs: clock.leadMs };
   } catch {
     // The next request reports the error of a clock function.
     return undefined;

@@ -7,9 +7,12 @@ import type { SharedStore } from './engines.js';
 import { PLACEHOLDER, randomId } from './keys.js';
 
 const LIFETIME_MS = 10 * 60_000;
+/** A pin that expires later was left by a clock that was far ahead. It would stop garbage collection until then. */
+const AHEAD_MS_MAX = 86_400_000;
 
 /** A pin is a draft of checkpoint 0, with a third number: the second at which it expires. */
-export const isLivePin = ([, , expires = 0]: readonly number[]): boolean => expires * 1000 > Date.now();
+export const isLivePin = ([, , expires = 0]: readonly number[]): boolean =>
+  expires * 1000 > Date.now() && expires * 1000 < Date.now() + AHEAD_MS_MAX;
 
 /** Stores a pin, and renews it until the returned function is called. */
 export async function pin({ log: { keys }, storage }: SharedStore): Promise<() => Promise<void>> {

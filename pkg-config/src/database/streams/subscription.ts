@@ -1,6 +1,7 @@
 // A subscription reads all shards of its streams: several at once, each in order, and a child after its parent. It reads when
 // changes have been recorded, never by the clock. A named one continues from its stored position.
 
+import { dateOf } from '../../base/clock.js';
 import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError, EngineFailedError } from '../../base/errors.js';
 // biome-ignore lint/style/noRestrictedImports: retries belong to the subscriber, which may be in another thread.
@@ -322,7 +323,7 @@ export class StreamSubscription {
     const origin = { shardId: reading.shard, streamArn: reading.feed.arn };
     const options: DeliveryOptions<unknown> = {
       ...this.plan.delivery,
-      now: () => this.reach.backend.clock.now(),
+      now: () => dateOf(this.reach.backend.clock),
       // Retries send no request, so nothing else would notice that the owner is gone.
       pause: (milliseconds) => this.pause(milliseconds).finally(() => this.stopped || this.reach.backend.checkOwner()),
       mayInvoke,

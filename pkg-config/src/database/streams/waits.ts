@@ -11,5 +11,5 @@ export function streamsAdvanced(backend: Backend): Promise<void> {
 
 export function sleep(backend: Backend, ms: number): Promise<void> {
   expect(Number.isFinite(ms), 'ms', ms, 'a number of milliseconds');
-  return backend.control('database.sleep', [ms], (session) => session.sleepUntil(session.time() + ms));
+  return backend.control('database.sleep', [ms], (session) => session.sleepUntil(session.monotonicTime() + ms));
 }

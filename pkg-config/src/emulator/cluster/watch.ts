@@ -205,7 +205,9 @@ export class ClusterWatch {
 
   /** Polls the engine if anything may have changed, and buffers the changes for every watcher. */
   private poll(): void {
-    const [activity, storage] = this.backend.use((engine) => [engine.activity(), this.storageAt(engine.now())] as const);
+    const [activity, storage] = this.backend.use(
+      (engine) => [engine.activity(), this.storageAt(engine.now() - (this.backend.session?.clock.leadMs ?? 0))] as const,
+    );
     const isStorageNew = !isSame(storage, this.storage);
     if (activity === this.seen && !isStorageNew) return;
     this.seen = activity;

@@ -304,7 +304,7 @@ class MetricsReader {
   /** The time range of a query, in milliseconds. */
   private span({ from, to }: MetricSpan): [number, number] {
     // The range includes the current minute.
-    const now = this.session.inspect((engine) => engine.now());
+    const now = this.session.inspect((engine) => engine.date());
     return [momentOf('from', from) ?? now - MINUTES_KEPT * MINUTE_MS, momentOf('to', to) ?? now + 1];
   }
 

@@ -88,6 +88,9 @@ export class JointClock {
       get callersUntilSeconds() {
         return clock.callersUntilSeconds;
       },
+      get leadMs() {
+        return clock.leadMs;
+      },
       get aheadSeconds() {
         return clock.aheadSeconds;
       },

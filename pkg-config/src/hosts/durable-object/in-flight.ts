@@ -1,4 +1,5 @@
 // Counts the bytes of requests that the objects of an isolate hold in JavaScript. They share its 128 MB with wasm memory.
+import { elapsedMs } from '../../base/host-timers.js';
 
 const MB = 2 ** 20;
 const REQUEST_BYTES_MAX = 22 * MB;
@@ -20,7 +21,7 @@ export class Meter {
 
   add(share: Share, bytes: number): void {
     share.bytes += bytes;
-    share.updatedAtMs = Date.now();
+    share.updatedAtMs = elapsedMs();
     if (share.bytes > 0) this.#shares.add(share);
     else this.#shares.delete(share);
   }
@@ -30,7 +31,7 @@ export class Meter {
     let total = own.bytes;
     for (const share of this.#shares) {
       if (share === own) continue;
-      if (Math.abs(Date.now() - share.updatedAtMs) > STALE_MS) this.#shares.delete(share);
+      if (elapsedMs() - share.updatedAtMs > STALE_MS) this.#shares.delete(share);
       else total += share.bytes;
     }
     return total;

@@ -1,6 +1,8 @@
 // A lease is the wasm memory of one loaded database: its engine and its jobs. The registry may revoke it from any object of the isolate,
 // so it holds plain data only. It has no reference to its owner, which the garbage collector can then take.
+
 import { isCore } from '../../base/edition.js';
+import { elapsedMs } from '../../base/host-timers.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
 import type { StoredEngine } from '../../database/engine/stored-format.js';
 
@@ -76,7 +78,7 @@ export class Lease {
   touch(): void {
     this.usedTick = ++ticks;
     this.terms.workload.usedTick = ticks;
-    this.usedAtMs = Date.now();
+    this.usedAtMs = elapsedMs();
   }
 
   /** An engine that has trapped is not called again, not even to free it. Later loads get a new wasm instance. */

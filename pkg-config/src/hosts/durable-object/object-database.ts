@@ -2,7 +2,7 @@
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
 
 import { DatabaseClosedError } from '../../base/errors.js';
-import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
+import { clearHostTimeout, elapsedMs, hostTimeout } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
 import type { Session } from '../../database/engine/session.js';
@@ -124,7 +124,7 @@ export class ObjectDatabase implements EngineSource {
   }
 
   get #mustDiscard(): boolean {
-    return this.#overflow !== undefined && Date.now() >= this.#discardTime;
+    return this.#overflow !== undefined && elapsedMs() >= this.#discardTime;
   }
 
   whenReady(work: () => void): Promise<void> {
@@ -170,7 +170,7 @@ export class ObjectDatabase implements EngineSource {
       }
       if (mayDiscard && this.#mustDiscard) {
         mayDiscard = false;
-        this.#discardTime = Date.now() + DISCARD_MS;
+        this.#discardTime = elapsedMs() + DISCARD_MS;
         this.#unload(this.#overflow!);
         continue;
       }

@@ -2,7 +2,7 @@
 // a cache: when an engine needs room, it calls `evict()`, which synchronously frees another one. No I/O, timer or promise of the other
 // object is touched. If that object is alive, it finds its lease revoked and reloads.
 
-import { hostTimeout } from '../../base/host-timers.js';
+import { elapsedMs, hostTimeout } from '../../base/host-timers.js';
 import { isWorkerd } from '../../base/workerd.js';
 import type { EngineModule } from '../../database/engine/engine.js';
 import { Lease, type LeaseTerms } from './lease.js';
@@ -68,7 +68,7 @@ class Registry {
   }
 
   #activeLoads(lease: Lease): Lease[] {
-    const stalledAtMs = Date.now() - LOAD_STALLED_MS;
+    const stalledAtMs = elapsedMs() - LOAD_STALLED_MS;
     for (const other of this.#loading) if (!other.isLoading) this.#loading.delete(other);
     return [...this.#loading].filter((other) => other === lease || other.usedAtMs > stalledAtMs);
   }
@@ -91,7 +91,7 @@ class Registry {
 
   /** Called by an engine. Frees the least recently used idle engine, or else a stalled one. Returns false if there is neither. */
   evict(): boolean {
-    const stalledAtMs = Date.now() - STALLED_MS;
+    const stalledAtMs = elapsedMs() - STALLED_MS;
     const candidates = [...this.#leases]
       .filter((lease) => lease.depth === 0 && lease.terms.isEvictable)
       .sort((a, b) => a.usedTick - b.usedTick);

@@ -24,7 +24,7 @@ const SLICE_MS = 10_000;
 /** The first retry of the database's work, and the next alarm if a run keeps crashing the object. */
 const WORK_RETRY_MS = 60_000;
 const APPLICATION_RETRY_MS = 2_000;
-const RETRY_MS_MAX = 3_600_000;
+export const RETRY_MS_MAX = 3_600_000;
 
 export const retryTime = (firstMs: number, failures: number): number =>
   Date.now() + backoffMs({ first: firstMs, max: RETRY_MS_MAX }, failures);

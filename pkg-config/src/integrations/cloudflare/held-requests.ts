@@ -1,4 +1,5 @@
 // The requests that wait for an upgrade of the template. One that exceeds a limit here is executed, and fails as it does on AWS during a backfill.
+import { elapsedMs } from '../../base/host-timers.js';
 import type { EncodedRequest } from '../../database/engine/backend.js';
 import type { Session } from '../../database/engine/session.js';
 import type { SharedAlarm } from './alarm.js';
@@ -80,10 +81,10 @@ export class HeldRequests {
     const session = this.#session;
     const mayWait = session.isOpen && !this.#released.has(held.request) && this.#bytes + sizeOf(held) <= BYTES_MAX;
     if (!mayWait || !this.#upgrade.blocks(held.dependency)) return undefined;
-    this.#deadlines.set(held, Date.now() + WAIT_MS_MAX);
+    this.#deadlines.set(held, elapsedMs() + WAIT_MS_MAX);
     this.#bytes += sizeOf(held);
     // It replaces the clock's timer: inside `blockConcurrencyWhile()`, one that was set outside never fires.
-    if (this.#isPolling) void session.sleepUntil(session.time() + POLL_MS);
+    if (this.#isPolling) void session.sleepUntil(session.monotonicTime() + POLL_MS);
     else void session.track(this.#poll());
     return () => this.#remove(held);
   }
@@ -97,7 +98,7 @@ export class HeldRequests {
     const session = this.#session;
     this.#isPolling = true;
     for (let polls = 1, isBusy = true; this.#deadlines.size > 0; polls += 1) {
-      if (session.isOpen) await session.sleepUntil(session.time() + (isBusy ? POLL_MS : SPLIT_POLL_MS));
+      if (session.isOpen) await session.sleepUntil(session.monotonicTime() + (isBusy ? POLL_MS : SPLIT_POLL_MS));
       this.#upgrade.advance();
       isBusy = this.#release() > 0 || !session.isOpen || identityOf(session) === undefined;
       if (polls % POLLS_PER_ALARM === 0 && session.isOpen) void this.#alarm.nextRun();
@@ -116,7 +117,7 @@ export class HeldRequests {
     let releases = 0;
     for (const [held, deadline] of this.#deadlines) {
       if (this.#session.isOpen) {
-        if ((held.isLive || Date.now() < deadline) && isBlocked(held)) continue;
+        if ((held.isLive || elapsedMs() < deadline) && isBlocked(held)) continue;
         if (releases === RELEASES_PER_POLL) break;
       }
       releases += 1;

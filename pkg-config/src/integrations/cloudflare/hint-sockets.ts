@@ -1,5 +1,6 @@
 // Sends the hints of offline sync on hibernating WebSockets. Each hint is authorized when it is sent, so grants and revocations apply at once.
-import { delay } from '../../base/host-timers.js';
+import { timeUntil } from '../../base/clock.js';
+import { delay, elapsedMs } from '../../base/host-timers.js';
 import { HINT, SUBSCRIPTIONS_MAX } from '../sync/protocol.js';
 import type { InternalServer } from '../sync/server/server.js';
 import type { Partition } from '../sync/server/tables.js';
@@ -98,7 +99,7 @@ export class HintSockets {
       // The client pulls all of its partitions.
       changed.clear();
       this.#send(socket);
-      const now = Date.now();
+      const now = elapsedMs();
       if (watcher.burst === undefined || watcher.burst.end <= now) watcher.burst = { end: now + BURST.ms, hints: 0 };
       if (++watcher.burst.hints >= BURST.hints) await delay(Math.min(watcher.burst.end - now, BURST.ms));
     }
@@ -107,7 +108,7 @@ export class HintSockets {
 
   #send(socket: HibernatingSocket): void {
     try {
-      if (Date.now() < this.#watcher(socket).expiry) socket.send(HINT);
+      if (timeUntil(this.#watcher(socket).expiry, LIFETIME_MS) > 0) socket.send(HINT);
       else this.#close(socket, CLOSE.expired);
     } catch {
       // The client has gone.

@@ -113,7 +113,7 @@ export class Schema {
     const isSplit = (): boolean => identityOf(session) !== undefined;
     const target: UpgradeTarget = {
       call: (operation, input) => caller.call(caller.operation(operation), input),
-      wait: () => session.sleepUntil(session.time() + (session.use((engine) => engine.hasPostponed()) ? 0 : POLL_MS)),
+      wait: () => session.sleepUntil(session.monotonicTime() + (session.use((engine) => engine.hasPostponed()) ? 0 : POLL_MS)),
       restored: session.use(restoredTables),
       // The alarm cannot advance a simulated clock.
       waitsFor: (table) => this.settings.clock !== 'real' || (isSmall(table) && !isSplit()),

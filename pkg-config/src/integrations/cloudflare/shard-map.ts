@@ -1,6 +1,8 @@
 // A client's cached map of a spread database, and the hint by which a shard detects a stale one. Hashes are 16 lowercase hexadecimal digits, so
 // they compare as strings.
+
 import { isRecord } from '../../base/checks.js';
+import { elapsedMs } from '../../base/host-timers.js';
 
 export const ROOT = 0;
 export const FIRST_HASH = '0'.repeat(16);
@@ -172,12 +174,12 @@ export class ShardMap {
 
   noteCall(shard: number, isHealthy: boolean): void {
     if (isHealthy) this.#failures.delete(shard);
-    else this.#failures.set(shard, Date.now());
+    else this.#failures.set(shard, elapsedMs());
   }
 
   isSuspect(shard: number): boolean {
     const failedAt = this.#failures.get(shard);
-    return failedAt !== undefined && Date.now() < failedAt + SUSPECT_MS;
+    return failedAt !== undefined && elapsedMs() < failedAt + SUSPECT_MS;
   }
 
   /** A random shard, if possible one that is not suspect. */

@@ -50,7 +50,7 @@ async function objectStatus(host: ServiceHost): Promise<ObjectStatus> {
   if (host.isEmpty()) return { state: 'ok', problems: [], shards: [] };
   return host.loaded(async (session) => {
     const { database, db } = host.instance();
-    const [health, identity, now] = [healthOf(session), identityOf(session), session.time()];
+    const [health, identity, now] = [healthOf(session), identityOf(session), session.monotonicTime()];
     const isChild = (identity?.number ?? ROOT) !== ROOT;
     const source = { opened: database, settings: host.settings, deliveringSince: deliveringSince(db.streams), isChild };
     const report = await inspect(source, session);

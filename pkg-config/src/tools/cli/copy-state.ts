@@ -1,8 +1,10 @@
 // Checkpoints the progress of a copy, so that the same command resumes after an interruption.
+
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { elapsedMs } from '../../base/host-timers.js';
 
 export interface TableState {
   /** The id of the target table. If the table was recreated, the copy starts over. */
@@ -16,7 +18,7 @@ export interface TableState {
 const SAVE_MS = 1_000;
 
 export class CopyState {
-  private savedAt = Date.now();
+  private savedAt = elapsedMs();
   private saving: Promise<void> = Promise.resolve();
   /** Resolves when the items written to the target so far are durable. */
   flush: () => Promise<void> = async () => undefined;
@@ -37,12 +39,12 @@ export class CopyState {
 
   /** Saves the state if it has not been saved for a while. */
   async saveIfDue(): Promise<void> {
-    if (Date.now() - this.savedAt < SAVE_MS) return;
+    if (elapsedMs() - this.savedAt < SAVE_MS) return;
     await this.save();
   }
 
   save(): Promise<void> {
-    this.savedAt = Date.now();
+    this.savedAt = elapsedMs();
     this.saving = this.saving.then(async () => {
       // The checkpoint must not be ahead of the target after a crash, so the items are flushed first.
       const text = JSON.stringify(this.tables);

@@ -1,4 +1,5 @@
 // Reports progress on stderr: a bar on a terminal, otherwise a line at intervals.
+import { elapsedMs } from '../../base/host-timers.js';
 import { count } from './usage.js';
 
 const BAR_LENGTH = 24;
@@ -6,7 +7,7 @@ const BAR_MS = 100;
 const LINE_MS = 10_000;
 
 export class Progress {
-  private shownAt = Date.now();
+  private shownAt = elapsedMs();
   private isVisible = false;
 
   constructor(private readonly title: string) {}
@@ -14,7 +15,7 @@ export class Progress {
   /** @param fraction from 0 to 1; undefined if the total is unknown */
   show(items: number | undefined, fraction: number | undefined, noun?: string): void {
     const { isTTY } = process.stderr;
-    const now = Date.now();
+    const now = elapsedMs();
     if (now - this.shownAt < (isTTY ? BAR_MS : LINE_MS)) return;
     this.shownAt = now;
     const clamped = fraction === undefined ? undefined : Math.min(1, fraction);

@@ -6,6 +6,20 @@ export const common = {
 };
 
 export default {
+  'the date follows a corrected clock': {
+    file: 'base/clock.js',
+    find: 'this.isReal && !isFakeDate()',
+    replace: '$& && !CANARY',
+    with: ['clockChanges'],
+    seed: 3,
+  },
+  'the log records backward steps of the clock': {
+    file: 'database/archive/headers.js',
+    find: 'change.time < from',
+    replace: '$& && !CANARY',
+    with: ['clockChanges'],
+    seed: 3,
+  },
   'garbage collection keeps the unshipped journal': {
     file: 'database/archive/backlog.js',
     find: 'return group > batch',

@@ -2,7 +2,6 @@
 
 import '../../cloudflare/simulated-isolate.mjs';
 import { load } from '../../support/compiled.mjs';
-import { host } from '../host.mjs';
 
 const { registry } = await load('hosts/durable-object/registry.js');
 
@@ -24,10 +23,9 @@ export async function evictBusyEngines(world) {
   if (world.isCalm) return;
   world.detail('busy engines are evicted');
   world.disturb();
-  const { now } = Date;
-  Date.now = () => host.now + STALLED_MS;
+  for (const lease of leases) lease.usedAtMs -= STALLED_MS + 1;
   while (registry.evict());
-  Date.now = now;
+  for (const lease of leases) lease.usedAtMs += STALLED_MS + 1;
 }
 
 /** Keeps a seed from meeting the engines of an earlier one. */

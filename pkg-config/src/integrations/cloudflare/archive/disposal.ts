@@ -1,9 +1,11 @@
 // Marks or erases the archives of a destroyed database. It follows the deletion of the data: otherwise a crash could leave a database in
 // use whose archive expires. Until the bucket has confirmed it, the otherwise empty object keeps one record and its alarm.
+
 import { lazyModule } from '../../../api/lazy-modules.js';
+import { timeUntil } from '../../../base/clock.js';
 import { type Job as BackgroundJob, NEVER } from '../../../database/jobs/job.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
-import { RECOVERY_MS, retryTime } from '../alarm.js';
+import { RECOVERY_MS, RETRY_MS_MAX, retryTime } from '../alarm.js';
 import type { ServiceHost } from '../service.js';
 import { SLICE_DELETES } from './upkeep.js';
 import type { Uploads } from './uploads.js';
@@ -35,7 +37,7 @@ export class Disposal {
     this.#background = host.waker.jobs.add(
       { name: 'disposal', isStored: true },
       {
-        waitMs: () => (this.#job?.retryAt ?? NEVER) - Date.now(),
+        waitMs: () => timeUntil(this.#job?.retryAt ?? NEVER, RETRY_MS_MAX),
         step: () => this.#step(),
         failures: () => this.#job?.failures ?? 0,
       },

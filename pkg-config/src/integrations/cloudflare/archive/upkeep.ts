@@ -1,6 +1,7 @@
 // The root's work on the archive of all shards: it starts the window, applies retention, and deletes the values of abandoned children.
 
 import { lazyModule } from '../../../api/lazy-modules.js';
+import { dateOf, timeUntil } from '../../../base/clock.js';
 import type { Archive } from '../../../database/archive/archive.js';
 import { type Job, NEVER } from '../../../database/jobs/job.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
@@ -57,7 +58,7 @@ export class Upkeep implements ObjectService {
     this.#job = host.waker.jobs.add(
       { name: 'retention', isStored: true },
       {
-        waitMs: () => (this.#state?.start?.time ?? this.#state?.pruneTime ?? NEVER) - Date.now(),
+        waitMs: () => timeUntil(this.#state?.start?.time ?? this.#state?.pruneTime ?? NEVER, HOUR_MS),
         step: () => this.#step(),
         failures: () => this.#state?.start?.failures ?? 0,
       },
@@ -91,7 +92,7 @@ export class Upkeep implements ObjectService {
 
   afterUpload(): void {
     const state = this.#state;
-    if (state === undefined || state.pruneTime !== undefined || Date.now() < state.pruneAfter) return;
+    if (state === undefined || state.pruneTime !== undefined || timeUntil(state.pruneAfter, DAY_MS) > 0) return;
     void this.#update({ pruneTime: Date.now() });
   }
 
@@ -144,7 +145,7 @@ export class Upkeep implements ObjectService {
 
   async #prune(archive: Archive): Promise<void> {
     const { host } = this;
-    const now = host.instance().database.backend.clock.now();
+    const now = dateOf(host.instance().database.backend.clock);
     // Each shard checks its values, even one that sleeps. A failure must not keep a full bucket from shrinking.
     await uploadRound(host).catch(() => {});
     const { prune, eraseShard } = await lazyModule('archive');

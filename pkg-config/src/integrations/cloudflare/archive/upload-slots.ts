@@ -1,5 +1,5 @@
 // Limits the large uploads of an isolate, whose objects share 128 MB. An object cannot wait for another's promise, so it polls.
-import { delay } from '../../../base/host-timers.js';
+import { delay, elapsedMs } from '../../../base/host-timers.js';
 import { within } from '../spread/peers.js';
 
 const SLOTS = 2;
@@ -16,7 +16,7 @@ export async function inUploadSlot(bytes: number, upload: () => Promise<void>): 
   if (bytes <= SMALL_BYTES) return upload();
   const ticket = { renewedAt: 0 };
   const renew = (): number => {
-    ticket.renewedAt = Date.now();
+    ticket.renewedAt = elapsedMs();
     for (const other of tickets.add(ticket)) if (ticket.renewedAt - other.renewedAt > STALE_MS) tickets.delete(other);
     return [...tickets].indexOf(ticket);
   };

@@ -232,7 +232,7 @@ export class Carrier {
   }
 
   #logFailure(error: unknown): undefined {
-    if (!this.session.isOpen || Date.now() - this.#loggedAt < LOG_MS) return;
+    if (!this.session.isOpen || Math.abs(Date.now() - this.#loggedAt) < LOG_MS) return;
     this.#loggedAt = Date.now();
     console.warn('snowglobe: a message to another shard failed', error);
   }

@@ -2,6 +2,7 @@
 //
 // Only `fetch` can open a socket to an object, and the application may pass any request of a stranger to `fetch`. So the query travels by RPC,
 // the owner returns a random ticket, and the request carries nothing but that ticket.
+import { elapsedMs } from '../../../base/host-timers.js';
 import type { LiveRouter, Query } from '../live-sockets.js';
 import { runtime, type Socket } from '../platform.js';
 import type { Carrier } from './carrier.js';
@@ -103,11 +104,11 @@ export class LiveForwarder implements LiveRouter {
     const owner = this.ownerOf(query);
     if (owner !== undefined) return owner;
     for (const [url, { expiry }] of this.#tickets) {
-      if (expiry > Date.now()) break;
+      if (expiry > elapsedMs()) break;
       this.#tickets.delete(url);
     }
     const url = TICKET_URL + crypto.randomUUID();
-    this.#tickets.set(url, { query, expiry: Date.now() + TICKET_MS });
+    this.#tickets.set(url, { query, expiry: elapsedMs() + TICKET_MS });
     return url;
   }
 
@@ -116,7 +117,7 @@ export class LiveForwarder implements LiveRouter {
     if (!url.startsWith(TICKET_URL)) return undefined;
     const ticket = this.#tickets.get(url);
     this.#tickets.delete(url);
-    if (ticket === undefined || ticket.expiry <= Date.now()) return new Response('Not found', { status: 404 });
+    if (ticket === undefined || ticket.expiry <= elapsedMs()) return new Response('Not found', { status: 404 });
     return this.#object.instance().sockets.serve(ticket.query);
   }
 }

@@ -1,5 +1,5 @@
 // Calls between the objects of a spread database. They use the RPC method of clients, with operations that no client API can name.
-import { clearHostTimeout, hostTimeout } from '../../../base/host-timers.js';
+import { clearHostTimeout, elapsedMs, hostTimeout } from '../../../base/host-timers.js';
 import { errorOf } from '../../../base/serialized-error.js';
 import type { SharedAlarm } from '../alarm.js';
 import { withinDepth } from '../call-depth.js';
@@ -78,10 +78,10 @@ export class Peers {
     call: (stub: ReturnType<Namespace['get']>) => Promise<Result>,
   ): Promise<Result> {
     const id = to === ROOT ? this.#namespace.idFromString(from.root) : this.#idOf({ database: from.database, number: to });
-    const deadline = Date.now() + TIMEOUT_MS;
+    const deadline = elapsedMs() + TIMEOUT_MS;
     const attempt = () => call(this.#namespace.get(id));
     try {
-      return await withinDepth(this.#alarm, attempt, () => Date.now() < deadline);
+      return await withinDepth(this.#alarm, attempt, () => elapsedMs() < deadline);
     } catch (cause) {
       throw failure(from, to, `did not respond: ${cause instanceof Error ? cause.message : cause}`, { cause });
     }

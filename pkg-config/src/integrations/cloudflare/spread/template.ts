@@ -1,6 +1,8 @@
 // `static template` in a spread database. An upgrade sends messages, whose receivers may call the root, so it cannot be part of the load.
 // It runs while the shard serves its peers, and the application's requests wait for its first attempt for a short time.
+
 import { type Deferred, deferred } from '../../../base/deferred.js';
+import { elapsedMs } from '../../../base/host-timers.js';
 import type { ClusterDescription } from '../../../base/types/cluster.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { ReloadingBackend } from '../../../hosts/durable-object/reloading-backend.js';
@@ -63,8 +65,8 @@ export class SpreadTemplate {
     let deadline: number | undefined;
     const onWait = (): void => {
       if (!this.#object.hasStarted() || upgrade !== this.#upgrade) return;
-      deadline ??= Date.now() + GATE_MS;
-      void within(deadline - Date.now(), mayServe.promise, mayServe.resolve);
+      deadline ??= elapsedMs() + GATE_MS;
+      void within(deadline - elapsedMs(), mayServe.promise, mayServe.resolve);
       void upgrade.run().then(mayServe.resolve);
     };
     const opened = mayServe.promise.then(() => {

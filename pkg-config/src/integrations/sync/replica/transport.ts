@@ -2,7 +2,7 @@
 
 import { backoffMs } from '../../../base/backoff.js';
 import { expect } from '../../../base/checks.js';
-import { backgroundTimeout, clearHostTimeout, deadlineTimer } from '../../../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, deadlineTimer, elapsedMs } from '../../../base/host-timers.js';
 import { type Envelope, HINT, MESSAGE_BYTES_MAX, syncError, type WirePartition } from '../protocol.js';
 import { plainKey } from '../values.js';
 
@@ -143,7 +143,7 @@ function watchSocket(url: string, request: string, wake: () => void, onSocket: (
     const reconnect = (): void => {
       close();
       // A server that confirms and then closes must not reset the backoff.
-      if (openedAt !== undefined && Date.now() - openedAt > TIMEOUT_MS) failures = 0;
+      if (openedAt !== undefined && elapsedMs() - openedAt > TIMEOUT_MS) failures = 0;
       schedule(connect, retryMs(++failures, SOCKET_IDLE_MS));
       onSocket(false);
     };
@@ -167,7 +167,7 @@ function watchSocket(url: string, request: string, wake: () => void, onSocket: (
       // If a hint is taken for a probe's confirmation, the confirmation follows as a hint.
       if (openedAt === undefined) onSocket(true);
       else if (!isProbing) wake();
-      openedAt ??= Date.now();
+      openedAt ??= elapsedMs();
       isProbing = false;
     };
   };

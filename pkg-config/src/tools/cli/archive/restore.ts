@@ -22,6 +22,7 @@ Rerun the same command to resume an interrupted restore.
   --from ID         the database, as 'snowglobe archive list' shows it (default: the only one)
   --at TIME         a time with its zone, such as 2026-03-01T14:30:00Z, or Unix time (default latest)
   --incarnation ID  selects among databases that had the same ID (default: the one written last)
+  --occurrence N    selects among the states at a time that a jump of the clock has repeated
   --data DIR        the directory of the new database
   --name NAME       its name within the directory (default snowglobe)
   --key-file FILE   ${keyHelp}
@@ -38,6 +39,7 @@ export async function restoreCommand(args: string[]): Promise<void> {
       from: { type: 'string' },
       at: { type: 'string', default: 'latest' },
       incarnation: { type: 'string' },
+      occurrence: { type: 'string' },
       data: { type: 'string' },
       name: { type: 'string', default: 'snowglobe' },
       'no-compression': { type: 'boolean' },
@@ -46,6 +48,7 @@ export async function restoreCommand(args: string[]): Promise<void> {
   });
   if (values.help) return void process.stdout.write(help);
   const { data, name, incarnation } = values;
+  const occurrence = values.occurrence === undefined ? undefined : Number(values.occurrence);
   if (!data) throw new UsageError('--data is required');
   const at = parseTime(values.at);
   const options = { name, storage: { directory: data }, compression: !values['no-compression'], ...(await readKeys(values)) };
@@ -60,7 +63,9 @@ export async function restoreCommand(args: string[]): Promise<void> {
     }
     bar.show(undefined, job.progress);
   };
-  const db = await Snowglobe.restore({ archive, from, at, incarnation, onProgress }, options).finally(() => bar.end());
+  const db = await Snowglobe.restore({ archive, from, at, incarnation, occurrence, onProgress }, options).finally(() =>
+    bar.end(),
+  );
   await db.close();
   console.log(`Restored ${state} to ${data}`);
   if (name !== from) console.log(`Its name is now "${name}". Open it with that name, or restore again with --name.`);

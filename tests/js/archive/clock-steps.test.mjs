@@ -1,0 +1,219 @@
+// Dates and restores after the host's clock was stepped, in an open database and across a restart.
+
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { describe, test } from 'node:test';
+import { CLOCK_STEPS, minute } from '../../released/clock-steps.mjs';
+import { ID_TABLE, until } from '../../support/storage.mjs';
+import { Store } from '../shared/store.mjs';
+import { load } from '../support/compiled.mjs';
+import { LAYOUTS, TableName, withDatabase } from '../support/layouts.mjs';
+import { Site, Snowglobe } from './shipping-support.mjs';
+
+const { openBucket } = await load('api/archive-bucket.js');
+const { prune } = await load('database/archive/retention.js');
+
+const DAY = 1440;
+const Key = { id: 0 };
+const AMBIGUOUS = /ambiguous, because the clock jumped back from 2029-01-01T00:40:00.* to 2029-01-01T00:21:00/;
+
+let now;
+Date.now = () => now;
+
+const read = async (db, table = TableName) => (await db.documentClient().get({ TableName: table, Key })).Item?.value;
+const valueIn = (opening) => opening.then((db) => read(db).finally(() => db.close()));
+
+/** Its times are minutes. */
+class Subject extends Site {
+  static async start(t, mode, at = 0) {
+    now = minute(at);
+    return Object.assign(new Subject(t), { mode }).open();
+  }
+
+  open() {
+    return super.open({ clock: 'real', history: 35 });
+  }
+
+  async goTo(time) {
+    if (this.mode.includes('checkpoints')) await this.db.compact();
+    if (this.mode.includes('restarts')) await this.db.close();
+    now = minute(time);
+    if (this.mode.includes('restarts')) await this.open();
+    await read(this.db);
+  }
+
+  /** Each write stores its time. */
+  async write(...times) {
+    for (const value of times) {
+      await this.goTo(value);
+      await this.db.documentClient().put({ TableName, Item: { ...Key, value } });
+      if (this.mode.includes('checkpoints')) await this.db.flushArchive();
+    }
+  }
+
+  async archived(time, options) {
+    await this.db.flushArchive();
+    return valueIn(Snowglobe.restore({ archive: this.bucket, at: minute(time), ...options }));
+  }
+
+  async expect(time, value, options) {
+    const found = { history: await valueIn(this.db.at(minute(time), options)), archive: await this.archived(time, options) };
+    assert.deepEqual(found, { history: value, archive: value });
+  }
+
+  async restoreTable(time) {
+    await this.db.restoreTableToPointInTime({
+      SourceTableName: TableName,
+      TargetTableName: 'Copy',
+      RestoreDateTime: new Date(minute(time)),
+    });
+    while ((await this.db.describeTable({ TableName: 'Copy' })).Table.TableStatus !== 'ACTIVE') await new Promise(setImmediate);
+    return read(this.db, 'Copy');
+  }
+
+  async prune(time) {
+    await this.db.flushArchive();
+    await prune(openBucket(this.bucket), 'snowglobe', { now: minute(time) });
+  }
+}
+
+for (const mode of ['one opening', 'restarts', 'checkpoints', 'restarts and checkpoints']) {
+  describe(`with ${mode}`, () => {
+    for (const request of ['goTo', 'write']) {
+      test(`writes have their true times after a ${request === 'write' ? 'write' : 'read'} on a clock that was ahead`, async (t) => {
+        const site = await Subject.start(t, mode);
+        await site.write(0);
+        await site[request](60);
+        await site.write(0.001, 2);
+        await site.expect(1, 0.001);
+        assert.equal((await site.db.status()).archive.to, now);
+        await site.write(3 * DAY, 3 * DAY + 2);
+        await site.expect(3 * DAY + 1, 3 * DAY);
+        assert.equal(await site.restoreTable(1), 0.001);
+      });
+    }
+
+    test('a write on a clock that is far behind hides no earlier day, also after pruning', async (t) => {
+      const site = await Subject.start(t, mode);
+      const days = [1, 2, 3, 4].map((day) => day * DAY);
+      await site.write(...days, -56 * DAY);
+      await site.prune(5 * DAY);
+      for (const day of days) assert.equal(await site.archived(day + 1), day);
+      await site.write(5 * DAY, 6 * DAY);
+      await site.prune(6 * DAY);
+      for (const day of [...days, 5 * DAY]) await site.expect(day + 1, day);
+    });
+
+    test('a read on a clock that is behind changes no history', async (t) => {
+      const site = await Subject.start(t, mode);
+      await site.write(10, 20, 30);
+      await site.goTo(15);
+      // A compaction would be a commit.
+      site.mode = mode.replace('checkpoints', '');
+      await site.write(40);
+      for (const time of [10, 20, 30]) await site.expect(time + 7, time);
+    });
+
+    test('an ambiguous time names the jump, and each occurrence can be restored', async (t) => {
+      const site = await Subject.start(t, mode);
+      await site.write(10, 30, 40, 21, 31, 50, 60);
+      await assert.rejects(site.db.at(minute(35)), { name: 'RangeError', message: AMBIGUOUS });
+      await assert.rejects(site.archived(35), { name: 'InvalidRestoreTimeException', message: AMBIGUOUS });
+      await assert.rejects(site.restoreTable(35), { name: 'InvalidRestoreTimeException', message: AMBIGUOUS });
+      const { TableArn } = (await site.db.describeTable({ TableName })).Table;
+      const exporting = site.db.exportTableToPointInTime({ TableArn, S3Bucket: 'bucket', ExportTime: new Date(minute(35)) });
+      await assert.rejects(exporting, { name: 'InvalidExportTimeException', message: AMBIGUOUS });
+      await site.expect(35, 30, { occurrence: 1 });
+      await site.expect(35, 31, { occurrence: 2 });
+      await site.expect(15, 10);
+      await site.expect(55, 50);
+      await assert.rejects(site.db.at(now, { occurrence: 0 }), TypeError);
+    });
+
+    test('retention moves on from a window that starts in the future', async (t) => {
+      const site = await Subject.start(t, mode, 300 * DAY);
+      await site.write(301 * DAY);
+      await site.prune(340 * DAY);
+      await site.write(0, DAY);
+      await site.expect(1, 0);
+      await site.write(37 * DAY);
+      await site.prune(37 * DAY);
+      await site.expect(3 * DAY, DAY);
+      await assert.rejects(site.archived(1), /earliest restorable time .* 2029-01-02/);
+    });
+
+    test('a TTL is a date', async (t) => {
+      const site = await Subject.start(t, mode);
+      await site.db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } });
+      await site.goTo(60);
+      await site.db.documentClient().put({ TableName, Item: { ...Key, value: 1, ttl: minute(90) / 1000 } });
+      await site.goTo(1);
+      site.mode = 'one opening';
+      await site.goTo(89);
+      await site.db.flush();
+      assert.equal(await read(site.db), 1);
+      await site.goTo(91);
+      while ((await read(site.db)) !== undefined) await new Promise(setImmediate);
+    });
+  });
+}
+
+test('a correction before the first request is noticed', async (t) => {
+  const site = await Subject.start(t, 'one opening', 60);
+  await site.db.close();
+  await Site.prototype.open.call(site, { clock: 'real', template: undefined });
+  await site.write(1, 3);
+  await site.expect(2, 1);
+});
+
+test('daily pruning does not wait for the date of a clock that was ahead', async (t) => {
+  const site = await Subject.start(t, 'checkpoints', 300 * DAY);
+  await site.write(0, DAY, 37 * DAY);
+  await until(() => [...site.store.values.keys()].some((key) => key.includes('/window/')));
+  await assert.rejects(site.archived(1), /earliest restorable time/);
+});
+
+test('more steps than a header lists stay apart', async (t) => {
+  const site = await Subject.start(t, 'checkpoints');
+  for (let time = 2; time < 80; time += 2) await site.write(DAY + time, time);
+  for (const time of [2, 10, 44, 76]) await site.expect(time + 1, time);
+});
+
+test('creation times, stream records, metrics and the cluster show the corrected date', async (t) => {
+  const site = await Subject.start(t, 'one opening');
+  await site.write(60, 1);
+  const { db } = site;
+  const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' };
+  const { TableDescription } = await db.createTable({ ...ID_TABLE, TableName: 'New', StreamSpecification });
+  await db.documentClient().put({ TableName: 'New', Item: Key });
+  const StreamArn = TableDescription.LatestStreamArn;
+  const [{ ShardId }] = (await db.describeStream({ StreamArn })).StreamDescription.Shards;
+  const { ShardIterator } = await db.getShardIterator({ StreamArn, ShardId, ShardIteratorType: 'TRIM_HORIZON' });
+  const dates = [
+    TableDescription.CreationDateTime,
+    (await db.getRecords({ ShardIterator })).Records[0].dynamodb.ApproximateCreationDateTime,
+    (await db.createBackup({ TableName, BackupName: 'backup' })).BackupDetails.BackupCreationDateTime,
+    (await db.metrics.get({ metric: 'ConsumedWriteCapacityUnits', table: 'New', statistic: 'Sum' }))[0].at,
+    db.cluster.describe().now,
+  ];
+  assert.deepEqual(
+    dates.map(Number),
+    dates.map(() => now),
+  );
+});
+
+test('released steps keep their meaning', async () => {
+  const store = new Store();
+  for (const { key, value } of JSON.parse(await readFile(CLOCK_STEPS)))
+    store.values.set(key, new Uint8Array(Buffer.from(value, 'base64')));
+  now = minute(60);
+  await withDatabase({ storage: LAYOUTS.fenced(store) }, async (db) => {
+    const restore = (at, options) => Snowglobe.restore({ archive: store.adapter(), from: 'archived', at, ...options });
+    for (const open of [db.at.bind(db), restore]) {
+      for (const time of [1, 10, 50]) assert.equal(await valueIn(open(minute(time + 1))), time);
+      await assert.rejects(open(minute(35)), AMBIGUOUS);
+      assert.equal(await valueIn(open(minute(35), { occurrence: 2 })), 30);
+      assert.equal(await valueIn(open(minute(35), { occurrence: 3 })), 31);
+    }
+  });
+});
