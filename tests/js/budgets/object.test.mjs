@@ -7,7 +7,7 @@ import { TABLE, TABLE_DEFINITION } from '../../../bench/snowglobe-subject.mjs';
 import '../model/host.mjs';
 import { assertWithin, countPerRequest } from './budget.mjs';
 
-const BUDGET = { 'clock reads': 30.1 };
+const BUDGET = { 'clock reads': 29.1 };
 const SAMPLES = 200;
 
 let reads = 0;
