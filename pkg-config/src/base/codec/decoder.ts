@@ -1,5 +1,7 @@
 // Reads flat bytes from wasm memory into JavaScript values: plain ones for the document client, or DynamoDB JSON. The module
 // wrote the bytes, so they are not checked again. No result keeps a reference to the memory.
+
+import { isPageBuild } from '../edition.js';
 import { DocumentSet, type DocumentSetType } from './document-set.js';
 import { Tag } from './layout.js';
 import type { MemoryWindow } from './memory.js';
@@ -30,7 +32,8 @@ export class Decoder implements RecordSource {
   private wordsEnd = 0;
   private at = 0;
   private readonly names: NameTable;
-  private readonly readers: RecordReaders;
+  /** Pages evaluate no code, so their bundles omit it. */
+  private readonly readers: RecordReaders | undefined;
   private readonly native: boolean;
   private readonly wrapNumbers: UnmarshallOptions['wrapNumbers'];
   private readonly wrapSets: boolean;
@@ -47,7 +50,7 @@ export class Decoder implements RecordSource {
     this.wrapSets = options.wrapSets === true;
     // What others have learned includes readers, which may read a value twice.
     this.names = this.runsForeignCode ? new NameTable() : window.names[form];
-    this.readers = new RecordReaders(this.native && !this.runsForeignCode);
+    if (!isPageBuild) this.readers = new RecordReaders(this.native && !this.runsForeignCode);
   }
 
   /** Whether reading may run a caller's code, which may call the engine again and so move the response away. */
@@ -167,18 +170,18 @@ export class Decoder implements RecordSource {
       previous = entry;
       expected = entry.next;
     }
-    if (values) this.readers.learn(place, asExpected, count);
+    if (!isPageBuild && values) this.readers!.learn(place, asExpected, count);
   }
 
   /** Reads a map of attribute values. */
   private map(place: NamePlace): Members {
     const { reader } = place;
-    if (reader !== undefined) {
+    if (!isPageBuild && reader !== undefined) {
       const start = this.at;
       const record = reader(this);
       if (record !== undefined) return record;
       this.at = start;
-      this.readers.missed(place);
+      this.readers!.missed(place);
     }
     const map: Members = {};
     this.members(map, place, true);

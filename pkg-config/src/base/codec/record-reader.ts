@@ -26,7 +26,7 @@ const namesMax = 64;
 /** Readers a decoder makes. */
 const readersMax = 256;
 
-const evaluates = ((): boolean => {
+const evaluates = /* @__PURE__ */ ((): boolean => {
   const versions = (globalThis as { process?: { versions?: { node?: string } } }).process?.versions;
   return versions?.node !== undefined;
 })();
