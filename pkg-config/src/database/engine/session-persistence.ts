@@ -11,8 +11,8 @@ export type ResponseKind = 'write' | 'read' | 'state';
 export interface SessionHooks {
   /** The engine has trapped while its changes were read. */
   onTrap(cause: unknown): void;
-  /** Changes were stored, or could not be. */
-  onSettled(): void;
+  /** Changes were stored, or could not be. `isCommitted` says that the storage has no fault, which saves reading its state. */
+  onSettled(isCommitted?: boolean): void;
   /** A write may have stopped waiting, or the engine needs the time. */
   onResume(): void;
   /** Reads the database's clock. */

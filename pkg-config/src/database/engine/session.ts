@@ -175,7 +175,7 @@ export class Session extends Backend implements EncodedResponse {
       const { hooks } = persistence;
       hooks.now = () => clock.now();
       hooks.onTrap = (cause) => void this.fail(cause);
-      hooks.onSettled = () => this.storageSettled();
+      hooks.onSettled = (isCommitted) => this.storageSettled(isCommitted);
       hooks.onResume = () => {
         this.resume(() => true);
         this.onIdle?.();
@@ -645,9 +645,9 @@ export class Session extends Backend implements EncodedResponse {
     });
   }
 
-  private storageSettled(): void {
+  private storageSettled(isCommitted = false): void {
     if (this.isSuperseded) return;
-    const { fault, error, isTaken } = this.persistence!.state();
+    const { fault, error, isTaken }: Partial<StorageState> = isCommitted ? {} : this.persistence!.state();
     const hasChanged = fault !== this.fault;
     this.fault = fault;
     if (isTaken === true) this.subscribers?.closeAll(this.unavailable(error));

@@ -507,7 +507,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.#tellSpace();
     }
     this.#cleanup.follow();
-    this.hooks.onSettled();
+    this.hooks.onSettled(this.#outage === undefined);
   }
 
   #onOutage(error: unknown, isFinal: boolean): void {

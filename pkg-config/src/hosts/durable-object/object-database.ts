@@ -209,14 +209,14 @@ export class ObjectDatabase implements EngineSource {
     // The session has set these.
     const session = this.backend.session!;
     const [{ onSettled }, { onFailure }] = [persistence.hooks, session];
-    persistence.hooks.onSettled = () => {
+    persistence.hooks.onSettled = (isCommitted) => {
       if (!lease.isRevoked) {
         const { isSaved, fault, error } = persistence.state();
         if (isSaved) lease.markSaved(unleased(engine));
         const isFull = fault !== undefined && error instanceof StorageError && error.reason === 'full';
         this.#overflow = isFull && session.isShard ? error : undefined;
       }
-      onSettled();
+      onSettled(isCommitted);
     };
     session.onFailure = (failure) => {
       onFailure?.(failure);
