@@ -52,5 +52,6 @@ export function restorePointOf(options: RestorePointOptions, targetName: string)
     'a Date or epoch milliseconds',
   );
   expect(incarnation === undefined || typeof incarnation === 'string', 'incarnation', incarnation, 'a string');
+  expect(options.occurrence === undefined || at !== undefined, 'at', given, 'set if there is an occurrence');
   return { from, at: at && Math.floor(at), incarnation, occurrence: occurrenceOf(options) };
 }

@@ -217,3 +217,26 @@ test('released steps keep their meaning', async () => {
     }
   });
 });
+
+test('an abandoned incarnation with a date in the future does not hide its successor', async (t) => {
+  const first = await Subject.start(t, 'one opening');
+  await first.write(1, 600);
+  await first.db.close();
+  now = minute(10);
+  const second = await Object.assign(new Subject(t), { mode: 'one opening', bucket: first.bucket }).open();
+  await second.write(11);
+  await second.db.flushArchive();
+  assert.equal(await valueIn(Snowglobe.restore({ archive: first.bucket })), 11);
+  await assert.rejects(Snowglobe.restore({ archive: first.bucket, occurrence: 1 }), TypeError);
+});
+
+test('the upload lag grows after the clock was set back', async (t) => {
+  const site = await Subject.start(t, 'one opening');
+  await site.db.flushArchive();
+  site.bucket.create = () => Promise.reject(new Error('down'));
+  await site.write(600);
+  await site.goTo(10);
+  await assert.rejects(site.db.flushArchive(), /down/);
+  await site.goTo(20);
+  assert.equal((await site.db.status()).shards[0].oldestMs.unshippedCommit, 600_000);
+});

@@ -11,6 +11,9 @@ import { DATABASES, databasesPrefix, indexPrefix, isIncarnation, logKey, unescap
 import { type ArchiveId, type Cut, ROOT_SHARD } from './types.js';
 import { ArchiveValue } from './value.js';
 
+/** How far the clocks of two hosts may differ. */
+const SKEW_MS = 60_000;
+
 export interface RestorePoint {
   readonly archive: Archive;
   readonly cut: Cut;
@@ -58,6 +61,9 @@ async function lastWritten(
 ): Promise<Candidate> {
   const writtenAt = ({ lastCommit, points }: Choice): number =>
     at === LATEST ? Math.max(...[...points.values()].map(({ header }) => header.uploadedAt ?? 0)) : lastCommit;
+  // An upload that is dated in the future has preceded a correction of the clock.
+  const isAhead = (time: number): boolean => at === LATEST && time > Date.now() + SKEW_MS;
+  const isLater = (time: number, other: number): boolean => time > other && isAhead(time) === isAhead(other);
   const { bucket, id, keys } = latest.archive;
   const names = [id.incarnation];
   let best = latest;
@@ -67,12 +73,12 @@ async function lastWritten(
       const root = archive.timeline(ROOT_SHARD);
       const last = (await root.lastReadable(0, await root.lastLog()))?.header;
       const time = last && (at === LATEST ? last.uploadedAt : Math.min(timeAt(last), at));
-      if ((time ?? 0) > writtenAt(best.choice!)) throw await archive.explain(error);
+      if (isLater(time ?? 0, writtenAt(best.choice!))) throw await archive.explain(error);
       return ignoreDamage(error);
     });
     if (choice !== undefined && !hasData(choice)) continue;
     names.push(archive.id.incarnation);
-    if (choice !== undefined && writtenAt(choice) > writtenAt(best.choice!)) best = { archive, choice };
+    if (choice !== undefined && isLater(writtenAt(choice), writtenAt(best.choice!))) best = { archive, choice };
   }
   const [list, chosen] = [names.join(', '), best.archive.id.incarnation];
   if (names.length > 1)

@@ -180,6 +180,8 @@ export class Shipper implements LogObserver {
   async #attempt(): Promise<void> {
     const { backlog } = this;
     const { state } = backlog;
+    // A clock that was set back would hide the lag.
+    state.since &&= Math.min(state.since, Date.now());
     if (this.#dueAt <= this.#waker.now()) this.#takeDue();
     try {
       const [id, { progress }] = [await this.identity(), state];
