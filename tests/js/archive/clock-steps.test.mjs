@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
-import { CLOCK_STEPS, minute } from '../../released/clock-steps.mjs';
+import { CLOCK_STEPS, CLOCK_WINDOW, minute } from '../../released/clock-steps.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { load } from '../support/compiled.mjs';
@@ -216,6 +216,16 @@ test('released steps keep their meaning', async () => {
       assert.equal(await valueIn(open(minute(35), { occurrence: 3 })), 31);
     }
   });
+});
+
+test('a released window keeps its start after a correction', async () => {
+  const store = new Store();
+  for (const { key, value } of JSON.parse(await readFile(CLOCK_WINDOW)))
+    store.values.set(key, new Uint8Array(Buffer.from(value, 'base64')));
+  now = minute(38 * DAY);
+  const restore = (time) => Snowglobe.restore({ archive: store.adapter(), at: minute(time) });
+  assert.equal(await valueIn(restore(3 * DAY)), 1);
+  await assert.rejects(restore(1), /earliest restorable time .* 2029-01-02/);
 });
 
 test('an abandoned incarnation with a date in the future does not hide its successor', async (t) => {

@@ -1,6 +1,7 @@
 // The file layer under brief locks, pending deletions and case folding, on a simulated machine in virtual time.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Machine } from '../../support/fake-machine.mjs';
 import { systemError, Volume } from '../../support/fake-volume.mjs';
@@ -199,6 +200,17 @@ for (const name of ['storage', 'bucket']) {
       assert.equal(await read(store, 'shop/A'), 'shop/A');
     }));
 }
+
+test("a bucket's escaped paths are the released ones", () =>
+  simulate({}, async ({ owner, volume }) => {
+    const bucket = await STORES.bucket(owner);
+    const paths = JSON.parse(readFileSync(new URL('../../released/bucket-paths.json', import.meta.url)));
+    for (const [key, path] of Object.entries(paths)) {
+      await bucket.put(key, bytes(key));
+      assert.equal(`${volume.get(`${ROOT}/${path}`).bytes}`, key);
+    }
+    assert.deepEqual(await bucket.list(''), Object.keys(paths).sort());
+  }));
 
 test("on Linux, a bucket's keys are its paths", () =>
   simulate({ platform: 'linux' }, async ({ owner, volume }) => {
