@@ -5,7 +5,7 @@
 
 import { backoffMs } from '../../base/backoff.js';
 import { DynamoDBServiceException } from '../../base/errors.js';
-import { delay } from '../../base/host-timers.js';
+import { delay, elapsedMs } from '../../base/host-timers.js';
 import type { TimeOptions } from '../../base/restore-point.js';
 import { StorageError } from '../../base/storage-error.js';
 import {
@@ -36,8 +36,10 @@ import type { ArchiveId, Cut } from './types.js';
 
 const RETRY_MS = { first: 50, max: 60_000 };
 const RESTORE: JobKind = { name: 'restore', backoff: RETRY_MS, isUrgent: true, isStored: true };
-/** The interval of the steps while the only job is being started. */
+/** The interval of the steps while a job is being started. */
 const START_MS = 1_000;
+/** Pieces that follow each other directly share their commits. */
+const SLICE_MS = 1_000;
 /** The retry limit of a foreground call. Its backoff totals about six seconds. */
 const ATTEMPTS_MAX = 8;
 
@@ -212,13 +214,18 @@ export class Restores {
     const session = this.#session;
     const { engine } = session;
     try {
-      const jobs = this.#unfinished.filter(({ id }) => !this.#starting.has(id));
-      // One that keeps failing must not block the others.
-      const job = jobs[this.#failures % jobs.length];
-      if (job === undefined) return this.#background!.pause(START_MS);
-      await this.step(job);
-      this.#failures = 0;
-      retriedErrors.delete(engine);
+      const until = elapsedMs() + SLICE_MS;
+      do {
+        const jobs = this.#unfinished.filter(({ id }) => !this.#starting.has(id));
+        // One that keeps failing must not block the others.
+        const job = jobs[this.#failures % jobs.length];
+        if (job === undefined) break;
+        await this.step(job);
+        this.#failures = 0;
+        retriedErrors.delete(engine);
+        this.#background!.succeed();
+      } while (elapsedMs() < until);
+      if (this.#starting.size > 0) this.#background!.pause(START_MS);
     } catch (error) {
       this.close();
       if (!session.isOpen || isThrottled(error)) return this.#background!.pause(RETRY_MS.first);
