@@ -240,6 +240,24 @@ test('an abandoned incarnation with a date in the future does not hide its succe
   await assert.rejects(Snowglobe.restore({ archive: first.bucket, occurrence: 1 }), TypeError);
 });
 
+test('the archive records a step from a time that only a read has seen', async (t) => {
+  const site = await Subject.start(t, 'one opening');
+  await site.write(600);
+  await site.goTo(720);
+  await site.write(540, 730);
+  await assert.rejects(site.archived(690), /jumped back from 2029-01-01T12:00/);
+  await site.expect(690, 600, { occurrence: 1 });
+});
+
+test('an instance of a shared store whose clock is an hour behind keeps the dates of earlier writes', async () => {
+  const options = { storage: new Store().adapter(), template: ID_TABLE, history: 35 };
+  for (const value of [100, 102, 40, 105]) {
+    now = minute(value);
+    await withDatabase(options, (db) => db.documentClient().put({ TableName, Item: { ...Key, value } }));
+  }
+  await withDatabase(options, async (db) => assert.equal(await valueIn(db.at(minute(101))), 100));
+});
+
 test('the upload lag grows after the clock was set back', async (t) => {
   const site = await Subject.start(t, 'one opening');
   await site.db.flushArchive();

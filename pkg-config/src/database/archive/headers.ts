@@ -5,7 +5,7 @@ import type { Change, Gap, Progress } from './types.js';
 const GAPS_MAX = 8;
 export const STEPS_MAX = 16;
 
-/** A batch whose time, `to`, is before that of its predecessor. */
+/** A batch whose time, `to`, is before that of its predecessor, or before a reading of the clock in between. */
 export interface ClockStep extends Progress {
   readonly from: number;
   readonly to: number;
@@ -95,7 +95,7 @@ export function nextHeader(previous: LogHeader | undefined, { log, chain, first,
   const steps = previous?.steps?.slice(-STEPS_MAX) ?? [];
   for (const change of changes) {
     const group = first + times.length;
-    const from = group === first && previous !== undefined ? timeAt(previous) : time;
+    const from = Math.max(group === first && previous !== undefined ? timeAt(previous) : time, change.reading ?? 0);
     if (change.time < from) steps.push({ log, group, from, to: change.time });
     times.push(change.time - time);
     const next = Math.max(change.revision ?? 0, revision);

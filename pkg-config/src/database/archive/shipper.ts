@@ -264,6 +264,10 @@ export class Shipper implements LogObserver {
     this.#setDue(this.#options.intervalMs);
   }
 
+  noteClockStep(from: number): void {
+    this.#uploader.noteReading(this.#sent || this.backlog.stored, Math.floor(from));
+  }
+
   onBatches(stored: Batches): void {
     const { backlog } = this;
     backlog.onBatches(stored);

@@ -15,6 +15,8 @@ export interface ShardId extends ArchiveId {
 export interface Change {
   /** In epoch milliseconds. */
   readonly time: number;
+  /** A reading of the clock since the previous batch, which only the uploader knows. */
+  readonly reading?: number | undefined;
   readonly hasRows?: boolean;
   /** Whether it changes a table's definition or the shard's range. */
   readonly hasCatalog?: boolean;

@@ -6,6 +6,7 @@ import type { Location } from '../engine/stored-format.js';
 import type { Backlog } from './backlog.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import { checksumOf } from './checksum.js';
+import { STEPS_MAX } from './headers.js';
 import { LOG_BYTES, type Primary, type StoredBase } from './primary.js';
 import { ShardWriter } from './shard-writer.js';
 import { DAY_MS, type PendingBase } from './shipping-state.js';
@@ -22,6 +23,8 @@ const AUDIT_MS = 3_600_000;
 const STEP_SEGMENTS = 4;
 
 export class Uploader {
+  /** By batch, the latest date after it from which the clock was set back. Commit times alone would not show a step in an idle database. */
+  readonly #readings = new Map<number, number>();
   #writer: ShardWriter | undefined;
   #checkedAt: number | undefined;
   #auditAt = Date.now() + AUDIT_MS;
@@ -42,6 +45,12 @@ export class Uploader {
   get isKeyPending(): boolean {
     const [{ encryption }, { progress, key }] = [this.primary.database, this.backlog.state];
     return encryption !== undefined && progress !== undefined && key !== checksumOf(encryption.wrappedKey);
+  }
+
+  noteReading(batch: number, date: number): void {
+    const readings = this.#readings;
+    readings.set(batch, Math.max(readings.get(batch) ?? 0, date));
+    if (readings.size > STEPS_MAX) readings.delete(readings.keys().next().value!);
   }
 
   /** Whether the batches up to this one are restorable with the current key. */
@@ -124,7 +133,8 @@ export class Uploader {
     const readAt = Date.now();
     const log = await primary.readLog(shipped + 1, (state.chains[0]?.group ?? stored + 1) - 1);
     if (log === undefined) return backlog.skip(shipped + 1);
-    await this.#attempt(shipped + log.changes.length, writer.appendLog(log.body, log.changes));
+    const changes = log.changes.map((change, at) => ({ ...change, reading: this.#readings.get(shipped + at) }));
+    await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes));
     if (writer.progress!.group >= stored) backlog.advance(writer.progress!, bytes, readAt);
     else backlog.advance(writer.progress!, log.body.length);
     state.base!.logBytes += Math.max(log.body.length, LOG_WEIGHT_MIN);

@@ -769,6 +769,7 @@ export class Session extends Backend implements EncodedResponse {
     const now = this.clock.now();
     const { aheadSeconds, callersUntilSeconds, leadMs } = this.clock;
     if (leadMs !== this.leadMs) {
+      if (!isCore && leadMs > this.leadMs) this.persistence?.shipper?.noteClockStep(this.engine.date());
       this.engine.setLead(now, leadMs);
       this.leadMs = leadMs;
     }

@@ -16,6 +16,8 @@ export interface Shipping {
    * begins a new incarnation.
    */
   flush(options?: { base?: boolean; restart?: boolean }): Promise<{ shard: number; log: number; group: number }>;
+  /** Takes the last date before the clock was set back. */
+  noteClockStep(from: number): void;
   status(): ShippingStatus;
   /** This database's own, once it is stored. It does not call the bucket. */
   incarnation(): Promise<string>;

@@ -1,7 +1,7 @@
 // Builds engines from a shared log. The log's root and groups are in memory, and so are the catalog and recently used blocks: after another
 // instance has written, a new engine costs a replay and no storage call.
 
-import type { Clock } from '../../base/clock.js';
+import type { Clock, ClockStart } from '../../base/clock.js';
 import { dateOf } from '../../base/clock.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
 import { StorageError } from '../../base/storage-error.js';
@@ -42,6 +42,9 @@ export interface SharedStore {
   readonly health: StorageHealth;
   readonly space: Space;
 }
+
+/** A stored time up to this far ahead is from another instance's clock, and is no step of this one. S3 tolerates the same skew. */
+const SKEW_MS = 15 * 60_000;
 
 type EngineUser = 'session' | 'checkpoint';
 
@@ -113,9 +116,12 @@ export class EngineFactory {
     const cacheBytes = storedEngineOptions(settings).cacheBytes / 2;
     this.#cache = new ReadCache(cacheBytes);
     this.#options = () => {
-      const options: { cacheBytes: number; clock?: object } = storedEngineOptions(settings);
-      // A later stored time may be from another instance's clock, and is no step of this one.
-      return { ...options, cacheBytes, clock: { ...options.clock, skewMs: undefined, ...startOf(this.clock) } };
+      const options: { cacheBytes: number; clock?: Partial<ClockStart> } = storedEngineOptions(settings);
+      return {
+        ...options,
+        cacheBytes,
+        clock: { ...options.clock, skewMs: options.clock?.skewMs && SKEW_MS, ...startOf(this.clock) },
+      };
     };
     this.#onProgress = settings.onProgress;
   }
