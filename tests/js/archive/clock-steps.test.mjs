@@ -8,6 +8,7 @@ import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { load } from '../support/compiled.mjs';
 import { LAYOUTS, TableName, withDatabase } from '../support/layouts.mjs';
+import { generator } from '../support/random.mjs';
 import { Site, Snowglobe } from './shipping-support.mjs';
 
 const { openBucket } = await load('api/archive-bucket.js');
@@ -268,3 +269,33 @@ test('the upload lag grows after the clock was set back', async (t) => {
   await site.goTo(20);
   assert.equal((await site.db.status()).shards[0].oldestMs.unshippedCommit, 600_000);
 });
+
+for (const seed of [1, 2, 3]) {
+  test(`instances of a shared store lose nothing while their clocks disagree by hours, seed ${seed}`, async () => {
+    const [store, random] = [new Store(), generator(seed)];
+    const open = () => Snowglobe.open({ storage: store.adapter(), template: ID_TABLE, history: 35 });
+    now = minute(0);
+    const instances = [await open(), await open(), await open()];
+    const correct = [];
+    for (let value = 1; value <= 30; value += 1) {
+      const at = random.below(3);
+      now = minute(value + [0, -600, 600][at]);
+      if (random.below(4) === 0) instances[at] = await instances[at].close().then(open);
+      const input = { TableName, Item: { ...Key, value }, ReturnValues: 'ALL_OLD' };
+      assert.equal((await instances[at].documentClient().put(input)).Attributes?.value ?? 0, value - 1);
+      if (random.below(6) === 0) await instances[at].compact();
+      if (at === 0) correct.push(value);
+    }
+    now = minute(40);
+    for (const db of instances) await db.close();
+    const db = await open();
+    assert.deepEqual([await read(db), await db.verify()], [30, []]);
+    for (const value of correct) {
+      const found = await valueIn(db.at(minute(value + 0.5))).catch(
+        (error) => assert.match(error.message, /ambiguous/) ?? value,
+      );
+      assert.equal(found, value);
+    }
+    await db.close();
+  });
+}
