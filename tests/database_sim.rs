@@ -192,6 +192,12 @@ fn a_new_replica_gets_no_index_that_is_being_deleted() {
     assert_eq!(run_regions(&Scenario { steps, ..scenario(559) }).err(), None);
 }
 
+#[test]
+fn a_batch_in_flight_does_not_take_the_released_reserve() {
+    let steps = "1-7,9-18,21-26,29-42,44-68,71,74".parse().unwrap();
+    assert_eq!(run_quota(&Scenario { steps, ..scenario(313) }).err(), None);
+}
+
 fn check_steps(seed: u64, steps: &str) {
     let steps = steps.parse().unwrap();
     assert_eq!(

@@ -460,9 +460,17 @@ impl Maintenance {
     }
 
     /// Continues the work on the reserve.
-    pub fn step_space(&mut self, contents: &Contents<'_>, is_working: bool, out: &mut Outbox) -> Result<(), Violation> {
+    pub fn step_space(
+        &mut self,
+        contents: &Contents<'_>,
+        is_working: bool,
+        is_committing: bool,
+        out: &mut Outbox,
+    ) -> Result<(), Violation> {
         let is_deleting = self.space.phase == Phase::Refilling && self.occasion == Occasion::Full;
-        let is_quiet = self.step.is_none() && self.merger.writing().is_none() && !is_deleting;
+        // A batch that arrived after the release would take the space that its flush needs.
+        let awaits_batch = self.space.phase == Phase::Releasing && is_committing;
+        let is_quiet = self.step.is_none() && self.merger.writing().is_none() && !is_deleting && !awaits_batch;
         if !self.is_halted {
             self.space.step(contents, is_working, is_quiet, out)?;
         }

@@ -304,7 +304,8 @@ impl Writer {
         if self.taken.revision == contents.revision && gate.forget_completed() && gate.is_holding {
             self.out.emit(Event::Unblocked);
         }
-        (self.maintenance).step_space(contents, self.health == Health::Working, &mut self.out)?;
+        let is_committing = matches!(self.stage(), Some(Stage::Retrying(..) | Stage::Writing(..)));
+        (self.maintenance).step_space(contents, self.health == Health::Working, is_committing, &mut self.out)?;
         self.publish_limits(contents.region);
         Ok(())
     }
