@@ -27,7 +27,7 @@ async function withSecret(t, { isExclusive = true, table, count = 5 } = {}) {
     await (await reopen(other)).db.close();
     return changes;
   };
-  return { ...opened, storage, time, visit, hasSecret };
+  return { ...opened, storage, time, visit, reopen, hasSecret };
 }
 
 test('inserts make no debt', async (t) => {
@@ -46,17 +46,26 @@ test('a dropped table is gone after close, and after a crash within a day', asyn
   assert.ok(crashed.bytes() < 2_000, `${[...crashed.entries.keys()]}`);
 });
 
-for (const isExclusive of [true, false]) {
-  test(`a ${isExclusive ? 'locked' : 'fenced'} database catches up when it opens, once`, async (t) => {
-    const { db, remove, visit, hasSecret } = await withSecret(t, { isExclusive });
-    await remove('Things', 0);
-    await db.close();
-    assert.equal(await visit(0.5), 0);
-    await visit(0.5);
-    assert.equal(hasSecret(), false);
-    assert.equal(await visit(100), 0);
-  });
-}
+test('a locked database catches up when it opens, once', async (t) => {
+  const { db, remove, visit, hasSecret } = await withSecret(t);
+  await remove('Things', 0);
+  await db.close();
+  assert.equal(await visit(0.5), 0);
+  await visit(0.5);
+  assert.equal(hasSecret(), false);
+  assert.equal(await visit(100), 0);
+});
+
+test('a fenced database catches up at its first write', async (t) => {
+  const { db, remove, visit, reopen, hasSecret } = await withSecret(t, { isExclusive: false });
+  await remove('Things', 0);
+  await db.close();
+  assert.equal(await visit(2), 0);
+  const writer = await reopen();
+  await writer.put('Things', 9);
+  await writer.db.close();
+  assert.equal(hasSecret(), false);
+});
 
 test('a read starts the cleanup of an open database', async (t) => {
   const { db, put, time, hasSecret } = await withSecret(t);

@@ -33,7 +33,7 @@ export default {
     file: LOG,
     find: 'await this.fencing.refuseIfOvertaken(); if (!isCore && batches)',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 1,
   },
   'ownership is checked for a consistent read': {
     file: PERSISTENCE,
@@ -70,7 +70,7 @@ export default {
     file: FENCING,
     find: 'this.#rejectNew(await this.#stateKeys()); const keys',
     replace: 'if (!CANARY) $&',
-    seed: 1,
+    seed: 2,
   },
   'two owners never share an epoch': {
     file: FENCING,

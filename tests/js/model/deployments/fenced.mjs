@@ -6,6 +6,7 @@ export default class Fenced extends DiskDeployment {
   static seeds = 70;
   static features = { ...DiskDeployment.features, regions: 0.3, relaxed: 0.1, interruptions: 0.7 };
   static optInFeatures = ['lateWrites'];
+  lacksLock = true;
 
   constructor(world) {
     super(world, { hasLock: false });

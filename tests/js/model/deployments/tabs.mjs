@@ -177,6 +177,10 @@ export default class Tabs extends Deployment {
     return this.stored.values();
   }
 
+  get lacksLock() {
+    return !this.#browser.hasLocks;
+  }
+
   async passTime(ms) {
     this.#browser.now += ms;
     await host.sleep(SETTLE_MS);

@@ -75,6 +75,11 @@ async function requestWhile(world, isUnfinished) {
 /** A closed database catches up when it opens, and one on a machine that has slept at its next request. */
 async function visit(world) {
   const instance = world.pickInstance() ?? (await world.open());
+  // Without a lock, only a process that has written cleans up.
+  if (world.deployment.lacksLock) {
+    const doc = instance.doc(world.config.regions[0]);
+    await instance.must('become the owner', () => doc.put({ TableName: 'Deleted', Item: { id: `${host.now}` } }));
+  }
   for (let count = 0; count < 3; count += 1) {
     await world.ledger.read(instance);
     await host.sleep(10_000);
