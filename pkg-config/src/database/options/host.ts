@@ -1,6 +1,6 @@
 import type { Jobs } from '../jobs/jobs.js';
 
-/** What a database knows about its host. It is passed in at the opening, so that the database never has to detect one. */
+/** The properties of a host. They are passed in at the opening, so that the database never has to detect one. */
 export interface Host {
   /** Whether I/O, timers and promises end with the request that created them, whose CPU time and calls are limited. */
   readonly isRequestScoped: boolean;

@@ -26,7 +26,7 @@ import { Lease } from './lease.js';
 import { SharedLog } from './log.js';
 import { ignoreFull, Space } from './space.js';
 
-/** What is known about a store without a probe. */
+/** The properties of a store that need no probe. */
 export interface StoreTraits {
   /** Whether every store behind this kind of adapter has conditional writes. */
   readonly isTrusted: boolean;

@@ -10,7 +10,7 @@ const POLL_MS = 20;
 /** ENOTEMPTY is the error of a folder whose files are deleted and still open. */
 export const mayBeLocked = (error: unknown): boolean => ['EPERM', 'EACCES', 'EBUSY', 'ENOTEMPTY'].includes(codeOf(error));
 
-/** What an operation needs permission for. */
+/** The permissions that an operation requires. */
 export interface Access {
   /** The file that another program may have open. */
   readonly path: string;
