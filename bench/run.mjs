@@ -1,8 +1,8 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,restore,directory,slow-storage,
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,restore,restore-latency,directory,slow-storage,
 // capacity,10gb,large-object,shared,sync,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
-// `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
+// `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls and restore-latency with another build of the package.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
 
 import { spawnSync } from 'node:child_process';
@@ -28,6 +28,7 @@ import { openPeers } from './peers.mjs';
 import { measurePytest } from './pytest.mjs';
 import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
 import { measureRestore } from './restore.mjs';
+import { measureRestoreLatency } from './restore-latency.mjs';
 import { measure, summary } from './rounds.mjs';
 import { measureShared } from './shared.mjs';
 import { measureSlowStorage } from './slow-storage/section.mjs';
@@ -65,7 +66,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,sync,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,restore-latency,directory,slow-storage,shared,sync,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -113,6 +114,7 @@ if (sections.has('archive')) await measureArchive({ rounds: options.quick ? 2 : 
 if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
 if (sections.has('restore')) await measureRestore({ scale });
+if (sections.has('restore-latency')) await measureRestoreLatency({ baseline: options.baseline });
 if (sections.has('directory')) await inDirectory();
 if (sections.has('slow-storage')) await measureSlowStorage({ scale: orderScale });
 if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', { scale });

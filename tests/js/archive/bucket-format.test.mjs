@@ -97,8 +97,7 @@ async function read(archive, cut) {
     for (const location of JSON.parse(Buffer.from(history.base.catalog)))
       assert.deepEqual([...(await history.segments.read(Float64Array.of(...location, 1, 2)))], [2, 3]);
     let { group } = history.base;
-    for (let number = history.firstLog; number <= position.log; number += 1) {
-      const { first, last, body } = await history.log(number);
+    for await (const { first, last, body } of history.logs(history.firstLog)) {
       assert.ok(first <= group + 1 && body[0] === first % 256);
       group = Math.min(last, position.group);
     }

@@ -47,8 +47,9 @@ export class AliasedBucket extends ArchiveBucket {
   constructor(
     storage: StorageAdapter,
     private readonly claim?: Claim,
+    concurrentReads?: number,
   ) {
-    super(storage);
+    super(storage, concurrentReads);
     this.#hasAlias = knownAliases.get(storage) ?? new Map();
     knownAliases.set(storage, this.#hasAlias);
   }

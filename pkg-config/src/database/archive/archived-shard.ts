@@ -5,12 +5,9 @@ import type { ShardReader } from '../engine/archive-format.js';
 import type { EngineModule } from '../engine/engine.js';
 import { Loader } from '../engine/loader.js';
 import { archiveDamage } from './errors.js';
-import type { ArchivedLog, ShardHistory } from './shard-history.js';
+import type { ShardHistory } from './shard-history.js';
 
 const PIECE_BYTES = 1 << 20;
-/** A quiet shard has many short logs. After one of this length, the next ones are read concurrently. */
-const SHORT_LOG_BYTES = 256 << 10;
-const LOGS_AHEAD = 3;
 
 export interface ArchivedTable {
   /** Identifies its rows in the pieces. */
@@ -44,9 +41,8 @@ function decoding<Result>(key: string, decode: () => Result): Result {
 export class ArchivedShard {
   readonly #reader: ShardReader;
   readonly #loader: Loader;
-  readonly #ahead = new Map<number, Promise<ArchivedLog>>();
-  /** The log that the reader has. */
-  #log: { readonly number: number; readonly key: string } | undefined;
+  /** The log that the reader has, and those after it. */
+  #log: { readonly number: number; readonly key: string; readonly rest: ReturnType<ShardHistory['logs']> } | undefined;
 
   constructor(
     module: EngineModule,
@@ -92,22 +88,12 @@ export class ArchivedShard {
 
   async readLog(number: number, offset = 0): Promise<number | undefined> {
     if (this.#log?.number !== number) {
-      const { key, body } = await (this.#ahead.get(number) ?? this.history.log(number));
-      this.#ahead.delete(number);
+      const rest = this.#log?.number === number - 1 ? this.#log.rest : this.history.logs(number);
+      const { key, body } = (await rest.next()).value!;
       this.use((reader) => reader.openLog(body), key);
-      this.#log = { number, key };
-      if (body.length < SHORT_LOG_BYTES) this.#readAhead(number);
+      this.#log = { number, key, rest };
     }
     return this.use((reader) => reader.readLog(offset), this.#log.key);
-  }
-
-  #readAhead(after: number): void {
-    for (let number = after + 1; number <= Math.min(after + LOGS_AHEAD, this.history.position.log); number += 1) {
-      const log = this.#ahead.get(number) ?? this.history.log(number);
-      // It is reported if the log is needed.
-      log.catch(() => {});
-      this.#ahead.set(number, log);
-    }
   }
 
   readTransaction(transaction: number, lead: ArchivedShard, first = 0): number | undefined {

@@ -34,7 +34,11 @@ export class ArchiveBucket {
   readonly #inFlight = new Set<(error: unknown) => void>();
   #closed: Error | undefined;
 
-  constructor(private readonly storage: StorageAdapter) {
+  constructor(
+    private readonly storage: StorageAdapter,
+    /** The number of short reads that an operation may have in flight. */
+    readonly concurrentReads = CONCURRENT_CALLS,
+  ) {
     this.#readRange = rangeReader(storage);
   }
 

@@ -4,8 +4,9 @@ import { joined } from '../../base/bytes.js';
 import type { SegmentSource } from '../engine/loader.js';
 import { locationAt } from '../owner/segments.js';
 import { archiveDamage } from './errors.js';
-import { type BaseHeader, type LogHeader, lastGroup } from './headers.js';
-import { baseKey, logKey, parseBaseName, segmentKey, segmentName } from './layout.js';
+import type { BaseHeader } from './headers.js';
+import { baseKey, parseBaseName, segmentKey, segmentName } from './layout.js';
+import { type ArchivedLog, readLogs } from './log-reader.js';
 import type { Timeline } from './timeline.js';
 import type { Position } from './types.js';
 import { ArchiveValue, CHUNK_BYTES, type DataKeySource } from './value.js';
@@ -23,14 +24,6 @@ export interface ArchivedBase {
   readonly catalog: Uint8Array;
   /** The length of its segments. */
   readonly bytes: number;
-}
-
-/** It may have batches that are in the base, or beyond the position. */
-export interface ArchivedLog {
-  readonly key: string;
-  readonly first: number;
-  readonly last: number;
-  readonly body: Uint8Array;
 }
 
 /** A least-recently-used cache of reads. It forgets those that fail. */
@@ -102,9 +95,10 @@ export class ShardHistory {
     return new ShardHistory(timeline, dataKey, position, name, base, log + Number(startsChain), pendingSince);
   }
 
-  async log(number: number): Promise<ArchivedLog> {
-    const value = await ArchiveValue.open<LogHeader>(this.timeline.bucket, logKey(this.timeline.id, number), 'whole');
-    return { key: value.key, first: value.header.first, last: lastGroup(value.header), body: await value.body(this.dataKey) };
+  /** The log values from `first` to the position. */
+  logs(first: number): AsyncGenerator<ArchivedLog, undefined> {
+    const numbers = Array.from({ length: this.position.log + 1 - first }, (_, index) => first + index);
+    return readLogs(this.timeline, this.dataKey, numbers);
   }
 
   /** The log values that determine the tables, the range and the transactions in doubt at the position, in order. */
@@ -116,6 +110,6 @@ export class ShardHistory {
       numbers.push(log);
       log = log > pendingLog ? log - 1 : (await timeline.end(log)).header.catalogLog;
     }
-    for (const number of numbers.reverse()) yield await this.log(number);
+    yield* readLogs(timeline, this.dataKey, numbers.reverse());
   }
 }

@@ -19,6 +19,9 @@ const CHECKSUM_BYTES = 4;
 const FIRST_READ_BYTES = 16 * 1024;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
+/** How much of a value the first call reads. A number is a length in bytes. */
+type FirstRead = 'header' | 'whole' | number;
+
 /** Called only for an encrypted value. */
 export type DataKeySource = () => Promise<Uint8Array>;
 
@@ -90,16 +93,17 @@ export class ArchiveValue<Header> {
   }
 
   /** Undefined if it is missing. */
-  static async find<Header>(bucket: ArchiveBucket, key: string, part: 'header' | 'whole' = 'header') {
-    let start = await (part === 'whole' ? bucket.get(key) : bucket.getRange(key, 0, FIRST_READ_BYTES));
+  static async find<Header>(bucket: ArchiveBucket, key: string, part: FirstRead = 'header') {
+    const length = part === 'header' ? FIRST_READ_BYTES : part;
+    let start = await (length === 'whole' ? bucket.get(key) : bucket.getRange(key, 0, length));
     if (start === undefined) return undefined;
     const headBytes = AT.header + (start.length < AT.header ? 0 : viewOf(start).getUint32(AT.headerLength, true));
-    if (start.length < headBytes && part === 'header') start = (await bucket.getRange(key, 0, headBytes)) ?? NO_BYTES;
+    if (start.length < headBytes && part !== 'whole') start = (await bucket.getRange(key, 0, headBytes)) ?? NO_BYTES;
     if (start.length < headBytes) throw archiveDamage(key, 'damaged');
     return new ArchiveValue<Header>(bucket, key, start.subarray(0, headBytes), start);
   }
 
-  static async open<Header>(bucket: ArchiveBucket, key: string, part?: 'header' | 'whole'): Promise<ArchiveValue<Header>> {
+  static async open<Header>(bucket: ArchiveBucket, key: string, part?: FirstRead): Promise<ArchiveValue<Header>> {
     return (await ArchiveValue.find<Header>(bucket, key, part)) ?? Promise.reject(archiveDamage(key, 'missing'));
   }
 
