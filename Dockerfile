@@ -14,8 +14,15 @@ RUN npm run build
 FROM scratch AS package
 COPY --from=build /source/pkg /
 
+FROM runtime AS sdk
+WORKDIR /sdk
+COPY docker .
+RUN npm ci --ignore-scripts
+
 FROM runtime
 COPY --from=package / /opt/snowglobe
+# For role credentials. The command looks for the AWS SDK in its working directory and above.
+COPY --from=sdk /sdk/node_modules /node_modules
 RUN chmod +x /opt/snowglobe/dist/cli.js && ln -s /opt/snowglobe/dist/cli.js /usr/local/bin/snowglobe
 # A new named volume inherits the owner of its mount point.
 RUN mkdir /data && chown node /data

@@ -48,6 +48,24 @@ export async function resolveIdentity(
   return { region: named ?? (await config.region().catch(missingRegion)), credentials: () => config.credentials() };
 }
 
+/** Set by ECS and EKS for a container that has a role. */
+const ROLE_VARIABLES = [
+  'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI',
+  'AWS_CONTAINER_CREDENTIALS_FULL_URI',
+  'AWS_WEB_IDENTITY_TOKEN_FILE',
+];
+
+/** Whether the environment names a role, and an SDK can fetch its credentials. */
+export const hasRole = (): boolean => ROLE_VARIABLES.some((name) => process.env[name]) && sdkPath() !== undefined;
+
+function sdkPath(): string | undefined {
+  try {
+    return createRequire(join(process.cwd(), 'package.json')).resolve('@aws-sdk/client-dynamodb');
+  } catch {
+    return undefined;
+  }
+}
+
 interface SdkConfig {
   region(): Promise<string>;
   credentials(): Promise<Credentials>;
@@ -55,10 +73,8 @@ interface SdkConfig {
 
 /** The resolved configuration of the project's AWS SDK, which supports profiles, single sign-on and roles. */
 async function sdkConfig(region: string | undefined): Promise<SdkConfig> {
-  let path: string;
-  try {
-    path = createRequire(join(process.cwd(), 'package.json')).resolve('@aws-sdk/client-dynamodb');
-  } catch {
+  const path = sdkPath();
+  if (path === undefined) {
     throw new UsageError(
       'No credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or install @aws-sdk/client-dynamodb, which reads profiles',
     );

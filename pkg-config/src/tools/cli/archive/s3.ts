@@ -2,7 +2,7 @@
 import { S3Storage, type StorageAdapter } from 'snowglobe';
 import { objectName } from '../../../hosts/object-stores/object-store.js';
 import { endpointFromEnvironment } from '../client.js';
-import { awsDomain, isAws, resolveIdentity } from '../credentials.js';
+import { awsDomain, hasRole, type Identity, isAws, resolveIdentity } from '../credentials.js';
 import { signS3 } from '../signature.js';
 import { UsageError } from '../usage.js';
 
@@ -17,11 +17,7 @@ export async function openS3(location: string): Promise<StorageAdapter> {
     );
   }
   const endpoint = endpointFromEnvironment('S3');
-  const isRequired = endpoint === undefined || isAws(new URL(endpoint).hostname);
-  const { region, credentials } = await resolveIdentity(isRequired, undefined, {
-    region: 'us-east-1',
-    advice: 'set AWS_REGION',
-  });
+  const { region, credentials } = await identityFor(endpoint);
   const storage = new S3Storage({
     url: bucketUrl(bucket, region, endpoint),
     async fetch(target, init) {
@@ -35,6 +31,13 @@ export async function openS3(location: string): Promise<StorageAdapter> {
     },
   });
   return prefix === '' ? storage : withPrefix(storage, `${prefix}/`);
+}
+
+async function identityFor(endpoint: string | undefined): Promise<Identity> {
+  const isOnAws = endpoint === undefined || isAws(new URL(endpoint).hostname);
+  const identity = await resolveIdentity(isOnAws, undefined, { region: 'us-east-1', advice: 'set AWS_REGION' });
+  // Unlike a local DynamoDB endpoint, a proxy or a compatible store checks credentials.
+  return !isOnAws && hasRole() ? resolveIdentity(true, identity.region) : identity;
 }
 
 export function bucketUrl(bucket: string, region: string, endpoint?: string): string {
