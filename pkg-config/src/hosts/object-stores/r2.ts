@@ -1,4 +1,4 @@
-import { fromStore } from '../../base/storage-error.js';
+import { fromStore, StorageError } from '../../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { applyEach, keysOf, objectName, setStoreIdentity, withRetries } from './object-store.js';
 
@@ -32,10 +32,15 @@ const isTransient = (error: unknown): boolean =>
 
 const isRateLimited = (error: unknown): boolean => String(error).includes('(10058)');
 
+/** A bucket lock rejects the change of an existing object. */
+const isLocked = (error: unknown): boolean => String(error).includes('(10069)');
+
 /** Waiting for the rate limit takes all attempts, so it has its own. */
 function call<Result>(work: () => Promise<Result>): Promise<Result> {
   const attempt = () => withRetries(work, isRateLimited);
-  return fromStore(STORE, withRetries(attempt, isTransient));
+  return fromStore(STORE, withRetries(attempt, isTransient)).catch((error) => {
+    throw isLocked(error) ? new StorageError('denied', error.message, { cause: error.cause }) : error;
+  });
 }
 
 /** Storage adapter for an R2 binding of a Cloudflare Worker: `new R2Storage(env.BUCKET)`. Any number of instances can share it. */
@@ -83,6 +88,7 @@ export class R2Storage implements StorageAdapter {
       try {
         return (await this.#bucket.put(name, value, { onlyIf: { etagDoesNotMatch: '*' } })) !== null;
       } catch (error) {
+        if (isLocked(error)) return false;
         // The write that has used up the key's rate has usually created it. A probe has to see the condition itself fail.
         if (isRateLimited(error) && !PROBE_KEY.test(key) && (await this.#bucket.head(name)) !== null) return false;
         throw error;

@@ -1,6 +1,8 @@
+import { base64 } from '../../base/bytes.js';
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { crc32 } from '../../base/checksum.js';
 import { elapsedMs } from '../../base/host-timers.js';
+import { md5 } from '../../base/md5.js';
 import { fromStore, StorageError } from '../../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { abortRead } from '../../database/storage/read-deadline.js';
@@ -27,8 +29,10 @@ const TRANSIENT_STATUSES = [408, 409, 429];
 const NOT_IMPLEMENTED = 501;
 /** The sizes of the batches that use DeleteObjects. */
 const BULK_KEYS = { min: 16, max: 1_000 };
-/** Interrupted uploads, which have the status 400. */
-const TRANSIENT_CODES = ['RequestTimeout', 'IncompleteBody', 'ClientDisconnect'];
+/** Interrupted or corrupted uploads, which have the status 400. */
+const TRANSIENT_CODES = ['RequestTimeout', 'IncompleteBody', 'ClientDisconnect', 'BadDigest'];
+/** An R2 bucket lock rejects the change of an existing object. */
+const LOCKED_CODE = 'ObjectLockedByBucketPolicy';
 /** AWS has no quota. Compatible stores report theirs by the status 507, or by a code such as Ceph's and MinIO's. */
 const INSUFFICIENT_STORAGE = 507;
 const QUOTA_CODE = /QuotaExceeded|StorageFull/;
@@ -85,6 +89,13 @@ function attemptSignal(aborted: AbortSignal | null | undefined): AbortSignal {
   for (const signal of [timeout, aborted]) signal.onabort = () => controller.abort(signal.reason);
   return controller.signal;
 }
+
+/** Object Lock requires a checksum. Some compatible stores reject `x-amz-checksum-*`, but all accept `Content-MD5`. */
+const upload = (body: Uint8Array, headers?: Record<string, string>): RequestInit => ({
+  method: 'PUT',
+  body: body as Uint8Array<ArrayBuffer>,
+  headers: { ...headers, 'content-md5': base64(md5(body)) },
+});
 
 /** Storage adapter for an S3 bucket, or a compatible store with conditional writes. Any number of instances can share it. */
 export class S3Storage implements StorageAdapter {
@@ -146,12 +157,14 @@ export class S3Storage implements StorageAdapter {
   }
 
   async put(key: string, value: Uint8Array): Promise<void> {
-    await this.#send(objectName(key), { method: 'PUT', body: value as Uint8Array<ArrayBuffer> });
+    await this.#send(objectName(key), upload(value));
   }
 
   async create(key: string, value: Uint8Array): Promise<boolean> {
-    const init = { method: 'PUT', body: value as Uint8Array<ArrayBuffer>, headers: { 'if-none-match': '*' } };
-    return (await this.#send(objectName(key), init, 412)).status !== 412;
+    return this.#send(objectName(key), upload(value, { 'if-none-match': '*' }), 412).then(
+      ({ status }) => status !== 412,
+      (error) => (String(error).includes(LOCKED_CODE) ? false : Promise.reject(error)),
+    );
   }
 
   async delete(key: string): Promise<void> {
