@@ -8,12 +8,13 @@ import type { Settings } from '../database/options/options.js';
 import { openBucket, openObjectBucket } from './archive-bucket.js';
 
 export { Archive } from '../database/archive/archive.js';
-export { listArchives } from '../database/archive/discovery.js';
-export { ignoreDamage } from '../database/archive/errors.js';
+export { deleteArchived } from '../database/archive/deletion.js';
+export { listArchives, readHistories } from '../database/archive/histories.js';
+export { nextIncarnation } from '../database/archive/layout.js';
 export { prepareRestore } from '../database/archive/local-restore.js';
 export { ArchiveOperation } from '../database/archive/operations.js';
 export { erase, eraseShard, prune } from '../database/archive/retention.js';
-export { deleteArchived, Shipper } from '../database/archive/shipper.js';
+export { Shipper } from '../database/archive/shipper.js';
 export { supersededKey } from '../database/archive/shipping-state.js';
 export { openBucket, openObjectBucket };
 

@@ -61,6 +61,7 @@ import { openReadOnly } from './read-only.js';
 import { copySegments, recoverPrefix, SALVAGE_CACHE_BYTES } from './salvage.js';
 import { readSnapshot, type SnapshotSource } from './snapshot-reader.js';
 import { type Format, Source } from './source.js';
+import { unarchived } from './status/archive.js';
 import { hasGlobalTables, isNamedAsRegion } from './stored-region.js';
 
 export { connect } from '../hosts/remote/connection.js';
@@ -481,6 +482,14 @@ async function fromStorage(
     persistence = persist(format, settings, adapter, storage, engine, found, notify, reserve.bytes);
     const stored = { module, engine, persistence, ...(encryption && { encryption }) };
     const shipper = !isCore && settings.archive && (await attachShipper(settings, stored, given, found));
+    if (
+      !isCore &&
+      !isPageBuild &&
+      !shipper &&
+      !settings.isArchiveOff &&
+      (isDirectory(adapter) || adapter instanceof GuardedStorage)
+    )
+      unarchived.set(persistence, given);
     // Even a stale read must not show a batch that the rival's first one would void.
     if (await hasRivalClaim(storage, found)) await persistence.confirmOwnership();
     // Tabs rotate in `checkKey`.

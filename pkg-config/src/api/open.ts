@@ -58,7 +58,7 @@ export interface AllShards {
   readonly controls: ControlObjects;
   verify(): Promise<StorageProblem[]>;
   compact(): Promise<unknown>;
-  flushArchive?(): Promise<unknown>;
+  flushArchive?(restart: boolean): Promise<unknown>;
   storageStats(): Promise<StorageStats>;
 }
 

@@ -621,7 +621,7 @@ export class Snowglobe {
 
   /**
    * Resolves when every acknowledged write can be restored from the archive. If the archive is damaged or has another history,
-   * `restart` uploads a new one beside it.
+   * `restart` uploads a new one beside it, and makes that the database's history. The others stay restorable.
    *
    * @throws TypeError without the option `archive`; StorageError if an upload fails, with the reason `taken` for another history
    */
@@ -630,19 +630,14 @@ export class Snowglobe {
     expect(isRecord(options), 'options', options, 'an object');
     rejectUnknown('option', options, ['restart']);
     const { restart = false } = options;
-    expect(
-      restart === false || (restart === true && !this.shards),
-      'restart',
-      restart,
-      'a boolean, and false with static spread',
-    );
+    expect(typeof restart === 'boolean', 'restart', restart, 'a boolean');
     this.backend.check();
     const flush = async (session: Session): Promise<void> => {
       const shipper = session.persistence?.shipper;
       if (shipper === undefined) throw new TypeError('db.flushArchive() requires the option archive');
       await session.track(shipper.flush({ restart }));
     };
-    await (this.shards?.flushArchive?.() ?? this.backend.control('database.flushArchive', [options], flush));
+    await (this.shards?.flushArchive?.(restart) ?? this.backend.control('database.flushArchive', [options], flush));
   }
 
   /** Completes the requests in flight, stores the data and closes the database. Later calls fail. It is idempotent. */

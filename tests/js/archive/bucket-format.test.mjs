@@ -10,7 +10,8 @@ import { gzipSync } from 'node:zlib';
 import { openBucket } from '../../../target/js/api/archive-bucket.js';
 import { Archive } from '../../../target/js/database/archive/archive.js';
 import { checksumOf } from '../../../target/js/database/archive/checksum.js';
-import { findRestorePoint, listArchives } from '../../../target/js/database/archive/discovery.js';
+import { findRestorePoint } from '../../../target/js/database/archive/discovery.js';
+import { listArchives } from '../../../target/js/database/archive/histories.js';
 import { logKey, newIncarnation } from '../../../target/js/database/archive/layout.js';
 import { erase, prune } from '../../../target/js/database/archive/retention.js';
 import { ShardWriter } from '../../../target/js/database/archive/shard-writer.js';
@@ -161,7 +162,8 @@ test('cuts are the latest consistent ones, and retention keeps them and the back
     const shards = [await rootOf(bucket, 0)];
     const archive = new Archive(bucket, shards[0].id);
     const backups = [];
-    let start = 0;
+    // Runs are a day apart, so each deletes what the previous one has moved out of the window.
+    let [start, days] = [0, 0];
     for (let now = 10; now < 3000; now += 10) {
       const shard = pick(shards);
       let sender = pick(shards);
@@ -179,7 +181,7 @@ test('cuts are the latest consistent ones, and retention keeps them and the back
       }
       if (below(40) === 0) {
         start = Math.max(now - 500, 0);
-        deleted += (await prune(bucket, 'shop', { now: start + DAY, deletesMax: pick([3, 1000]) })).deleted;
+        deleted += (await prune(bucket, 'shop', { now: start + ++days * DAY, days, deletesMax: pick([3, 1000]) })).deleted;
       }
       if (below(10) > 0) continue;
       const at = start + below(now + 200 - start);
@@ -285,7 +287,10 @@ test('an empty, half-restored or abandoned incarnation does not hide an earlier 
   }
   for (const at of [5, 50, 105, 125]) assert.equal(await chosen(at), lost.id.incarnation);
   assert.equal(await chosen(), next.id.incarnation);
-  assert.equal(warn.mock.callCount(), 1);
+  assert.match(
+    warn.mock.calls.at(-1).arguments[0],
+    new RegExp(`Restoring ${next.id.incarnation}, and not ${lost.id.incarnation}`),
+  );
   lost.commit(140);
   await lost.upload();
   assert.deepEqual(
@@ -311,6 +316,7 @@ test('a long log is searched in few reads, and pruned in slices', async () => {
   assert.ok(counts.reads < 20, `${counts.reads}`);
   values.delete(logKey(shard.id, 4095));
   await assert.rejects(restore(bucket, { at: 5000 }), { latestRestorableTime: new Date(4094) });
+  assert.equal((await prune(bucket, 'shop', { now: 8 * DAY })).deleted, 0);
   while (!(await prune(bucket, 'shop', { now: 9 * DAY, deletesMax: 1500 })).isDone);
   assert.ok(values.size < 15, `${values.size}`);
   assert.deepEqual(await restore(bucket), { 0: 8200 });
@@ -326,7 +332,7 @@ test('in a directory, names stay apart, and an erased or expired archive leaves 
   assert.deepEqual(ids.map(({ source }) => source).sort(), names.sort());
   for (const [at, id] of ids.entries()) {
     const archive = new Archive(bucket, id);
-    await archive.markDestroyed(5);
+    await archive.markDestroyed(5, { 0: 0 });
     await prune(bucket, id.source, { now: 5 + DAY });
     assert.deepEqual(await read(archive, await archive.chooseCut()), { 0: 0 });
     if (at % 2 === 0) assert.equal((await erase(archive, 1)).isDone, false);

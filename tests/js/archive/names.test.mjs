@@ -15,7 +15,7 @@ import { load } from '../support/compiled.mjs';
 const { MemoryStorage, Snowglobe } = await load('entries/node.js');
 const { openBucket } = await load('api/archive-bucket.js');
 const { Archive } = await load('database/archive/archive.js');
-const { listArchives } = await load('database/archive/discovery.js');
+const { listArchives } = await load('database/archive/histories.js');
 const { erase } = await load('database/archive/retention.js');
 const { verifyArchive } = await load('database/archive/verification.js');
 

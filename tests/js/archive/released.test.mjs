@@ -36,7 +36,7 @@ for (const [fixture, keys] of [['archive-plain'], ['archive-encrypted', [KEY]]])
     const { archive, cut } = await shop.wait(restorePoint(shop, keys));
     const { values, problems } = await shop.wait(verifyArchive(archive));
     assert.deepEqual([values, problems], [shop.bucket.keys.filter((key) => /^shop\/\d/.test(key)).length, []]);
-    assert.ok((await shop.wait(archive.destroyedAt())) > inGap);
+    assert.ok((await shop.wait(archive.destruction())).time > inGap);
     assert.match((await shop.wait(archive.history(cut.positions[0]))).baseName, /^\w+-\w+$/, 'the base within the chain');
     // Only the head marker reveals this loss.
     shop.bucket.values.delete(shop.bucket.keys.findLast((key) => key.includes('/0/log/')));

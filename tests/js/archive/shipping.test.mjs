@@ -358,7 +358,7 @@ for (const writes of [0, 5]) {
   });
 }
 
-test('a lost key is uploaded again; pruning reports a lost base, and a restart replaces it', async (t) => {
+test('a lost key is uploaded again; a lost base is reported until a restart', async (t) => {
   const { site } = await withFirstUpload(t, { encryptionKey, days: 1 });
   const { values } = site.store;
   assert.ok(values.delete([...values.keys()].find((key) => key.endsWith('/key'))));
@@ -367,9 +367,9 @@ test('a lost key is uploaded again; pruning reports a lost base, and a restart r
   site.now += 2 * DAY_MS;
   await site.write();
   await site.db.flushArchive();
-  await until(() => /is missing.*restart/.test(site.shipper.status().error));
+  assert.equal((await site.db.status()).problems[0].code, 'archiveGap');
   await site.db.flushArchive({ restart: true });
-  assert.equal(site.shipper.status().error, undefined);
+  assert.deepEqual((await site.db.status()).problems, []);
   await assertRestorable(site, [], { encryptionKey });
 });
 

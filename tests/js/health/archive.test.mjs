@@ -27,10 +27,10 @@ test('it has the window and the lag, and responds while the bucket fails or hang
   assert.deepEqual([codesOf(before), before.archive.gaps], [[], []]);
   assert.ok(before.shards.length > 1 && before.archive.from <= before.archive.to);
   await shop.untilAsleep();
-  shop.bucket.latencyMs = () => 2_000;
-  assert.deepEqual(await codes(shop), []);
-  shop.bucket.latencyMs = () => 5;
+  shop.bucket.calls = {};
+  assert.deepEqual([await codes(shop), shop.bucket.calls], [[], {}]);
   shop.bucket.fault = () => 'hang';
+  await shop.root.advance(25 * 3_600_000);
   assert.deepEqual(await codes(shop), ['archiveFailing']);
   shop.bucket.fault = () => 'lose request';
   await shop.put([1], { text: '' });

@@ -1,64 +1,100 @@
 // The checks of the archive, and of restores from it.
 
 import { SKEW_MS } from '../../database/archive/types.js';
-import { restoreStatus } from '../../database/engine/restore-state.js';
+import { blockingJob, restoreStatus } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
-import type { Shipping } from '../../database/engine/shipping.js';
-import { lazyModule } from '../lazy-modules.js';
-import { CHECK_TIMEOUT_MS, describeError, type Report, seconds, withTimeout } from './report.js';
+import type { SessionPersistence } from '../../database/engine/session-persistence.js';
+import type { ArchiveVerdict, ShippingStatus } from '../../database/engine/shipping.js';
+import type { Settings } from '../../database/options/options.js';
+import type { StorageAdapter } from '../../database/storage/adapter.js';
+import { archiveKey } from '../../database/storage/keys.js';
+import { getValue } from '../../database/storage/values.js';
+import { CHECK_TIMEOUT_MS, type Report, seconds, withTimeout } from './report.js';
+import { within } from './window.js';
 
+const DAY_MS = 86_400_000;
 /** Added to `intervalMs`. */
 const UPLOAD_LAG_MS = 5 * 60_000;
 /** A gap cannot be repaired, so it is a problem only for long enough that a daily check sees it. */
-const GAP_REPORTED_MS = 24 * 3_600_000;
+const GAP_REPORTED_MS = DAY_MS;
 const CHECK_BUCKET = "Check the archive's bucket and its credentials. Writes continue, and uploads are retried";
+const CHOOSE_HISTORY =
+  'Stop any other writer. Then restore, or keep this data with flushArchive({ restart: true }): see docs/recovery.md';
 
-/** The window covers all shards, so only the root reads it. */
-export async function checkArchive(report: Report, session: Session, isRoot: boolean): Promise<void> {
-  const shipper = session.persistence?.shipper;
-  if (shipper === undefined) return;
-  const now = session.time();
-  const { intervalMs, unshippedBytes, unshippedSince, error, isStopped, gap, isKeyPending } = shipper.status();
+/** The storages of the databases that could have an archive, and were opened without the option. */
+export const unarchived = /* @__PURE__ */ new WeakMap<SessionPersistence, StorageAdapter>();
+
+const iso = (time: number): string => new Date(time).toISOString();
+
+export async function checkArchive(report: Report, session: Session, settings: Settings, isRoot: boolean): Promise<void> {
+  const { persistence } = session;
+  const shipper = persistence?.shipper;
+  if (shipper === undefined)
+    return checkDropped(report, isRoot ? persistence && unarchived.get(persistence) : undefined, settings);
+  const [now, isRestoring] = [session.time(), session.use(blockingJob) !== undefined];
+  await withTimeout(CHECK_TIMEOUT_MS, session.track(shipper.refreshVerdict())).catch(() => {});
+  const [status, verdict] = [shipper.status(), shipper.verdict()];
+  const { unshippedBytes, error, gap } = status;
+  const { window, incarnation, incompleteFrom, rivals } = verdict;
+  report.shard.archive = {
+    unshippedBytes,
+    ...(error && { error }),
+    ...(gap && { gap }),
+    ...(incompleteFrom && { incompleteFrom }),
+  };
+  if (status.isKeyPending || verdict.needsPreviousKey) report.shard.usesPreviousKey = true;
+  if (rivals.length > 0 && !isRestoring) {
+    const message = `The database was lost or runs twice: its archive has another history with items (${rivals.join(', ')})`;
+    report.add('critical', 'archiveConflict', message, CHOOSE_HISTORY);
+  }
+  checkUploads(report, status, verdict);
+  checkGaps(report, status, verdict, now);
+  if (window === undefined || incarnation === undefined || (error ?? verdict.error) !== undefined) return;
+  // The last commit may be from before a correction of the clock.
+  const isAhead = session.clock.isReal && window.to > Date.now() + SKEW_MS;
+  const to = isAhead ? now : window.to;
+  if (window.from > window.to && incompleteFrom !== undefined) return;
+  // `snowglobe archive prune` may move the start this far at any time.
+  const pruned = Math.min(Math.floor(now - settings.archive!.days * DAY_MS), (incompleteFrom ?? now) - 1);
+  // Only the commits of other shards can move it beyond this one's last.
+  const from = Math.max(isAhead ? Math.min(window.from, to) : window.from, settings.spread ? pruned : Math.min(pruned, to));
+  report.database.archive = within({ ...window, incarnation }, from, Math.max(from, to));
+}
+
+function checkUploads(
+  report: Report,
+  { intervalMs, unshippedSince, error, isStopped }: ShippingStatus,
+  verdict: ArchiveVerdict,
+): void {
   // Uploads follow the host's clock.
   const lagMs = unshippedSince === undefined ? 0 : Math.max(Date.now() - unshippedSince, 0);
   report.oldestMs.unshippedCommit = lagMs;
-  report.shard.archive = { unshippedBytes, ...(error && { error }), ...(gap && { gap }) };
-  if (isKeyPending) report.shard.usesPreviousKey = true;
-  if (isStopped) {
-    const action = 'Stop any other writer of this archive, and start a new one: see docs/archive.md';
-    report.add('critical', 'archiveStopped', `Archiving has stopped: ${error}`, action);
-  } else if (error !== undefined) report.add('warning', 'archiveFailing', `An upload has failed: ${error}`, CHECK_BUCKET);
+  if (isStopped) report.add('critical', 'archiveStopped', `Archiving has stopped: ${error}`, CHOOSE_HISTORY);
+  else if (error !== undefined) report.add('warning', 'archiveFailing', `An upload has failed: ${error}`, CHECK_BUCKET);
+  else if (verdict.error !== undefined)
+    report.add('warning', 'archiveFailing', `The check of the archive has no result: ${verdict.error}`, CHECK_BUCKET);
   else if (lagMs >= intervalMs + UPLOAD_LAG_MS)
     report.add('warning', 'archiveLag', `The archive is ${seconds(lagMs)} behind`, CHECK_BUCKET);
-  if (gap !== undefined && Math.abs(now - (gap.to ?? now)) < GAP_REPORTED_MS) {
-    const [from, to] = [gap.from, gap.to ?? now].map((time) => new Date(time).toISOString());
+}
+
+function checkGaps(report: Report, { gap }: ShippingStatus, { loss }: ArchiveVerdict, now: number): void {
+  if (loss !== undefined) {
+    const times = loss.from === undefined ? [] : [`times from ${iso(loss.from)} to ${iso(loss.to ?? now)}`];
+    const lost = [...times, ...(loss.backups > 0 ? [`${loss.backups} of its backups`] : [])].join(' and ');
+    const action =
+      'Find out what deletes from the bucket, such as a life cycle rule. The latest state is uploaded again if necessary';
+    report.add('warning', 'archiveGap', `The archive has lost values, so ${lost} cannot be restored`, action);
+  } else if (gap !== undefined && Math.abs(now - (gap.to ?? now)) < GAP_REPORTED_MS) {
     const action = gap.to === undefined ? CHECK_BUCKET : 'Find out why uploads failed. Archiving has resumed';
-    report.add('warning', 'archiveGap', `The time from ${from} to ${to} cannot be restored`, action);
-  }
-  if (!isRoot) return;
-  try {
-    const window = await readWindow(shipper);
-    if (window === undefined) return;
-    // The last commit may be from before a correction of the clock.
-    const to = session.clock.isReal && window.latest > session.time() + SKEW_MS ? now : window.latest;
-    report.database.archive = { from: Math.min(window.earliest, to), to, gaps: window.gaps };
-  } catch (cause) {
-    if (error !== undefined) return;
-    const action = "Check the archive's bucket and its credentials, and run 'snowglobe archive verify'";
-    report.add('warning', 'archiveFailing', `The archive cannot be read: ${describeError(cause)}`, action);
+    report.add('warning', 'archiveGap', `The time from ${iso(gap.from)} to ${iso(gap.to ?? now)} cannot be restored`, action);
   }
 }
 
-/** The window takes many calls, so a bucket that is only slow may not deliver it in time. That is no failure. */
-function readWindow(shipper: Shipping) {
-  let isOnlySlow = false;
-  const read = async () => {
-    const archive = await (await lazyModule('archive')).shippedArchive(shipper);
-    await archive.windowStart();
-    isOnlySlow = true;
-    return archive.window().finally(() => (isOnlySlow = false));
-  };
-  return withTimeout(CHECK_TIMEOUT_MS, read()).catch((error) => (isOnlySlow ? undefined : Promise.reject(error)));
+async function checkDropped(report: Report, storage: StorageAdapter | undefined, { name }: Settings): Promise<void> {
+  // Another check reports a failing storage.
+  if (!storage || !(await withTimeout(CHECK_TIMEOUT_MS, getValue(storage, archiveKey(name))).catch(() => {}))) return;
+  const action = 'Pass the option archive again. If this is intended, pass archive: false, or --no-archive';
+  report.add('warning', 'archiveOff', 'The database had an archive, but was opened without it', action);
 }
 
 export function checkRestores(report: Report, session: Session): void {

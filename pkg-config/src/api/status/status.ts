@@ -1,5 +1,5 @@
 // `db.status()`: the checks that every deployment has. None queues behind requests, and each has a timeout.
-import { isCore } from '../../base/edition.js';
+import { isCore, isPageBuild } from '../../base/edition.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import { isFull as isFullError } from '../../base/storage-error.js';
 import type { Session } from '../../database/engine/session.js';
@@ -69,7 +69,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
   }
   if (!isCore) checkRestores(report, session);
   await Promise.all([
-    !isCore && checkArchive(report, session, !source.isChild),
+    !isCore && !isPageBuild && checkArchive(report, session, source.settings, !source.isChild),
     checkStreams(report, source, session),
     session.persistence && checkStorage(report, source, session),
   ]);

@@ -29,6 +29,7 @@ export interface StatusProblem {
     | 'memoryFull'
     | 'rolledBack'
     | 'archiveStopped'
+    | 'archiveConflict'
     | 'restoreFailed'
     | 'spaceLow'
     | 'checkpointFailing'
@@ -41,6 +42,7 @@ export interface StatusProblem {
     | 'archiveFailing'
     | 'archiveLag'
     | 'archiveGap'
+    | 'archiveOff'
     | 'restoring'
     | 'previousKey';
   /** `'critical'` if requests fail, or backups have stopped for good. */
@@ -88,6 +90,8 @@ export interface ShardStatus {
     readonly unshippedBytes: number;
     /** Why the last upload has failed. */
     readonly error?: string;
+    /** Set if the archive lacks its commits from this time on. */
+    readonly incompleteFrom?: number;
     /** Its latest gap, in epoch milliseconds. It has no end until shipping resumes. */
     readonly gap?: { readonly from: number; readonly to?: number };
   };
@@ -108,6 +112,9 @@ export interface ResourceUsage {
 export interface RestorableWindow {
   readonly from: number;
   readonly to: number;
+  /** When its values were last found in the bucket. An owner of an earlier release omits this and `incarnation`. */
+  readonly checkedAt?: number;
+  readonly incarnation?: string;
   /** The periods in between that cannot be restored. */
   readonly gaps: readonly { readonly from: number; readonly to: number }[];
 }

@@ -4,7 +4,7 @@
 import type { StorageAdapter } from '../storage/adapter.js';
 import { hex } from '../storage/keys.js';
 import { ArchiveBucket } from './bucket.js';
-import { DATABASES } from './layout.js';
+import { DATABASES, NAMES } from './layout.js';
 
 /** No source starts with `_`. */
 const ALIAS = '_id-';
@@ -37,7 +37,7 @@ function unaliased(key: string): string {
 /** Resolves to false if a source must write under its alias. */
 type Claim = (source: string, alias: string) => Promise<boolean>;
 
-/** By adapter and source, so that each `status()` does not repeat the listing. */
+/** By adapter and source, so that each operation does not repeat the listing. */
 const knownAliases = new WeakMap<StorageAdapter, Map<string, boolean>>();
 
 export class AliasedBucket extends ArchiveBucket {
@@ -91,7 +91,7 @@ export class AliasedBucket extends ArchiveBucket {
   /** Calls `use` with the aliased key, if the storage may have it. */
   async #withAlias<Result>(key: string, use: (alias: string) => Promise<Result>): Promise<Result | undefined> {
     const [before, source, after] = split(key);
-    if (source === '' || source.startsWith(ALIAS)) return undefined;
+    if (source === '' || source === NAMES || source.startsWith(ALIAS)) return undefined;
     const alias = aliasOf(source);
     // No file system can have stored a longer name.
     if (alias.length > 255) return undefined;

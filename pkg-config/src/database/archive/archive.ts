@@ -20,12 +20,14 @@ import {
   backupKey,
   dataKeyKey,
   destroyedKey,
+  lostKey,
   numbered,
   numbersOf,
   shardsPrefix,
   unescaped,
   windowPrefix,
 } from './layout.js';
+import type { Extent } from './lineage.js';
 import { ShardHistory } from './shard-history.js';
 import { Timeline } from './timeline.js';
 import { type ArchiveId, type Cut, isAtOrBefore, type Position, type RestorableWindow, ROOT_SHARD } from './types.js';
@@ -104,25 +106,39 @@ export class Archive {
 
   /** The cut before which nothing is restorable, if one was recorded. Its time is in its key, so damage only costs its positions. */
   async windowStart(): Promise<Cut | undefined> {
-    const time = numbersOf(await this.bucket.list(windowPrefix(this.id))).at(-1);
-    if (time === undefined) return undefined;
-    const value = await ArchiveValue.find<Cut>(this.bucket, numbered(windowPrefix(this.id), time)).catch(ignoreDamage);
-    return { time: value?.header.time ?? time, positions: value?.header.positions ?? [] };
+    const number = numbersOf(await this.bucket.list(windowPrefix(this.id))).at(-1);
+    return number === undefined ? undefined : (await this.#windowAt(number)).cut;
+  }
+
+  async #windowAt(number: number) {
+    const key = numbered(windowPrefix(this.id), number);
+    const header = (await ArchiveValue.find<Cut & { movedAt?: number }>(this.bucket, key).catch(ignoreDamage))?.header;
+    return { cut: { time: header?.time ?? number, positions: header?.positions ?? [] }, movedAt: header?.movedAt };
+  }
+
+  /** The last start of the window that is at least so old, and the keys of the starts before it. */
+  async settledWindow(now: number, ageMs: number): Promise<{ cut: Cut; obsolete: string[] } | undefined> {
+    const numbers = numbersOf(await this.bucket.list(windowPrefix(this.id)));
+    while (numbers.length > 0) {
+      const { cut, movedAt } = await this.#windowAt(numbers.pop()!);
+      if (movedAt === undefined || Math.abs(now - movedAt) >= ageMs)
+        return { cut, obsolete: numbers.map((number) => numbered(windowPrefix(this.id), number)) };
+    }
+    return undefined;
   }
 
   /** Moves the start of the window forward to a cut. */
-  async startWindow(cut: Cut): Promise<void> {
+  async startWindow(cut: Cut, movedAt?: number): Promise<void> {
     const { positions } = cut;
     const timeOf = async ({ shard, log, group }: Position) => timeAt((await this.timeline(shard).end(log)).header, group);
     const time = Math.max(...(await mapConcurrently(positions, timeOf)));
-    const stored = await this.bucket.list(windowPrefix(this.id));
-    const last = numbersOf(stored).at(-1) ?? -1;
+    const last = numbersOf(await this.bucket.list(windowPrefix(this.id))).at(-1) ?? -1;
     // After a backward step of the clock, a later cut has an earlier time. Its key must still be the last.
     const start = time < last ? await this.windowStart() : undefined;
     const isLater = start !== undefined && start.positions.length > 0 && includes(cut, start) && !includes(start, cut);
     const key = numbered(windowPrefix(this.id), isLater ? last + 1 : time);
-    if (isLater || last < time) await this.bucket.create(key, await encodeValue(key, { positions, ...(isLater && { time }) }));
-    await this.bucket.remove(stored.filter((other) => other < key));
+    if (isLater || last < time)
+      await this.bucket.create(key, await encodeValue(key, { positions, movedAt, ...(isLater && { time }) }));
   }
 
   /** The latest cut up to a time, even if that is in a gap or ambiguous. Undefined if there is none in the window. */
@@ -132,6 +148,16 @@ export class Archive {
     if (start === undefined || at >= start.time) return choosing;
     const choice = await choosing.catch(ignoreDamage);
     return choice && stepsSince(start, choice).length > 0 && includes(choice.cut, start) ? choice : undefined;
+  }
+
+  /** The latest cut within these positions. It saves the search for the end of each log. */
+  async chooseWithin(ends: readonly Position[]): Promise<Choice | undefined> {
+    const logs = new Map(ends.map(({ shard, log }) => [shard, log]));
+    return chooseCut(
+      (shard) => new Timeline(this.bucket, { ...this.id, shard }, logs.get(shard)),
+      await this.windowStart(),
+      LATEST,
+    );
   }
 
   /** The cut for a restore, by default the latest. @throws InvalidRestoreTimeException; ArchiveDamage */
@@ -159,14 +185,14 @@ export class Archive {
   }
 
   /** Undefined until the first upload is complete. */
-  async window(): Promise<RestorableWindow | undefined> {
+  async window(timelineOf = (shard: number) => this.timeline(shard)): Promise<RestorableWindow | undefined> {
     const start = await this.windowStart();
-    const choice = await chooseCut((shard) => this.timeline(shard), start, LATEST);
+    const choice = await chooseCut(timelineOf, start, LATEST);
     if (choice === undefined) return undefined;
     let earliest = start?.time ?? 0;
     const founders = new Set(start === undefined ? [ROOT_SHARD] : []);
     for (const shard of founders) {
-      const first = await this.timeline(shard).start(0);
+      const first = await timelineOf(shard).firstReadable();
       earliest = Math.max(earliest, first?.header.times[0] ?? 0);
       for (const [, other] of first?.header.needs ?? []) founders.add(other);
     }
@@ -246,12 +272,30 @@ export class Archive {
     return this.bucket.remove([backupKey(this.id, name)]);
   }
 
-  /** Retention erases the archive `days` after this time. */
-  async markDestroyed(time: number): Promise<void> {
-    await this.bucket.put(destroyedKey(this.id), await encodeValue(destroyedKey(this.id), { time }));
+  /** Marks a backup that lacks a value. Readers check it again, because an operator may have recovered that. */
+  async markLost(name: string, time: number): Promise<void> {
+    if ((await this.lostAt(name)) === undefined)
+      await this.bucket.create(lostKey(this.id, name), await encodeValue(lostKey(this.id, name), { time }));
   }
 
-  async destroyedAt(): Promise<number | undefined> {
-    return (await ArchiveValue.find<{ time: number }>(this.bucket, destroyedKey(this.id)))?.header.time;
+  async lostAt(name: string): Promise<number | undefined> {
+    return (await ArchiveValue.find<{ time: number }>(this.bucket, lostKey(this.id, name)).catch(ignoreDamage))?.header.time;
+  }
+
+  async lostNames(): Promise<string[]> {
+    return (await this.bucket.names(lostKey(this.id, ''))).map(unescaped);
+  }
+
+  /** Retention erases the archive `days` after this time, unless it grows beyond `extent`. */
+  async markDestroyed(time: number, extent?: Extent): Promise<void> {
+    await this.bucket.put(destroyedKey(this.id), await encodeValue(destroyedKey(this.id), { time, extent }));
+  }
+
+  unmarkDestroyed(): Promise<void> {
+    return this.bucket.remove([destroyedKey(this.id)]);
+  }
+
+  async destruction() {
+    return (await ArchiveValue.find<{ time: number; extent?: Extent }>(this.bucket, destroyedKey(this.id)))?.header;
   }
 }

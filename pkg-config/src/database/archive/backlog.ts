@@ -8,13 +8,13 @@ import type { ActionOf, Batches, Retained } from '../engine/stored-format.js';
 import type { Opened } from '../owner/fencing.js';
 import { LOG_BYTES, type Primary } from './primary.js';
 import { initialState, type PendingBase, type ShippingState, writeState } from './shipping-state.js';
-import type { Progress } from './types.js';
+import type { ArchiveId, Progress } from './types.js';
 
 /** Each may hold a copy of the database. A further one replaces the last, which leaves a gap. */
 const CHAINS_MAX = 8;
 const NONE = Number.POSITIVE_INFINITY;
 
-export const RESTART_ADVICE =
+const RESTART_ADVICE =
   'To start a new archive beside it, call db.flushArchive({ restart: true }) or run snowglobe serve --archive-restart';
 
 /** The journal from a batch on, and the segments up to a checkpoint. */
@@ -31,6 +31,8 @@ export class Backlog {
   stored: number;
   /** The current checkpoint, unless it has an earlier format. */
   root: PendingBase | undefined;
+  /** Counts the calls of {@link outdate}. */
+  outdatings = 0;
   #journalBytes: number;
   #hold = NO_HOLD;
   #storedIncarnation: string | undefined;
@@ -212,9 +214,16 @@ export class Backlog {
     void this.save();
   }
 
-  beginIncarnation(): void {
-    const { incarnation, isEncrypted } = this.state;
-    this.state = initialState(Math.max(this.primary.now, Number.parseInt(incarnation, 16) + 1), isEncrypted);
+  /** Makes a check due, even if one is running. */
+  outdate(): void {
+    this.state.isOutdated = true;
+    this.outdatings += 1;
+  }
+
+  beginIncarnation({ source, incarnation: previous }: ArchiveId, incarnation: string): void {
+    const { isEncrypted, restoreJob, window } = this.state;
+    const fork = { source, incarnation: previous, time: window?.to ?? 0 };
+    this.state = { ...initialState(this.primary.now, isEncrypted), incarnation, fork, restoreJob };
     // An earlier checkpoint would overlap the times of the previous incarnation.
     this.restart(this.stored);
   }

@@ -2,7 +2,8 @@
 import { StorageError } from '../../base/storage-error.js';
 import { Archive } from './archive.js';
 import { mapConcurrently } from './bucket.js';
-import { listArchives } from './discovery.js';
+import { listArchives } from './histories.js';
+import { succeeds } from './survey.js';
 import type { Cut } from './types.js';
 
 /** The name under which the base with the PITR history from before the first split is pinned. It is no table's backup. */
@@ -13,6 +14,8 @@ export interface ListedBackup {
   readonly key: string;
   readonly cut: Cut;
   readonly record: Uint8Array;
+  /** Whether the bucket lacks a value of it. */
+  readonly isLost: boolean;
 }
 
 /** The unexpired backups whose keys have a prefix. A listing of all skips those that are damaged or need another encryption key. */
@@ -25,10 +28,12 @@ export async function findBackups({ bucket, id, keys }: Archive, prefix: string,
   for (const incarnation of await listArchives(bucket, id.source)) {
     const archive = new Archive(bucket, incarnation, keys);
     const names = (await archive.backupNames()).filter((key) => key !== HISTORY && key.startsWith(prefix));
+    const suspects = names.length === 0 ? [] : await archive.lostNames();
     await mapConcurrently(names, async (key) => {
       const backup = await archive.backup(key).catch(skipUnreadable);
       if (backup === undefined || (backup.cut.expiresAt ?? Number.POSITIVE_INFINITY) <= now) return;
-      found.push({ archive, key, cut: backup.cut, record: backup.description });
+      const isLost = suspects.includes(key) && !(await succeeds(archive.check(backup.cut)));
+      if (!isLost || prefix !== '') found.push({ archive, key, cut: backup.cut, record: backup.description, isLost });
     });
   }
   return found;

@@ -30,6 +30,8 @@ export async function mapConcurrently<Item, Result>(
 }
 
 export class ArchiveBucket {
+  /** Each call first waits for its result. */
+  pace: (() => Promise<void> | undefined) | undefined;
   readonly #readRange: RangeReader | undefined;
   readonly #inFlight = new Set<(error: unknown) => void>();
   #closed: Error | undefined;
@@ -88,6 +90,8 @@ export class ArchiveBucket {
 
   protected call<Result>(key: string, start: () => Promise<Result>): Promise<Result> {
     if (this.#closed !== undefined) return Promise.reject(this.#closed);
+    const turn = this.pace?.();
+    if (turn !== undefined) return turn.then(() => this.call(key, start));
     let call: (Promise<Result> & { [abortRead]?(): void }) | undefined;
     let end: () => void;
     return new Promise<Result>((resolve, reject) => {

@@ -1,14 +1,18 @@
-// Finds the archives in a bucket, and the one that a restore reads.
+// Chooses the source, the incarnation and the cut that a restore reads.
 
 import type { TimeOptions } from '../../base/restore-point.js';
+import { StorageError } from '../../base/storage-error.js';
 import type { MasterKey } from '../storage/encryption/wrapped-key.js';
-import { Archive, isDuringRestore, LATEST } from './archive.js';
+import { type Archive, isDuringRestore, LATEST } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import type { Choice } from './cut.js';
-import { ignoreDamage, noArchive } from './errors.js';
+import { ambiguousSource, ignoreDamage, isoTime, noArchive } from './errors.js';
 import { timeAt } from './headers.js';
-import { DATABASES, databasesPrefix, indexPrefix, isIncarnation, logKey, unescaped } from './layout.js';
-import { type ArchiveId, type Cut, ROOT_SHARD } from './types.js';
+import { asPredecessor, type History, historiesOf, isLegacyAncestor, rivalsOf, SHARDS_MAX } from './histories.js';
+import { createdAt, logKey } from './layout.js';
+import type { Lineage, Predecessor } from './lineage.js';
+import { findNamed } from './names.js';
+import type { Cut } from './types.js';
 import { ArchiveValue } from './value.js';
 
 /** How far the clocks of two hosts may differ. */
@@ -17,6 +21,8 @@ const SKEW_MS = 60_000;
 export interface RestorePoint {
   readonly archive: Archive;
   readonly cut: Cut;
+  /** That of a database that is restored from it. */
+  readonly lineage: Lineage;
 }
 
 export interface RestoreQuery extends TimeOptions {
@@ -24,22 +30,10 @@ export interface RestoreQuery extends TimeOptions {
   readonly at?: number | undefined;
   readonly keys?: readonly MasterKey[] | undefined;
   readonly incarnation?: string | undefined;
+  /** A tenant's name or a listed ID, for the case that the source has no items. By default, the source. */
+  readonly from?: string | undefined;
   /** The incarnation of the target. It is chosen only if it has had items. */
   readonly except?: string | undefined;
-}
-
-/** The incarnations of all databases, or of one, oldest first. */
-export async function listArchives(bucket: ArchiveBucket, source?: string): Promise<ArchiveId[]> {
-  if (source === undefined) {
-    const names = (await bucket.names(DATABASES)).map((name) => name.split('/'));
-    return names.flatMap(([name, incarnation]) =>
-      isIncarnation(incarnation) ? { source: unescaped(name!), incarnation: incarnation! } : [],
-    );
-  }
-  // Each is recorded twice. Otherwise one lost value would make a restore return an earlier incarnation.
-  const names = [...(await bucket.names(databasesPrefix(source))), ...(await bucket.names(indexPrefix(source)))];
-  const incarnations = new Set(names.map((name) => name.split('/')[0]!).filter(isIncarnation));
-  return [...incarnations].sort().map((incarnation) => ({ source, incarnation }));
 }
 
 const hasHadItems = ({ points }: Choice): boolean =>
@@ -48,77 +42,186 @@ const hasHadItems = ({ points }: Choice): boolean =>
 const hasData = (choice: Choice): boolean => choice.gap !== undefined || (hasHadItems(choice) && !isDuringRestore(choice));
 
 interface Candidate {
-  readonly archive: Archive;
+  readonly history: History;
   readonly choice: Choice | undefined;
 }
 
-/** An earlier incarnation may have outlived the latest, if that was a rehearsal. A wrong choice looks like success, so it is logged. */
-async function lastWritten(
-  latest: Candidate,
-  earlier: readonly ArchiveId[],
-  at: number,
-  rule: TimeOptions,
-): Promise<Candidate> {
+/** An earlier incarnation may have outlived the latest, if that was a rehearsal. */
+async function lastWritten(latest: Candidate, earlier: readonly History[], at: number, rule: TimeOptions): Promise<Candidate> {
   const writtenAt = ({ lastCommit, points }: Choice): number =>
     at === LATEST ? Math.max(...[...points.values()].map(({ header }) => header.uploadedAt ?? 0)) : lastCommit;
   // An upload that is dated in the future has preceded a correction of the clock.
   const isAhead = (time: number): boolean => at === LATEST && time > Date.now() + SKEW_MS;
   const isLater = (time: number, other: number): boolean => time > other && isAhead(time) === isAhead(other);
-  const { bucket, id, keys } = latest.archive;
-  const names = [id.incarnation];
   let best = latest;
-  for (const archive of earlier.map((other) => new Archive(bucket, other, keys))) {
-    if ((await archive.destroyedAt().catch(ignoreDamage)) !== undefined) continue;
+  for (const history of earlier.filter(({ ending }) => ending?.kind !== 'destroyed')) {
+    const { archive } = history;
     const choice = await archive.choose(at, rule).catch(async (error) => {
-      const root = archive.timeline(ROOT_SHARD);
-      const last = (await root.lastReadable(0, await root.lastLog()))?.header;
+      const last = history.last?.header;
       const time = last && (at === LATEST ? last.uploadedAt : Math.min(timeAt(last), at));
       if (isLater(time ?? 0, writtenAt(best.choice!))) throw await archive.explain(error);
       return ignoreDamage(error);
     });
-    if (choice !== undefined && !hasData(choice)) continue;
-    names.push(archive.id.incarnation);
-    if (choice !== undefined && isLater(writtenAt(choice), writtenAt(best.choice!))) best = { archive, choice };
+    if (choice && hasData(choice) && isLater(writtenAt(choice), writtenAt(best.choice!))) best = { history, choice };
   }
-  const [list, chosen] = [names.join(', '), best.archive.id.incarnation];
-  if (names.length > 1)
-    console.warn(
-      `snowglobe: the archive of "${id.source}" has the incarnations ${list}. Restoring ${chosen}, which was written last`,
-    );
   return best;
 }
 
-/**
- * Chooses the latest incarnation that had data at the time. After a loss, the first request creates an empty one, which must not hide it.
- *
- * @throws ResourceNotFoundException; InvalidRestoreTimeException; ArchiveDamage with the latest restorable time; StorageError `key`
- */
-export async function findRestorePoint(bucket: ArchiveBucket, source: string, query: RestoreQuery = {}): Promise<RestorePoint> {
-  const { at = LATEST, incarnation, except, keys } = query;
-  const ids = (await listArchives(bucket, source)).filter((id) => id.incarnation === (incarnation ?? id.incarnation));
+/** Chooses the last written incarnation that had data at the time. After a loss, the first request creates an empty one, which must not hide it. */
+async function choosePoint(histories: readonly History[], query: RestoreQuery): Promise<[History, Cut] | undefined> {
+  const { at = LATEST, except } = query;
+  const isPast = (history: History): boolean => wasReplaced(history, histories, at);
+  // Replaced ones are tried last.
+  const left = [...histories.filter(isPast), ...histories.filter((history) => !isPast(history))];
   let best: Candidate | undefined;
   let archive!: Archive;
   try {
-    for (let id = ids.pop(); id !== undefined; id = ids.pop()) {
-      archive = new Archive(bucket, id, keys);
-      const existed = Number.parseInt(id.incarnation, 16) <= at;
+    for (let history = left.pop(); history !== undefined; history = left.pop()) {
+      const { incarnation } = history;
+      archive = history.archive;
+      const existed = createdAt(incarnation) <= at;
       // The damage of a later incarnation must not matter.
       const choice = await archive.choose(at, query).catch((error) => (existed ? Promise.reject(error) : ignoreDamage(error)));
       // Without a cut, the time has left its window. An earlier incarnation would be the wrong data.
-      const decides = choice === undefined ? existed && id.incarnation !== except : hasData(choice);
-      if (decides || (best?.choice === undefined && id.incarnation !== except)) best = { archive, choice };
+      const decides = choice === undefined ? existed && incarnation !== except : hasData(choice);
+      if (decides || (best?.choice === undefined && incarnation !== except)) best = { history, choice };
       if (decides) break;
     }
-    if (best === undefined) throw noArchive(incarnation === undefined ? source : `${source}/${incarnation}`);
-    if (best.choice !== undefined) best = await lastWritten(best, ids.reverse(), at, query);
-    archive = best.archive;
+    if (best === undefined) return undefined;
+    if (best.choice !== undefined) {
+      const current = left.reverse().filter((other) => !isPast(other) || isPast(best!.history));
+      best = await lastWritten(best, current, at, query);
+    }
+    archive = best.history.archive;
     const cut = await archive.accept(best.choice, at);
     await archive.check(cut);
     await checkKeys(archive, cut);
-    return { archive, cut };
+    return [best.history, cut];
   } catch (error) {
     throw (await archive?.explain(error)) ?? error;
   }
+}
+
+/** Whether another had taken its place by then. That of a destroyed one is taken by a later one, or by one that was chosen. */
+function wasReplaced({ ending, incarnation }: History, all: readonly History[], at: number): boolean {
+  if (ending === undefined || ending.time > at) return false;
+  const isChosen = (other: History): boolean => other.ending === undefined && other.notes.lastNumber('live') >= 0;
+  const isLater = (other: History): boolean => other.incarnation > incarnation && createdAt(other.incarnation) <= at;
+  return ending.kind !== 'destroyed' || all.some((other) => other.hasItems && (isLater(other) || isChosen(other)));
+}
+
+const describe = ({ incarnation, uploadedAt }: History): string => `${incarnation} (last upload ${isoTime(uploadedAt)})`;
+
+/** The histories of the source, or else of the only one that `from` names. Also returns the other sources of that name. */
+async function findSource(bucket: ArchiveBucket, source: string, { from = source, incarnation, keys }: RestoreQuery) {
+  const read = (id: string) => historiesOf(bucket, id, { keys, shardsMax: SHARDS_MAX });
+  const fits = (history: History): boolean => (incarnation ? history.incarnation === incarnation : history.hasItems);
+  const own = await read(source);
+  const { sources, mayNeedKey } = await findNamed(bucket, from, keys);
+  const ids = [...new Set([from, ...sources])].filter((id) => id !== source);
+  const named = (await mapConcurrently(ids, read)).filter((histories) => histories.length > 0);
+  const fitting = named.filter((histories) => histories.some(fits));
+  if (own.some(fits)) return { histories: own, namesakes: fitting.flat(), mayNeedKey };
+  const matches = fitting.length > 0 || incarnation !== undefined ? fitting : named;
+  if (matches.length <= 1) return { histories: matches[0] ?? own, namesakes: [], mayNeedKey };
+  const list = matches.map((histories) => `${histories[0]!.archive.id.source}, incarnation ${describe(histories.at(-1)!)}`);
+  throw ambiguousSource(
+    `The archive has several databases named "${from}": ${list.join('; ')}. Pass an ID as from, or an incarnation`,
+  );
+}
+
+/**
+ * @throws ResourceNotFoundException; ValidationException for an ambiguous name; InvalidRestoreTimeException; ArchiveDamage with the latest
+ * restorable time; StorageError `key`
+ */
+export async function findRestorePoint(bucket: ArchiveBucket, source: string, query: RestoreQuery = {}): Promise<RestorePoint> {
+  const { from = source, at = LATEST, incarnation } = query;
+  const { histories, namesakes, mayNeedKey } = await findSource(bucket, source, query);
+  const eligible = histories.filter(
+    (history) => history.incarnation === (incarnation ?? history.incarnation) && !history.isErasing,
+  );
+  const [chosen, cut] = (await choosePoint(eligible, query)) ?? [];
+  if (chosen === undefined || cut === undefined) {
+    const advice = mayNeedKey ? '. If it is encrypted, pass its key' : '';
+    throw noArchive(incarnation === undefined ? from : `${from}/${incarnation}`, advice);
+  }
+  if (incarnation === undefined)
+    warnOfOthers(
+      from,
+      chosen,
+      [...eligible, ...namesakes].filter((other) => createdAt(other.incarnation) <= at),
+    );
+  // The default is a guess, and must not silence the alarm about a lost history.
+  const isRejected = (other: History): boolean => incarnation !== undefined || createdAt(other.incarnation) > at;
+  const predecessors = [asPredecessor(chosen, true), ...endedWith(chosen, histories, isRejected)];
+  return pointOf('restored', chosen, cut, predecessors);
+}
+
+/** A wrong choice looks like success. */
+function warnOfOthers(from: string, chosen: History, all: readonly History[]): void {
+  const heirs = chosen.descendants;
+  const isRelated = (other: History): boolean =>
+    (other.ending !== undefined && other.descendants.has(chosen)) || (chosen.ending !== undefined && heirs.has(other));
+  const others = all.filter((other) => other !== chosen && other.hasItems && !isRelated(other));
+  if (others.length === 0) return;
+  console.warn(
+    `snowglobe: the archive of "${from}" has unrelated incarnations. Restoring ${chosen.incarnation}, and not ` +
+      `${others.map(describe).join(', ')}. To restore another, pass it as incarnation`,
+  );
+}
+
+/** The other live incarnations that a restore from one replaces. */
+function endedWith(chosen: History, all: readonly History[], isRejected: (other: History) => boolean): Predecessor[] {
+  const live = all.filter((other) => other !== chosen && other.ending === undefined);
+  const ended = live.filter((other) => isRejected(other) || (chosen.isLegacy && other.isLegacy));
+  return ended.map((other) => asPredecessor(other, chosen.isLegacy && isLegacyAncestor(other, chosen.incarnation)));
+}
+
+const pointOf = (
+  kind: Lineage['kind'],
+  { archive }: History,
+  cut: Cut,
+  predecessors: readonly Predecessor[],
+): RestorePoint => ({
+  archive,
+  cut,
+  lineage: { kind, parent: { ...archive.id, time: cut.time }, predecessors },
+});
+
+/**
+ * The latest state of the only live history. Undefined if the archive is empty or destroyed.
+ *
+ * @throws StorageError `taken` if the history is ambiguous; the errors of {@link findRestorePoint}
+ */
+export async function findContinuation(
+  bucket: ArchiveBucket,
+  source: string,
+  keys: readonly MasterKey[],
+): Promise<RestorePoint | undefined> {
+  const all = await historiesOf(bucket, source, { keys });
+  const live = all.filter(({ ending }) => ending === undefined);
+  const filled = live.filter(({ hasItems }) => hasItems);
+  const heads = filled.length > 0 ? filled : live.filter(({ isComplete }) => isComplete);
+  const kept = all.filter(({ hasItems, ending }) => hasItems && ending?.kind !== 'destroyed');
+  const isDestroyed = all.some(({ ending }) => ending?.kind === 'destroyed') && kept.length === 0;
+  if (heads.length === 0 ? kept.length > 0 : rivalsOf(heads[0]!, heads).length > 0) {
+    const list = (heads.length === 0 ? kept : heads).map(describe).join(', ');
+    const advice = "Select one with 'snowglobe archive choose', or erase one with 'snowglobe archive remove'";
+    throw new StorageError('taken', `the history of the database "${source}" is ambiguous: the archive has ${list}. ${advice}`);
+  }
+  // An empty incarnation may have been abandoned before the database was destroyed.
+  const last = all.findLast(({ ending }) => ending?.kind === 'destroyed')?.incarnation ?? '';
+  const [chosen, cut] = (await choosePoint(isDestroyed ? heads.filter((head) => head.incarnation > last) : heads, {})) ?? [];
+  if (chosen === undefined || cut === undefined) return undefined;
+  // Interrupted restores expire with it. Any upload from now on is missing in the successor, so the extents are fixed here.
+  const expiring = live.filter((other) => other === chosen || !other.hasItems);
+  const continued = await mapConcurrently(expiring, async (history): Promise<Predecessor> => {
+    const restored = history === chosen ? cut.positions.map(({ shard, log }) => [shard, log] as const) : [];
+    const extent = await history.extent();
+    const later = Object.fromEntries(restored.filter(([shard, log]) => log > (extent[shard] ?? -1)));
+    return { ...asPredecessor(history, true), kind: 'continued', extent: { ...extent, ...later } };
+  });
+  return pointOf('continued', chosen, cut, [...continued, ...endedWith(chosen, filled, () => false)]);
 }
 
 async function checkKeys(archive: Archive, { positions }: Cut): Promise<void> {

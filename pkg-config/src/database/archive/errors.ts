@@ -51,5 +51,7 @@ export const invalidRestoreTime = (message: string): Error => clientError('Inval
 
 export const isInvalidRestoreTime = (error: unknown): boolean => (error as Error).name === 'InvalidRestoreTimeException';
 
-export const noArchive = (source: string): Error =>
-  clientError('ResourceNotFoundException', `The archive has no database "${source}"`);
+export const noArchive = (source: string, advice = ''): Error =>
+  clientError('ResourceNotFoundException', `The archive has no database "${source}"${advice}`);
+
+export const ambiguousSource = (message: string): Error => clientError('ValidationException', message);

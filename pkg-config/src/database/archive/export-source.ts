@@ -10,7 +10,7 @@ import { ROOT_SHARD } from './types.js';
 /** A file is in memory twice before it is written, and an isolate has 128 MB. */
 const FILE_BYTES = 8 << 20;
 
-export interface TablePoint extends RestorePoint {
+export interface TablePoint extends Omit<RestorePoint, 'lineage'> {
   /** Set if the table is read from the PITR history inside the base of the cut. */
   readonly history?: { readonly second: number };
 }

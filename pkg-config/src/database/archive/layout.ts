@@ -2,17 +2,24 @@
 
 import type { Location } from '../engine/stored-format.js';
 import { hex } from '../storage/keys.js';
-import type { ArchiveId, Progress, ShardId } from './types.js';
+import { type ArchiveId, type Progress, ROOT_SHARD, type ShardId } from './types.js';
 
 /** The log values that one listing covers. An adapter can only list by prefix. */
 export const PAGE_LOGS = 0x1000;
 export const DATABASES = '_databases/';
+export const NAMES = '_names';
 
 const INCARNATION = /^[0-9a-f]{12}-[0-9a-f]{8}$/;
 
 /** Incarnations sort by their creation. */
 export const newIncarnation = (now: number): string =>
   `${hex(Math.floor(now), 12)}-${hex(crypto.getRandomValues(new Uint32Array(1))[0]!, 8)}`;
+
+export const createdAt = (incarnation: string): number => Number.parseInt(incarnation, 16);
+
+/** It sorts after its predecessor, whatever the clock says. */
+export const nextIncarnation = (previous: string, now: number): string =>
+  newIncarnation(Math.max(now, createdAt(previous) + 1));
 
 export const isIncarnation = (name = ''): boolean => INCARNATION.test(name);
 
@@ -25,11 +32,19 @@ export const databaseKey = (id: ArchiveId): string => databasesPrefix(id.source)
 export const indexPrefix = (source: string): string => `${escaped(source)}/index/`;
 export const shardsPrefix = (id: ArchiveId): string => `${indexPrefix(id.source)}${id.incarnation}/`;
 export const indexKey = (id: ShardId): string => shardsPrefix(id) + id.shard;
+/** The values that list a shard and its incarnation. */
+export const markerKeys = (id: ShardId): string[] =>
+  id.shard === ROOT_SHARD ? [indexKey(id), databaseKey(id)] : [indexKey(id)];
+
+export const slotPrefix = (slot: string): string => `${NAMES}/${slot}/`;
+export const slotKey = (slot: string, id: ArchiveId): string => `${slotPrefix(slot)}${escaped(id.source)}/${id.incarnation}`;
 
 export const archivePrefix = (id: ArchiveId): string => `${escaped(id.source)}/${id.incarnation}/`;
 export const destroyedKey = (id: ArchiveId): string => `${archivePrefix(id)}destroyed`;
 export const windowPrefix = (id: ArchiveId): string => `${archivePrefix(id)}window/`;
 export const backupKey = (id: ArchiveId, name: string): string => `${archivePrefix(id)}backup/${escaped(name)}`;
+export const lostKey = (id: ArchiveId, backup: string): string => `${archivePrefix(id)}lost/${escaped(backup)}`;
+export const notesPrefix = (id: ArchiveId): string => `${archivePrefix(id)}note/`;
 
 export const shardPrefix = (id: ShardId): string => `${archivePrefix(id)}${id.shard}/`;
 export const dataKeyKey = (id: ShardId): string => `${shardPrefix(id)}key`;

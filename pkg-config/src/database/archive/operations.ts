@@ -104,6 +104,8 @@ export class ArchiveOperation {
         step,
         backups.find(({ key }) => key === step.backup),
       );
+    // DescribeBackup must not call it available.
+    if (step === undefined) for (const { archive, cut, isLost } of backups) if (isLost) await archive.check(cut);
     if (step?.kind === 'create') await this.#create(ticket, step.table);
     if (step?.kind === 'delete') for (const { archive, key } of backups) if (key === step.key) await archive.deleteBackup(key);
     return SUCCESS;
@@ -113,7 +115,6 @@ export class ArchiveOperation {
     const { ItemCount = 0, TableSizeBytes = 0 } = (await this.#host.describeTable(table)) ?? {};
     const cut = await this.#host.flush();
     const archive = await this.#host.archive();
-    await archive.check(cut);
     const [mark] = crypto.getRandomValues(new Uint32Array(1));
     const backup = this.#change((engine) => engine.createBackup(ticket, mark!, ItemCount, TableSizeBytes));
     if (backup !== undefined) await putBackup(archive, cut, backup);
@@ -178,7 +179,7 @@ export class ArchiveOperation {
   async #pinBase({ backups, historyDays }: UploadJob): Promise<undefined> {
     const archive = await this.#host.archive();
     // During an outage of the bucket, this fails without the cost of a checkpoint.
-    await archive.deleteBackup(HISTORY);
+    if ((await archive.backupNames()).includes(HISTORY)) await archive.deleteBackup(HISTORY);
     const started = this.#session.time();
     const position = await this.#session.persistence!.shipper!.flush({ base: true });
     const { header } = await archive.timeline(position.shard).end(position.log);

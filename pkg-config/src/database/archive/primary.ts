@@ -7,6 +7,8 @@ import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { ArchiveFormat } from '../engine/archive-format.js';
+import type { Engine } from '../engine/engine.js';
+import { blockingJob } from '../engine/restore-state.js';
 import type { DatabaseEvent, Location, StoredEngine } from '../engine/stored-format.js';
 import type { Settings } from '../options/options.js';
 import type { StoredDatabase } from '../owner/local-database.js';
@@ -33,12 +35,14 @@ interface ShippingFormat extends ArchiveFormat {
   isSegmentIntact(segment: Uint8Array, headBytes: number, headChecksum: number): boolean;
 }
 
-interface ShippedEngine extends StoredEngine {
+interface ShippingEngine extends StoredEngine {
   holdSegments(checkpoint: number): void;
   collectGarbage(): void;
   needsSpace(): boolean;
   checkpointBytes(): number;
 }
+
+type ShippedEngine = Engine & ShippingEngine;
 
 export interface StoredBase extends NewBase {
   /** The length and the checksum of each segment's head. */
@@ -56,6 +60,7 @@ export class Primary {
   /** Whether the load has skipped the start of the journal. */
   hasUnlistedKeys = false;
   readonly #openedAt: number;
+  readonly #previousKeys: number;
   readonly #format: ShippingFormat;
   /** It decrypts. */
   readonly #values: StorageAdapter;
@@ -65,7 +70,7 @@ export class Primary {
   constructor(
     readonly database: StoredDatabase,
     readonly storage: StorageAdapter,
-    { name, clock }: Settings,
+    { name, clock, previousKeys }: Settings,
     openedKeys: Iterable<string>,
     /** Whether the storage reads values to list their keys. */
     readonly hasCostlyListing: boolean,
@@ -73,6 +78,7 @@ export class Primary {
     this.log = database.persistence.observedLog();
     for (const key of openedKeys) if (key.startsWith(journalPrefix(name))) this.log.addJournalKey(key);
     this.name = name;
+    this.#previousKeys = previousKeys.length;
     this.#openedAt = clockStart(clock).startMs;
     this.#format = database.module.archive as ShippingFormat;
     this.#values = database.encryption ?? storage;
@@ -87,6 +93,16 @@ export class Primary {
   /** On the database's clock, which the engine learns only with its first call. */
   get now(): number {
     return Math.floor(this.use((engine) => engine.now() >= this.#openedAt && engine.date()) || this.#openedAt);
+  }
+
+  get isRestoring(): boolean {
+    return this.use(blockingJob) !== undefined;
+  }
+
+  /** Changes with the current key, and with the number of previous ones. */
+  get keyTag(): number {
+    const wrapped = this.database.encryption?.wrappedKey;
+    return wrapped === undefined ? 0 : checksumOf(wrapped, this.#previousKeys);
   }
 
   /** The state before the first batch. */

@@ -31,6 +31,7 @@ import { Archive } from './archive.js';
 import type { BucketOpener } from './bucket.js';
 import { type CutCursor, CutReader } from './cut-reader.js';
 import { findRestorePoint, type RestorePoint } from './discovery.js';
+import { type Lineage, setLineage } from './lineage.js';
 import { command, writePiece } from './restore-target.js';
 import type { ArchiveId, Cut } from './types.js';
 
@@ -45,6 +46,8 @@ const ATTEMPTS_MAX = 8;
 
 export interface Job extends JobHeader, ArchiveId {
   readonly cut: Cut;
+  /** Set for a whole database, unless an earlier release has begun the job. */
+  readonly lineage?: Lineage;
   readonly selector?: { readonly table: number; readonly second?: number };
 }
 
@@ -96,11 +99,11 @@ function bucketOf({ archive, openBucket }: RestoreSettings) {
 
 export const locate = (
   settings: RestoreSettings,
-  { source, at, incarnation, occurrence }: DatabaseRequest,
+  { source, from, at, incarnation, occurrence }: DatabaseRequest,
   except?: string,
 ): Promise<RestorePoint> =>
   withRetries(() =>
-    findRestorePoint(bucketOf(settings), source, { at, incarnation, occurrence, except, keys: masterKeys(settings) }),
+    findRestorePoint(bucketOf(settings), source, { from, at, incarnation, occurrence, except, keys: masterKeys(settings) }),
   );
 
 const requestKey = ({ source, at, incarnation, occurrence }: DatabaseRequest): string =>
@@ -144,7 +147,7 @@ export class Restores {
    */
   async restoreDatabase(request: DatabaseRequest, known?: RestorePoint): Promise<Job> {
     const session = this.#session;
-    const { archive, cut } =
+    const { archive, cut, lineage } =
       known ?? (await locate(this.#settings, request, await session.persistence?.shipper?.incarnation()));
     const reader = await withRetries(() => CutReader.open(session.module, archive, cut)).catch(async (error) => {
       throw await archive.explain(error);
@@ -152,11 +155,11 @@ export class Restores {
     const { definitions, schema, tables } = reader;
     reader.close();
     const job = await this.#start(
-      { ...archive.id, cut, from: request.from, at: cut.time, request: requestKey(request) },
+      { ...archive.id, cut, lineage, from: request.from, at: cut.time, request: requestKey(request) },
       definitions,
     );
     // Without tables, it has no further step.
-    if (tables.length === 0) session.change((engine) => setSchemaState(engine, schema));
+    if (tables.length === 0) this.#adopt(job, schema);
     return job;
   }
 
@@ -295,11 +298,18 @@ export class Restores {
     this.close();
     if (job.request === undefined || this.#tables(job).length === 0) return activate();
     this.#removeObsolete(job);
-    session.change((engine) => {
+    this.#adopt(job, schema);
+    await this.aroundActivation(activate);
+  }
+
+  /** Stores what the database takes from its source besides the tables. */
+  #adopt(job: Job, schema: CutReader['schema']): void {
+    const time = Math.floor(this.#session.time());
+    this.#session.change((engine) => {
       setSchemaState(engine, schema);
       setRestoredTables(engine, unfilledTables(engine, job));
+      if (job.lineage !== undefined) setLineage(engine, { ...job.lineage, job: job.id, time });
     });
-    await this.aroundActivation(activate);
   }
 
   /** Removes a job that has finished or never began. The latter may have suspended the application's tables. */

@@ -1,11 +1,11 @@
 // Deletes what no restore within the window, and no backup, needs. It may run beside uploads, and resumes after an interruption.
 
 import { ignoreFull } from '../../base/storage-error.js';
-import { Archive } from './archive.js';
+import type { Archive } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
-import { listArchives } from './discovery.js';
 import { ignoreDamage } from './errors.js';
 import { timeAt } from './headers.js';
+import { ERASING, type History, historiesOf, recordEnding } from './histories.js';
 import {
   archivePrefix,
   type BaseName,
@@ -15,20 +15,26 @@ import {
   destroyedKey,
   indexKey,
   logKey,
+  lostKey,
   segmentKey,
   shardPrefix,
+  slotKey,
 } from './layout.js';
+import { Notes } from './notes.js';
+import { succeeds } from './survey.js';
 import { pageOf, type Timeline } from './timeline.js';
-import { type Position, ROOT_SHARD } from './types.js';
+import { type Cut, isAtOrBefore, type Position } from './types.js';
 
 const DAY_MS = 86_400_000;
-/** The time of destruction of an archive that is being erased. */
-const ERASING = 0;
+/** Values are deleted this long after they have left the window, so that a running restore can finish. */
+const GRACE_MS = DAY_MS / 2;
 
 export interface PruneOptions {
   readonly now: number;
-  /** By default, the period of the last upload. */
+  /** An operator's period for all incarnations. By default, each has that of its last upload. */
   readonly days?: number | undefined;
+  /** Set if a database prunes. It leaves other live incarnations alone, and never erases its own. */
+  readonly own?: { readonly incarnation: string; readonly days: number };
   /** It stops after about so many deletions. */
   readonly deletesMax?: number | undefined;
 }
@@ -57,9 +63,10 @@ async function collect(bucket: ArchiveBucket, garbage: Garbage, deletesMax = Num
 export function prune(bucket: ArchiveBucket, source: string, options: PruneOptions): Promise<Pruned> {
   async function* garbage(): Garbage {
     let damage: unknown;
-    for (const id of await listArchives(bucket, source)) {
+    const all = new Set(await historiesOf(bucket, source));
+    for (const history of all) {
       try {
-        yield* expired(new Archive(bucket, id), options);
+        yield* expired(history, all, options);
       } catch (error) {
         ignoreDamage(error);
         damage ??= error;
@@ -75,6 +82,24 @@ export async function erase(archive: Archive, deletesMax?: number): Promise<Prun
   return collect(archive.bucket, everything(archive), deletesMax);
 }
 
+/** The same on an operator's command. If the incarnation was live, those that it has replaced become live again. */
+export async function removeHistory(history: History, all: readonly History[]): Promise<Pruned> {
+  if (history.ending !== undefined) await handDown(history, new Set(all));
+  return erase(history.archive);
+}
+
+/** Before an incarnation is erased, copies what its origin says to those that stay. */
+async function handDown(erased: History, all: Set<History>): Promise<void> {
+  all.delete(erased);
+  for (const other of all) {
+    const isAncestor = other.heirs.delete(erased);
+    if (isAncestor) for (const heir of erased.heirs) other.heirs.add(heir);
+    const isNamed = erased.origin?.predecessors.some(({ incarnation }) => incarnation === other.incarnation);
+    if (other.ending !== undefined && !other.isErasing && (isAncestor || isNamed))
+      await recordEnding(other, other.ending, other.heirs);
+  }
+}
+
 /** For the child of an abandoned split. */
 export const eraseShard = (archive: Archive, shard: number): Promise<Pruned> =>
   collect(archive.bucket, valuesOfShard(archive, shard));
@@ -82,8 +107,11 @@ export const eraseShard = (archive: Archive, shard: number): Promise<Pruned> =>
 async function* everything(archive: Archive): Garbage {
   const { bucket, id } = archive;
   // A full bucket must still be erasable.
-  if ((await archive.destroyedAt().catch(ignoreDamage)) !== ERASING) await archive.markDestroyed(ERASING).catch(ignoreFull);
+  if ((await archive.destruction().catch(ignoreDamage))?.time !== ERASING)
+    await archive.markDestroyed(ERASING).catch(ignoreFull);
   for (const shard of await archive.shards()) yield* valuesOfShard(archive, shard);
+  const name = await (await Notes.list(bucket, id)).read('name');
+  if (name !== undefined) yield [slotKey(name.header.slot, id)];
   yield (await bucket.list(archivePrefix(id))).filter((key) => key !== destroyedKey(id));
   await bucket.remove([destroyedKey(id), databaseKey(id)]);
 }
@@ -97,34 +125,67 @@ async function* valuesOfShard(archive: Archive, shard: number): Garbage {
   await bucket.remove([indexKey(id)]);
 }
 
-async function* expired(archive: Archive, { now, days }: PruneOptions): Garbage {
-  const root = archive.timeline(ROOT_SHARD);
-  const destroyedAt = await archive.destroyedAt();
-  if (destroyedAt === ERASING) return yield* everything(archive);
-  const period = days ?? (await root.lastReadable(0, await root.lastLog()))?.header.days;
-  if (period === undefined) return;
+async function* expired(history: History, all: Set<History>, { now, days, own }: PruneOptions): Garbage {
+  const { archive, notes, ending, last } = history;
+  const isOwn = history.incarnation === own?.incarnation;
+  if (own !== undefined && !isOwn && ending === undefined) return;
+  if (history.isErasing && !isOwn) return yield* everything(archive);
+  if (last === undefined && days === undefined) return;
+  // A copy of the database may have another period.
+  const period = days ?? Math.max(last!.header.days, isOwn ? own.days : 0, (await notes.read('diverged'))?.header.days ?? 0);
   const start = now - period * DAY_MS;
-  if (destroyedAt !== undefined && destroyedAt < start && !(await hasCommitBetween(root, start, now)))
+  const hasEnded = !isOwn && ending !== undefined && ending.time < start && !hasCommitBetween(history, start, now);
+  const isDestroyed = hasEnded && ending.kind === 'destroyed';
+  const backups = isDestroyed ? [] : yield* expiredBackups(archive, start, now);
+  if (isDestroyed || (hasEnded && ending.kind === 'continued' && backups.length === 0 && (await hasIntactHeir(history)))) {
+    await handDown(history, all);
     return yield* everything(archive);
+  }
+  yield notes.keysOf('name').slice(0, -1);
+  const settled = await archive.settledWindow(now, GRACE_MS);
+  // Otherwise an earlier base may be the only way to the latest state.
+  if (settled !== undefined && (await succeeds(archive.check(settled.cut)))) {
+    for (const position of settled.cut.positions) {
+      const pinned = backups.flatMap(({ positions }) => positions.filter(({ shard }) => shard === position.shard));
+      yield* expiredInShard(archive.timeline(position.shard), position, pinned);
+    }
+    yield settled.obsolete;
+  }
   const cut = (await archive.choose(start, { retainsUntil: now }))?.cut;
   if (cut === undefined) return;
-  // Until then, an earlier base may be the only way to the latest state.
   await archive.check(cut);
-  await archive.startWindow(cut);
-  const names = await archive.backupNames();
-  const backups = await mapConcurrently(names, (name) => archive.backupCut(name));
-  const hasExpired = backups.map((backup) => (backup?.expiresAt ?? now) < now);
-  yield names.filter((_, at) => hasExpired[at]).map((name) => backupKey(archive.id, name));
-  const pinned = backups.flatMap((backup, at) => (hasExpired[at] ? [] : (backup?.positions ?? [])));
-  for (const position of cut.positions) {
-    const own = pinned.filter(({ shard }) => shard === position.shard);
-    yield* expiredInShard(archive.timeline(position.shard), position, own);
+  await archive.startWindow(cut, now);
+}
+
+/** Returns the cuts of the others. A backup that lacks a value is not listed, so it expires once it has done so since `start`. */
+async function* expiredBackups(archive: Archive, start: number, now: number): AsyncGenerator<string[], Cut[]> {
+  const [names, suspects] = [await archive.backupNames(), await archive.lostNames()];
+  const lost = new Set<string>();
+  const kept = await mapConcurrently(names, async (name) => {
+    const cut = await archive.backupCut(name);
+    if (cut === undefined || (cut.expiresAt ?? now) < now) return undefined;
+    if (!suspects.includes(name) || (await succeeds(archive.check(cut)))) return cut;
+    if (((await archive.lostAt(name)) ?? now) < start) return undefined;
+    lost.add(name);
+    return cut;
+  });
+  yield names.filter((_, at) => kept[at] === undefined).map((name) => backupKey(archive.id, name));
+  yield suspects.filter((name) => !lost.has(name)).map((name) => lostKey(archive.id, name));
+  return kept.filter((cut) => cut !== undefined);
+}
+
+/** If the bucket has lost all that followed it, it is the latest copy. */
+async function hasIntactHeir(history: History): Promise<boolean> {
+  for (const { archive, isErasing } of [...history.descendants].slice(1).reverse()) {
+    const cut = isErasing ? undefined : (await archive.choose().catch(ignoreDamage))?.cut;
+    if (cut !== undefined && (await succeeds(archive.check(cut)))) return true;
   }
+  return false;
 }
 
 /** A database may have been destroyed while its clock was behind. */
-async function hasCommitBetween(timeline: Timeline, from: number, to: number): Promise<boolean> {
-  const header = (await timeline.lastReadable(0, await timeline.lastLog()))?.header;
+function hasCommitBetween({ last }: History, from: number, to: number): boolean {
+  const header = last?.header;
   const ends = header === undefined ? [] : [timeAt(header), ...(header.steps ?? []).map((step) => step.from)];
   return ends.some((time) => from <= time && time <= to);
 }
@@ -132,10 +193,16 @@ async function hasCommitBetween(timeline: Timeline, from: number, to: number): P
 /** Bases go last, because the next run finds the rest by them. */
 async function* expiredInShard(timeline: Timeline, start: Position, backups: readonly Position[]): Garbage {
   const { bucket, id } = timeline;
+  yield (await timeline.heads()).slice(0, -1);
   const first = await timeline.baseOf(start);
   const bases = await timeline.bases();
   if (bases[0]?.name === first.name) return;
-  const pins = await mapConcurrently(backups, async (backup) => ({ base: await timeline.baseOf(backup), last: backup.log }));
+  // A backup that lacks a value keeps the others, and must not stop retention.
+  const nearestBase = (backup: Position): BaseName => bases.findLast((base) => isAtOrBefore(base, backup)) ?? first;
+  const pins = await mapConcurrently(backups, async (backup) => ({
+    base: (await timeline.baseOf(backup).catch(ignoreDamage)) ?? nearestBase(backup),
+    last: backup.log,
+  }));
   yield* logsBefore(timeline, first.log, (log) => pins.some(({ base, last }) => base.log <= log && log <= last));
   const isKept = ({ name }: BaseName): boolean => name === first.name || pins.some(({ base }) => base.name === name);
   const obsolete = bases.filter((base) => base.name < first.name && !isKept(base));

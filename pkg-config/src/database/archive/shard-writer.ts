@@ -4,23 +4,22 @@ import { joined } from '../../base/bytes.js';
 import type { Location } from '../engine/stored-format.js';
 import type { ArchiveBucket } from './bucket.js';
 import { checksumOf } from './checksum.js';
-import { type ArchiveDamage, archiveConflict, ignoreDamage } from './errors.js';
+import { archiveConflict, ignoreDamage } from './errors.js';
 import { type BaseHeader, type LogHeader, lastGroup, nextHeader, timeAt } from './headers.js';
 import {
   baseKey,
   baseName,
-  databaseKey,
   dataKeyKey,
   headPrefix,
-  indexKey,
   logKey,
+  markerKeys,
   numbered,
   parseBaseName,
   segmentKey,
   segmentName,
 } from './layout.js';
 import { Timeline } from './timeline.js';
-import { type Change, type Gap, type Progress, ROOT_SHARD, type ShardId } from './types.js';
+import type { Change, Progress, ShardId } from './types.js';
 import { ArchiveValue, encodeValue } from './value.js';
 
 /** A checkpoint, decrypted. */
@@ -44,6 +43,12 @@ export interface WriterOptions {
 
 const haveSameStart = (a: Uint8Array, b: Uint8Array): boolean => a.subarray(0, b.length).every((byte, at) => byte === b[at]);
 
+export async function hasKey(bucket: ArchiveBucket, id: ShardId, wrapped: Uint8Array): Promise<boolean> {
+  const value = await ArchiveValue.find(bucket, dataKeyKey(id), 'whole').catch(ignoreDamage);
+  const stored = await value?.body().catch(ignoreDamage);
+  return stored?.length === wrapped.length && haveSameStart(stored, wrapped);
+}
+
 /** A conflict is a `StorageError` with the reason `taken`. Calls of `check`, `appendLog` and `startChain` must not overlap. */
 export class ShardWriter {
   /** The header of the last log value. */
@@ -59,8 +64,8 @@ export class ShardWriter {
   ) {}
 
   /** Known after {@link check}. */
-  get gaps(): readonly Gap[] {
-    return this.#header?.gaps ?? [];
+  get header(): LogHeader | undefined {
+    return this.#header;
   }
 
   /** Reads the last log value. Returns false if there is none, or the bucket has lost it. Then only a new chain can follow. */
@@ -70,17 +75,6 @@ export class ShardWriter {
     if (value !== undefined && lastGroup(value.header) > this.options.storedGroup()) throw archiveConflict(value.key);
     this.#header = value?.header;
     return value !== undefined;
-  }
-
-  /** Names a value that a restore to `progress` needs, and that the bucket has lost. */
-  async findLoss(): Promise<string | undefined> {
-    try {
-      await new Timeline(this.bucket, this.id).check(this.progress!);
-    } catch (error) {
-      ignoreDamage(error);
-      return (error as ArchiveDamage).key;
-    }
-    return undefined;
   }
 
   /**
@@ -144,16 +138,8 @@ export class ShardWriter {
       if (previous.chain === chain || lastGroup(previous) > group) break;
     }
     // These follow the first log value, so a shard that is listed without one is damaged.
-    for (const key of id.shard === ROOT_SHARD ? [indexKey(id), databaseKey(id)] : [indexKey(id)]) {
-      await bucket.create(key, await encodeValue(key, {}));
-    }
+    for (const key of markerKeys(id)) await bucket.create(key, await encodeValue(key, {}));
     this.#advance(log, previous);
-  }
-
-  async hasKey(wrapped: Uint8Array): Promise<boolean> {
-    const value = await ArchiveValue.find(this.bucket, dataKeyKey(this.id), 'whole').catch(ignoreDamage);
-    const stored = await value?.body().catch(ignoreDamage);
-    return stored?.length === wrapped.length && haveSameStart(stored, wrapped);
   }
 
   /** Stores the data key, as `wrapKey` has wrapped it. */
@@ -170,14 +156,12 @@ export class ShardWriter {
     await this.bucket.put(dataKeyKey(this.id), await encodeValue(dataKeyKey(this.id), {}, wrapped));
   }
 
-  /** Records the end of the log, so that a restore notices if its last values are lost. After each upload, it would triple the calls. */
+  /** Records the end of the log, so that a restore notices if its last values are lost. After each upload, it would double the calls. */
   async markHead(): Promise<void> {
     const log = this.progress?.log;
     if (log === undefined || log === this.#markedLog) return;
     const key = numbered(headPrefix(this.id), log);
-    const stored = await this.bucket.list(headPrefix(this.id));
-    if (!stored.includes(key)) await this.bucket.create(key, await encodeValue(key, {}));
-    await this.bucket.remove(stored.filter((other) => other < key));
+    await this.bucket.create(key, await encodeValue(key, {}));
     this.#markedLog = log;
   }
 

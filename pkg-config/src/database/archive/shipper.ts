@@ -3,8 +3,9 @@
 import { timeUntil } from '../../base/clock.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
+import { Queue } from '../../base/queue.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
-import type { ShippingStatus } from '../engine/shipping.js';
+import type { ArchiveVerdict, FlushOptions, ShippingStatus } from '../engine/shipping.js';
 import type { ActionOf, Batches, DatabaseEvent, Retained } from '../engine/stored-format.js';
 import { type Job, type JobKind, NEVER, type Waker } from '../jobs/job.js';
 import { type ArchiveSettings, masterKeys, type Settings } from '../options/options.js';
@@ -13,15 +14,19 @@ import type { StoredDatabase } from '../owner/local-database.js';
 import type { LogObserver } from '../owner/log-observer.js';
 import type { Found } from '../owner/recovery.js';
 import type { StorageAdapter } from '../storage/adapter.js';
+import type { MasterKey } from '../storage/encryption/wrapped-key.js';
 import { archiveKey } from '../storage/keys.js';
 import { Archive } from './archive.js';
-import { Backlog, RESTART_ADVICE } from './backlog.js';
+import { Auditor, recordDivergence } from './auditor.js';
+import { Backlog } from './backlog.js';
 import type { ArchiveBucket, BucketOpener } from './bucket.js';
-import { isArchiveConflict, isArchiveDamage } from './errors.js';
-import { archivePrefix } from './layout.js';
+import { Checks } from './checks.js';
+import { isArchiveConflict } from './errors.js';
+import { nextIncarnation } from './layout.js';
+import { OriginWriter } from './origin-writer.js';
 import { LOG_BYTES, Primary } from './primary.js';
 import { prune } from './retention.js';
-import { DAY_MS, readState } from './shipping-state.js';
+import { DAY_MS, readState, type Verdict } from './shipping-state.js';
 import { type Position, ROOT_SHARD, type ShardId } from './types.js';
 import { Uploader } from './uploader.js';
 
@@ -33,13 +38,17 @@ const UPLOAD: JobKind = { name: 'upload', backoff: RETRY_MS, isUrgent: true, isS
 const RETENTION: JobKind = { name: 'retention', isUrgent: true };
 /** How long closing waits for the bucket. */
 const CLOSE_MS = 5_000;
+const REPAIRS_MAX = 4;
 const PRUNE_DELETES = 1_000;
 
 export class Shipper implements LogObserver {
   readonly #options: ArchiveSettings;
-  /** Only for uploads, because it is closed with them. */
+  /** Only for its jobs, because it is closed with them. */
   readonly #bucket: ArchiveBucket;
   readonly #uploader: Uploader;
+  readonly #origin: OriginWriter;
+  readonly #checks: Checks;
+  readonly #restarts = new Queue();
   readonly #upload: Job;
   readonly #retention: Job;
   readonly #waker: Waker;
@@ -51,6 +60,8 @@ export class Shipper implements LogObserver {
   #dueAt = NEVER;
   /** The end of the log is marked once it has this batch. */
   #headAt = NEVER;
+  /** Those that are uploading. Each ends with its own check. */
+  #flushes = 0;
   #mayPrune = false;
   #isStarted = false;
   #ended: Error | undefined;
@@ -63,7 +74,13 @@ export class Shipper implements LogObserver {
   ) {
     this.#options = settings.archive!;
     this.#bucket = openBucket(this.#options.storage);
-    this.#uploader = new Uploader(primary, backlog, this.#bucket, this.#options.days);
+    this.#origin = new OriginWriter(primary, backlog, () => settings.archiveHost?.name());
+    this.#uploader = new Uploader(primary, backlog, this.#bucket, this.#options.days, this.#origin);
+    this.#checks = new Checks(primary, backlog, {
+      isActive: () => this.#isActive,
+      audit: (isThorough) => this.#audit(isThorough),
+      onChecked: () => this.#upload.update(),
+    });
     const { jobs } = primary.database.persistence;
     this.#waker = jobs.waker;
     this.#upload = jobs.add(UPLOAD, { waitMs: () => this.#waitMs, step: () => this.#attempt() });
@@ -103,8 +120,7 @@ export class Shipper implements LogObserver {
     this.#isStarted = true;
     // Such a host loads the database again and again, so it continues the schedule that the last load has stored.
     const continues = this.settings.archiveHost !== undefined;
-    // Even without a backlog: the option may name another bucket now.
-    if (!backlog.isEmpty || (!continues && state.progress !== undefined)) {
+    if (!backlog.isEmpty) {
       // The time of the first unshipped commit is not stored, but it has followed the last upload.
       const since = continues && backlog.shipped >= 0 ? Math.min(state.since!, state.uploadedAt!) : 0;
       this.#dueAt = this.#waker.now() + this.#options.intervalMs - Math.max(Date.now() - since, 0);
@@ -112,6 +128,7 @@ export class Shipper implements LogObserver {
     const { failure } = state;
     if (failure !== undefined) this.#upload.fail(failure, failure.count, continues ? failure.retryAt - Date.now() : 0);
     this.#upload.update();
+    this.#checks.start();
   }
 
   get #waitMs(): number {
@@ -127,7 +144,7 @@ export class Shipper implements LogObserver {
     return !this.#uploader.hasShipped(this.#target) || extra !== undefined || failure !== undefined;
   }
 
-  async flush({ base = false, restart = false } = {}): Promise<Position> {
+  async flush({ base = false, restart = false }: FlushOptions = {}): Promise<Position> {
     const { backlog, primary } = this;
     if (this.#ended !== undefined) throw this.#ended;
     // With strict durability, the acknowledged writes can be archived even while the storage rejects writes.
@@ -135,9 +152,14 @@ export class Shipper implements LogObserver {
       if (base || this.settings.durability !== 'strict') throw error;
     });
     const target = backlog.stored;
-    if (restart) await this.#restart(target);
-    this.#uploader.audit();
-    await this.#ship(target);
+    if (restart) await this.#restarts.run(() => this.#restart(target, restart));
+    for (let rounds = 0; rounds === 0 || !this.#uploader.hasShipped(target); rounds += 1) {
+      if (rounds === REPAIRS_MAX)
+        throw new StorageError('failed', 'the archive does not list the values that were uploaded to it');
+      this.#flushes += 1;
+      await this.#ship(target).finally(() => (this.#flushes -= 1));
+      await this.#checks.run();
+    }
     while (base && backlog.state.base!.group < target) {
       if (backlog.root!.group < target) await primary.checkpoint();
       else {
@@ -145,20 +167,21 @@ export class Shipper implements LogObserver {
         await this.#nextStep();
       }
     }
-    return { shard: this.#id!.shard, ...backlog.state.progress! };
+    return { shard: (await this.identity()).shard, ...backlog.state.progress! };
   }
 
-  async #restart(target: number): Promise<void> {
+  async #restart(target: number, given: true | string): Promise<void> {
+    const id = await this.identity();
+    if (given !== true && given <= id.incarnation) return;
     await this.#ship(target).catch((error) => this.backlog.state.conflict ?? Promise.reject(error));
-    while (this.#upload.running ?? this.#retention.running) await this.#stepsInFlight();
-    this.backlog.beginIncarnation();
+    while (this.#upload.running ?? this.#retention.running ?? this.#checks.job.running) await this.#stepsInFlight();
+    this.backlog.beginIncarnation(id, given === true ? nextIncarnation(id.incarnation, this.primary.now) : given);
     this.#id = undefined;
   }
 
   async #ship(target: number): Promise<void> {
     // A failure of that step may predate this call.
     await this.#upload.running?.catch(() => {});
-    this.#uploader.recheck();
     this.#target = Math.max(this.#target, target);
     do {
       this.#headAt = Math.min(this.#headAt, target);
@@ -167,12 +190,12 @@ export class Shipper implements LogObserver {
   }
 
   #stepsInFlight(): Promise<unknown> {
-    return Promise.allSettled([this.#upload.running, this.#retention.running]);
+    return Promise.allSettled([this.#upload.running, this.#retention.running, this.#checks.job.running]);
   }
 
-  /** For a caller that waits. Retention goes first, because the upload may need its space. */
+  /** For a caller that waits. After a failure, retention goes first, because the upload may need its space. */
   async #nextStep(): Promise<void> {
-    if (this.#mayPrune) await this.#retention.runIfDue();
+    if (this.#mayPrune && this.backlog.state.failure !== undefined) await this.#retention.runIfDue();
     if (!this.#isActive) throw this.#ended ?? new StorageError('taken', this.backlog.state.conflict!);
     return this.#upload.run();
   }
@@ -193,19 +216,43 @@ export class Shipper implements LogObserver {
         await this.#uploader.markHead();
       }
       if (state.progress !== progress) this.#allowPruning();
+      // The bucket may have returned without its values.
+      if (state.failure !== undefined) backlog.outdate();
+      if (this.#flushes === 0) this.#checks.afterUpload();
       if (backlog.shipped < 0 || backlog.isEmpty) this.#takeDue();
       if (state.failure === undefined) return;
       state.failure = undefined;
       await backlog.save();
     } catch (error) {
       if (this.#ended !== undefined) throw this.#ended;
-      if (isArchiveConflict(error)) backlog.stop(error.message);
+      if (isArchiveConflict(error)) await this.#diverge(error);
       else this.#noteFailure(error);
       await backlog.save();
       throw state.conflict === undefined ? error : new StorageError('taken', state.conflict);
     } finally {
       if (this.#ended === undefined) this.settings.archiveHost?.afterUpload();
     }
+  }
+
+  async #audit(isThorough: boolean): Promise<Verdict> {
+    const { backlog, primary } = this;
+    const id = await this.identity();
+    const archive = new Archive(this.#bucket, id, this.#keys);
+    try {
+      if (id.shard === ROOT_SHARD && backlog.stored > 0 && this.#origin.isPending) await this.#origin.record(archive);
+      const verdict = await new Auditor(primary, backlog, this.#origin, archive, isThorough).run(id.shard);
+      if (backlog.state.progress !== undefined) this.#allowPruning();
+      return verdict;
+    } catch (error) {
+      if (!isArchiveConflict(error)) throw error;
+      await this.#diverge(error);
+      throw new StorageError('taken', backlog.state.conflict!);
+    }
+  }
+
+  async #diverge({ message }: Error): Promise<void> {
+    this.backlog.stop(message);
+    await recordDivergence(new Archive(this.#bucket, this.#id!), this.#options.days).catch(() => {});
   }
 
   #takeDue(): void {
@@ -231,24 +278,19 @@ export class Shipper implements LogObserver {
     this.#retention.update();
   }
 
-  /** After a failure, it waits for the next day's uploads. */
+  /** After a failure, it waits for the next day. */
   async #prune(): Promise<void> {
-    const id = await this.identity();
-    const [{ source }, { state }] = [id, this.backlog];
+    const [{ source, incarnation }, { state }] = [await this.identity(), this.backlog];
+    const own = { incarnation, days: this.#options.days };
     const { now } = this.primary;
     try {
-      if (!(await prune(this.#bucket, source, { now, days: this.#options.days, deletesMax: PRUNE_DELETES })).isDone) return;
-      state.damage = undefined;
+      if (!(await prune(this.#bucket, source, { now, own, deletesMax: PRUNE_DELETES })).isDone) return;
     } catch (error) {
       if (this.#ended !== undefined) throw error;
-      if (isArchiveDamage(error) && error.key.startsWith(archivePrefix(id)))
-        state.damage = `${error.message}. ${RESTART_ADVICE}`;
       console.warn(`snowglobe: the archive of the database "${source}" could not be pruned: ${messageOf(error)}`);
       this.#retention.fail(error);
     }
     this.#mayPrune = false;
-    this.#uploader.audit();
-    this.#setDue(0);
     state.pruneAt = now + DAY_MS;
     await this.backlog.save();
   }
@@ -293,6 +335,11 @@ export class Shipper implements LogObserver {
     return this.backlog.incarnation();
   }
 
+  get forkedIncarnation(): string | undefined {
+    const { fork, incarnation } = this.backlog.state;
+    return fork && incarnation;
+  }
+
   async identity(): Promise<ShardId> {
     if (this.#id === undefined) {
       const {
@@ -300,7 +347,11 @@ export class Shipper implements LogObserver {
         shard = ROOT_SHARD,
         incarnation,
       } = (await this.settings.archiveHost?.identity()) ?? {};
-      const id = { source, shard, incarnation: incarnation ?? (await this.incarnation()) };
+      const id = {
+        source,
+        shard,
+        incarnation: (this.backlog.state.fork ? undefined : incarnation) ?? (await this.incarnation()),
+      };
       this.#id ??= id;
     }
     return this.#id;
@@ -308,14 +359,35 @@ export class Shipper implements LogObserver {
 
   /** A new view of the bucket, which stays usable after {@link stop}. */
   async archive(): Promise<Archive> {
+    return new Archive(this.openBucket(this.#options.storage), await this.identity(), this.#keys);
+  }
+
+  /** The current one comes first. */
+  get #keys(): MasterKey[] {
     const { encryption } = this.primary.database;
-    const keys = new Set([...(encryption ? [encryption.masterKey] : []), ...masterKeys(this.settings)]);
-    return new Archive(this.openBucket(this.#options.storage), await this.identity(), [...keys]);
+    return [...new Set([...(encryption ? [encryption.masterKey] : []), ...masterKeys(this.settings)])];
+  }
+
+  async refreshVerdict(): Promise<void> {
+    await this.identity().catch(() => {});
+    // A restore ends the conflict that it was meant to resolve.
+    if (this.#id?.shard === ROOT_SHARD && this.backlog.stored > 0 && this.#origin.isPending) this.backlog.outdate();
+    await this.#checks.refresh();
+  }
+
+  verdict(): ArchiveVerdict {
+    return { ...this.#checks.report(), incarnation: this.#id?.incarnation };
+  }
+
+  recheck(): void {
+    this.backlog.outdate();
+    this.#checks.job.update();
+    void this.backlog.save();
   }
 
   status(): ShippingStatus {
     const { state, bytes, isEmpty } = this.backlog;
-    const error = state.conflict ?? state.failure?.message ?? state.damage;
+    const error = state.conflict ?? state.failure?.message;
     return {
       intervalMs: this.#options.intervalMs,
       unshippedBytes: bytes,
@@ -331,7 +403,11 @@ export class Shipper implements LogObserver {
   close(): Promise<void> {
     return this.#endAfter(async () => {
       if (!this.backlog.isEmpty || this.#sent > 0) await this.#ship(this.backlog.stored);
-      while (this.#waitMs <= 0 || this.#mayPrune) await this.#nextStep();
+      do {
+        while (this.#waitMs <= 0) await this.#nextStep();
+        await this.#checks.job.runIfDue();
+      } while (this.#waitMs <= 0);
+      while (this.#retention.waitMs <= 0) await this.#retention.run();
     });
   }
 
@@ -365,26 +441,6 @@ export class Shipper implements LogObserver {
     this.primary.cancel(reason);
     this.#upload.close();
     this.#retention.close();
+    this.#checks.job.close();
   }
-}
-
-/** Lets retention expire the archive of a database that `remove` deletes. A failing bucket does not prevent the deletion. */
-export async function deleteArchived(
-  { name, archive }: Settings,
-  storage: StorageAdapter,
-  openBucket: BucketOpener,
-  remove: () => Promise<void>,
-) {
-  const state = await readState(storage, name);
-  await remove();
-  // After a conflict, the incarnation may belong to a database that is still in use.
-  if (state?.progress === undefined || state.conflict !== undefined) return;
-  const bucket = openBucket(archive!.storage);
-  const cancel = deadlineTimer(() => bucket.close(new StorageError('failed', 'the archive did not respond')), CLOSE_MS);
-  await new Archive(bucket, { source: name, incarnation: state.incarnation })
-    .markDestroyed(Date.now())
-    .catch((error) =>
-      console.warn(`snowglobe: the archive of the deleted database "${name}" will not expire: ${messageOf(error)}`),
-    );
-  cancel();
 }

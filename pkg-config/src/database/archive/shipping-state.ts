@@ -6,6 +6,7 @@ import { archiveKey, hex } from '../storage/keys.js';
 import { getValue } from '../storage/values.js';
 import { checksumOf } from './checksum.js';
 import { newIncarnation } from './layout.js';
+import type { Lineage, Origin } from './lineage.js';
 import type { Gap, Progress } from './types.js';
 
 /** A checkpoint to upload. Garbage collection may delete its root, so this has a copy. */
@@ -15,8 +16,41 @@ export interface PendingBase {
   readonly root: readonly number[];
 }
 
+/** The result of a check. */
+export interface Verdict {
+  /** When the last complete one began, on the host's clock. */
+  readonly time: number;
+  /** The start of the window; undefined before the first upload. */
+  readonly from: number | undefined;
+  readonly losses: readonly Gap[];
+  readonly lostBackups: number;
+  /** When `status()` first reported them. */
+  reportedAt: number | undefined;
+  readonly rivals: readonly string[];
+  readonly needsPreviousKey: boolean;
+  /** It differs after a change of the keys. */
+  readonly keyTag: number;
+}
+
 export interface ShippingState {
   readonly incarnation: string;
+  /** Absent if a release without origins has begun the incarnation. */
+  readonly isNew?: true;
+  /** Set after a restart of the archive: the previous incarnation. */
+  readonly fork?: NonNullable<Lineage['parent']>;
+  /** Set once it is in the bucket, with the id of the last restore that it covers. */
+  origin?: Origin;
+  restoreJob?: number | undefined;
+  /** The end of the last restore into the database, before which it had no state. */
+  restoredAt?: number;
+  /** From the last uploaded header. */
+  window?: { readonly to: number; readonly gaps: readonly Gap[] };
+  verdict?: Verdict;
+  /** Set if the bucket has changed since by more than appended logs. */
+  isOutdated?: true | undefined;
+  lastCheck?: { readonly time: number; readonly error?: string };
+  /** Set from a check that finds the latest state incomplete, until the uploader has planned a new chain. */
+  isLost?: true | undefined;
   progress?: Progress | undefined;
   /** Set while the log cannot continue: the least batch that the first of {@link chains} must include. */
   restartFrom: number | undefined;
@@ -28,7 +62,7 @@ export interface ShippingState {
   base?: { readonly group: number; readonly time: number; logBytes: number };
   isEncrypted: boolean;
   /** The checksum of the wrapped key in the bucket. */
-  key?: number;
+  key?: number | undefined;
   /** Whether the last garbage collection has kept anything for the archive. */
   isHolding?: boolean;
   /** In a Durable Object, the end of the journal that only the archive needs. The checksum of that value ties it to this history. */
@@ -42,8 +76,6 @@ export interface ShippingState {
   pruneAt: number;
   gap?: (Pick<Gap, 'from'> & Partial<Gap>) | undefined;
   failure?: { readonly message: string; readonly count: number; readonly retryAt: number } | undefined;
-  /** The damage that the last pruning has found. */
-  damage?: string | undefined;
   conflict?: string;
 }
 
@@ -54,6 +86,7 @@ const checksumOfText = (text: string): string => hex(checksumOf(new TextEncoder(
 
 export const initialState = (now: number, isEncrypted: boolean): ShippingState => ({
   incarnation: newIncarnation(now),
+  isNew: true,
   restartFrom: 0,
   chains: [],
   isEncrypted,

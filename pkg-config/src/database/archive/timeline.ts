@@ -23,6 +23,8 @@ export interface Point extends Progress {
   readonly header: LogHeader;
 }
 
+const CACHED_HEADERS = 2;
+
 export const pageOf = (log: number): number => Math.floor(log / PAGE_LOGS);
 
 export const chainOf = (header: LogHeader): BaseName => parseBaseName(header.chain)!;
@@ -30,13 +32,25 @@ export const chainOf = (header: LogHeader): BaseName => parseBaseName(header.cha
 export class Timeline {
   readonly #pages = new Map<number, number[]>();
   #bases: BaseName[] | undefined;
+  #heads: string[] | undefined;
+  #segments: Set<string> | undefined;
   #lastLog: number | undefined;
-  #recent: Point | undefined;
+  readonly #recent: Point[] = [];
 
+  /** With `lastLog`, it ignores later values. */
   constructor(
     readonly bucket: ArchiveBucket,
     readonly id: ShardId,
-  ) {}
+    lastLog?: number,
+  ) {
+    this.#lastLog = lastLog;
+  }
+
+  /** The keys of the head markers. */
+  async heads(): Promise<string[]> {
+    this.#heads ??= (await this.bucket.list(headPrefix(this.id))).filter((key) => numbersOf([key]).length > 0);
+    return this.#heads;
+  }
 
   /** In the order of the log. */
   async bases(): Promise<BaseName[]> {
@@ -57,7 +71,7 @@ export class Timeline {
     const { bucket, id } = this;
     // Each of these is written after the values that it proves, so it is read before them.
     const proofs = (await this.bases()).map(({ log, startsChain }) => log - Number(startsChain));
-    let last = [...proofs, ...numbersOf(await bucket.list(headPrefix(id)))].reduce((a, b) => Math.max(a, b), -1);
+    let last = [...proofs, ...numbersOf(await this.heads())].reduce((a, b) => Math.max(a, b), -1);
     if (last < 0 && (await bucket.get(indexKey(id))) !== undefined) last = 0;
     for (let page = pageOf(last + 1); ; page += 1) {
       last = Math.max(last, (await this.page(page)).at(-1) ?? -1);
@@ -70,10 +84,12 @@ export class Timeline {
 
   /** The last batch of a log value. */
   async end(log: number): Promise<Point> {
-    if (this.#recent?.log === log) return this.#recent;
+    const known = this.#recent.find((point) => point.log === log);
+    if (known !== undefined) return known;
     const { header } = await ArchiveValue.open<LogHeader>(this.bucket, logKey(this.id, log));
-    this.#recent = { log, group: lastGroup(header), header };
-    return this.#recent;
+    const point = { log, group: lastGroup(header), header };
+    if (this.#recent.push(point) > CACHED_HEADERS) this.#recent.shift();
+    return point;
   }
 
   /** The end of the last readable value in a range. */
@@ -107,6 +123,13 @@ export class Timeline {
     const base = point === undefined ? (await this.bases())[0] : undefined;
     point ??= await this.end(base?.startsChain && base.log > floor && base.log <= last ? base.log : floor);
     return { ...point, group: point.header.first };
+  }
+
+  /** The same from the beginning. If the bucket has lost that, it is the first value with a base. */
+  async firstReadable(): Promise<Point | undefined> {
+    let point = await this.end(0).catch(ignoreDamage);
+    for (const { log } of point === undefined ? await this.bases() : []) point ??= await this.end(log).catch(ignoreDamage);
+    return point ?? this.start(0);
   }
 
   /** The backward steps of the clock from the value `floor` on. */
@@ -150,13 +173,13 @@ export class Timeline {
     return (await ArchiveValue.open<BaseHeader>(this.bucket, baseKey(this.id, name))).header.segments;
   }
 
-  /** The keys of the missing log values in a range. */
-  async missingLogs(first: number, last: number): Promise<string[]> {
-    const missing: string[] = [];
+  /** The missing log values in a range. */
+  async missingLogs(first: number, last: number): Promise<number[]> {
+    const missing: number[] = [];
     for (let page = pageOf(first); page <= pageOf(last); page += 1) {
       const stored = new Set(await this.page(page));
       for (let log = Math.max(first, page * PAGE_LOGS); log <= last && pageOf(log) === page; log += 1) {
-        if (!stored.has(log)) missing.push(logKey(this.id, log));
+        if (!stored.has(log)) missing.push(log);
       }
     }
     return missing;
@@ -165,10 +188,17 @@ export class Timeline {
   /** Checks that the values for a restore to a position exist. @throws ArchiveDamage */
   async check(position: Progress): Promise<void> {
     const base = await this.baseOf(position);
-    const segments = (await this.segmentsOf(base)).map((name) => segmentKey(this.id, name));
-    const stored = new Set(await this.bucket.list(segmentKey(this.id, '')));
-    const missing = segments.find((key) => !stored.has(key)) ?? (await this.missingLogs(base.log, position.log))[0];
-    if (missing !== undefined) throw archiveDamage(missing, 'missing');
+    await this.checkBase(base);
+    const [missing] = await this.missingLogs(base.log, position.log);
+    if (missing !== undefined) throw archiveDamage(logKey(this.id, missing), 'missing');
+  }
+
+  /** The same for a base and its segments. */
+  async checkBase(base: BaseName): Promise<void> {
+    const segments = await this.segmentsOf(base);
+    if (segments.length > 0) this.#segments ??= new Set(await this.bucket.names(segmentKey(this.id, '')));
+    const missing = segments.find((name) => !this.#segments!.has(name));
+    if (missing !== undefined) throw archiveDamage(segmentKey(this.id, missing), 'missing');
   }
 
   /** The last time whose restore does not read one of this shard's values. */

@@ -1,33 +1,34 @@
 // Decides what to upload next. A step sends at most one log or a few segments, so a long base does not delay the logs.
 
-import { timeUntil } from '../../base/clock.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Location } from '../engine/stored-format.js';
+import { Archive } from './archive.js';
 import type { Backlog } from './backlog.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import { checksumOf } from './checksum.js';
-import { STEPS_MAX } from './headers.js';
+import { floorOf } from './cut.js';
+import { archiveConflict } from './errors.js';
+import { isRestoringAt, lastGroup, STEPS_MAX, timeAt } from './headers.js';
+import { logKey } from './layout.js';
+import type { OriginWriter } from './origin-writer.js';
 import { LOG_BYTES, type Primary, type StoredBase } from './primary.js';
-import { ShardWriter } from './shard-writer.js';
+import { hasKey, ShardWriter } from './shard-writer.js';
 import { DAY_MS, type PendingBase } from './shipping-state.js';
-import type { ShardId } from './types.js';
+import { latestTime, OPEN } from './survey.js';
+import { ROOT_SHARD, type ShardId } from './types.js';
 
 /** A base follows this much log, or the size of the database if that is more. */
 const BASE_AFTER_BYTES = 16 * 2 ** 20;
 /** A restore needs a request for each log, however short. */
 const LOG_WEIGHT_MIN = 4096;
-/** How often uploads check that the bucket still has the previous one. */
-const CHECK_MS = 600_000;
-/** The same for all values of the latest state. An emptied bucket has the previous upload again after the next. */
-const AUDIT_MS = 3_600_000;
 const STEP_SEGMENTS = 4;
 
 export class Uploader {
   /** By batch, the latest date after it from which the clock was set back. Commit times alone would not show a step in an idle database. */
   readonly #readings = new Map<number, number>();
   #writer: ShardWriter | undefined;
-  #checkedAt: number | undefined;
-  #auditAt = Date.now() + AUDIT_MS;
+  /** Whether the writer has read the header that the next log continues. */
+  #isResumed = false;
   #isLogTurn = false;
   /** No upload of this database that has ended had a later batch. */
   #attempted: number;
@@ -38,6 +39,7 @@ export class Uploader {
     private readonly backlog: Backlog,
     private readonly bucket: ArchiveBucket,
     private readonly days: number,
+    private readonly origin: OriginWriter,
   ) {
     this.#attempted = backlog.stored;
   }
@@ -55,17 +57,7 @@ export class Uploader {
 
   /** Whether the batches up to this one are restorable with the current key. */
   hasShipped(group: number): boolean {
-    return this.backlog.shipped >= group && !this.isKeyPending;
-  }
-
-  /** Makes the next step check the bucket. */
-  recheck(): void {
-    this.#checkedAt = undefined;
-  }
-
-  /** The same, for all values of the latest state. */
-  audit(): void {
-    this.#auditAt = 0;
+    return this.backlog.shipped >= group && !this.isKeyPending && !this.backlog.state.isLost;
   }
 
   /** Works towards `target`, or on an extra base. Calls must not overlap. */
@@ -73,7 +65,8 @@ export class Uploader {
     const { backlog } = this;
     const { state } = backlog;
     try {
-      const writer = await this.#checkedWriter(id);
+      if (this.#lacksOrigin(id)) await this.origin.record(new Archive(this.bucket, id));
+      const writer = await this.#resumedWriter(id);
       if (this.isKeyPending) await this.#putKey(writer);
       const mustRestart = state.restartFrom !== undefined || state.chains[0]?.group === backlog.shipped + 1;
       // Under a steady load a log is always due, so they take turns.
@@ -83,7 +76,8 @@ export class Uploader {
       } else if (state.extra !== undefined) await this.#putExtra(writer, state.extra);
     } catch (error) {
       // The bucket may return without its values.
-      this.#base = this.#checkedAt = undefined;
+      this.#base = undefined;
+      this.#isResumed = false;
       throw error;
     }
   }
@@ -92,36 +86,39 @@ export class Uploader {
     await this.#writer?.markHead();
   }
 
-  async #checkedWriter(id: ShardId): Promise<ShardWriter> {
+  #lacksOrigin({ shard }: ShardId): boolean {
+    return shard === ROOT_SHARD && this.origin.isPending;
+  }
+
+  async #resumedWriter(id: ShardId): Promise<ShardWriter> {
     const { backlog, days } = this;
-    const { progress } = backlog.state;
+    const { progress, isLost } = backlog.state;
     if (this.#writer?.id !== id) {
       const options = { days, dataKey: this.primary.database.encryption?.dataKey, storedGroup: () => this.#attempted };
       this.#writer = new ShardWriter(this.bucket, id, options, progress);
-      this.recheck();
+      this.#isResumed = false;
     }
-    const isAuditDue = timeUntil(this.#auditAt, AUDIT_MS) <= 0;
-    if (isAuditDue || this.#checkedAt === undefined || Math.abs(Date.now() - this.#checkedAt) > CHECK_MS) {
-      this.#checkedAt = Date.now();
-      let loss = (await this.#writer.check()) ? undefined : 'the last upload';
-      if (isAuditDue) {
-        loss ??= await this.#writer.findLoss();
-        this.#auditAt = Date.now() + AUDIT_MS;
-      }
-      if (loss !== undefined && backlog.shipped >= 0) {
-        console.error(`snowglobe: the bucket lacks ${loss} of the database "${this.primary.name}", so it gets a full copy`);
-        this.#base = undefined;
-        backlog.restart(progress!.group);
-      }
-      await this.#putKey(this.#writer);
+    if (this.#isResumed && !isLost) return this.#writer;
+    if ((!(await this.#writer.check()) || isLost) && backlog.shipped >= 0) {
+      // A stale copy finds its last upload pruned, and must not add its state to the other's log.
+      const floor = floorOf(await new Archive(this.bucket, id).windowStart(), id.shard);
+      if (floor > progress!.log) throw archiveConflict(logKey(id, floor));
+      console.error(
+        `snowglobe: the bucket lacks the latest state of the database "${this.primary.name}", so it gets a full copy`,
+      );
+      this.#base = undefined;
+      if (!isLost) backlog.outdate();
+      backlog.restart(progress!.group);
     }
+    if (isLost) backlog.state.isLost = undefined;
+    this.#isResumed = true;
     return this.#writer;
   }
 
   async #putKey(writer: ShardWriter): Promise<void> {
     const wrapped = this.primary.database.encryption?.wrappedKey;
     if (wrapped === undefined) return;
-    if (!(await writer.hasKey(wrapped))) await writer.putKey(wrapped);
+    if (!(await hasKey(this.bucket, writer.id, wrapped))) await writer.putKey(wrapped);
     if (this.backlog.state.key === checksumOf(wrapped)) return;
     this.backlog.state.key = checksumOf(wrapped);
     await this.backlog.save();
@@ -130,6 +127,8 @@ export class Uploader {
   async #appendLog(writer: ShardWriter): Promise<void> {
     const { backlog, primary } = this;
     const { state, shipped, stored, bytes } = backlog;
+    // A restore may have ended during this step.
+    if (this.#lacksOrigin(writer.id)) return;
     const readAt = Date.now();
     const log = await primary.readLog(shipped + 1, (state.chains[0]?.group ?? stored + 1) - 1);
     if (log === undefined) return backlog.skip(shipped + 1);
@@ -175,6 +174,8 @@ export class Uploader {
     await this.#attempt(base.group, writer.startChain(base, state.firstTime));
     backlog.advance(writer.progress!, 0);
     state.base = { group: base.group, time: this.primary.now, logBytes: 0 };
+    state.isLost = undefined;
+    backlog.outdate();
     await this.#save(writer);
   }
 
@@ -219,7 +220,14 @@ export class Uploader {
 
   #save(writer: ShardWriter): Promise<void> {
     const { state } = this.backlog;
-    if (state.restartFrom === undefined) state.gap = writer.gaps.at(-1);
+    const header = writer.header!;
+    if (state.restartFrom === undefined) state.gap = header.gaps.at(-1);
+    state.window = { to: latestTime(header), gaps: header.gaps };
+    if (isRestoringAt(header, lastGroup(header))) state.restoredAt = OPEN;
+    else if (header.restores.length > 0 || state.restoredAt === OPEN) {
+      state.restoredAt = timeAt(header, header.restores.at(-1));
+      this.backlog.outdate();
+    }
     return this.backlog.save();
   }
 }

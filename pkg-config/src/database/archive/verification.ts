@@ -4,7 +4,7 @@ import type { Archive } from './archive.js';
 import { mapConcurrently } from './bucket.js';
 import { type ArchiveDamage, archiveDamage, ignoreDamage } from './errors.js';
 import type { BaseHeader, LogHeader } from './headers.js';
-import { archivePrefix, baseKey, databaseKey, dataKeyKey, indexKey, segmentKey } from './layout.js';
+import { archivePrefix, baseKey, databaseKey, dataKeyKey, indexKey, logKey, segmentKey } from './layout.js';
 import { type Position, ROOT_SHARD } from './types.js';
 import { ArchiveValue } from './value.js';
 
@@ -75,7 +75,7 @@ async function checkShard(
   const { bucket, id } = timeline;
   const last = await timeline.lastLog();
   const first = await timeline.baseOf(start ?? (await timeline.start(0)) ?? { log: 0, group: 0 });
-  const missing = await timeline.missingLogs(first.log, last);
+  const missing = (await timeline.missingLogs(first.log, last)).map((log) => logKey(id, log));
   const stored = new Set(await bucket.names(segmentKey(id, '')));
   const others = (await timeline.bases()).filter(({ startsChain }) => !startsChain).map(({ name }) => name);
   for (const name of [...chains, ...others].filter((base) => base >= first.name)) {

@@ -47,9 +47,9 @@ export interface RestoreStatus {
 /** The error of an engine's last step, if that is being retried. */
 export const retriedErrors = /* @__PURE__ */ new WeakMap<Engine, string>();
 
-const namesOf = (engine: Engine, source: string): string[] => engine.subscriptions('list', source, '', [], []);
+export const namesOf = (engine: Engine, source: string): string[] => engine.subscriptions('list', source, '', [], []);
 
-function setNames(engine: Engine, source: string, names: readonly string[]): void {
+export function setNames(engine: Engine, source: string, names: readonly string[]): void {
   for (const name of namesOf(engine, source)) engine.subscriptions('remove', source, name, [], []);
   for (const name of names) engine.subscriptions('open', source, name, [], []);
 }

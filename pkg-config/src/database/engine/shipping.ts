@@ -10,17 +10,48 @@ export interface ShippingStatus {
   readonly gap?: { readonly from: number; readonly to?: number };
 }
 
+/** The result of one shard's last check, and of its uploads since. */
+export interface ArchiveVerdict {
+  readonly incarnation: string | undefined;
+  /** Why there is no recent result. */
+  readonly error: string | undefined;
+  /** The other live incarnations with items. */
+  readonly rivals: readonly string[];
+  readonly needsPreviousKey: boolean;
+  /** What the bucket has recently lost. There is no `to` while that includes the latest state. */
+  readonly loss: { readonly from: number | undefined; readonly to: number | undefined; readonly backups: number } | undefined;
+  /** Set if the bucket lacks the shard's commits from this time on. */
+  readonly incompleteFrom: number | undefined;
+  readonly window: (Period & { readonly gaps: readonly Period[]; readonly checkedAt: number }) | undefined;
+}
+
+interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface FlushOptions {
+  /** Makes the writes restorable from a base alone. */
+  readonly base?: boolean;
+  /** First begins a new incarnation; or the given one, unless that or a later one has begun. */
+  readonly restart?: boolean | string;
+}
+
 export interface Shipping {
-  /**
-   * Resolves when all acknowledged writes are restorable; with `base`, from a base alone. It does not wait for a backoff. `restart`
-   * begins a new incarnation.
-   */
-  flush(options?: { base?: boolean; restart?: boolean }): Promise<{ shard: number; log: number; group: number }>;
+  /** Resolves when all acknowledged writes are restorable. It does not wait for a backoff. */
+  flush(options?: FlushOptions): Promise<{ shard: number; log: number; group: number }>;
   /** Takes the last date before the clock was set back. */
   noteClockStep(from: number): void;
   status(): ShippingStatus;
+  /** Checks the bucket, unless the verdict is recent. It never rejects. */
+  refreshVerdict(): Promise<void>;
+  verdict(): ArchiveVerdict;
+  /** Schedules a check, after a change to the bucket. */
+  recheck(): void;
   /** This database's own, once it is stored. It does not call the bucket. */
   incarnation(): Promise<string>;
+  /** The same, if a restart has begun it. It then overrides that of the host. */
+  readonly forkedIncarnation: string | undefined;
   /** Resolves when no upload is in flight, unless the bucket hangs. None follows. */
   stop(): Promise<void>;
 }

@@ -8,6 +8,7 @@ export interface ScheduledJob {
     | 'trim'
     | 'cleanup'
     | 'upload'
+    | 'archiveCheck'
     | 'retention'
     | 'restore'
     | 'disposal'

@@ -85,6 +85,8 @@ export type ArchiveSettings = Readonly<Required<ArchiveOptions>>;
 export interface ArchiveHost {
   /** Called before the first upload of each load, and again if it rejects. Without an incarnation, the shard has its own. */
   identity(): Promise<{ source: string; shard: number; incarnation?: string | undefined }>;
+  /** The tenant's, if it is known. */
+  name(): string | undefined;
   /** Called after each attempt. The host applies retention, for all its shards. */
   afterUpload(): void;
   /** Runs an upload of about so many bytes, once there is memory for it. */
@@ -138,8 +140,11 @@ export interface DatabaseOptions {
    * point-in-time recovery (PITR) have history.
    */
   history?: number;
-  /** Uploads the journal and occasional checkpoints to a bucket. It requires a database in a directory or a Durable Object. */
-  archive?: ArchiveOptions;
+  /**
+   * Uploads the journal and occasional checkpoints to a bucket. It requires a database in a directory or a Durable Object. `false` says
+   * that a former archive is off on purpose.
+   */
+  archive?: ArchiveOptions | false;
   /**
    * Stand-ins for S3 buckets in exports and imports: a map from bucket name to a directory (`{ directory }`) or an object with
    * `get`, `put` and `list`, or a function from name to bucket. There are none by default.
@@ -217,6 +222,8 @@ export interface Settings {
   readonly clock: ClockOption;
   readonly history: number | undefined;
   readonly archive: ArchiveSettings | undefined;
+  /** Set by `archive: false`. */
+  readonly isArchiveOff?: true;
   /** Only a `SnowglobeObject` sets it. */
   readonly archiveHost?: ArchiveHost;
   readonly buckets: BucketsOption;
@@ -349,6 +356,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     clock,
     history,
     archive: isCore ? undefined : ownArchiveOf(options, storage, cwd),
+    ...(!isCore && options.archive === false && { isArchiveOff: true }),
     buckets: isCore ? {} : bucketsOf(options.buckets),
     encryptionKey,
     previousKeys,
@@ -447,7 +455,7 @@ function ownArchiveOf(
   storage: StorageOption,
   cwd: string,
 ): ArchiveSettings | undefined {
-  if (archive === undefined) return undefined;
+  if (archive === undefined || archive === false) return undefined;
   const settings = archiveOf(archive, cwd);
   if (typeof storage === 'string') throw unsupportedArchive();
   if (readOnly) throw new TypeError('the option archive is not supported with readOnly');

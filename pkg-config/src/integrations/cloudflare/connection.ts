@@ -24,7 +24,16 @@ import type { TableTypes, TypedDocumentClient } from '../../database/client/type
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
 import { httpOutcome } from './outcome.js';
-import { FLUSH_ARCHIVE, isUnknownOperation, READY, RESTORE, SHARDS, STORED_BYTES, WITH_STORED_BYTES } from './protocol.js';
+import {
+  FLUSH_ARCHIVE,
+  isUnknownOperation,
+  READY,
+  RESTART_ARCHIVE,
+  RESTORE,
+  SHARDS,
+  STORED_BYTES,
+  WITH_STORED_BYTES,
+} from './protocol.js';
 import type { RequestEventHandler } from './request-event.js';
 import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
@@ -132,7 +141,7 @@ export class ObjectConnection {
    * Restores all tables of the database named `from` from the archive, into this one, which must have no items. It resolves once the job is
    * stored. Requests get `ServiceUnavailable` until it ends, and `status()` shows its progress.
    *
-   * It can read any database of the namespace, so never take `from` from an untrusted client.
+   * `from` is a name in this namespace, or else a name or an ID in the bucket. It can read any of them, so never take `from` from an untrusted client.
    *
    * @throws TypeError for invalid options; ValidationException; ResourceNotFoundException; InvalidRestoreTimeException
    */
@@ -146,11 +155,12 @@ export class ObjectConnection {
 
   /**
    * Resolves when every write that was acknowledged before the call can be restored from the archive. It needs every shard.
+   * `restart` first uploads a new archive beside the existing ones, and makes that the database's history.
    *
    * @throws TypeError without the option `archive`; InternalServerError if an upload fails, with a StorageError as its `cause`
    */
-  async flushArchive(): Promise<void> {
-    await this.#channel.inquire(FLUSH_ARCHIVE).catch((error) => {
+  async flushArchive(options?: { restart?: boolean }): Promise<void> {
+    await this.#channel.inquire(options?.restart === true ? RESTART_ARCHIVE : FLUSH_ARCHIVE).catch((error) => {
       throw error.cause instanceof TypeError ? error.cause : error;
     });
   }

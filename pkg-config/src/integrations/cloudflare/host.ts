@@ -292,7 +292,7 @@ export class ObjectHost {
     const db: Snowglobe = Reflect.construct(Snowglobe, [
       Object.assign(database, { status: () => statusFromObject(this.#serviceHost) }),
       this.#settings,
-      this.spread && { ...allShards(this.spread, backend), flushArchive: () => this.#archive.flush() },
+      this.spread && { ...allShards(this.spread, backend), flushArchive: (restart: boolean) => this.#archive.flush(restart) },
     ]);
     return { database, db, doc: db.documentClient(), sockets: new LiveSockets(this.#ctx, backend, this.spread?.live) };
   }

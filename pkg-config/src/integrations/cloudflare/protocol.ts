@@ -34,6 +34,8 @@ export const STORED_BYTES = '#storedBytes';
 
 /** `flushArchive()`. Both bodies are empty. */
 export const FLUSH_ARCHIVE = '#flushArchive';
+/** The same with `restart`. An earlier release would ignore a flag. */
+export const RESTART_ARCHIVE = '#restartArchive';
 
 /** The readiness check. Its response is one byte: 1 if the database is ready. */
 export const READY = '#ready';

@@ -1,6 +1,7 @@
 // Gathers the status of a database from its objects. The caller asks each one itself, so that none depends on another.
 import { Report, SHARD_TIMEOUT_MS, unreachable, verdict, withTimeout } from '../../api/status/report.js';
 import type { DatabaseStatus } from '../../api/status/types.js';
+import { commonWindow } from '../../api/status/window.js';
 import { FIRST_HASH, lastHashBefore, ROOT, type Route, shardName } from './shard-map.js';
 
 /** The operation of an object that has not split or is the root, and the same as a call between shards. */
@@ -68,5 +69,12 @@ export async function gatherStatus({ rootName, ask, cached }: StatusTransport): 
       problems: problems.map((problem) => ({ ...problem, shard: name })),
     };
   });
-  return { ...root, ...verdict(parts.flatMap(({ problems }) => problems)), shards: parts.map(({ shard }) => shard) };
+  const { archive: own, ...rest } = root;
+  const archive = commonWindow([...statuses.values()]);
+  const problems = parts.flatMap((part) => part.problems);
+  if (own?.incarnation && [...statuses.values()].some((status) => (status.archive ?? own).incarnation !== own.incarnation)) {
+    const [message, action] = ['The shards upload to different incarnations', 'Call flushArchive({ restart: true })'];
+    problems.push({ code: 'archiveFailing', severity: 'warning', shard: rootName, message, action });
+  }
+  return { ...rest, ...(archive && { archive }), ...verdict(problems), shards: parts.map(({ shard }) => shard) };
 }

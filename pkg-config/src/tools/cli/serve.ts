@@ -104,7 +104,7 @@ class Databases {
     if (regions !== undefined) return this.#openRegions(regions);
     const { db, served } = await this.#openOne(open);
     this.#opened.push(db);
-    if (open.archive !== undefined) this.#archived = db;
+    if (open.archive) this.#archived = db;
     if (this.#command.restartsArchive)
       db.flushArchive({ restart: true }).catch(({ message }: Error) =>
         console.error(`snowglobe: --archive-restart: ${message}`),

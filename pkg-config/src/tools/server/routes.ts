@@ -175,7 +175,7 @@ function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint 
     status && {
       name: statusPath,
       matches: ({ method, path }) => (method === 'GET' || method === 'POST') && path.split('?')[0]!.endsWith(statusPath),
-      // It shows the errors of the storage, and each request reads the archive's bucket.
+      // It shows the errors of the storage.
       key: 'always',
       service: 'dynamodb',
       restriction: sameOriginRejection,

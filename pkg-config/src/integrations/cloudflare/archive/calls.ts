@@ -18,24 +18,29 @@ const replyOf = <Result>(work: Promise<Result>): Promise<Reply<Result>> =>
   );
 
 /** Serves {@link poll}. A repeated call starts `work` again, and may get the failure of an earlier one, which it would otherwise never see. */
-export function polled(work: () => Promise<unknown>): OperationHandler {
+export function polled(work: (body: Uint8Array) => Promise<unknown>): OperationHandler {
   const waiting = new Set<(reply: Reply<unknown>) => void>();
-  return async () => {
+  return async (body) => {
     let respond!: (reply: Reply<unknown>) => void;
     const response = new Promise<Reply<unknown>>((resolve) => {
       respond = resolve;
     });
     waiting.add(respond);
-    void replyOf(work()).then((reply) => {
+    void replyOf(work(body)).then((reply) => {
       for (const resolve of 'error' in reply! ? waiting : [respond]) resolve(reply);
     });
     return encodeJson(await within(RESPONSE_MS, response, () => null).finally(() => waiting.delete(respond)));
   };
 }
 
-export async function poll<Result>(host: ServiceHost, shard: number, operation: string): Promise<Result> {
+export async function poll<Result>(
+  host: ServiceHost,
+  shard: number,
+  operation: string,
+  body: Uint8Array = NO_BYTES,
+): Promise<Result> {
   for (let failures = 0; ; ) {
-    const reply = await host.callShard(shard, operation, NO_BYTES).then(decodeJson<Reply<Result>>, async (error) => {
+    const reply = await host.callShard(shard, operation, body).then(decodeJson<Reply<Result>>, async (error) => {
       if (failures === RETRY_MS.length) throw error;
       await delay(RETRY_MS[failures++]!);
       return null;

@@ -98,10 +98,10 @@ export class Disposal {
     return this.#slice;
   }
 
-  /** It covers earlier incarnations too, such as one whose storage was lost. */
+  /** Only an erasure covers unrelated incarnations with items, such as one whose storage was lost. */
   async #dispose(job: Job): Promise<void> {
     const { host } = this;
-    const { Archive, erase, ignoreDamage, listArchives, openObjectBucket } = await lazyModule('archive');
+    const { Archive, erase, listArchives, openObjectBucket, readHistories } = await lazyModule('archive');
     const bucket = openObjectBucket(host.settings.archive!.storage);
     const ids = await listArchives(bucket, host.ctx.id.toString());
     const successor = host.isEmpty() ? undefined : await this.uploads.incarnation();
@@ -112,8 +112,14 @@ export class Disposal {
       // Nothing could restore or prune an archive that is not listed.
       if (job.deletes || !ids.some((id) => id.incarnation === incarnation)) {
         if (!(await erase(archive, SLICE_DELETES)).isDone) return;
-      } else if ((await archive.destroyedAt().catch(ignoreDamage)) === undefined) await archive.markDestroyed(job.destroyedAt);
+      }
     }
+    for (const history of job.deletes ? [] : await readHistories(bucket, ids)) {
+      const { archive, incarnation, hasItems, ending } = history;
+      const expires = incarnation !== successor && (incarnation === job.incarnation || !hasItems);
+      if (expires && ending?.kind !== 'destroyed') await archive.markDestroyed(job.destroyedAt, await history.extent());
+    }
+    if (successor !== undefined) await this.uploads.withShipper(async (shipper) => shipper.recheck());
     if (job !== this.#job) return;
     await this.#store(undefined);
     if (host.isEmpty()) await host.alarm.reschedule();

@@ -5,6 +5,7 @@ import type { Archive } from '../../../database/archive/archive.js';
 import type { Choice } from '../../../database/archive/cut.js';
 import type { Position } from '../../../database/archive/types.js';
 import type { ServiceHost } from '../service.js';
+import { encodeJson } from '../spread/peers.js';
 import { poll } from './calls.js';
 
 /** The second round uploads all that the positions of the first depend on. Only a gap needs more. */
@@ -12,12 +13,14 @@ const ROUNDS_MAX = 5;
 /** Each call may load a shard into the same isolate. */
 const CONCURRENT_CALLS = 16;
 
-/** A shard that fails does not keep the others from uploading. */
-export async function uploadAll(host: ServiceHost, shards: readonly number[]) {
+/** A shard that fails does not keep the others from uploading. One that is in an earlier incarnation than `target` joins that. */
+export async function uploadAll(host: ServiceHost, shards: readonly number[], target?: Archive) {
+  const body = target && encodeJson(target.id.incarnation);
   const [left, positions, errors] = [[...shards], [] as Position[], [] as unknown[]];
   const uploadNext = async (): Promise<void> => {
     for (let shard = left.shift(); shard !== undefined; shard = left.shift()) {
-      await poll<Position>(host, shard, 'archiveUpload').then(
+      await target?.bucket.pace?.();
+      await poll<Position>(host, shard, 'archiveUpload', body).then(
         (position) => positions.push(position),
         (error) => errors.push(error),
       );
@@ -27,23 +30,27 @@ export async function uploadAll(host: ServiceHost, shards: readonly number[]) {
   return { positions, errors };
 }
 
-export async function uploadRound(host: ServiceHost): Promise<Position[]> {
+export async function uploadRound(
+  host: ServiceHost,
+  target: Archive,
+  isIncluded = (_shard: number) => true,
+): Promise<Position[]> {
   if (host.isEmpty()) throw new Error('the database was deleted');
-  const { positions, errors } = await uploadAll(host, await host.shardNumbers());
+  const { positions, errors } = await uploadAll(host, (await host.shardNumbers()).filter(isIncluded), target);
   if (errors.length > 0) throw errors[0];
   return positions;
 }
 
 export async function flushAll(host: ServiceHost, archive: Archive): Promise<Choice> {
-  const required = await uploadRound(host);
-  for (let round = 1; ; round += 1) {
-    const choice = await archive.choose();
+  const required = await uploadRound(host, archive);
+  for (let [round, ends] = [1, required]; ; round += 1) {
+    const choice = await archive.chooseWithin(ends);
     const behind = required.find(({ shard, group }) => (choice?.points.get(shard)?.group ?? -1) < group);
     if (behind === undefined) return choice!;
     if (round === ROUNDS_MAX) {
       const advice = 'All shards must use the same bucket';
       throw new StorageError('failed', `the archive lacks commits that the shard ${behind.shard} has or depends on. ${advice}`);
     }
-    await uploadRound(host);
+    ends = await uploadRound(host, archive);
   }
 }

@@ -4,7 +4,7 @@ import { expect, isRecord, rejectUnknown } from '../../../base/checks.js';
 import { StorageError } from '../../../base/storage-error.js';
 import type { Archive } from '../../../database/archive/archive.js';
 import type { Cut } from '../../../database/archive/types.js';
-import { FLUSH_ARCHIVE } from '../protocol.js';
+import { FLUSH_ARCHIVE, RESTART_ARCHIVE } from '../protocol.js';
 import type { ObjectService, ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
 import { encodeJson, NO_BYTES } from '../spread/peers.js';
@@ -30,10 +30,17 @@ export class ObjectArchive {
   readonly services: readonly ObjectService[];
 
   constructor(private readonly host: ServiceHost) {
-    this.uploads = new Uploads(host, () => upkeep.afterUpload());
+    this.uploads = new Uploads(
+      host,
+      () => upkeep.afterUpload(),
+      (): string | undefined => upkeep.name,
+    );
     this.disposal = new Disposal(host, this.uploads);
     const upkeep = new Upkeep(host, this.uploads);
-    const operations = { [FLUSH_ARCHIVE]: () => this.flush().then(() => NO_BYTES) };
+    const operations = {
+      [FLUSH_ARCHIVE]: () => this.flush().then(() => NO_BYTES),
+      [RESTART_ARCHIVE]: () => this.flush(true).then(() => NO_BYTES),
+    };
     this.services = [this.uploads, upkeep, { operations }];
   }
 
@@ -44,9 +51,11 @@ export class ObjectArchive {
   }
 
   /** Returns a restorable cut with all writes acknowledged before the call. It works in any shard. */
-  async flush(): Promise<Cut> {
-    const archive = await this.archive();
+  async flush(restart = false): Promise<Cut> {
+    await this.archive();
+    if (restart) await this.host.callShard(ROOT, 'archiveRestart', NO_BYTES);
     await poll(this.host, ROOT, 'archiveStart');
+    const archive = await this.archive();
     return archive.accept(await flushAll(this.host, archive), Number.POSITIVE_INFINITY);
   }
 

@@ -11,6 +11,7 @@ import { ROOT } from '../shard-map.js';
 import { decodeJson, isGoneShard, NO_BYTES } from '../spread/peers.js';
 import { polled } from './calls.js';
 import { flushAll, uploadRound } from './flush.js';
+import { Slices } from './slices.js';
 import type { Uploads } from './uploads.js';
 
 const KEY = 'snowglobe-archive:upkeep';
@@ -27,6 +28,10 @@ export const SLICE_DELETES = 5_000;
 interface State {
   /** Set until the window has started, if the database had split before it got an archive. */
   readonly start?: { readonly time: number; readonly failures: number } | undefined;
+  /** Set with it while the shards move to this new incarnation. */
+  readonly incarnation?: string | undefined;
+  /** The root has no name if it was woken by its id. */
+  readonly name?: string | undefined;
   /** The first upload after this time causes a run of retention. */
   readonly pruneAfter: number;
   /** When that run begins or continues. */
@@ -38,6 +43,7 @@ interface State {
 export class Upkeep implements ObjectService {
   readonly shardOperations = {
     archiveStart: polled(() => this.#startWindow()),
+    archiveRestart: () => this.#planRestart().then(() => NO_BYTES),
     archiveAbandoned: async (body: Uint8Array) => {
       const abandoned = [...(this.#state?.abandoned ?? []), decodeJson<number>(body)].slice(-ABANDONED_MAX);
       await this.#update({ abandoned, pruneTime: this.#state?.pruneTime ?? Date.now() + SWEEP_DELAY_MS });
@@ -50,6 +56,7 @@ export class Upkeep implements ObjectService {
   /** Those of the work in flight. */
   readonly #archives = new Set<Archive>();
   readonly #job: Job;
+  readonly #slices = new Slices();
 
   constructor(
     private readonly host: ServiceHost,
@@ -73,7 +80,12 @@ export class Upkeep implements ObjectService {
     const stored = (await host.ctx.storage.get(KEY)) as State | undefined;
     this.#state = stored ?? { start, pruneAfter: Date.now() + DAY_MS, abandoned: [] };
     this.#job.update();
-    if (stored === undefined) await this.#update({});
+    const name = host.ctx.id.name ?? stored?.name;
+    if (stored === undefined || name !== stored.name) await this.#update({ name });
+  }
+
+  get name(): string | undefined {
+    return this.#state?.name;
   }
 
   /** If the option returns, the root has to wake the shards that were written without it. */
@@ -88,6 +100,7 @@ export class Upkeep implements ObjectService {
     this.#state = undefined;
     this.#job.succeed();
     for (const { bucket } of this.#archives) bucket.close(new Error('the database was deleted'));
+    this.#slices.cancel();
   }
 
   afterUpload(): void {
@@ -107,7 +120,9 @@ export class Upkeep implements ObjectService {
   async #step(): Promise<void> {
     const { start } = this.#state!;
     try {
-      await (start === undefined ? this.#withArchive((archive) => this.#prune(archive)) : this.#startWindow());
+      await (start === undefined
+        ? this.#slices.run(() => this.#withArchive((archive) => this.#prune(archive)))
+        : this.#startWindow());
     } catch (error) {
       if (this.#state === undefined) return;
       console.warn(
@@ -127,16 +142,31 @@ export class Upkeep implements ObjectService {
     await work(archive).finally(() => this.#archives.delete(archive));
   }
 
+  /** It is stored first, so that the alarm completes it. */
+  async #planRestart(): Promise<void> {
+    const { nextIncarnation } = await lazyModule('archive');
+    await this.#starting?.catch(() => {});
+    const now = dateOf(this.host.instance().database.backend.clock);
+    const incarnation = nextIncarnation(this.#state?.incarnation ?? (await this.uploads.incarnation()), now);
+    await this.#update({ incarnation, start: { time: Date.now() + RETRY_MS, failures: 0 } });
+  }
+
   /** Shards of earlier releases record no dependencies. The first round shows that none is left, so a cut after it is consistent. */
   async #startWindow(): Promise<void> {
     if (this.#state?.start === undefined) return;
-    this.#starting ??= this.#withArchive(async (archive) => {
+    const [{ host }, { incarnation }] = [this, this.#state];
+    this.#starting ??= this.#withArchive(async (current) => {
+      const { Archive } = await lazyModule('archive');
+      const archive = incarnation === undefined ? current : new Archive(current.bucket, { ...current.id, incarnation });
+      // The root comes last, because it records where the previous incarnation has ended.
+      if (incarnation !== undefined) await uploadRound(host, archive, (shard) => shard !== ROOT);
       // Only the state may have been lost.
       if ((await archive.windowStart()) === undefined) {
-        await uploadRound(this.host);
-        await archive.startWindow((await flushAll(this.host, archive)).cut);
+        await uploadRound(host, archive);
+        await archive.startWindow((await flushAll(host, archive)).cut);
       }
-      await this.#update({ start: undefined });
+      await this.uploads.withShipper(async (shipper) => shipper.recheck());
+      if (incarnation === this.#state?.incarnation) await this.#update({ start: undefined, incarnation: undefined });
     }).finally(() => {
       this.#starting = undefined;
     });
@@ -147,9 +177,10 @@ export class Upkeep implements ObjectService {
     const { host } = this;
     const now = dateOf(host.instance().database.backend.clock);
     // Each shard checks its values, even one that sleeps. A failure must not keep a full bucket from shrinking.
-    await uploadRound(host).catch(() => {});
+    archive.bucket.pace = this.#slices.pace;
+    if (host.identity() !== undefined) await uploadRound(host, archive).catch(() => {});
     const { prune, eraseShard } = await lazyModule('archive');
-    const options = { now, days: host.settings.archive!.days, deletesMax: SLICE_DELETES };
+    const options = { now, own: { ...archive.id, days: host.settings.archive!.days }, deletesMax: SLICE_DELETES };
     if (!(await prune(archive.bucket, archive.id.source, options)).isDone) return;
     const reported = this.#state?.abandoned ?? [];
     for (const shard of await this.#abandonedShards(archive, reported)) await eraseShard(archive, shard);

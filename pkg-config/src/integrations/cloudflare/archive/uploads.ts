@@ -1,5 +1,6 @@
 import { lazyModule } from '../../../api/lazy-modules.js';
 import type { Archive } from '../../../database/archive/archive.js';
+import type { Position } from '../../../database/archive/types.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { Shipping } from '../../../database/engine/shipping.js';
 import type { ArchiveHost } from '../../../database/options/options.js';
@@ -7,13 +8,14 @@ import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import type { ObjectService, ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
 import { INCARNATION_KEY, ROOT_KEY } from '../spread/begin.js';
+import { decodeJson } from '../spread/peers.js';
 import { poll, polled } from './calls.js';
 import { inUploadSlot } from './upload-slots.js';
 
 export class Uploads implements ObjectService, ArchiveHost {
   readonly shardOperations = {
     archiveIncarnation: polled(() => this.incarnation()),
-    archiveUpload: polled(() => this.withShipper((shipper) => shipper.flush())),
+    archiveUpload: polled((body) => this.#upload(body.length === 0 ? undefined : decodeJson(body))),
   };
   readonly admit = inUploadSlot;
   #session: Session | undefined;
@@ -22,17 +24,23 @@ export class Uploads implements ObjectService, ArchiveHost {
   constructor(
     private readonly host: ServiceHost,
     readonly afterUpload: () => void,
+    readonly name: () => string | undefined,
   ) {}
 
   attach(session: Session): void {
     if (session.persistence?.shipper !== undefined) this.#session = session;
   }
 
-  /** Resolves with the shipper's own incarnation when no upload is in flight. The engine must be discarded afterwards. */
+  #upload(incarnation: string | undefined): Promise<Position> {
+    return this.withShipper((shipper) => shipper.flush({ restart: incarnation ?? false }));
+  }
+
+  /** Resolves with the incarnation when no upload is in flight. The engine must be discarded afterwards. */
   async stop(): Promise<string | undefined> {
     const shipper = this.#session?.persistence?.shipper;
     await shipper?.stop();
-    return shipper?.incarnation().catch(() => undefined);
+    const shared = (await this.host.ctx.storage.get(INCARNATION_KEY).catch(() => {})) as string | undefined;
+    return shipper?.forkedIncarnation ?? shared ?? shipper?.incarnation().catch(() => undefined);
   }
 
   reset(): void {
@@ -67,8 +75,9 @@ export class Uploads implements ObjectService, ArchiveHost {
       return { source: id.toString(), shard: ROOT };
     }
     let incarnation = (await storage.get(INCARNATION_KEY)) as string | undefined;
-    if (incarnation === undefined) {
-      incarnation = await (identity.number === ROOT
+    const forked = this.#session?.persistence?.shipper?.forkedIncarnation;
+    if (incarnation === undefined || incarnation !== (forked ?? incarnation)) {
+      incarnation = await (forked !== undefined || identity.number === ROOT
         ? this.withShipper((shipper) => shipper.incarnation())
         : poll<string>(host, ROOT, 'archiveIncarnation'));
       if (!host.isEmpty()) await putRecord(storage, INCARNATION_KEY, incarnation);

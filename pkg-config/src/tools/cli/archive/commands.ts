@@ -1,30 +1,39 @@
-// `snowglobe archive list`, `verify` and `prune`. They use only the archive, and may run beside its databases.
+// The commands of `snowglobe archive`. They use only the archive, and may run beside its databases.
 import { parseArgs } from 'node:util';
 import { openBucket } from '../../../api/archive-bucket.js';
-import type { StorageError } from '../../../base/storage-error.js';
+import { StorageError } from '../../../base/storage-error.js';
 import { Archive } from '../../../database/archive/archive.js';
 import type { ArchiveBucket } from '../../../database/archive/bucket.js';
-import { listArchives } from '../../../database/archive/discovery.js';
-import { isoTime } from '../../../database/archive/errors.js';
-import { prune } from '../../../database/archive/retention.js';
+import { chooseHistory, listArchives, readHistories } from '../../../database/archive/histories.js';
+import { findNamed } from '../../../database/archive/names.js';
+import { prune, removeHistory } from '../../../database/archive/retention.js';
 import type { ArchiveId } from '../../../database/archive/types.js';
 import { verifyArchive } from '../../../database/archive/verification.js';
 import { keyHelp, keyOptions, readKeys } from '../keys.js';
 import { Progress } from '../progress.js';
 import { count, integer, UsageError } from '../usage.js';
+import { listRows, rowLines, UNRESTORABLE } from './list.js';
 import { DAYS_MAX, existingArchive, locationHelp } from './location.js';
 
-const help = `Usage: snowglobe archive list|verify|prune --archive URL [options]
+const COMMANDS = ['list', 'verify', 'prune', 'choose', 'remove'];
+/** The databases that `list` reads at once. */
+const CONCURRENT_SOURCES = 48;
 
-  list    show each database, the times that can be restored, and gaps
+const help = `Usage: snowglobe archive ${COMMANDS.join('|')} --archive URL [options]
+
+  list    show each database with its name, last upload, verdict and the times that can be restored
   verify  check all checksums, and that no value is missing. With a key, also decrypt each value
-  prune   delete what is older than the retention period, except backups and the latest state
+  prune   apply the retention period. What leaves the window is deleted by a run at least 12 hours later
+  choose  make one incarnation the history of its database. The others stay restorable
+  remove  erase one incarnation with its backups
 
   --archive URL    ${locationHelp}
-  --from ID        only this database (default: all)
+  --from ID        only this database (default: all). For list and verify, also a name
+  --incarnation ID for choose and remove: as list shows it
+  --force          for remove: also if it is the only live incarnation
   --json           for list: print one JSON object per line
-  --key-file FILE  for verify: ${keyHelp}
-  --days N         for prune: the retention period (default: each database's own)
+  --key-file FILE  for list and verify: ${keyHelp}
+  --days N         for prune: the retention period (default: each incarnation's own)
   -h, --help       show this help
 `;
 
@@ -36,6 +45,8 @@ export async function archiveCommand(args: string[]): Promise<void> {
       ...keyOptions,
       archive: { type: 'string' },
       from: { type: 'string' },
+      incarnation: { type: 'string' },
+      force: { type: 'boolean' },
       json: { type: 'boolean' },
       days: { type: 'string' },
       help: { type: 'boolean', short: 'h' },
@@ -43,14 +54,26 @@ export async function archiveCommand(args: string[]): Promise<void> {
   });
   if (values.help) return void process.stdout.write(help);
   const command = positionals.join(' ');
-  if (!['list', 'verify', 'prune'].includes(command))
-    throw new UsageError('Expected one of list, verify and prune, with --archive URL');
+  if (!COMMANDS.includes(command)) throw new UsageError(`Expected one of ${COMMANDS.join(', ')}, with --archive URL`);
+  const { incarnation } = values;
+  if (['choose', 'remove'].includes(command) !== (incarnation !== undefined))
+    throw new UsageError('--incarnation is required for choose and remove, and applies only to them');
+  if (values.force && command !== 'remove') throw new UsageError('--force applies only to remove');
   if (values.json && command !== 'list') throw new UsageError('--json applies only to list');
   if (values.days !== undefined && command !== 'prune') throw new UsageError('--days applies only to prune');
   const days = values.days === undefined ? undefined : integer('--days', values.days, DAYS_MAX, 1);
-  const { encryptionKey } = command === 'verify' ? await readKeys(values) : {};
+  const isReading = command === 'verify' || command === 'list';
+  // `list` needs no key, so a variable that is meant for other commands must not fail it.
+  const tolerate = (error: unknown) =>
+    command === 'list' && values['key-file'] === undefined ? undefined : Promise.reject(error);
+  const encryptionKey = isReading ? (await readKeys(values).catch(tolerate))?.encryptionKey : undefined;
   const bucket = openBucket(await existingArchive(values.archive));
   const ids = await listArchives(bucket, values.from);
+  if (ids.length === 0 && values.from !== undefined && isReading) {
+    for (const source of (await findNamed(bucket, values.from, encryptionKey)).sources)
+      ids.push(...(await listArchives(bucket, source)));
+  }
+  if (incarnation !== undefined) return changeHistory(bucket, ids, incarnation, command, values.force);
   if (ids.length === 0) {
     const message = `${values.archive} has no archived database${values.from === undefined ? '' : ` "${values.from}"`}`;
     // A scheduled check must not pass on the wrong bucket.
@@ -59,9 +82,35 @@ export async function archiveCommand(args: string[]): Promise<void> {
   }
   if (command === 'prune')
     return forEach([...new Set(ids.map(({ source }) => source))], (source) => pruneOne(bucket, source, days));
-  const archiveOf = (id: ArchiveId) => new Archive(bucket, id, encryptionKey);
-  await forEach(ids, (id) => (command === 'list' ? list(archiveOf(id), values.json) : verify(archiveOf(id))));
-  if (command === 'verify') console.log('No problems found');
+  if (command === 'list') return list(bucket, ids, encryptionKey, values.json);
+  await forEach(ids, (id) => verify(new Archive(bucket, id, encryptionKey)));
+  console.log('No problems found');
+}
+
+async function changeHistory(
+  bucket: ArchiveBucket,
+  ids: readonly ArchiveId[],
+  incarnation: string,
+  command: string,
+  force = false,
+) {
+  const [id, ...copies] = ids.filter((listed) => listed.incarnation === incarnation);
+  if (id === undefined) throw new Error(`there is no incarnation "${incarnation}": see 'snowglobe archive list'`);
+  if (copies.length > 0) throw new UsageError('--from is required, because several databases have that incarnation');
+  const all = await readHistories(bucket, await listArchives(bucket, id.source));
+  const history = all.find((other) => other.incarnation === incarnation)!;
+  if (command === 'choose') {
+    if (history.isErasing || !history.isComplete) throw new Error(`${titleOf(id)} is incomplete, so it cannot be chosen`);
+    const replaced = await chooseHistory(history, all, Date.now());
+    console.log(`${titleOf(id)}: chosen`);
+    for (const other of replaced)
+      console.log(`  replaced ${other.incarnation}. Stop its database: an upload makes it live again`);
+    return;
+  }
+  const live = all.filter(({ ending, hasItems }) => ending === undefined && hasItems);
+  if (!force && live.length === 1 && live[0] === history)
+    throw new Error(`${titleOf(id)} is the only live history of its database. Pass --force to erase it`);
+  console.log(`${titleOf(id)}: deleted ${count((await removeHistory(history, all)).deleted, 'value')}`);
 }
 
 /** A problem of one database does not stop the others. A failure of the bucket does. */
@@ -79,30 +128,27 @@ async function forEach<Item>(items: readonly Item[], run: (item: Item) => Promis
 
 const titleOf = ({ source, incarnation }: ArchiveId): string => `${source} (incarnation ${incarnation})`;
 
-async function list(archive: Archive, asJson = false): Promise<void> {
-  const [window, destroyedAt, shards, backups] = await Promise.all([
-    archive.window(),
-    archive.destroyedAt(),
-    archive.shards(),
-    archive.backupNames(),
-  ]);
-  const row = {
-    id: archive.id.source,
-    incarnation: archive.id.incarnation,
-    earliest: window && isoTime(window.earliest),
-    latest: window && isoTime(window.latest),
-    gaps: (window?.gaps ?? []).map(({ from, to }) => ({ from: isoTime(from), to: isoTime(to) })),
-    shards: shards.length,
-    backups: backups.length,
-    destroyed: destroyedAt === undefined ? undefined : isoTime(destroyedAt),
-  };
-  if (asJson) return console.log(JSON.stringify(row));
-  console.log(`${titleOf(archive.id)}: ${count(row.shards, 'shard')}, ${count(row.backups, 'backup')}`);
-  console.log(
-    window ? `  restorable from ${row.earliest} to ${row.latest}` : '  not restorable: the first upload is incomplete',
-  );
-  for (const { from, to } of row.gaps) console.log(`  gap from ${from} to ${to}`);
-  if (row.destroyed !== undefined) console.log(`  destroyed at ${row.destroyed}`);
+async function list(
+  bucket: ArchiveBucket,
+  ids: readonly ArchiveId[],
+  keys: Uint8Array[] | undefined,
+  asJson = false,
+): Promise<void> {
+  const bySource = new Map<string, ArchiveId[]>();
+  for (const id of ids) bySource.set(id.source, [...(bySource.get(id.source) ?? []), id]);
+  const unread = [...bySource.values()].reverse();
+  const reading: ReturnType<typeof listRows>[] = [];
+  await forEach([...bySource.keys()], async (source) => {
+    while (unread.length > 0 && reading.length < CONCURRENT_SOURCES) {
+      reading.push(listRows(bucket, unread.pop()!, keys));
+      // It is reported in its turn.
+      reading.at(-1)!.catch(() => {});
+    }
+    const rows = await reading.shift()!;
+    for (const row of rows) console.log(asJson ? JSON.stringify(row) : rowLines(row).join('\n'));
+    if (rows.some(({ problems }) => problems.includes(UNRESTORABLE)))
+      throw new StorageError('damaged', `${source}: ${UNRESTORABLE}. 'snowglobe archive verify' names the missing values`);
+  });
 }
 
 async function verify(archive: Archive): Promise<void> {

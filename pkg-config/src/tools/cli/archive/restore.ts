@@ -3,8 +3,8 @@ import { parseArgs } from 'node:util';
 import { type RestoreProgress, Snowglobe } from 'snowglobe';
 import { openBucket } from '../../../api/archive-bucket.js';
 import type { ArchiveBucket } from '../../../database/archive/bucket.js';
-import { listArchives } from '../../../database/archive/discovery.js';
 import { isoTime } from '../../../database/archive/errors.js';
+import { listArchives } from '../../../database/archive/histories.js';
 import { keyHelp, keyOptions, readKeys } from '../keys.js';
 import { Progress } from '../progress.js';
 import { count, UsageError } from '../usage.js';
@@ -19,7 +19,7 @@ Restore all tables of an archived database. It never overwrites data, and only r
 Rerun the same command to resume an interrupted restore.
 
   --archive URL     ${locationHelp}
-  --from ID         the database, as 'snowglobe archive list' shows it (default: the only one)
+  --from ID         its ID or name, as 'snowglobe archive list' shows it (default: the only one)
   --at TIME         a time with its zone, such as 2026-03-01T14:30:00Z, or Unix time (default latest)
   --incarnation ID  selects among databases that had the same ID (default: the one written last)
   --occurrence N    selects among the states at a time that a jump of the clock has repeated

@@ -29,7 +29,8 @@ Serve a database and its console over HTTP.
   --archive-days N        number of days that can be restored (default 35)
   --archive-interval-ms N
                           delay before a write is uploaded (default 10000)
-  --archive-restart       upload a new archive, after damage or a rollback of --data
+  --archive-restart       upload a new archive, and make it the database's history
+  --no-archive            do not warn that --data had an archive
   --read-timeout-ms N     deadline of a read from the storage (default 30000)
   --memory                keep the database in memory (the default without --data)
   --region NAME           region in ARNs, for requests that specify none (default local-1)
@@ -61,6 +62,7 @@ ${emulatorHelp}`;
 
 const EXCLUSIVE = [
   ['memory', 'data'],
+  ['archive', 'no-archive'],
   ['archive', 'memory'],
   ['archive', 'read-only'],
   ['archive', 'regions'],
@@ -131,6 +133,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       ...emulatorOptions,
       ...keyOptions,
       archive: { type: 'string' },
+      'no-archive': { type: 'boolean' },
       'archive-restart': { type: 'boolean' },
       'archive-days': { type: 'string' },
       'archive-interval-ms': { type: 'string' },
@@ -193,6 +196,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
     storage: values.data === undefined ? 'memory' : { directory: values.data },
   };
   if (values['read-only']) open.readOnly = true;
+  if (values['no-archive']) open.archive = false;
   if (values['no-compression']) open.compression = false;
   if (values.name !== undefined) open.name = values.name;
   if (values['read-timeout-ms'] !== undefined)

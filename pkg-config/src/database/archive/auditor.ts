@@ -1,0 +1,178 @@
+// Compares one shard with the bucket, and stores the verdict that `status()` reports. See "The check" in docs/internals/archive.md.
+
+import { StorageError } from '../../base/storage-error.js';
+import { Archive } from './archive.js';
+import type { Backlog } from './backlog.js';
+import { floorOf } from './cut.js';
+import { archiveConflict, ignoreDamage } from './errors.js';
+import { History, listArchives, readHistories, revive, rivalsOf, SHARDS_MAX } from './histories.js';
+import { logKey, markerKeys, PAGE_LOGS } from './layout.js';
+import type { OriginWriter } from './origin-writer.js';
+import type { Primary } from './primary.js';
+import { hasKey } from './shard-writer.js';
+import type { ShippingState, Verdict } from './shipping-state.js';
+import { latestTime, lostBackups, OPEN, succeeds, surveyLog } from './survey.js';
+import type { Timeline } from './timeline.js';
+import { type Cut, type Gap, isAtOrBefore, type Position, type Progress, ROOT_SHARD } from './types.js';
+import { encodeValue } from './value.js';
+
+/** A check between the daily ones reads at most so many bases, backups and incarnations, and a page of the log. */
+const QUICK_MAX = 16;
+/** Each flush adds one, and retention may be a day away. */
+const HEADS_MAX = 64;
+
+/** One check. It runs beside uploads, and judges what was uploaded before it began. */
+export class Auditor {
+  readonly #state: ShippingState;
+  readonly #previous: Verdict | undefined;
+  readonly #progress: Progress | undefined;
+  /** Set unless a new chain is pending. */
+  readonly #base: ShippingState['base'];
+  #isComplete = true;
+
+  constructor(
+    private readonly primary: Primary,
+    private readonly backlog: Backlog,
+    private readonly origin: OriginWriter,
+    private readonly archive: Archive,
+    private readonly isThorough: boolean,
+  ) {
+    const { state, shipped } = backlog;
+    this.#state = state;
+    this.#previous = state.verdict;
+    this.#progress = state.progress;
+    this.#base = shipped < 0 ? undefined : state.base;
+  }
+
+  /** It marks in the state what the uploader has to repair. @throws a conflict if the log has another database's commits */
+  async run(shard: number): Promise<Verdict> {
+    const [{ archive }, previous, time] = [this, this.#previous, Date.now()];
+    const { keyTag } = this.primary;
+    const start = await archive.windowStart();
+    const [own, ...others] = shard === ROOT_SHARD ? await this.#histories() : [];
+    const timeline = own?.timeline(shard) ?? archive.timeline(shard);
+    const log = this.#progress && (await this.#checkLog(timeline, start, this.#progress));
+    const rivals = own === undefined ? [] : await this.#checkHistory(own, others);
+    const isOwn = (position: Position): boolean =>
+      position.shard === shard && isAtOrBefore(position, this.#progress ?? position);
+    let lost = await this.#checkBackups(archive, await archive.backupNames(), (at) => (isOwn(at) ? timeline : undefined));
+    let needsPreviousKey = false;
+    for (const other of others.filter(({ isErasing }) => !isErasing)) {
+      const names = await other.archive.backupNames();
+      lost += await this.#checkBackups(other.archive, names, (position) => other.timeline(position.shard));
+      needsPreviousKey ||= await this.#needsPreviousKey(other, names.length > 0);
+    }
+    const losses = log?.losses ?? [];
+    const isKnown = (gap: Gap) => previous?.losses.some(({ from, to }) => from <= gap.from && gap.to <= to);
+    const isWorse = !losses.every(isKnown) || lost > (previous?.lostBackups ?? 0);
+    if (isWorse) console.error(`snowglobe: the bucket has lost archived values of the database "${archive.id.source}"`);
+    const kept = this.#isComplete ? undefined : previous;
+    return {
+      ...{ from: log?.from, losses, rivals, keyTag },
+      time: kept?.time ?? time,
+      lostBackups: Math.max(lost, kept?.lostBackups ?? 0),
+      needsPreviousKey: needsPreviousKey || kept?.needsPreviousKey === true,
+      reportedAt: isWorse ? undefined : previous?.reportedAt,
+    };
+  }
+
+  /** Whether to leave a large part to the daily check. */
+  #skips(isLarge: boolean): boolean {
+    const skips = isLarge && !this.isThorough;
+    if (skips) this.#isComplete = false;
+    return skips;
+  }
+
+  /** Its own comes first. */
+  async #histories(): Promise<History[]> {
+    const { bucket, id, keys } = this.archive;
+    const others = (await listArchives(bucket, id.source)).filter(({ incarnation }) => incarnation !== id.incarnation);
+    const read = async (ids: typeof others): Promise<History[]> => {
+      const all = await readHistories(bucket, [...ids, id], { keys, shardsMax: SHARDS_MAX });
+      return [all.pop()!, ...all];
+    };
+    if (!this.#skips(others.length > QUICK_MAX && this.#previous?.rivals.length === 0)) return read(others);
+    const recent = await read(others.slice(-QUICK_MAX));
+    return rivalsOf(recent[0]!, recent).length === 0 ? recent : read(others);
+  }
+
+  async #checkHistory(own: History, others: readonly History[]): Promise<string[]> {
+    const { origin, isNew } = this.#state;
+    if (this.#progress !== undefined) await this.origin.record(this.archive, own.notes);
+    // Its own origin counts even before the bucket has the commits, or if the bucket has lost it.
+    const isLegacy = origin === undefined ? !isNew : origin.kind === 'legacy';
+    const isEnded = (other: History): boolean =>
+      (!own.isComplete || own.origin === undefined) &&
+      origin?.predecessors.some(({ incarnation }) => incarnation === other.incarnation) === true;
+    const rivals = rivalsOf({ isLegacy }, others).filter((other) => !isEnded(other));
+    // This database exists, so only a copy was destroyed. But it must not undo the choice of another history.
+    if (own.ending?.kind === 'destroyed' || (own.ending !== undefined && rivals.length === 0)) await revive(own);
+    const names = rivals.slice(-QUICK_MAX).map(({ incarnation }) => incarnation);
+    if (names.some((name) => !this.#previous?.rivals.includes(name)) && !this.primary.isRestoring) {
+      const subject = `the archive of "${own.archive.id.source}" has another history with items (${names.join(', ')})`;
+      console.error(`snowglobe: ${subject}, so the database was lost or runs twice. See docs/recovery.md`);
+    }
+    return names;
+  }
+
+  async #checkLog(timeline: Timeline, start: Cut | undefined, progress: Progress) {
+    const [{ bucket, id }, state] = [timeline, this.#state];
+    const floor = floorOf(start, id.shard);
+    const last = await timeline.lastReadable(progress.log, await timeline.lastLog());
+    // An upload compares any other later commits with the journal.
+    if (floor > state.progress!.log || (last !== undefined && last.group > this.backlog.stored))
+      throw archiveConflict(logKey(id, last?.log ?? floor));
+    const header = (await timeline.end(progress.log).catch(ignoreDamage))?.header;
+    if (header !== undefined) {
+      state.window ??= { to: latestTime(header), gaps: header.gaps };
+      for (const key of markerKeys(id)) if (!(await bucket.get(key))) await bucket.create(key, await encodeValue(key, {}));
+    }
+    const wrapped = this.primary.database.encryption?.wrappedKey;
+    if (wrapped !== undefined && !(await hasKey(bucket, id, wrapped))) state.key = undefined;
+    const heads = await timeline.heads();
+    if (heads.length > HEADS_MAX) await bucket.remove(heads.slice(0, -1)).catch(() => {});
+    const isLarge = progress.log - floor > PAGE_LOGS || (await timeline.bases()).length > QUICK_MAX;
+    if (this.#skips(isLarge) && (await succeeds(timeline.check(progress)))) return this.#previous;
+    const { from, losses } = await surveyLog(timeline, start, progress, this.#previous?.from);
+    if (losses.some(({ to }) => to === OPEN) && this.#base !== undefined && this.#base === state.base) state.isLost = true;
+    return { from: Math.max(from, start === undefined ? await this.#foundedAt(timeline) : 0), losses };
+  }
+
+  /** A database that had split before its first upload is restorable only from that of its last shard. */
+  async #foundedAt(timeline: Timeline): Promise<number> {
+    const first = timeline.id.shard === ROOT_SHARD ? await timeline.end(0).catch(ignoreDamage) : undefined;
+    if (!first?.header.needs.length) return 0;
+    return (await this.archive.window().catch(ignoreDamage))?.earliest ?? this.primary.now;
+  }
+
+  async #checkBackups(
+    archive: Archive,
+    names: readonly string[],
+    timelineOf: Parameters<typeof lostBackups>[2],
+  ): Promise<number> {
+    const lost = this.#skips(names.length > QUICK_MAX) ? [] : await lostBackups(archive, names, timelineOf);
+    for (const name of lost) await archive.markLost(name, this.primary.now);
+    return lost.length;
+  }
+
+  /** Only the current incarnation follows a rotation. Without backups, a key that was dropped counts as given up. */
+  async #needsPreviousKey({ archive, ending }: History, hasBackups: boolean): Promise<boolean> {
+    const { bucket, id, keys } = archive;
+    const isLocked = (tried: typeof keys): Promise<boolean> =>
+      new Archive(bucket, id, tried)
+        .dataKey(ROOT_SHARD)()
+        .then(
+          () => false,
+          (error) => (error instanceof StorageError && error.reason === 'key') || Boolean(ignoreDamage(error)),
+        );
+    const isNeeded = hasBackups && ending?.kind !== 'destroyed';
+    return (isNeeded || keys.length > 1) && (await isLocked(keys.slice(0, 1))) && (isNeeded || !(await isLocked(keys)));
+  }
+}
+
+/** Shows a conflict to `snowglobe archive list`, and keeps the other writer from shortening the history that both share. */
+export async function recordDivergence(archive: Archive, days: number): Promise<void> {
+  const history = await History.read(archive);
+  const known = (await history.notes.read('diverged'))?.header.days ?? 0;
+  await history.notes.add('diverged', { extent: await history.extent(SHARDS_MAX), days: Math.max(days, known) });
+}

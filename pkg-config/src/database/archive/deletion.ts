@@ -1,0 +1,39 @@
+// Lets retention expire the archive of a deleted database.
+
+import { deadlineTimer } from '../../base/host-timers.js';
+import { StorageError } from '../../base/storage-error.js';
+import type { Settings } from '../options/options.js';
+import { messageOf } from '../owner/driver.js';
+import type { StorageAdapter } from '../storage/adapter.js';
+import { Archive } from './archive.js';
+import type { BucketOpener } from './bucket.js';
+import { History } from './histories.js';
+import { readState } from './shipping-state.js';
+import { ROOT_SHARD } from './types.js';
+
+const TIMEOUT_MS = 5_000;
+
+/** `remove` deletes the database. A failing bucket does not prevent that. */
+export async function deleteArchived(
+  { name, archive }: Settings,
+  storage: StorageAdapter,
+  openBucket: BucketOpener,
+  remove: () => Promise<void>,
+): Promise<void> {
+  const state = await readState(storage, name);
+  await remove();
+  // After a conflict, the incarnation may belong to a database that is still in use.
+  if (state?.progress === undefined || state.conflict !== undefined) return;
+  const bucket = openBucket(archive!.storage);
+  const cancel = deadlineTimer(() => bucket.close(new StorageError('failed', 'the archive did not respond')), TIMEOUT_MS);
+  try {
+    const history = await History.read(new Archive(bucket, { source: name, incarnation: state.incarnation }));
+    const extent = await history.extent();
+    if (extent[ROOT_SHARD]! > state.progress.log) throw new Error('it has later uploads, so a copy may be in use');
+    await history.archive.markDestroyed(Date.now(), extent);
+  } catch (error) {
+    console.warn(`snowglobe: the archive of the deleted database "${name}" will not expire: ${messageOf(error)}`);
+  } finally {
+    cancel();
+  }
+}

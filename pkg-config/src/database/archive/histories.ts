@@ -1,0 +1,198 @@
+// The incarnations under one ID, and which of them are live. Checks, restores and retention all decide by this.
+
+import type { MasterKey } from '../storage/encryption/wrapped-key.js';
+import { Archive } from './archive.js';
+import { type ArchiveBucket, mapConcurrently } from './bucket.js';
+import { ignoreDamage } from './errors.js';
+import { isRestoringAt } from './headers.js';
+import { createdAt, DATABASES, databasesPrefix, indexPrefix, isIncarnation, unescaped } from './layout.js';
+import { type Ending, type Extent, hasGrown, type Origin, type Predecessor } from './lineage.js';
+import { Notes } from './notes.js';
+import type { Point, Timeline } from './timeline.js';
+import { type ArchiveId, ROOT_SHARD } from './types.js';
+
+/** The time of destruction of an incarnation that is being erased. */
+export const ERASING = 0;
+/** A sample that bounds the calls for a spread database. */
+export const SHARDS_MAX = 8;
+const PRECEDENCE: readonly Ending['kind'][] = ['replaced', 'continued', 'destroyed'];
+
+/** The incarnations of all databases, or of one, oldest first. */
+export async function listArchives(bucket: ArchiveBucket, source?: string): Promise<ArchiveId[]> {
+  if (source === undefined) {
+    const names = (await bucket.names(DATABASES)).map((name) => name.split('/'));
+    return names.flatMap(([name, incarnation]) =>
+      isIncarnation(incarnation) ? { source: unescaped(name!), incarnation: incarnation! } : [],
+    );
+  }
+  // Each is recorded twice. Otherwise one lost value would make a restore return an earlier incarnation.
+  const names = [...(await bucket.names(databasesPrefix(source))), ...(await bucket.names(indexPrefix(source)))];
+  const incarnations = new Set(names.map((name) => name.split('/')[0]!).filter(isIncarnation));
+  return [...incarnations].sort().map((incarnation) => ({ source, incarnation }));
+}
+
+/** One incarnation, as it was read. */
+export class History {
+  /** Undefined if it is live. */
+  ending: Ending | undefined;
+  /** The incarnations that directly descend from it. */
+  readonly heirs = new Set<History>();
+  readonly #timelines = new Map<number, Timeline>();
+  #shards: number[] | undefined;
+
+  private constructor(
+    readonly archive: Archive,
+    readonly notes: Notes,
+    readonly origin: Origin | undefined,
+    root: Timeline,
+    /** The end of the root's readable log. */
+    readonly last: Point | undefined,
+  ) {
+    this.#timelines.set(ROOT_SHARD, root);
+  }
+
+  static async read(archive: Archive): Promise<History> {
+    const root = archive.timeline(ROOT_SHARD);
+    // An origin is uploaded before the commits that it describes, so it is read after them.
+    const last = await root.lastReadable(0, await root.lastLog());
+    const notes = await Notes.list(archive.bucket, archive.id);
+    return new History(archive, notes, (await notes.read('origin'))?.header, root, last);
+  }
+
+  get incarnation(): string {
+    return this.archive.id.incarnation;
+  }
+
+  get isLegacy(): boolean {
+    return (this.origin?.kind ?? 'legacy') === 'legacy';
+  }
+
+  get isErasing(): boolean {
+    return this.ending?.kind === 'destroyed' && this.ending.time === ERASING;
+  }
+
+  get uploadedAt(): number {
+    return this.last?.header.uploadedAt ?? 0;
+  }
+
+  /** Whether it has ever had items, outside an unfinished restore. One that is unreadable may have. */
+  get hasItems(): boolean {
+    const { last } = this;
+    return last === undefined || (!this.#isRestoring && (last.header.rowsFrom !== undefined || last.header.needs.length > 0));
+  }
+
+  /** Whether the bucket has the state with which it took the place of its predecessors. */
+  get isComplete(): boolean {
+    return this.hasItems || (!this.#isRestoring && this.last!.group >= (this.origin?.group ?? 0));
+  }
+
+  get #isRestoring(): boolean {
+    return this.last !== undefined && isRestoringAt(this.last.header, this.last.group);
+  }
+
+  /** It includes itself. */
+  get descendants(): Set<History> {
+    const all = new Set<History>([this]);
+    for (const { heirs } of all) for (const heir of heirs) all.add(heir);
+    return all;
+  }
+
+  timeline(shard: number): Timeline {
+    if (!this.#timelines.has(shard)) this.#timelines.set(shard, this.archive.timeline(shard));
+    return this.#timelines.get(shard)!;
+  }
+
+  async shards(): Promise<number[]> {
+    this.#shards ??= await this.archive.shards();
+    return this.#shards;
+  }
+
+  async extent(shardsMax?: number): Promise<Extent> {
+    const shards = (await this.shards()).slice(0, shardsMax);
+    const ends = await mapConcurrently(shards, async (shard) => [shard, await this.timeline(shard).lastLog()] as const);
+    return { ...Object.fromEntries(ends), live: this.notes.lastNumber('live') };
+  }
+}
+
+interface ReadOptions {
+  readonly keys?: readonly MasterKey[] | undefined;
+  /** Looks for later uploads in only so many shards. That suffices for an alarm, but not for a deletion. */
+  readonly shardsMax?: number;
+}
+
+export const historiesOf = async (bucket: ArchiveBucket, source: string, options?: ReadOptions): Promise<History[]> =>
+  readHistories(bucket, await listArchives(bucket, source), options);
+
+/** Reads incarnations of one source, and determines their endings. */
+export async function readHistories(
+  bucket: ArchiveBucket,
+  ids: readonly ArchiveId[],
+  { keys, shardsMax }: ReadOptions = {},
+): Promise<History[]> {
+  const all = await mapConcurrently(ids, (id) => History.read(new Archive(bucket, id, keys)));
+  const claims = new Map(all.map((history) => [history.incarnation, { history, endings: [] as Ending[] }]));
+  for (const successor of all.filter(({ isComplete }) => isComplete)) {
+    for (const { incarnation, kind, extent, isAncestor } of successor.origin?.predecessors ?? []) {
+      claims.get(incarnation)?.endings.push({ kind, extent, time: successor.origin!.time });
+      if (isAncestor) claims.get(incarnation)?.history.heirs.add(successor);
+    }
+  }
+  await mapConcurrently([...claims.values()], async ({ history, endings }) => {
+    const noted = (await history.notes.read('end'))?.header;
+    for (const heir of noted?.heirs ?? []) if (claims.has(heir)) history.heirs.add(claims.get(heir)!.history);
+    const claimed = [...endings, noted, await destructionOf(history, shardsMax)].filter((ending) => ending !== undefined);
+    const extent = claimed.length === 0 ? {} : await history.extent(shardsMax);
+    const valid = claimed.filter((ending) => !hasGrown(extent, ending.extent));
+    history.ending = valid.sort((a, b) => PRECEDENCE.indexOf(b.kind) - PRECEDENCE.indexOf(a.kind) || a.time - b.time)[0];
+  });
+  // An abandoned ancestor shares the fate of its heirs. This is derived, so that an heir that returns cancels it too.
+  for (const history of all.toReversed()) {
+    const fates = [...history.heirs].map(({ ending, isErasing }) => (isErasing ? undefined : ending));
+    if (history.ending === undefined || history.ending.kind === 'destroyed' || fates.length === 0) continue;
+    if (!fates.every((fate) => fate?.kind === 'destroyed')) continue;
+    history.ending = { ...history.ending, kind: 'destroyed', time: Math.max(...fates.map((fate) => fate!.time)) };
+  }
+  return all;
+}
+
+async function destructionOf(history: History, shardsMax: number | undefined): Promise<Ending | undefined> {
+  const { time, extent } = (await history.archive.destruction().catch(ignoreDamage)) ?? {};
+  if (time === undefined) return undefined;
+  if (extent !== undefined) return { kind: 'destroyed', time, extent };
+  // The marker of an earlier release has only its time.
+  if (time !== ERASING && (history.uploadedAt > time || history.notes.lastNumber('live') >= 0)) return undefined;
+  return { kind: 'destroyed', time, extent: await history.extent(shardsMax) };
+}
+
+/** The other live histories with items. Those of earlier releases count as one. */
+export const rivalsOf = (own: Pick<History, 'isLegacy'>, all: readonly History[]): History[] =>
+  all.filter((other) => other !== own && other.ending === undefined && other.hasItems && !(own.isLegacy && other.isLegacy));
+
+/** Without origins, an incarnation counts as an ancestor if its uploads had ended before the other began. */
+export const isLegacyAncestor = (history: History, heir: string): boolean =>
+  history.isLegacy && history.uploadedAt <= createdAt(heir);
+
+export const asPredecessor = ({ incarnation }: History, isAncestor: boolean): Predecessor => ({
+  incarnation,
+  kind: 'replaced',
+  isAncestor,
+});
+
+/** Cancels the endings of an incarnation. */
+export async function revive({ archive, notes, ending, isErasing }: History): Promise<void> {
+  await notes.add('live', {});
+  // Earlier releases know only the marker. A protected bucket keeps it, which matters only for an erasure.
+  if (ending?.kind === 'destroyed') await archive.unmarkDestroyed().catch((error) => isErasing && Promise.reject(error));
+}
+
+/** Stores an ending in the incarnation itself. */
+export const recordEnding = ({ notes }: History, ending: Ending, heirs: Iterable<History>): Promise<void> =>
+  notes.add('end', { ...ending, heirs: [...heirs].map(({ incarnation }) => incarnation) });
+
+/** Makes one history the only live one, and returns those that it replaces. Nothing is deleted. */
+export async function chooseHistory(chosen: History, all: readonly History[], time: number): Promise<History[]> {
+  const others = all.filter((other) => other !== chosen && other.ending === undefined);
+  await revive(chosen);
+  for (const other of others) await recordEnding(other, { kind: 'replaced', time, extent: await other.extent() }, other.heirs);
+  return others;
+}

@@ -1,0 +1,60 @@
+// Where an incarnation comes from, and how it ends. These are stored formats: see "Histories" in docs/internals/archive.md.
+
+import type { Engine } from '../engine/engine.js';
+import { namesOf, setNames } from '../engine/restore-state.js';
+import type { ArchiveId } from './types.js';
+
+const LINEAGE = '#lineage';
+
+/** How far an incarnation has uploaded: the last log value by shard, and the last note of the kind `live`. */
+export type Extent = Readonly<Record<string, number>>;
+
+export const hasGrown = (now: Extent, before: Extent): boolean =>
+  Object.entries(now).some(([name, last]) => last > (before[name] ?? -1));
+
+/** Says that an incarnation has stopped being the database. It is void once that has grown beyond `extent`. */
+export interface Ending {
+  /** Only a replaced incarnation never expires. */
+  readonly kind: 'replaced' | 'continued' | 'destroyed';
+  readonly time: number;
+  readonly extent: Extent;
+}
+
+/** An incarnation that another one ends. */
+export interface Predecessor {
+  readonly incarnation: string;
+  readonly kind: 'replaced' | 'continued';
+  readonly isAncestor: boolean;
+  /** By default, it is read when the origin is recorded: a cut-over may follow long after the restore. */
+  readonly extent?: Extent;
+}
+
+export interface Lineage {
+  /** `legacy` is an incarnation of a release that recorded no origins. */
+  readonly kind: 'new' | 'legacy' | 'forked' | 'restored' | 'continued';
+  /** With the time of the last commit that both have. */
+  readonly parent?: ArchiveId & { readonly time: number };
+  readonly predecessors: readonly Predecessor[];
+}
+
+/** A lineage in the bucket. */
+export interface Origin extends Lineage {
+  readonly predecessors: readonly Required<Predecessor>[];
+  /** When it took their place, and its last commit batch by then. */
+  readonly time: number;
+  readonly group: number;
+}
+
+/** That of a restore is in the database, because its target may get the option `archive` only later. */
+export interface RestoredLineage extends Lineage {
+  readonly job: number;
+  readonly time: number;
+}
+
+export function lineageOf(engine: Engine): RestoredLineage | undefined {
+  const [json] = namesOf(engine, LINEAGE);
+  return json === undefined ? undefined : JSON.parse(json);
+}
+
+export const setLineage = (engine: Engine, lineage: RestoredLineage): void =>
+  setNames(engine, LINEAGE, [JSON.stringify(lineage)]);

@@ -1,0 +1,88 @@
+// Records the origin and the name of the incarnation that a root or a single owner uploads.
+
+import { Queue } from '../../base/queue.js';
+import { restoredTables } from '../engine/restore-state.js';
+import type { Archive } from './archive.js';
+import type { Backlog } from './backlog.js';
+import { mapConcurrently } from './bucket.js';
+import { asPredecessor, type History, isLegacyAncestor, listArchives, readHistories } from './histories.js';
+import { createdAt } from './layout.js';
+import { type Lineage, lineageOf, type Origin, type RestoredLineage } from './lineage.js';
+import { recordName } from './names.js';
+import { Notes } from './notes.js';
+import type { Primary } from './primary.js';
+
+export class OriginWriter {
+  /** Uploads and checks both record. */
+  readonly #turns = new Queue();
+
+  constructor(
+    private readonly primary: Primary,
+    private readonly backlog: Backlog,
+    private readonly nameOf: () => string | undefined,
+  ) {}
+
+  /** That of a restore that the origin lacks. */
+  get #restored(): RestoredLineage | undefined {
+    const lineage = this.primary.use(lineageOf);
+    return lineage?.job === this.backlog.state.restoreJob ? undefined : lineage;
+  }
+
+  /** Until it is recorded, no commit may be uploaded: the bucket would show two live histories. */
+  get isPending(): boolean {
+    return this.backlog.state.origin === undefined || this.#restored !== undefined;
+  }
+
+  /** It also replaces what the bucket has lost. */
+  record(archive: Archive, listed?: Notes): Promise<void> {
+    return this.#turns.run(() => this.#record(archive, listed));
+  }
+
+  async #record(archive: Archive, listed: Notes | undefined): Promise<void> {
+    const { backlog, primary } = this;
+    const [{ state }, restored, name] = [backlog, this.#restored, this.nameOf()];
+    const notes = listed ?? (await Notes.list(archive.bucket, archive.id));
+    const stored = (await notes.read('origin'))?.header;
+    const known = state.origin ?? stored;
+    const origin = known === undefined || restored !== undefined ? await this.#derive(archive, known, restored) : known;
+    if (stored === undefined || origin !== known) await notes.add('origin', origin);
+    if (name !== undefined) await recordName(archive, notes, name, primary.database.encryption?.dataKey);
+    if (origin === state.origin) return;
+    state.origin = origin;
+    state.restoreJob = restored?.job ?? state.restoreJob;
+    // A disposable server may never be a day old.
+    if (origin.kind === 'continued') state.pruneAt = 0;
+    await backlog.save();
+  }
+
+  async #derive({ bucket, id }: Archive, known: Origin | undefined, restored: RestoredLineage | undefined): Promise<Origin> {
+    const ids = (await listArchives(bucket, id.source)).filter(({ incarnation }) => incarnation !== id.incarnation);
+    const others = await readHistories(bucket, ids);
+    const { fork } = this.backlog.state;
+    const lineage = restored && (known || !fork) ? restored : this.#lineage(id.incarnation, others);
+    const predecessors = await mapConcurrently(lineage.predecessors, async (predecessor) => {
+      const history = others.find(({ incarnation }) => incarnation === predecessor.incarnation);
+      return history === undefined ? [] : [{ ...predecessor, extent: predecessor.extent ?? (await history.extent()) }];
+    });
+    return {
+      kind: lineage.kind,
+      ...(lineage.parent && { parent: lineage.parent }),
+      predecessors: [...(known?.predecessors ?? []), ...predecessors.flat()],
+      time: Math.max(createdAt(id.incarnation), restored?.time ?? 0),
+      group: this.backlog.stored,
+    };
+  }
+
+  #lineage(own: string, others: readonly History[]): Lineage {
+    const { fork, isNew } = this.backlog.state;
+    if (fork !== undefined) {
+      const isParent = ({ incarnation }: History): boolean => incarnation === fork.incarnation;
+      const replaced = others.filter((other) => other.ending === undefined || isParent(other));
+      return { kind: 'forked', parent: fork, predecessors: replaced.map((other) => asPredecessor(other, isParent(other))) };
+    }
+    // An earlier release may have restored it without the option.
+    if (isNew && !this.primary.use(restoredTables)?.length) return { kind: 'new', predecessors: [] };
+    const ancestors = others.filter((other) => isLegacyAncestor(other, own));
+    return { kind: 'legacy', predecessors: ancestors.map((other) => asPredecessor(other, true)) };
+  }
+}
