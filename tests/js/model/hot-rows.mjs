@@ -29,10 +29,11 @@ export class HotRows {
     world.options = { cacheBytes: SMALL_CACHE_BYTES };
   }
 
-  /** Makes the table larger than the cache. */
-  async prepare() {
+  /** Makes the table larger than the cache. Its creator has fenced any other single owner. */
+  async prepare(creator) {
     const world = this.#world;
-    const instance = world.pickInstance();
+    const picked = world.pickInstance();
+    const instance = world.deployment.isConcurrent ? picked : creator;
     this.#table = world.table('Blobs');
     const client = clientOf(world, instance, this.#table);
     await client.batch(COLD_KEYS, COLD_ITEM_BYTES);

@@ -17,7 +17,9 @@ export function observe(world, instance) {
         const isRunning = instance.observers.some(
           (one) => one instanceof Observer && one.table === table && one.region === region,
         );
-        if (!isRunning) instance.run(() => instance.observers.push(new Observer(world, instance, table, region)));
+        // The previous observer may have made the storage call at which the process crashes.
+        if (!isRunning && instance.isAlive)
+          instance.run(() => instance.observers.push(new Observer(world, instance, table, region)));
       }
     }
   }

@@ -72,9 +72,9 @@ export async function runSeed(Deployment, seed, { forced, canary }) {
 async function play(world) {
   const { has, random } = world;
   const hotRows = has.hotRows && new HotRows(world);
-  await begin(world);
+  const creator = await begin(world);
   if (hotRows) {
-    await hotRows.prepare();
+    await hotRows.prepare(creator);
     await takeSteps(world, SCENARIO_STEP_COUNT, hotRows.steps);
   } else if (has.quotas) {
     const quota = new Quota(world);
@@ -121,7 +121,7 @@ async function replaceInstance(world) {
   await host.sleep(1_000);
 }
 
-/** The first opening may crash, or race with another one. */
+/** The first opening may crash, or race with another one. Returns the instance that has created the tables. */
 async function begin(world) {
   const { has } = world;
   world.isAlwaysEncrypted = has.encryption && world.chance(0.7);
@@ -149,6 +149,7 @@ async function begin(world) {
   );
   world.noteStored(tick());
   if (has.upgrades) world.upgrades = new Upgrades(world);
+  return instance;
 }
 
 async function watch(world) {
