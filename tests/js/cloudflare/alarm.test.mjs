@@ -359,3 +359,16 @@ test('the backfill of stored items completes on the alarm, across evictions', as
   assert.deepEqual([Table.GlobalSecondaryIndexes[0].IndexStatus, Table.GlobalSecondaryIndexes[0].ItemCount], ['ACTIVE', 6_000]);
   assert.deepEqual(messages, []);
 });
+
+test('items that were stored before TTL was enabled expire across evictions, and then the alarms end', async () => {
+  const object = objectOf({ template: { ...template, TimeToLiveSpecification: undefined } });
+  await put(object, { id: 1, ttl: inSeconds(600) });
+  await object.request(async ({ instance: { db } }) => {
+    await db.compact();
+    await db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } });
+  });
+  object.reset();
+  await object.advance(HOUR_MS);
+  assert.equal(object.hasNearAlarm, false);
+  assert.equal(await count(object), 0);
+});

@@ -16,6 +16,9 @@ import { hasRoomFor, OVERLOADED, requestMeter, Share } from './in-flight.js';
 import type { Summary, Workload } from './lease.js';
 import type { Loaded } from './load.js';
 
+/** The backoff of a reload that an event of the evicted engine needs. */
+const RETRY_MS = { first: 1_000, max: 60_000 };
+
 /** The database that loads engines. */
 export interface EngineSource {
   readonly workload: Workload;
@@ -57,8 +60,9 @@ export class ReloadingBackend extends SwitchingBackend {
   /** The current engine, or else the last one. */
   #loaded: Loaded | undefined;
   #summary: Summary | undefined;
-  /** While it is set, only a task causes another attempt. */
+  /** While it is set, only a task or the retry timer causes another attempt. */
   #hasLoadFailed = false;
+  #retryMs = 0;
   /** Whether a subscriber may lack an update of the last engine. */
   #areSubscribersBehind = false;
   readonly #queue: Task[] = [];
@@ -114,6 +118,7 @@ export class ReloadingBackend extends SwitchingBackend {
   /** To be called when the engine is loaded, and its storage was found intact. */
   resume(): void {
     this.#hasLoadFailed = false;
+    this.#retryMs = 0;
     if (this.#postponed.length === 0) return;
     this.#queue.unshift(...this.#postponed.splice(0));
     this.#runQueueSoon();
@@ -142,8 +147,10 @@ export class ReloadingBackend extends SwitchingBackend {
   /** The next event of an evicted engine, such as a TTL expiry, reloads it. */
   #scheduleReload(): void {
     const deadline = this.#summary?.nextDeadline ?? Number.NaN;
-    if (this.#hasLoadFailed || Number.isNaN(deadline)) return;
-    this.clock.schedule(deadline, false, () => this.#runQueueSoon());
+    // An alarm has its own backoff.
+    if (Number.isNaN(deadline) || (this.#hasLoadFailed && this.clock.onIdleDeadline !== undefined)) return;
+    const due = this.#hasLoadFailed ? Math.max(deadline, this.clock.now() + this.#retryMs) : deadline;
+    this.clock.schedule(due, false, () => this.#runQueueSoon());
   }
 
   override tick(): void {
@@ -267,6 +274,7 @@ export class ReloadingBackend extends SwitchingBackend {
       const message = `The database could not be loaded: ${cause instanceof Error ? cause.message : String(cause)}`;
       const failure = (): Error => withCause(this.serviceError('InternalServerError', 500, message), cause);
       this.#hasLoadFailed = true;
+      this.#retryMs = Math.min(2 * this.#retryMs || RETRY_MS.first, RETRY_MS.max);
       for (const task of takeCovered()) {
         if (task.kind === 'request') task.pending.reject(failure());
         else this.#failControl(task, cause);
@@ -274,6 +282,7 @@ export class ReloadingBackend extends SwitchingBackend {
       for (const { subscriber } of newQueries()) subscriber.fail(failure());
       this.#endRound();
       this.notify();
+      if (this.isOpen && super.session === undefined) this.#scheduleReload();
     });
   }
 

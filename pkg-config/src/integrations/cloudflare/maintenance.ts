@@ -37,6 +37,9 @@ const revisionOf = (session: Session): number => session.use((engine) => (engine
 
 const hasExpired = (session: Session): boolean => session.use((engine) => engine.sweep() <= engine.now());
 
+const isBackfillWaiting = (session: Session): boolean =>
+  session.use((engine) => (engine as Engine & StoredEngine).isBackfilling() && !engine.hasPostponed());
+
 /** Starts a step. Returns what tells afterwards which work it did: none if deletions were rejected, or are delayed by simulated latency. */
 function step(session: Session): () => Work | undefined {
   const before = revisionOf(session);
@@ -91,9 +94,10 @@ export class Maintenance implements ContinuousWork {
     const loading = session.whenJobsLoaded();
     if (loading !== undefined) await loading;
     // After a load, backfills resume with a delay. The object may be evicted before the next alarm, and would never get past it.
-    const next = session.use((engine) => engine.nextDeadline());
-    const waitMs = next - session.clock.now();
-    if (!this.#isVirtual && waitMs > 0 && waitMs <= RESUME_MS) await session.sleepUntil(next);
+    const [next, now] = [session.use((engine) => engine.nextDeadline()), session.clock.now()];
+    // A sweep that waits for the backfill of its TTL index is always due, which hides that delay.
+    const resumeAt = next <= now && isBackfillWaiting(session) ? now + RESUME_MS : next;
+    if (!this.#isVirtual && resumeAt > now && resumeAt <= now + RESUME_MS) await session.sleepUntil(resumeAt);
     await this.#slice(session, { expiry: STEPS_MAX, backfill: STEPS_MAX });
   }
 

@@ -17,8 +17,8 @@ const build = { ...currentBuild, ObjectHost: { start() {} }, watchRemovals() {} 
 
 export default class OwnClass extends Deployment {
   static seeds = 8;
-  /** The engine is evicted between the start of a journal write and that of a checkpoint. */
-  static regressionSeeds = [143];
+  /** 143 evicts the engine between the start of a journal write and that of a checkpoint. In 172, the reload for a TTL fails. */
+  static regressionSeeds = [143, 172];
   static capabilities = [
     ...capabilitiesOf('directory', {
       untested: ['outages', 'regions', 'cluster', 'backups', 'keyChanges', 'upgrades', 'clockChanges', 'snapshots'],
