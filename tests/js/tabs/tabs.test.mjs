@@ -60,6 +60,19 @@ test('a tab that cannot open the database leaves it to the next one, and goes on
   assert.equal(await browser.until(second.add('n')), 3);
 });
 
+test('a follower accepts a leader that was opened after the clock was set back', async (t) => {
+  const { browser, pages } = await openAll(1, 2);
+  const [first, follower] = pages;
+  // It cannot take over instead.
+  follower.tab.hasNoStorage = true;
+  first.tab.kill();
+  const { now } = Date;
+  t.mock.method(Date, 'now', () => now() - 60_000);
+  const leader = await browser.until(open(browser.tab('later')));
+  assert.equal(await browser.until(leader.add('n')), 1);
+  assert.equal(await browser.until(follower.add('n')), 2);
+});
+
 test('a short storage failure during a failover fails no request', async () => {
   const { browser, pages } = await openAll(1, 2);
   const [first, second] = pages;

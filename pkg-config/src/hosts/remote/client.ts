@@ -72,7 +72,7 @@ export class RemoteBackend extends SwitchingBackend {
   #owner: number | undefined;
   #link: number | undefined;
   /** The highest owner id so far. */
-  #latestOwner = 0;
+  latestOwner = 0;
   #isPaused = false;
   /** Set while tasks fail instead of waiting for an owner. */
   #unavailable: (() => Error) | undefined;
@@ -196,10 +196,10 @@ export class RemoteBackend extends SwitchingBackend {
   #welcome(welcome: Welcome): void {
     const { owner, link, protocol, status } = welcome;
     // The owners on a port share no deduplication cache: switching from one that still serves would execute writes twice.
-    if (this.#isPaused || (this.hasFailover ? owner < this.#latestOwner : owner !== (this.#owner ?? owner))) return;
+    if (this.#isPaused || (this.hasFailover ? owner < this.latestOwner : owner !== (this.#owner ?? owner))) return;
     if (protocol === PROTOCOL && !(isStatus(status) && isRecord(welcome.options))) return;
-    const [isNewOwner, isNewLink] = [owner !== this.#latestOwner, owner !== this.#owner || link !== this.#link];
-    this.#latestOwner = owner;
+    const [isNewOwner, isNewLink] = [owner !== this.latestOwner, owner !== this.#owner || link !== this.#link];
+    this.latestOwner = owner;
     if (protocol !== PROTOCOL) this.forgetOwner();
     else if (isNewLink) {
       this.#owner = owner;
@@ -253,8 +253,8 @@ export class RemoteBackend extends SwitchingBackend {
   protected takeOver(): { readonly owner: number; readonly tasks: Task[] } {
     this.forgetOwner();
     this.#unavailable = undefined;
-    this.#latestOwner = nextOwnerId(this.#latestOwner);
-    return { owner: this.#latestOwner, tasks: this.takeTasks() };
+    this.latestOwner = nextOwnerId(this.latestOwner);
+    return { owner: this.latestOwner, tasks: this.takeTasks() };
   }
 
   /** Fails all tasks and live queries with ServiceUnavailable, now and until there is another owner. */

@@ -26,6 +26,8 @@ export type Hello = {
   readonly version?: number;
   /** With `version`: the user, if the sender opens a replica. */
   readonly replica?: unknown;
+  /** The highest leader id that the sender knows. It accepts no lower one. */
+  readonly latest?: number;
 };
 
 export type ClientMessage = Readonly<
@@ -163,7 +165,7 @@ const statusShape = (): Shape => ({
 export const isStatus: Check = (value) => object(statusShape())(value);
 
 export const isClientMessage = oneOf<ClientMessage>(() => ({
-  who: { from: number, protocol: number, version: optional(number) },
+  who: { from: number, protocol: number, version: optional(number), latest: optional(number) },
   request: { number, client: number, acknowledged: number, isRetry: boolean, operation: optional(string), bytes },
   control: { number, name: string, args: Array.isArray },
   subscribe: { number, operation: string, bytes, acceptsParts: optional(boolean) },
@@ -191,6 +193,6 @@ export const isOwnerMessage = oneOf<OwnerMessage>(() => ({
 
 export const randomId = (): number => Math.floor(Math.random() * Number.MAX_SAFE_INTEGER);
 
-/** The id of a new owner. It is higher than those of earlier owners, so that no client returns to one that wakes up. */
+/** The id of a new owner. No client returns to a lower one. The date stands in for predecessors that it does not know. */
 export const nextOwnerId = (previous = 0): number =>
-  Math.max(previous + 1, Date.now() * 1_024 + Math.floor(Math.random() * 1_024));
+  Math.max(previous + 1, Date.now() * 1_024) + Math.floor(Math.random() * 1_024);

@@ -19,6 +19,7 @@ import {
   type Hello,
   isClientMessage,
   isOwnerMessage,
+  nextOwnerId,
   type OwnerMessage,
   PROTOCOL,
   type SharedOptions,
@@ -299,6 +300,7 @@ export class Tab {
     const version = this.#identity === undefined ? this.#version : undefined;
     this.#broadcast.send({
       ...this.backend.hello,
+      latest: this.backend.latestOwner,
       ...(version !== undefined && { version, replica: this.#options['replica'] }),
     });
   }
@@ -658,7 +660,17 @@ export class Tab {
     }
   }
 
-  #accept({ from, protocol }: Hello): void {
+  /** A follower knows a higher id. Either this leader is superseded, or the clock was set back before it began: the fence decides. */
+  async #raiseId(latest: number): Promise<void> {
+    await this.#term!.local!.ownership.confirm();
+    if (latest <= this.#owner) return;
+    this.#owner = nextOwnerId(latest);
+    this.#dropFollowers();
+    this.#broadcast.send({ kind: 'here' });
+  }
+
+  #accept({ from, protocol, latest = 0 }: Hello): void {
+    if (latest > this.#owner && this.#term?.local) this.#raiseId(latest).catch(() => {});
     this.#noteActivity();
     const known = this.#followers.get(from);
     if (known !== undefined) {
