@@ -1,7 +1,7 @@
 // A database and its archive after two backward steps of the clock: one in a checkpoint, and one in the journal.
-// `node tests/released/clock-steps.mjs` wrote clock-steps.json, and with the argument `window` clock-window.json. Neither is written again.
+// `node tests/released/clock-steps.mjs` wrote clock-steps.json, and with `window` or `readings` the file of that name. None is written again.
 
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,6 +12,7 @@ import { writeFixture } from './shared.mjs';
 
 export const CLOCK_STEPS = fileURLToPath(new URL('clock-steps.json', import.meta.url));
 export const CLOCK_WINDOW = fileURLToPath(new URL('clock-window.json', import.meta.url));
+export const CLOCK_READINGS = fileURLToPath(new URL('clock-readings.json', import.meta.url));
 export const minute = (count) => Date.UTC(2029, 0, 1) + count * 60_000;
 
 /** Each write stores its minute. */
@@ -42,14 +43,29 @@ async function writeWindow(directory, storage) {
   });
 }
 
+/** Two corrections that a read has noticed: one in a log header, and one in a marker. `primary/archive` is the shipping state. */
+async function writeReadings(directory, storage) {
+  let value = 0;
+  Date.now = () => minute(value);
+  await withDatabase({ storage: { directory }, archive: { storage }, template: ID_TABLE }, async (db) => {
+    for (value of [1, 62, 3, 10, 72, 13]) {
+      if (value === 3 || value === 13) await db.scan({ TableName });
+      else await db.documentClient().put({ TableName, Item: { id: 0, value } });
+    }
+    await db.flushArchive();
+  });
+  await storage.put('primary/archive', new Uint8Array(await readFile(join(directory, 'entries/snowglobe/archive'))));
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [store, directory] = [new Store(), await mkdtemp(join(tmpdir(), 'snowglobe-'))];
-  const isWindow = process.argv[2] === 'window';
-  if (isWindow) await writeWindow(directory, store.adapter());
+  const kind = process.argv[2];
+  if (kind === 'window') await writeWindow(directory, store.adapter());
+  else if (kind === 'readings') await writeReadings(directory, store.adapter());
   else {
     await write({ storage: LAYOUTS.fenced(store) });
     await write({ name: 'archived', storage: { directory }, archive: { storage: store.adapter() } });
   }
   await rm(directory, { recursive: true });
-  await writeFixture(isWindow ? CLOCK_WINDOW : CLOCK_STEPS, store);
+  await writeFixture({ window: CLOCK_WINDOW, readings: CLOCK_READINGS }[kind] ?? CLOCK_STEPS, store);
 }

@@ -3,16 +3,17 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
-import { CLOCK_STEPS, CLOCK_WINDOW, minute } from '../../released/clock-steps.mjs';
+import { CLOCK_READINGS, CLOCK_STEPS, CLOCK_WINDOW, minute } from '../../released/clock-steps.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { load } from '../support/compiled.mjs';
 import { LAYOUTS, TableName, withDatabase } from '../support/layouts.mjs';
 import { generator } from '../support/random.mjs';
-import { Site, Snowglobe } from './shipping-support.mjs';
+import { down, Site, Snowglobe } from './shipping-support.mjs';
 
 const { openBucket } = await load('api/archive-bucket.js');
 const { prune } = await load('database/archive/retention.js');
+const { readState } = await load('database/archive/shipping-state.js');
 
 const DAY = 1440;
 const Key = { id: 0 };
@@ -115,6 +116,31 @@ for (const mode of ['one opening', 'restarts', 'checkpoints', 'restarts and chec
       for (const time of [10, 20, 30]) await site.expect(time + 7, time);
     });
 
+    test('a write on a clock that was ahead is restored from the correction on, before and after the next write', async (t) => {
+      const site = await Subject.start(t, mode);
+      await site.write(1, 62);
+      await site.goTo(3);
+      await site.goTo(6);
+      assert.deepEqual([await site.archived(2), await site.archived(4)], [1, 62]);
+      await site.write(10);
+      await site.goTo(DAY);
+      assert.deepEqual([await site.archived(2), await site.archived(4), await site.archived(11)], [1, 62, 10]);
+    });
+
+    for (const [name, ...times] of [
+      ['returns by the same amount', 600, 720, 660, 725],
+      ['cannot have skipped the time before', 650, 700, 720, 660, 2 * DAY],
+    ]) {
+      test(`a write on a clock that is behind makes a time ambiguous if the clock ${name}`, async (t) => {
+        const site = await Subject.start(t, mode);
+        await site.write(...times);
+        const message = /jumped back from 2029-01-01T12:00.* to 2029-01-01T11:00/;
+        await assert.rejects(site.archived(690), { name: 'InvalidRestoreTimeException', message });
+        await site.expect(690, times[0], { occurrence: 1 });
+        await site.expect(690, 660, { occurrence: 2 });
+      });
+    }
+
     test('an ambiguous time names the jump, and each occurrence can be restored', async (t) => {
       const site = await Subject.start(t, mode);
       await site.write(10, 30, 40, 21, 31, 50, 60);
@@ -167,6 +193,43 @@ test('a correction before the first request is noticed', async (t) => {
   await site.expect(2, 1);
 });
 
+test('a correction that no write has confirmed in time is ambiguous', async (t) => {
+  const site = await Subject.start(t, 'one opening');
+  await site.write(1, 62);
+  await site.goTo(3);
+  await site.write(DAY);
+  await assert.rejects(site.archived(4), /jumped back from 2029-01-01T01:02.* to 2029-01-01T00:03/);
+  assert.deepEqual([await site.archived(4, { occurrence: 1 }), await site.archived(4, { occurrence: 2 })], [1, 62]);
+});
+
+test('a read on a clock that is behind and returns by the same amount changes no restore', async (t) => {
+  const site = await Subject.start(t, 'one opening');
+  await site.write(600, 720);
+  await site.goTo(660);
+  await site.write(725);
+  await site.expect(690, 600);
+});
+
+for (const isUploaded of [false, true]) {
+  for (const end of [10, 100]) {
+    test(`a gap up to minute ${end} starts at the correction of ${isUploaded ? 'an uploaded' : 'a lost'} write's clock`, async (t) => {
+      const site = await Subject.start(t, 'one opening');
+      await site.write(1);
+      await site.db.flushArchive();
+      await site.write(62);
+      if (isUploaded) await site.db.flushArchive();
+      site.bucket.create = down;
+      await site.write(3, 5, end);
+      await site.db.close();
+      site.bucket = site.store.adapter();
+      // Enabling encryption drops the backlog.
+      const encryptionKey = new Uint8Array(32).fill(1);
+      await Site.prototype.open.call(site, { clock: 'real', encryptionKey });
+      await assert.rejects(site.archived(4), /has a gap/);
+    });
+  }
+}
+
 test('daily pruning does not wait for the date of a clock that was ahead', async (t) => {
   const site = await Subject.start(t, 'checkpoints', 300 * DAY);
   await site.write(0, DAY, 37 * DAY);
@@ -217,6 +280,17 @@ test('released steps keep their meaning', async () => {
       assert.equal(await valueIn(open(minute(35), { occurrence: 3 })), 31);
     }
   });
+});
+
+test('released readings keep their meaning', async () => {
+  const store = new Store();
+  for (const { key, value } of JSON.parse(await readFile(CLOCK_READINGS)))
+    store.values.set(key, new Uint8Array(Buffer.from(value, 'base64')));
+  now = minute(20);
+  const restore = (time) => valueIn(Snowglobe.restore({ archive: store.adapter(), at: minute(time) }));
+  assert.deepEqual(await Promise.all([2, 4, 11, 14].map(restore)), [1, 62, 10, 72]);
+  const { from, to } = (await readState(store.adapter(), 'primary')).readings.at(-1);
+  assert.deepEqual([from, to], [minute(72), minute(13)]);
 });
 
 test('a released window keeps its start after a correction', async () => {

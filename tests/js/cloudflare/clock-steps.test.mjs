@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { scanAll } from '../../support/ledger.mjs';
+import { pitr } from '../archive/operations-support.mjs';
 import { host } from '../model/host.mjs';
 import { ArchivedShop, restore } from './archive-support.mjs';
-import { itemOf, range, TableName } from './spread-support.mjs';
+import { itemOf, PLAIN, range, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
 const HOUR_MS = 3_600_000;
 const IDS = range(0, 40);
@@ -61,3 +62,21 @@ for (const [name, members] of [
     assert.deepEqual(new Set(await versions({ at, occurrence: 2 })), new Set([3]));
   });
 }
+
+test('an ambiguous time before the first split names the jump', async () => {
+  const shop = new ArchivedShop({ template: { ...PLAIN, ...pitr(true) }, splitBytes: undefined });
+  await shop.put(IDS, { version: 0 });
+  await shop.root.advance(HOUR_MS);
+  await shop.put(IDS, { version: 1 });
+  const RestoreDateTime = new Date(host.now + 2_000);
+  await shop.root.advance(4_000);
+  await shop.put(IDS, { version: 2 });
+  host.moveClock(-HOUR_MS / 2);
+  await shop.put(IDS, { version: 3 });
+  await shop.root.advance(HOUR_MS);
+  await shop.deploy({ splitBytes: SPLIT_BYTES });
+  await shop.put(IDS, { version: 4 });
+  assert.ok((await shop.settledShards()).length > 1);
+  const restoring = shop.db.restoreTableToPointInTime({ SourceTableName: TableName, TargetTableName: 'Copy', RestoreDateTime });
+  await assert.rejects(shop.wait(restoring), { name: 'InvalidRestoreTimeException', message: /clock jumped back/ });
+});

@@ -129,8 +129,8 @@ export class Auditor {
     }
     const wrapped = this.primary.database.encryption?.wrappedKey;
     if (wrapped !== undefined && !(await hasKey(bucket, id, wrapped))) state.key = undefined;
-    const heads = await timeline.heads();
-    if (heads.length > HEADS_MAX) await bucket.remove(heads.slice(0, -1)).catch(() => {});
+    const heads = await timeline.staleHeads();
+    if (heads.length >= HEADS_MAX) await bucket.remove(heads).catch(() => {});
     const isLarge = progress.log - floor > PAGE_LOGS || (await timeline.bases()).length > QUICK_MAX;
     if (this.#skips(isLarge) && (await succeeds(timeline.check(progress)))) return this.#previous;
     const { from, losses } = await surveyLog(timeline, start, progress, this.#previous?.from);

@@ -37,9 +37,9 @@ class Cursor {
 
   async seek(time: number, rule: TimeRule): Promise<void> {
     if (this.timeline === undefined) return;
-    const { point, ambiguity } = await locate(this.timeline, time, this.floor, rule);
+    const { point, ambiguity, gap: laterGap } = await locate(this.timeline, time, this.floor, rule);
     const next = point && (await this.timeline.next(point, time));
-    const gap = next?.followsGap ? next.gaps.at(-1) : undefined;
+    const gap = next?.followsGap ? next.gaps.at(-1) : laterGap;
     if (gap !== undefined && gap.from <= time) this.gap = gap;
     this.ambiguity = ambiguity;
     this.#moveTo(point);

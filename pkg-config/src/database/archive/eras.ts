@@ -3,11 +3,10 @@
 
 import type { Ambiguity } from '../../base/restore-point.js';
 import { ignoreDamage } from './errors.js';
-import { type ClockStep, timeAt } from './headers.js';
+import { type ClockStep, OVERLAP_MS, timeAt } from './headers.js';
 import type { Point, Timeline } from './timeline.js';
+import { type Gap, isAtOrBefore } from './types.js';
 
-/** An overlap up to this length is clock skew, and the later era counts. */
-const OVERLAP_MS = 1000;
 /** An era may have lasted beyond its last commit: for this share of the step, up to a day. */
 const GRACE_SHARE = 0.1;
 const GRACE_MS_MAX = 86_400_000;
@@ -24,21 +23,77 @@ export interface Located {
   readonly point: Point | undefined;
   /** If set, the point is that of the last occurrence. */
   readonly ambiguity?: Ambiguity;
+  /** A gap that has the time, although batches with later dates lie between it and the point. */
+  readonly gap?: Gap | undefined;
 }
 
 /** An era that has begun by the requested time, and its last commit up to then. */
 interface Candidate {
   readonly start: number;
+  /** The steps before and after it. */
+  readonly step: ClockStep | undefined;
   readonly end: ClockStep | undefined;
   readonly point: Point;
   readonly commit: number;
+  /** The time of its next commit. */
+  readonly next: number | undefined;
+}
+
+interface Search {
+  readonly timeline: Timeline;
+  readonly steps: readonly ClockStep[];
+  readonly corrections: readonly ClockStep[];
+  readonly time: number;
+  readonly floor: number;
+  readonly rule: TimeRule;
 }
 
 const timeOf = ({ header, group }: Point): number => timeAt(header, group);
 
 /** The last batch up to `time`, from the log value `floor` on. */
 export async function locate(timeline: Timeline, time: number, floor: number, rule: TimeRule): Promise<Located> {
-  const steps = Number.isFinite(time) ? await timeline.steps(floor) : [];
+  if (!Number.isFinite(time)) return { point: await timeline.at(time, floor) };
+  const last = await timeline.lastReadable(floor, await timeline.lastLog());
+  const corrections = last?.header.corrections ? await timeline.steps(floor, 'corrections') : [];
+  const search = { timeline, steps: await timeline.steps(floor), corrections, time, floor, rule };
+  const located = await locateByCommits(search);
+  const { point, ambiguity } = located;
+  if (last === undefined || ambiguity !== undefined || rule.retainsUntil !== undefined || rule.occurrence === 1) return located;
+  const commit = point === undefined ? 0 : timeOf(point);
+  const isLater = (gap: Gap): boolean => commit <= gap.from && !point?.header.gaps.some(({ to }) => to === gap.to);
+  const gap = last.header.gaps.find((one) => one.from <= time && time < one.to && isLater(one));
+  if (gap !== undefined) return { point, gap };
+  return (await afterCorrection(search, point, last)) ?? located;
+}
+
+/** Between a correction and the next commit, the database has all the batches that are dated in the future, which follow `point`. */
+async function afterCorrection(search: Search, point: Point | undefined, last: Point): Promise<Located | undefined> {
+  const { timeline, time, rule } = search;
+  const commit = point === undefined ? 0 : timeOf(point);
+  for await (const { end, seenAt, resumed } of idlePeriods(search, last)) {
+    if (time < seenAt || commit > seenAt + OVERLAP_MS || (point && isAtOrBefore(end, point))) continue;
+    if (resumed < timeOf(end) || rule.occurrence !== undefined) return { point: end };
+    // No later date confirms the reading, so it may be the one that was wrong.
+    const next = point && (await timeline.after(point));
+    if (next !== undefined && !isUndone(timeOf(end) - seenAt, timeOf(next) - commit, resumed - seenAt))
+      return { point: end, ambiguity: [timeOf(end), seenAt, 1, 2] };
+  }
+  return undefined;
+}
+
+/** The periods from a correction to the next commit, or to the present, that follow a batch with a later date than `time`. */
+async function* idlePeriods({ timeline, corrections, time, floor }: Search, last: Point) {
+  for (const { log, group, to } of corrections.filter(({ from, to }) => to <= time && time < from)) {
+    const { header } = await timeline.end(log);
+    const resumed = timeAt(header, group);
+    if (resumed <= time || (log === floor && group === header.first)) continue;
+    yield { end: group > header.first ? { log, header, group: group - 1 } : await timeline.end(log - 1), seenAt: to, resumed };
+  }
+  const seenAt = timeOf(last) > time ? await timeline.seenAt() : undefined;
+  if (seenAt !== undefined) yield { end: last, seenAt, resumed: Date.now() };
+}
+
+async function locateByCommits({ timeline, steps, time, floor, rule }: Search): Promise<Located> {
   const inEra = (era: number, until: number) => timeline.at(until, floor, steps[era - 1], steps[era]);
   if (steps.length === 0) return { point: await inEra(0, time) };
   if (rule.retainsUntil !== undefined) {
@@ -55,18 +110,34 @@ export async function locate(timeline: Timeline, time: number, floor: number, ru
     const end = steps[era];
     const hasEnded = end !== undefined && time > end.from + Math.min((end.from - end.to) * GRACE_SHARE, GRACE_MS_MAX);
     const point = start > time || hasEnded ? undefined : await inEra(era, time);
-    if (point !== undefined) begun.push({ start, end, point, commit: timeOf(point) });
+    if (point === undefined) continue;
+    const after = await timeline.after(point);
+    const next = after === undefined || (end && isAtOrBefore(end, after)) ? undefined : timeOf(after);
+    begun.push({ start, step: steps[era - 1], end, point, commit: timeOf(point), next });
   }
   const shown = begun.filter(({ end }, at) => begun.slice(at + 1).every(({ commit }) => commit <= end!.from));
   if (rule.occurrence !== undefined) return { point: shown.slice(0, rule.occurrence).at(-1)?.point };
   return likeliest(shown, ({ end }) => steps.slice(end ? steps.indexOf(end) : steps.length).filter(({ to }) => to <= time));
 }
 
+/** A backward step has a forward one in the pause before or after it. Returns whether the latter fits better. */
+const isUndone = (length: number, before: number, after: number): boolean =>
+  after + OVERLAP_MS >= length && (before + OVERLAP_MS < length || (after < before && after <= 1.5 * length));
+
+/** Whether the clock of `later` was probably the wrong one. A forward step that is corrected in turn is no evidence. */
+function wasBehind(earlier: Candidate, later: Candidate): boolean {
+  const length = later.step!.from - later.step!.to;
+  const resumed = later.next ?? later.end?.from ?? Date.now();
+  if (earlier.next === undefined || length <= OVERLAP_MS || (later.end && later.end.to < resumed)) return false;
+  return isUndone(length, earlier.next - earlier.commit, resumed - later.commit);
+}
+
 /** An era that has no commit since another one began has skipped the time. */
 function likeliest(shown: readonly Candidate[], stepsAfter: (era: Candidate) => ClockStep[]): Located {
   const likely: Candidate[] = [];
   for (const era of shown) {
-    const isSuperseded = stepsAfter(era).some(({ to }) => era.commit <= to + OVERLAP_MS);
+    const isError = (step: ClockStep): boolean => shown.some((later) => later.step === step && wasBehind(era, later));
+    const isSuperseded = stepsAfter(era).some((step) => era.commit <= step.to + OVERLAP_MS && !isError(step));
     if (!isSuperseded && likely.every(({ start }) => start <= era.commit)) likely.push(era);
   }
   const point = likely.at(-1)?.point;

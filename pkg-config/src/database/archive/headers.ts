@@ -4,6 +4,8 @@ import type { Change, Gap, Progress } from './types.js';
 
 const GAPS_MAX = 8;
 export const STEPS_MAX = 16;
+/** An overlap of dates up to this length is clock skew. */
+export const OVERLAP_MS = 1000;
 
 /** A batch whose time, `to`, is before that of its predecessor, or before a reading of the clock in between. */
 export interface ClockStep extends Progress {
@@ -40,6 +42,8 @@ export interface LogHeader {
   readonly followsGap: boolean;
   /** Those of this value, after the last {@link STEPS_MAX} earlier ones. Omitted if there are none. */
   readonly steps?: readonly ClockStep[];
+  /** Likewise, the steps that were noticed before these batches: `from` the previous batch `to` the first reading. */
+  readonly corrections?: readonly ClockStep[];
   /** The retention period. */
   readonly days: number;
   /** On the host's clock. The other times are on the database's, which may be virtual. */
@@ -93,10 +97,13 @@ export function nextHeader(previous: LogHeader | undefined, { log, chain, first,
   const [times, revisions]: [number[], number[]] = [[], []];
   let [time, revision, rowsFrom] = [0, before === undefined ? 0 : revisionAt(before), previous?.rowsFrom];
   const steps = previous?.steps?.slice(-STEPS_MAX) ?? [];
+  const corrections = previous?.corrections?.slice(-STEPS_MAX) ?? [];
   for (const change of changes) {
     const group = first + times.length;
-    const from = Math.max(group === first && previous !== undefined ? timeAt(previous) : time, change.reading ?? 0);
-    if (change.time < from) steps.push({ log, group, from, to: change.time });
+    const last = group === first && previous !== undefined ? timeAt(previous) : time;
+    const { from, to } = change.reading ?? { from: last, to: last };
+    if (change.time < Math.max(last, from)) steps.push({ log, group, from: Math.max(last, from), to: change.time });
+    if (to + OVERLAP_MS < last && to < change.time) corrections.push({ log, group, from: last, to });
     times.push(change.time - time);
     const next = Math.max(change.revision ?? 0, revision);
     revisions.push(group === first ? next : next - revision);
@@ -124,6 +131,7 @@ export function nextHeader(previous: LogHeader | undefined, { log, chain, first,
     gaps: [...(previous?.gaps ?? []), ...(gap ? [gap] : [])].slice(-GAPS_MAX),
     followsGap: gap !== undefined,
     ...(steps.length > 0 && { steps }),
+    ...(corrections.length > 0 && { corrections }),
     uploadedAt: Date.now(),
   };
 }

@@ -56,6 +56,9 @@ export const segmentKey = (id: ShardId, name: string): string => `${shardPrefix(
 
 export const numbered = (prefix: string, number: number): string => prefix + hex(number, 12);
 
+/** A date follows: the first reading after a backward step of the clock, while that log value was the last. */
+export const correctionPrefix = (id: ShardId, log: number): string => `${numbered(headPrefix(id), log)}-`;
+
 /** The numbers of such keys. Tools and people leave other files in a bucket. */
 export const numbersOf = (keys: readonly string[]): number[] =>
   keys.filter((key) => /\/[0-9a-f]{12}$/.test(key)).map((key) => Number.parseInt(key.slice(-12), 16));

@@ -147,7 +147,8 @@ export class ArchiveOperation {
     const choosing = archive.choose(time, isPresent ? { occurrence: LATEST } : {});
     const choice = await (history ? choosing.catch(ignoreDamage) : choosing);
     // After such a correction, an earlier time than that of the history may follow it.
-    if (history && (choice === undefined || stepsSince(pinned, choice).length === 0)) return history;
+    const needsLog = choice !== undefined && (choice.ambiguity !== undefined || stepsSince(pinned, choice).length > 0);
+    if (history && !needsLog) return history;
     return { archive, cut: await archive.accept(choice, time) };
   }
 

@@ -193,7 +193,7 @@ function hasCommitBetween({ last }: History, from: number, to: number): boolean 
 /** Bases go last, because the next run finds the rest by them. */
 async function* expiredInShard(timeline: Timeline, start: Position, backups: readonly Position[]): Garbage {
   const { bucket, id } = timeline;
-  yield (await timeline.heads()).slice(0, -1);
+  yield await timeline.staleHeads();
   const first = await timeline.baseOf(start);
   const bases = await timeline.bases();
   if (bases[0]?.name === first.name) return;

@@ -5,10 +5,11 @@ import type { Location } from '../engine/stored-format.js';
 import type { ArchiveBucket } from './bucket.js';
 import { checksumOf } from './checksum.js';
 import { archiveConflict, ignoreDamage } from './errors.js';
-import { type BaseHeader, type LogHeader, lastGroup, nextHeader, timeAt } from './headers.js';
+import { type BaseHeader, type LogHeader, lastGroup, nextHeader, OVERLAP_MS, timeAt } from './headers.js';
 import {
   baseKey,
   baseName,
+  correctionPrefix,
   dataKeyKey,
   headPrefix,
   logKey,
@@ -115,17 +116,18 @@ export class ShardWriter {
 
   /**
    * Continues from a base, after {@link check}. It records a gap unless the base adds at most one batch to the log. `lostSince` is the
-   * time of the first batch that was not archived, if that is known.
+   * time of the first batch that was not archived, if that is known. The clock may have been ahead then, and `setBackTo` a date since.
    */
-  async startChain(base: NewBase, lostSince = 0): Promise<void> {
+  async startChain(base: NewBase, lostSince = 0, setBackTo = Number.POSITIVE_INFINITY): Promise<void> {
     const { bucket, id } = this;
     const { group, change } = base;
     let [previous, log] = [this.#header, (this.progress?.log ?? -1) + 1];
     if (previous === undefined && this.progress !== undefined) log = Math.max(log, await new Timeline(bucket, id).lastLog());
     for (; ; log += 1) {
       const chain = baseName({ log, group }, checksumOf(base.root));
-      const from = previous && lastGroup(previous) + 1 < group ? Math.max(timeAt(previous) + 1, lostSince) : undefined;
-      const gap = from === undefined ? undefined : { from: Math.min(from, change.time), to: change.time };
+      const since = lostSince > change.time ? 0 : lostSince;
+      const from = previous && lastGroup(previous) + 1 < group ? Math.max(timeAt(previous) + 1, since) : undefined;
+      const gap = from === undefined ? undefined : { from: Math.min(from, setBackTo, change.time), to: change.time };
       const header = nextHeader(previous, { log, chain, first: group, changes: [change], gap, days: this.options.days });
       // After a crash, `progress` may be behind uploads whose journal is gone.
       let other = await ArchiveValue.find<LogHeader>(bucket, logKey(id, log)).catch(ignoreDamage);
@@ -140,6 +142,13 @@ export class ShardWriter {
     // These follow the first log value, so a shard that is listed without one is damaged.
     for (const key of markerKeys(id)) await bucket.create(key, await encodeValue(key, {}));
     this.#advance(log, previous);
+  }
+
+  /** Records that the clock has shown an earlier date after the last batch. */
+  async markCorrection(seenAt: number): Promise<void> {
+    if (this.#header === undefined || timeAt(this.#header) <= seenAt + OVERLAP_MS) return;
+    const key = numbered(correctionPrefix(this.id, this.progress!.log), seenAt);
+    await this.bucket.create(key, await encodeValue(key, {}));
   }
 
   /** Stores the data key, as `wrapKey` has wrapped it. */

@@ -21,7 +21,9 @@ import { Auditor, recordDivergence } from './auditor.js';
 import { Backlog } from './backlog.js';
 import type { ArchiveBucket, BucketOpener } from './bucket.js';
 import { Checks } from './checks.js';
+import { addReading, readingAfter } from './clock-readings.js';
 import { isArchiveConflict } from './errors.js';
+import { OVERLAP_MS } from './headers.js';
 import { nextIncarnation } from './layout.js';
 import { OriginWriter } from './origin-writer.js';
 import { LOG_BYTES, Primary } from './primary.js';
@@ -115,6 +117,7 @@ export class Shipper implements LogObserver {
   start(): void {
     const { backlog } = this;
     const [{ state }, { encryption }] = [backlog, this.primary.database];
+    const lastDate = Math.max(state.uploadedAt ?? 0, state.since ?? 0);
     backlog.start();
     if (encryption !== undefined) encryption.onRewrap = () => this.#upload.update();
     this.#isStarted = true;
@@ -125,6 +128,8 @@ export class Shipper implements LogObserver {
       const since = continues && backlog.shipped >= 0 ? Math.min(state.since!, state.uploadedAt!) : 0;
       this.#dueAt = this.#waker.now() + this.#options.intervalMs - Math.max(Date.now() - since, 0);
     }
+    const isSetBack = this.settings.clock === 'real' && lastDate > Date.now() + OVERLAP_MS;
+    if (isSetBack && readingAfter(state, backlog.stored) === undefined) this.noteClockStep(lastDate, Date.now());
     const { failure } = state;
     if (failure !== undefined) this.#upload.fail(failure, failure.count, continues ? failure.retryAt - Date.now() : 0);
     this.#upload.update();
@@ -306,8 +311,14 @@ export class Shipper implements LogObserver {
     this.#setDue(this.#options.intervalMs);
   }
 
-  noteClockStep(from: number): void {
-    this.#uploader.noteReading(this.#sent || this.backlog.stored, Math.floor(from));
+  noteClockStep(from: number, to: number): void {
+    const group = this.#sent || this.backlog.stored;
+    addReading(this.backlog.state, { group, from: Math.floor(from), to: Math.floor(to) });
+    if (group === 0 || from - to <= OVERLAP_MS) return;
+    // No commit may follow, so a marker beside the head records it.
+    this.#headAt = Math.min(this.#headAt, group);
+    this.#setDue(0);
+    void this.backlog.save();
   }
 
   onBatches(stored: Batches): void {

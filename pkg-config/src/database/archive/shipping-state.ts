@@ -7,7 +7,7 @@ import { getValue } from '../storage/values.js';
 import { checksumOf } from './checksum.js';
 import { newIncarnation } from './layout.js';
 import type { Lineage, Origin } from './lineage.js';
-import type { Gap, Progress } from './types.js';
+import type { ClockReading, Gap, Progress } from './types.js';
 
 /** A checkpoint to upload. Garbage collection may delete its root, so this has a copy. */
 export interface PendingBase {
@@ -73,6 +73,7 @@ export interface ShippingState {
   since?: number | undefined;
   firstTime?: number | undefined;
   uploadedAt?: number;
+  readings?: readonly ClockReading[];
   pruneAt: number;
   gap?: (Pick<Gap, 'from'> & Partial<Gap>) | undefined;
   failure?: { readonly message: string; readonly count: number; readonly retryAt: number } | undefined;

@@ -6,9 +6,11 @@ import { type BaseHeader, type ClockStep, groupAt, type LogHeader, lastGroup, ST
 import {
   type BaseName,
   baseKey,
+  correctionPrefix,
   headPrefix,
   indexKey,
   logKey,
+  numbered,
   numbersOf,
   PAGE_LOGS,
   pagePrefix,
@@ -46,10 +48,17 @@ export class Timeline {
     this.#lastLog = lastLog;
   }
 
-  /** The keys of the head markers. */
+  /** The keys of the head markers, each followed by those of its clock corrections. */
   async heads(): Promise<string[]> {
-    this.#heads ??= (await this.bucket.list(headPrefix(this.id))).filter((key) => numbersOf([key]).length > 0);
+    this.#heads ??= (await this.bucket.list(headPrefix(this.id))).filter((key) => /\/[\da-f]{12}(-[\da-f]{12})?$/.test(key));
     return this.#heads;
+  }
+
+  /** Those before the last head marker. */
+  async staleHeads(): Promise<string[]> {
+    const heads = await this.heads();
+    const last = numbered(headPrefix(this.id), numbersOf(heads).at(-1) ?? 0);
+    return heads.filter((key) => key < last);
   }
 
   /** In the order of the log. */
@@ -133,15 +142,29 @@ export class Timeline {
   }
 
   /** The backward steps of the clock from the value `floor` on. */
-  async steps(floor: number): Promise<ClockStep[]> {
+  async steps(floor: number, kind: 'steps' | 'corrections' = 'steps'): Promise<ClockStep[]> {
     const steps: ClockStep[] = [];
     for (let last = await this.lastLog(); ; ) {
-      const listed = (await this.lastReadable(floor, last))?.header.steps ?? [];
+      const listed = (await this.lastReadable(floor, last))?.header[kind] ?? [];
       const earlier = listed.filter((step) => step.log >= floor && (steps[0] === undefined || !isAtOrBefore(steps[0], step)));
       steps.unshift(...earlier);
       if (listed.length < STEPS_MAX || earlier.length === 0) return steps;
       last = earlier[0]!.log;
     }
+  }
+
+  /** When the database first saw that its clock was set back behind the last batch. */
+  async seenAt(): Promise<number | undefined> {
+    const prefix = correctionPrefix(this.id, await this.lastLog());
+    const key = (await this.heads()).find((one) => one.startsWith(prefix));
+    return key === undefined ? undefined : Number.parseInt(key.slice(prefix.length), 16);
+  }
+
+  /** The batch after a point, if there is a readable one. */
+  async after(point: Point): Promise<Point | undefined> {
+    if (point.group < lastGroup(point.header)) return { ...point, group: point.group + 1 };
+    const next = point.log < (await this.lastLog()) ? await this.end(point.log + 1).catch(ignoreDamage) : undefined;
+    return next && { ...next, group: next.header.first };
   }
 
   /** The last batch up to `time` between two consecutive steps; undefined if they start later. */

@@ -15,8 +15,8 @@ export interface ShardId extends ArchiveId {
 export interface Change {
   /** In epoch milliseconds. */
   readonly time: number;
-  /** A reading of the clock since the previous batch, which only the uploader knows. */
-  readonly reading?: number | undefined;
+  /** A step of the clock since the previous batch, which only the uploader knows. */
+  readonly reading?: ClockReading | undefined;
   readonly hasRows?: boolean;
   /** Whether it changes a table's definition or the shard's range. */
   readonly hasCatalog?: boolean;
@@ -66,3 +66,10 @@ export const ROOT_SHARD = 0;
 export const SKEW_MS = 60_000;
 
 export const isAtOrBefore = (a: Progress, b: Progress): boolean => a.log < b.log || (a.log === b.log && a.group <= b.group);
+
+/** The latest date before a backward step of the clock, and the earliest one after it. Both follow the batch `group`. */
+export interface ClockReading {
+  readonly group: number;
+  readonly from: number;
+  readonly to: number;
+}

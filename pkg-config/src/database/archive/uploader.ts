@@ -6,9 +6,10 @@ import { Archive } from './archive.js';
 import type { Backlog } from './backlog.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import { checksumOf } from './checksum.js';
+import { readingAfter, setBackTo } from './clock-readings.js';
 import { floorOf } from './cut.js';
 import { archiveConflict } from './errors.js';
-import { isRestoringAt, lastGroup, STEPS_MAX, timeAt } from './headers.js';
+import { isRestoringAt, lastGroup, timeAt } from './headers.js';
 import { logKey } from './layout.js';
 import type { OriginWriter } from './origin-writer.js';
 import { LOG_BYTES, type Primary, type StoredBase } from './primary.js';
@@ -24,8 +25,6 @@ const LOG_WEIGHT_MIN = 4096;
 const STEP_SEGMENTS = 4;
 
 export class Uploader {
-  /** By batch, the latest date after it from which the clock was set back. Commit times alone would not show a step in an idle database. */
-  readonly #readings = new Map<number, number>();
   #writer: ShardWriter | undefined;
   /** Whether the writer has read the header that the next log continues. */
   #isResumed = false;
@@ -47,12 +46,6 @@ export class Uploader {
   get isKeyPending(): boolean {
     const [{ encryption }, { progress, key }] = [this.primary.database, this.backlog.state];
     return encryption !== undefined && progress !== undefined && key !== checksumOf(encryption.wrappedKey);
-  }
-
-  noteReading(batch: number, date: number): void {
-    const readings = this.#readings;
-    readings.set(batch, Math.max(readings.get(batch) ?? 0, date));
-    if (readings.size > STEPS_MAX) readings.delete(readings.keys().next().value!);
   }
 
   /** Whether the batches up to this one are restorable with the current key. */
@@ -83,6 +76,8 @@ export class Uploader {
   }
 
   async markHead(): Promise<void> {
+    const reading = readingAfter(this.backlog.state, this.backlog.shipped);
+    if (reading !== undefined) await this.#writer?.markCorrection(reading.to);
     await this.#writer?.markHead();
   }
 
@@ -132,7 +127,7 @@ export class Uploader {
     const readAt = Date.now();
     const log = await primary.readLog(shipped + 1, (state.chains[0]?.group ?? stored + 1) - 1);
     if (log === undefined) return backlog.skip(shipped + 1);
-    const changes = log.changes.map((change, at) => ({ ...change, reading: this.#readings.get(shipped + at) }));
+    const changes = log.changes.map((change, at) => ({ ...change, reading: readingAfter(state, shipped + at) }));
     await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes));
     if (writer.progress!.group >= stored) backlog.advance(writer.progress!, bytes, readAt);
     else backlog.advance(writer.progress!, log.body.length);
@@ -171,7 +166,7 @@ export class Uploader {
       if (pending.generation > 0 && pending.generation === backlog.root?.generation) throw this.#damage();
       return backlog.restart(Math.max(pending.group, 1), 'a checkpoint was deleted or damaged before its upload');
     }
-    await this.#attempt(base.group, writer.startChain(base, state.firstTime));
+    await this.#attempt(base.group, writer.startChain(base, state.firstTime, setBackTo(state, base.group)));
     backlog.advance(writer.progress!, 0);
     state.base = { group: base.group, time: this.primary.now, logBytes: 0 };
     state.isLost = undefined;

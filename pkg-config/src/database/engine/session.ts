@@ -769,7 +769,7 @@ export class Session extends Backend implements EncodedResponse {
     const now = this.clock.now();
     const { aheadSeconds, callersUntilSeconds, leadMs } = this.clock;
     if (leadMs !== this.leadMs) {
-      if (!isCore && leadMs > this.leadMs) this.persistence?.shipper?.noteClockStep(this.engine.date());
+      if (!isCore && leadMs > this.leadMs) this.persistence?.shipper?.noteClockStep(this.engine.date(), now - leadMs);
       this.engine.setLead(now, leadMs);
       this.leadMs = leadMs;
     }

@@ -40,8 +40,8 @@ export interface FlushOptions {
 export interface Shipping {
   /** Resolves when all acknowledged writes are restorable. It does not wait for a backoff. */
   flush(options?: FlushOptions): Promise<{ shard: number; log: number; group: number }>;
-  /** Takes the last date before the clock was set back. */
-  noteClockStep(from: number): void;
+  /** Takes the last date before the clock was set back, and the first one after that. */
+  noteClockStep(from: number, to: number): void;
   status(): ShippingStatus;
   /** Checks the bucket, unless the verdict is recent. It never rejects. */
   refreshVerdict(): Promise<void>;
