@@ -11,13 +11,14 @@ import { parseArgs } from 'node:util';
 import { build, buildKind, buildOptions } from './build.mjs';
 import { browserTestFlags } from './lib/browser-tests.mjs';
 import { measure } from './lib/cpu-time.mjs';
-import { fuzz } from './lib/fuzz.mjs';
+import { fuzz, precompileFuzzTargets } from './lib/fuzz.mjs';
 import { NodeTests } from './lib/node-tests.mjs';
 import { cargoTargets, inRoot, isCi } from './lib/paths.mjs';
 import { ask, runInBackground, runOpen, sideBySide } from './lib/run.mjs';
 import { add, cargoCounts, failUnexpectedSkips, NONE, nextestCounts, result, summary } from './lib/tally.mjs';
-import { main, report, StepFailed, say, seconds, step } from './lib/terminal.mjs';
+import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
 import { nativeRuns, omissions, planOf } from './lib/test-plan.mjs';
+import { runStages, stagesOf } from './lib/test-schedule.mjs';
 import { availableBrowsers } from './setup/browser.mjs';
 import { ensureLibraries, ensurePackaging, ensureRuntimes } from './setup/npm.mjs';
 import { ensurePython, ensureVirtualEnv } from './setup/python.mjs';
@@ -27,6 +28,8 @@ import { buildWheel } from './wheel.mjs';
 
 const FAILURES_SHOWN = 5;
 const SLOWEST_SHOWN = 20;
+/** For suites that download nothing. Node parses these certificates at every start, which can triple its start-up time. */
+const OFFLINE = { NODE_EXTRA_CA_CERTS: undefined };
 
 const nodeTests = new NodeTests();
 
@@ -47,12 +50,12 @@ async function rust(_targets, part, execute = runOpen) {
   return total;
 }
 
-/** Runs a suite's commands at a low priority. Their output is appended to `transcript`. */
-const inBackground = (transcript) => async (command, args) => {
+/** Like `runOpen` at the lowest priority. It prints the output at the end, so that the foreground's does not interleave with it. */
+async function inBackground(command, args) {
   const outcome = await runInBackground(command, args);
-  transcript.push(outcome.output);
+  process.stdout.write(outcome.output);
   return outcome;
-};
+}
 
 /** Files that cannot run count as one skipped test each. */
 const withoutChromium = (files) => ({ ...NONE, skipped: files, note: files ? `${files} files need Chromium` : '' });
@@ -89,18 +92,18 @@ async function inBrowsers(all, env) {
 }
 
 /**
- * `run` takes the files or targets that lib/test-plan.mjs selects, and the part. `built` suites need the package, and do not run if its build failed.
- * A `background` suite has no timeouts, so it can run at a low priority beside the later suites, and use the CPU while they wait for
- * downloads, browsers, timers and single-threaded phases of the compiler.
+ * `run` takes the files or targets of a stage, and the part. `runInBackground` also takes the signal of its timeout. `built` suites need the
+ * package, and do not run if its build failed.
  */
 const SUITES = {
-  rust: { title: 'Rust: native tests', background: true, run: rust },
+  rust: { title: 'Rust: native tests', run: rust, runInBackground: (targets, part) => rust(targets, part, inBackground) },
   browser: { title: 'Rust in Chromium: wasm-bindgen-test', run: browser },
   fuzz: { title: 'Fuzz targets', run: fuzz },
   js: {
     title: 'JavaScript: the package in Node',
     built: true,
-    run: (files, MODEL_PART) => nodeTests.run(files, { MODEL_PART }),
+    run: (files, MODEL_PART) => nodeTests.run(files, { ...OFFLINE, MODEL_PART }),
+    runInBackground: (files, MODEL_PART, signal) => nodeTests.runInBackground(files, { ...OFFLINE, MODEL_PART }, signal),
   },
   python: {
     title: 'boto3 over HTTP, and pytest-snowglobe from its wheel',
@@ -109,7 +112,7 @@ const SUITES = {
       const packages = ['aiobotocore', 'boto3', 'moto', 'pynamodb', 'pytest-socket', 'pytest-xdist'];
       const withPlugin = async () => ensureVirtualEnv('python-plugin', [await buildWheel(), ...packages]);
       const [env, PLUGIN_PYTHON] = await sideBySide(ensurePython, withPlugin);
-      return nodeTests.run(files, { ...env, PLUGIN_PYTHON });
+      return nodeTests.run(files, { ...OFFLINE, ...env, PLUGIN_PYTHON });
     },
   },
   libraries: {
@@ -117,7 +120,7 @@ const SUITES = {
     built: true,
     async run(files) {
       await ensureLibraries();
-      return nodeTests.run(files);
+      return nodeTests.run(files, OFFLINE);
     },
   },
   runtimes: {
@@ -149,7 +152,7 @@ const SUITES = {
     built: true,
     async run(files) {
       await ensureRuntimes();
-      return inBrowsers(files, await ensurePython());
+      return inBrowsers(files, { ...OFFLINE, ...(await ensurePython()) });
     },
   },
   gradual: {
@@ -180,41 +183,26 @@ async function record(title, work) {
   return { title, outcome: isCi ? failUnexpectedSkips(value) : value, ...time };
 }
 
-/** Returns a function that waits for the suite, prints its output and returns its row. */
-function startInBackground({ title, run }, tests, part) {
-  const transcript = [];
-  const recorded = record(`${title} (in the background)`, () => run(tests, part, inBackground(transcript)));
-  return async () => {
-    const row = await step(title, () => recorded);
-    process.stdout.write(transcript.join(''));
-    return row;
-  };
-}
+const LANE_NOTES = { background: ' (in the background)', exclusive: ' (alone)' };
 
 /** Returns the rows of the closing table. */
 async function runPlan(plan, part, kind) {
-  const [rows, waits] = [[], []];
+  const stages = stagesOf(plan);
+  const precompiled = plan.fuzz && stages.length > 1 ? precompileFuzzTargets() : undefined;
   let built;
-  for (const [name, tests] of Object.entries(plan)) {
+  const rows = await runStages(stages, async ({ suite: name, tests, lane }, signal) => {
     const suite = SUITES[name];
-    if (suite.background && Object.keys(plan).length > 1) {
-      waits.push(startInBackground(suite, tests, part));
-      continue;
-    }
-    if (suite.built && built === undefined) {
-      built = await record('Build', () => build(kind).then(() => NONE));
-      rows.push(built);
-    }
-    const run = async () => {
-      if (suite.built && built.outcome.failed) return { ...NONE, failed: 1, note: 'not run: no package' };
-      const counts = await suite.run(tests, part);
+    if (name === 'fuzz') await precompiled;
+    if (suite.built) built ??= record('Build', () => build(kind).then(() => NONE));
+    const lacksPackage = suite.built && (await built).outcome.failed > 0;
+    return record(suite.title + (LANE_NOTES[lane] ?? ''), async () => {
+      if (lacksPackage) return { ...NONE, failed: 1, note: 'not run: no package' };
+      const counts = await (lane === 'background' ? suite.runInBackground(tests, part, signal) : suite.run(tests, part));
       // A suite that counts no test fails.
       return counts.note ? counts : result(0, counts);
-    };
-    rows.push(await record(suite.title, run));
-  }
-  for (const wait of waits) rows.push(await wait());
-  return rows;
+    });
+  });
+  return built ? [await built, ...rows] : rows;
 }
 
 const timeColumns = ({ elapsedMs, cpuMs }) =>

@@ -2,15 +2,13 @@
 
 import { availableParallelism } from 'node:os';
 import { measure } from './cpu-time.mjs';
-import { runCaptured } from './run.mjs';
+import { runCaptured, runInBackground } from './run.mjs';
 import { add, NONE, nodeCounts, nodeFailures, result, withoutNodeCounts } from './tally.mjs';
 
 /** A file that does not exit fails after this time, and the other files still run. */
 const FILE_TIMEOUT_MS = 900_000;
-const FLAGS = ['--test', '--test-reporter=spec', `--test-timeout=${FILE_TIMEOUT_MS}`];
-
-/** This file needs workerd to evict some objects and not others, which a busy machine upsets. */
-const runsAlone = (file) => file === 'tests/runtimes/cloudflare.test.mjs';
+/** Most files end before optimised WebAssembly pays for its compilation. Optimising only hotter functions saves a tenth of their CPU time. */
+const FLAGS = ['--wasm-tiering-budget=30000000', '--test', '--test-reporter=spec'];
 
 export class NodeTests {
   /** The beginning of each failure. */
@@ -24,19 +22,28 @@ export class NodeTests {
   }
 
   /** Returns the sum of the files' counts. */
-  async run(files, env) {
-    const counts = [];
-    const drain = async (queue) => {
-      while (queue.length > 0) counts.push(await this.#runFile(queue.shift(), env));
+  run(files, env) {
+    return this.#runAll(files, (file) =>
+      runCaptured(process.execPath, [...FLAGS, `--test-timeout=${FILE_TIMEOUT_MS}`, file], { env }),
+    );
+  }
+
+  /** The same at the lowest priority, where a file may take any time. It fails if `signal` aborts. */
+  runInBackground(files, env, signal) {
+    return this.#runAll(files, (file) => runInBackground(process.execPath, [...FLAGS, file], { env, signal }));
+  }
+
+  async #runAll(files, execute) {
+    const [queue, counts] = [[...files], []];
+    const drain = async () => {
+      while (queue.length > 0) counts.push(await this.#runFile(queue.shift(), execute));
     };
-    const shared = files.filter((file) => !runsAlone(file));
-    await Promise.all(Array.from({ length: availableParallelism() }, () => drain(shared)));
-    await drain(files.filter(runsAlone));
+    await Promise.all(Array.from({ length: availableParallelism() }, drain));
     return counts.reduce(add, NONE);
   }
 
-  async #runFile(file, env) {
-    const { value, ...time } = await measure(() => runCaptured(process.execPath, [...FLAGS, file], { env }));
+  async #runFile(file, execute) {
+    const { value, ...time } = await measure(() => execute(file));
     const { code, output } = value;
     this.#print(`\n${file}\n${withoutNodeCounts(output).trimEnd()}`);
     this.times.push({ file, ...time });

@@ -119,9 +119,11 @@ export async function runOpen(command, args, { cwd, env } = {}) {
   return { code: await finished(child, command), output };
 }
 
-/** Like `runOpen`, but without showing the output. */
-export async function runCaptured(command, args, { env } = {}) {
+/** Like `runOpen`, but without showing the output. `signal` terminates the command. */
+export async function runCaptured(command, args, { env, signal } = {}) {
   const child = start(command, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  if (signal?.aborted) child.kill();
+  signal?.addEventListener('abort', () => child.kill());
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (chunk) => {
@@ -131,10 +133,12 @@ export async function runCaptured(command, args, { env } = {}) {
   return { code: await finished(child, command), output };
 }
 
-/** Like `runCaptured`, but at a lower CPU priority, so that it does not disturb the foreground. */
-export function runInBackground(command, args) {
+/** Like `runCaptured`, but at the lowest CPU priority, so that it does not disturb the foreground. */
+export function runInBackground(command, args, options) {
   // os.setPriority() would miss the threads and processes that the command has already started.
-  return process.platform === 'win32' ? runCaptured(command, args) : runCaptured('nice', ['-n', '10', command, ...args]);
+  return process.platform === 'win32'
+    ? runCaptured(command, args, options)
+    : runCaptured('nice', ['-n', '19', command, ...args], options);
 }
 
 /**

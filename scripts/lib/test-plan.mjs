@@ -98,7 +98,7 @@ function isQuickFile(file) {
   return only?.includes(name) ?? !except.includes(name);
 }
 
-/** In the order in which they start. `list` returns a suite's files or targets. An optional suite runs only if it is named. */
+/** In the order of their start within each lane of test-schedule.mjs. `list` returns a suite's files or targets. An optional suite runs only if it is named. */
 const SUITES = {
   rust: { list: nativeTargets, isQuick: (target) => QUICK_NATIVE.includes(target) },
   browser: { list: browserTestNames, isQuick: () => true },

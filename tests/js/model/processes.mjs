@@ -9,8 +9,13 @@ import { basename } from 'node:path';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-/** These save a tenth of the CPU time. */
-const FLAGS = ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc'];
+/** These save about a fifth of the CPU time. */
+const FLAGS = [
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+  '--single-threaded-gc',
+  '--wasm-tiering-budget=30000000',
+];
 
 export const deploymentsIn = (folder) => readdirSync(new URL('deployments', folder)).map((file) => basename(file, '.mjs'));
 
