@@ -5,6 +5,10 @@ import type { Shipper } from '../database/archive/shipper.js';
 import type { Session } from '../database/engine/session.js';
 import type { Shipping } from '../database/engine/shipping.js';
 import type { Settings } from '../database/options/options.js';
+import { isStorageAdapter } from '../database/storage/adapter.js';
+import { ENTRIES } from '../database/storage/file-names.js';
+import { exists } from '../hosts/directory/folder-files.js';
+import { realFileSystem } from '../hosts/directory/folder-host.js';
 import { openBucket, openObjectBucket } from './archive-bucket.js';
 
 export { Archive } from '../database/archive/archive.js';
@@ -20,5 +24,11 @@ export { openBucket, openObjectBucket };
 
 /** {@link Shipping} lacks it, because the layers below the archive cannot name its result. */
 export const shippedArchive = (shipper: Shipping) => (shipper as Shipper).archive();
+
+/** Whether the storage is a directory that has been opened before. */
+export async function mayHaveData({ storage }: Settings): Promise<boolean> {
+  if (typeof storage === 'string' || isStorageAdapter(storage)) return false;
+  return exists(await realFileSystem(), `${storage.directory}/${ENTRIES}`);
+}
 
 export const restoresOf = (session: Session, settings: Settings) => restoresWith(session, { ...settings, openBucket });

@@ -266,8 +266,8 @@ export async function restoreDatabase(
 /** The restore has a single writer, so any other deployment is opened afterwards. */
 async function fromArchive(settings: Settings, seed: number | undefined, source: ArchiveSource): Promise<OpenDatabase> {
   const deployment = await deploymentOf(settings, true);
-  const { prepareRestore, openBucket } = await lazyModule('archive');
-  const fill = await prepareRestore(source, { ...settings, openBucket });
+  const { prepareRestore, openBucket, mayHaveData } = await lazyModule('archive');
+  const fill = await prepareRestore(source, { ...settings, openBucket }, await mayHaveData(settings));
   const close = (opened: OpenDatabase) => opened.backend.drain(false).then(opened.close);
   const restore = async (): Promise<OpenDatabase> => {
     // In memory, the key is only that of the archive.

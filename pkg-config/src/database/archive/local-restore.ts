@@ -32,6 +32,7 @@ export interface ArchiveSource extends RestorePointOptions {
 export async function prepareRestore(
   source: ArchiveSource,
   target: RestoreSettings,
+  hasTarget: boolean,
 ): Promise<(session: Session) => Promise<void>> {
   rejectUnknown('restore option', source, ['archive', 'onProgress', ...RESTORE_POINT_OPTIONS]);
   const { archive, onProgress } = source;
@@ -44,8 +45,8 @@ export async function prepareRestore(
   const point = restorePointOf(source, target.name);
   const request = { ...point, source: point.from };
   const found = await locate(settings, request).catch((error: Error) => {
-    // The target's own incarnation may hide the source, and is known only once it is open.
-    const mayBeHidden = target.archive !== undefined && error.name === 'InvalidRestoreTimeException';
+    // Only the open target shows whether its own incarnation hides the source, or its job has begun before the window moved.
+    const mayBeHidden = (target.archive !== undefined || hasTarget) && error.name === 'InvalidRestoreTimeException';
     return mayBeHidden ? undefined : Promise.reject(error);
   });
   return async (session) => {

@@ -1,0 +1,277 @@
+// What an operator can do to a directory and its archive: lose it, copy it, restore it, and delete from the bucket.
+
+import assert from 'node:assert/strict';
+import { cp, readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { ID_TABLE } from '../../support/storage.mjs';
+import { Store } from '../shared/store.mjs';
+import { load } from '../support/compiled.mjs';
+import { temporaryDirectory } from '../support/layouts.mjs';
+import { DAY_MS, Snowglobe } from './shipping-support.mjs';
+
+const { archiveCommand } = await load('tools/cli/archive/commands.js');
+
+const { TableName } = ID_TABLE;
+const [OLD_KEY, NEW_KEY] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
+
+const codes = async (db) => (await db.status()).problems.map(({ code }) => code);
+const incarnationOf = async (db) => (await db.status()).archive.incarnation;
+const backupsOf = async (db) => (await db.listBackups({})).BackupSummaries.length;
+const backUp = async (db) => (await db.createBackup({ TableName, BackupName: 'backup' })).BackupDetails;
+
+async function setUp(t, storage) {
+  const opened = [];
+  t.after(() => Promise.allSettled(opened.map((db) => db.close())));
+  const root = await temporaryDirectory(t);
+  const [bucket, logged, realNow] = [join(root, 'bucket'), [], Date.now];
+  let [offset, id] = [0, 0];
+  Date.now = () => realNow() + offset;
+  t.after(() => (Date.now = realNow));
+  for (const level of ['log', 'warn', 'error']) t.mock.method(console, level, (line) => logged.push(line));
+  const archive = { storage: storage ?? { directory: bucket }, intervalMs: DAY_MS };
+  const optionsOf = (name, { days, ...options } = {}) => ({
+    storage: { directory: join(root, name) },
+    archive: { ...archive, days },
+    template: ID_TABLE,
+    ...options,
+  });
+  const keep = (db) => opened.push(db) && db;
+  const site = {
+    logged,
+    pass: (ms) => (offset += ms),
+    open: (name, options) => Snowglobe.open(optionsOf(name, options)).then(keep),
+    restore: (name, point, options) => Snowglobe.restore({ archive, ...point }, optionsOf(name, options)).then(keep),
+    delete: (name) => Snowglobe.delete(optionsOf(name)),
+    copy: (from, to) => cp(join(root, from), join(root, to), { recursive: true }),
+    files: async (pattern) => (await readdir(bucket, { recursive: true })).filter((path) => pattern.test(path)).sort(),
+    lose: (path) => rm(join(bucket, path), { recursive: true }),
+    /** Returns a time after the writes. */
+    async write(db, count = 1) {
+      for (let n = 0; n < count; n += 1) await db.documentClient().put({ TableName, Item: { id: id++ } });
+      await db.flushArchive();
+      offset += 10_000;
+      return Date.now() - 5_000;
+    },
+    /** A closed database with so many items. */
+    async closed(name, count, options) {
+      const db = await site.open(name, options);
+      await site.write(db, count);
+      return incarnationOf(db).finally(() => db.close());
+    },
+    async count(point, options) {
+      const db = await Snowglobe.restore({ archive, ...point }, options);
+      return (await db.scan({ TableName }).finally(() => db.close())).Count;
+    },
+    async cli(...args) {
+      logged.length = 0;
+      await archiveCommand([...args, '--archive', bucket]);
+      return logged.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line));
+    },
+    states: async () => (await site.cli('list', '--json')).map(({ state, verdict }) => `${state} ${verdict}`),
+    async pruneAfter(days) {
+      for (const ms of [days * DAY_MS, DAY_MS]) {
+        offset += ms;
+        await site.cli('prune');
+      }
+    },
+  };
+  return site;
+}
+
+describe('a lost database', () => {
+  async function afterLoss(t) {
+    const site = await setUp(t);
+    const lost = await site.closed('lost', 20);
+    const db = await site.open('empty');
+    assert.deepEqual([(await db.status()).state, await codes(db)], ['critical', ['archiveConflict']]);
+    await site.write(db);
+    return { site, lost, db };
+  }
+
+  test('is critical but ready, and the default restore names it without ending the alarm', async (t) => {
+    const { site, lost, db } = await afterLoss(t);
+    assert.equal((await db.fetch('http://localhost/ready')).status, 200);
+    assert.deepEqual(await site.states(), ['live critical', 'live critical']);
+    await db.close();
+    assert.equal(await site.count(), 1);
+    assert.match(site.logged.at(-1), new RegExp(`and not ${lost}`));
+    assert.deepEqual(await codes(await site.restore('default')), ['archiveConflict']);
+  });
+
+  test('outlasts the deletion of its replacement, and its restore is ok', async (t) => {
+    const { site, lost } = await afterLoss(t);
+    await site.delete('empty');
+    await site.pruneAfter(36);
+    assert.deepEqual(await codes(await site.restore('back', { incarnation: lost })), []);
+    assert.equal(await site.count(), 20);
+  });
+
+  test('stays restorable after a restart of the archive has chosen its replacement', async (t) => {
+    const { site, lost, db } = await afterLoss(t);
+    await db.flushArchive({ restart: true });
+    await site.pruneAfter(36);
+    assert.deepEqual([await codes(db), await site.count(), await site.count({ incarnation: lost })], [[], 1, 20]);
+  });
+
+  test('can be chosen, and the other removed, with only the bucket', async (t) => {
+    const { site, lost, db } = await afterLoss(t);
+    const other = await incarnationOf(db);
+    await site.cli('choose', '--incarnation', lost);
+    await db.flushArchive();
+    await db.close();
+    assert.deepEqual([await site.states(), await site.count()], [['live ok', 'replaced ok'], 20]);
+    await assert.rejects(site.cli('remove', '--incarnation', lost), /--force/);
+    await site.cli('remove', '--incarnation', other);
+    assert.deepEqual(await site.files(new RegExp(other)), []);
+  });
+});
+
+describe('a restored database', () => {
+  test('serves the times after its cut-over, although its source was written later than its last commit', async (t) => {
+    const site = await setUp(t);
+    const source = await site.open('source');
+    await site.write(source, 2);
+    await (await site.restore('next', {}, { archive: undefined })).close();
+    await site.write(source, 3);
+    await source.close();
+    const next = await site.open('next');
+    const at = await site.write(next, 0);
+    assert.deepEqual([await codes(next), await site.count({ at })], [[], 2]);
+  });
+
+  for (const isAbandoned of [true, false]) {
+    test(`that is deleted ${isAbandoned ? 'expires with its abandoned source' : 'spares a source that has uploaded since'}`, async (t) => {
+      const site = await setUp(t);
+      await site.closed('source', 2);
+      await site.write(await site.restore('next'));
+      if (!isAbandoned) await site.closed('source', 1);
+      await site.delete('next');
+      await site.pruneAfter(36);
+      assert.deepEqual(await site.states(), isAbandoned ? [] : ['live ok']);
+    });
+  }
+
+  test('needs the previous key for the backups of its source', async (t) => {
+    const site = await setUp(t);
+    const source = await site.open('source', { encryptionKey: OLD_KEY });
+    await site.write(source);
+    const { BackupArn } = await backUp(source);
+    await source.close();
+    const next = await site.restore('next', {}, { encryptionKey: OLD_KEY });
+    await next.changeKey(NEW_KEY);
+    await next.flushArchive();
+    assert.deepEqual(await codes(next), ['previousKey']);
+    await next.deleteBackup({ BackupArn });
+    await next.close();
+    assert.deepEqual(await codes(await site.open('next', { encryptionKey: NEW_KEY })), []);
+  });
+});
+
+describe('a copy', () => {
+  for (const writes of [0, 1]) {
+    test(`that is deleted does not expire the original, which has ${writes} further writes`, async (t) => {
+      const site = await setUp(t);
+      await site.closed('data', 3);
+      await site.copy('data', 'copy');
+      await site.delete('copy');
+      await site.closed('data', writes);
+      await site.pruneAfter(36);
+      assert.equal(await site.count(), 3 + writes);
+    });
+  }
+
+  test("that uploads first fails the original's flush and backup, until that forks", async (t) => {
+    const site = await setUp(t);
+    await site.closed('data', 3);
+    await site.copy('data', 'copy');
+    const db = await site.open('data');
+    await db.flushArchive();
+    await site.closed('copy', 5);
+    await assert.rejects(db.flushArchive(), { reason: 'taken' });
+    await assert.rejects(backUp(db), /rolled back/);
+    assert.deepEqual([await codes(db), await site.states()], [['archiveStopped'], ['live critical']]);
+    await db.flushArchive({ restart: true });
+    assert.deepEqual([await codes(db), await site.count()], [[], 3]);
+  });
+
+  test('with a shorter period does not shorten the window', async (t) => {
+    const site = await setUp(t);
+    const [db, staging] = [await site.open('data'), await site.open('staging', { days: 1 })];
+    const at = await site.write(db);
+    for (let day = 0; day < 4; day += 1) {
+      site.pass(DAY_MS);
+      for (const one of [staging, db]) await site.write(one);
+    }
+    assert.deepEqual([await codes(db), await codes(staging)], [['archiveConflict'], ['archiveConflict']]);
+    await staging.close();
+    await site.pruneAfter(1);
+    assert.equal(await site.count({ at, incarnation: await incarnationOf(db) }), 1);
+  });
+});
+
+describe('a bucket', () => {
+  for (const [name, pattern] of Object.entries({ 'the base': /base\/./, 'a log': /log\/0+2$/, everything: /^snowglobe$/ })) {
+    test(`that loses ${name} of an idle database has a gap, and its backup is not listed`, async (t) => {
+      const site = await setUp(t);
+      const db = await site.open('data');
+      const times = [await site.write(db), await site.write(db), await site.write(db)];
+      await backUp(db);
+      await site.lose((await site.files(pattern))[0]);
+      site.pass(2 * DAY_MS);
+      assert.deepEqual(await codes(db), ['archiveGap']);
+      times.push(await site.write(db));
+      const { gaps, checkedAt } = (await db.status()).archive;
+      const isInGap = (at) => gaps.some(({ from, to }) => from <= at && at < to);
+      assert.ok(isInGap(times[1]) && !isInGap(times[3]) && checkedAt > times[2] + DAY_MS);
+      for (const [n, at] of times.entries()) if (!isInGap(at)) assert.equal(await site.count({ at }), n + 1);
+      assert.deepEqual([await codes(db), await backupsOf(db)], [['archiveGap'], 0]);
+      site.pass(2 * DAY_MS);
+      assert.deepEqual([await codes(db), (await db.status()).archive.gaps], [[], gaps]);
+    });
+  }
+
+  test('that forbids deletions and overwrites takes flushes, backups and a restart', async (t) => {
+    const store = new Store();
+    const adapter = store.adapter();
+    adapter.before = (method, key) => {
+      if (['batch', 'delete'].includes(method) || (method === 'put' && store.values.has(key))) throw new Error('locked');
+    };
+    const site = await setUp(t, adapter);
+    const db = await site.open('data', { days: 1, encryptionKey: OLD_KEY });
+    for (let day = 0; day < 4; day += 1) {
+      await site.write(db);
+      await backUp(db);
+      site.pass(DAY_MS);
+    }
+    await db.flushArchive({ restart: true });
+    assert.deepEqual([await codes(db), await backupsOf(db)], [[], 4]);
+  });
+
+  test('keeps what has left the window for a restore that has begun', async (t) => {
+    const site = await setUp(t);
+    const db = await site.open('data', { days: 1 });
+    const at = await site.write(db);
+    await site.write(db);
+    await db.session.persistence.shipper.flush({ base: true });
+    await db.close();
+    const onProgress = () => assert.fail('interrupted');
+    await assert.rejects(site.restore('copy', { at, onProgress }, { archive: undefined }), /interrupted/);
+    site.pass(2 * DAY_MS);
+    for (const _ of [1, 2]) await site.cli('prune');
+    await assert.rejects(site.count({ at }), { name: 'InvalidRestoreTimeException' });
+    assert.equal((await site.files(/base\/./)).length, 2);
+    assert.equal((await (await site.restore('copy', { at }, { archive: undefined })).scan({ TableName })).Count, 1);
+    await site.pruneAfter(1);
+    assert.equal((await site.files(/base\/./)).length, 1);
+  });
+});
+
+test('a dropped option is a warning, unless it is false', async (t) => {
+  const site = await setUp(t);
+  await site.closed('data', 1);
+  for (const archive of [undefined, false]) {
+    const db = await site.open('data', { archive });
+    assert.deepEqual(await codes(db).finally(() => db.close()), archive === false ? [] : ['archiveOff']);
+  }
+});

@@ -1,0 +1,123 @@
+// Losses and rollbacks of simulated objects, and the calls that watching their archive takes.
+
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { codesOf } from '../health/support.mjs';
+import { load } from '../support/compiled.mjs';
+import { ArchivedShop, DAY_MS, restore } from './archive-support.mjs';
+import { range, SPLIT_BYTES, TableName } from './spread-support.mjs';
+
+const { openBucket, prune } = await load('api/archive-module.js');
+const { Slices } = await load('integrations/cloudflare/archive/slices.js');
+
+console.warn = console.error = () => {};
+
+const statusOf = (shop) => shop.wait(shop.db.status());
+const codes = async (shop) => [...new Set(codesOf(await statusOf(shop)))];
+const destroy = (shop) => shop.inside(shop.root, (host) => host.destroy());
+const archived = (shop) =>
+  shop.wait(restore({ values: shop.bucket.values }, async (doc) => (await doc.scan({ TableName })).Count));
+
+async function shopOf(splitBytes) {
+  const shop = new ArchivedShop({ splitBytes, archive: { days: 2 } });
+  await shop.put(range(0, 30));
+  await shop.untilAsleep();
+  return shop;
+}
+
+/** Returns a function that rolls all objects back. */
+function bookmark(shop) {
+  const marks = new Map(shop.objects.map((object) => [object, object.bookmark()]));
+  return () => shop.objects.map((object) => object.restore(marks.get(object) ?? { values: new Map() }));
+}
+
+async function pruneLater(shop) {
+  await shop.root.advance(3 * DAY_MS);
+  await shop.wait(prune(openBucket(shop.bucket), 'shop', { now: Date.now() }));
+}
+
+for (const [name, splitBytes] of Object.entries({ 'one object': undefined, 'a spread database': SPLIT_BYTES })) {
+  describe(name, () => {
+    test('that was lost is critical, and returns under its name after destroy()', async () => {
+      const shop = await shopOf(splitBytes);
+      const { incarnation } = (await statusOf(shop)).archive;
+      await shop.untilAsleep();
+      for (const object of shop.objects) object.restore({ values: new Map() });
+      await shop.put([100]);
+      assert.deepEqual(await codes(shop), ['archiveConflict']);
+      await destroy(shop);
+      await pruneLater(shop);
+      await shop.wait(shop.db.restore({ incarnation }));
+      await shop.untilAsleep();
+      assert.deepEqual([await codes(shop), (await shop.items()).length, await archived(shop)], [[], 30, 30]);
+    });
+
+    test('keeps its archive if a rollback undoes destroy()', async () => {
+      const shop = await shopOf(splitBytes);
+      const rollBack = bookmark(shop);
+      await destroy(shop);
+      rollBack();
+      await shop.put([100]);
+      await shop.wait(shop.db.flushArchive());
+      await pruneLater(shop);
+      assert.equal(await archived(shop), 31);
+    });
+
+    test('that was rolled back takes no backup of the undone writes, and forks', async () => {
+      const shop = await shopOf(splitBytes);
+      const rollBack = bookmark(shop);
+      await shop.put(range(30, 40));
+      await shop.untilAsleep();
+      rollBack();
+      await assert.rejects(shop.wait(shop.db.createBackup({ TableName, BackupName: 'backup' })), /rolled back/);
+      assert.deepEqual(await codes(shop), ['archiveStopped']);
+      await shop.wait(shop.db.flushArchive({ restart: true }));
+      assert.deepEqual([await codes(shop), await archived(shop)], [[], 30]);
+      await shop.put(range(100, 140));
+      await shop.untilAsleep();
+      assert.deepEqual([await codes(shop), await archived(shop)], [[], 70]);
+    });
+
+    test('that is idle has no alarm, and status() calls the bucket once a day', async () => {
+      const shop = await shopOf(splitBytes);
+      await shop.root.advance(3 * DAY_MS);
+      const { checkedAt } = (await statusOf(shop)).archive;
+      assert.ok(Date.now() - checkedAt < 60_000);
+      await shop.untilAsleep();
+      shop.bucket.calls = {};
+      await shop.root.advance(DAY_MS / 2);
+      assert.deepEqual([(await statusOf(shop)).archive.checkedAt, shop.bucket.calls], [checkedAt, {}]);
+      await shop.untilAsleep();
+      assert.ok(shop.objects.every(({ disk }) => !disk.alarm));
+      shop.bucket.values.delete(shop.bucket.keys.findLast((key) => key.includes('/base/')));
+      await shop.root.advance(DAY_MS);
+      assert.deepEqual(await codes(shop), ['archiveGap']);
+      await shop.untilAsleep();
+      assert.equal(await archived(shop), 30);
+    });
+  });
+}
+
+test('an object that restarts between writes repairs a lost base', async () => {
+  const shop = await shopOf(undefined);
+  shop.bucket.values.delete(shop.bucket.keys.find((key) => key.includes('/base/')));
+  for (const id of range(30, 44)) {
+    await shop.put([id]);
+    await shop.root.advance(DAY_MS / 24);
+  }
+  assert.deepEqual([await archived(shop), await codes(shop)], [44, ['archiveGap']]);
+});
+
+test('work over many shards makes a bounded number of calls in each alarm', async () => {
+  const shop = await shopOf(undefined);
+  const [slices, bucket, counts] = [new Slices(), openBucket(shop.bucket), []];
+  let done = 0;
+  bucket.pace = slices.pace;
+  while (done < 1_000) {
+    await slices.run(async () => {
+      for (; done < 1_000; done += 1) await bucket.get(shop.bucket.keys[0]);
+    });
+    counts.push(done);
+  }
+  assert.deepEqual(counts, [400, 800, 1_000]);
+});
