@@ -1,0 +1,61 @@
+// The frozen directories and buckets of tests/released/archive-histories.mjs.
+
+import assert from 'node:assert/strict';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { HISTORIES, KEY, optionsIn, valuesOf, WRITTEN_AT } from '../../released/archive-histories.mjs';
+import { ID_TABLE } from '../../support/storage.mjs';
+import { load } from '../support/compiled.mjs';
+import { temporaryDirectory } from '../support/layouts.mjs';
+import { Snowglobe } from './shipping-support.mjs';
+
+const { listArchives, openBucket } = await load('api/archive-module.js');
+const { listRows } = await load('tools/cli/archive/list.js');
+
+Date.now = () => WRITTEN_AT + 3_600_000 + Math.floor(performance.now());
+console.warn = console.error = () => {};
+
+async function unpack(t, files) {
+  const root = await temporaryDirectory(t);
+  for (const [path, bytes] of valuesOf(files)) {
+    await mkdir(dirname(join(root, path)), { recursive: true });
+    await writeFile(join(root, path), bytes);
+  }
+  const bucket = openBucket({ directory: join(root, 'bucket') });
+  return { at: (folder) => optionsIn(root, folder), rows: async (keys) => listRows(bucket, await listArchives(bucket), keys) };
+}
+
+/** The ids of its items, and the codes of its problems. */
+async function inspect(opening) {
+  const db = await opening;
+  const [{ Items }, { problems }] = [await db.documentClient().scan({ TableName: ID_TABLE.TableName }), await db.status()];
+  assert.deepEqual((await db.listBackups({})).BackupSummaries, []);
+  await db.close();
+  return [...Items.map(({ id }) => id).sort(), ...problems.map(({ code }) => code)];
+}
+
+test('incarnations without origins are one lineage, for their database and for its restore', async (t) => {
+  for (const isRestored of [false, true]) {
+    const { at, rows } = await unpack(t, HISTORIES.legacy);
+    assert.ok((await rows()).every(({ verdict }) => verdict === 'ok'));
+    const opening = isRestored ? Snowglobe.restore({ archive: at('').archive }, at('new')) : Snowglobe.open(at('data'));
+    assert.deepEqual(await inspect(opening), [2, 3]);
+  }
+});
+
+test('their loss is critical', async (t) => {
+  const { at } = await unpack(t, HISTORIES.legacy);
+  assert.deepEqual(await inspect(Snowglobe.open(at('new'))), ['archiveConflict']);
+});
+
+test('origins, endings, names and a stored verdict keep their meaning', async (t) => {
+  const { at, rows } = await unpack(t, HISTORIES.current);
+  assert.deepEqual(
+    (await rows()).map(({ origin, state, verdict }) => `${origin} ${state} ${verdict}`),
+    ['new destroyed ok', 'new replaced critical', 'new replaced ok', 'forked replaced ok', 'restored live ok'],
+  );
+  assert.deepEqual([(await rows()).at(-1).name, (await rows([KEY])).at(-1).name], [null, 'acme']);
+  assert.deepEqual(await inspect(Snowglobe.restore({ archive: at('').archive, from: 'acme' }, { encryptionKey: KEY })), [2, 3]);
+  assert.deepEqual(await inspect(Snowglobe.open(at('data'))), [2, 3, 'archiveGap']);
+});
