@@ -26,9 +26,9 @@ test('a stored gap is reported, and a pending base is uploaded', async (t) => {
   await assert.rejects(restored(timeOf(2)), { name: 'InvalidRestoreTimeException' });
 });
 
-test('stored damage is reported until the archive restarts', async (t) => {
+test('damage that an earlier release has stored is found again by the check', async (t) => {
   const { site, restored } = await open(t, 'shipping-damage', 2, 40);
-  assert.match(site.shipper.status().error, /damaged.*restart: true/);
+  assert.equal((await site.db.status()).problems[0]?.code, 'archiveGap');
   await site.write();
   await site.db.flushArchive({ restart: true });
   assert.deepEqual([site.shipper.status().error, await restored()], [undefined, 3]);

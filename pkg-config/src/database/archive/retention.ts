@@ -162,10 +162,12 @@ async function* expiredBackups(archive: Archive, start: number, now: number): As
   const [names, suspects] = [await archive.backupNames(), await archive.lostNames()];
   const lost = new Set<string>();
   const kept = await mapConcurrently(names, async (name) => {
-    const cut = await archive.backupCut(name);
+    const isOverdue = suspects.includes(name) && ((await archive.lostAt(name)) ?? now) < start;
+    // Until then, a damaged record stops retention, because the values that it pins are unknown.
+    const cut = await archive.backupCut(name).catch(isOverdue ? ignoreDamage : undefined);
     if (cut === undefined || (cut.expiresAt ?? now) < now) return undefined;
     if (!suspects.includes(name) || (await succeeds(archive.check(cut)))) return cut;
-    if (((await archive.lostAt(name)) ?? now) < start) return undefined;
+    if (isOverdue) return undefined;
     lost.add(name);
     return cut;
   });

@@ -75,12 +75,12 @@ export async function lostBackups(
   names: readonly string[],
   timelineOf: (position: Position) => Timeline | undefined,
 ): Promise<string[]> {
-  const cuts = await mapConcurrently(names, (name) => archive.backupCut(name).catch(ignoreDamage));
+  const cuts = await mapConcurrently(names, (name) => archive.backupCut(name).catch((error) => ignoreDamage(error) ?? null));
   const lost: string[] = [];
   for (const [at, cut] of cuts.entries()) {
     const checks = mapConcurrently(cut?.positions ?? [], async (position) => timelineOf(position)?.check(position));
     // The cached listings may predate the backup.
-    if (!(await succeeds(checks)) && !(await succeeds(archive.check(cut!)))) lost.push(names[at]!);
+    if (cut === null || (!(await succeeds(checks)) && !(await succeeds(archive.check(cut!))))) lost.push(names[at]!);
   }
   return lost;
 }
