@@ -64,13 +64,21 @@ async function compile() {
   }
 }
 
+/** The glue calls this export in hundreds of places. The minifier can shorten a function's name, but not a property's. */
+function withStackHelper(source) {
+  const call = 'wasm.__wbindgen_add_to_stack_pointer(';
+  return `${source.replaceAll(call, 'moveStackPointer(')}\nconst moveStackPointer = (bytes) => ${call}bytes);`;
+}
+
 /**
  * wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/database/engine/wasm.ts.
  * The glue is a fifth of the index, so it is minified. The parentheses make V8 parse the function once instead of twice.
  */
 export async function glueFactory(source) {
   const names = [...source.matchAll(/^export (?:class|function) (\w+)/gm)].map(([, name]) => name);
-  const body = source.replace(/^export \{.*$/gm, '').replace(/^export /gm, '');
+  const body = withStackHelper(source)
+    .replace(/^export \{.*$/gm, '')
+    .replace(/^export /gm, '');
   const factory = `export const createGlue = (function () {\n${body}\nreturn { ${names.join(', ')}, __wbg_get_imports, __wbg_finalize_init };\n});`;
   const { minifySync } = await import('rolldown/utils');
   const options = { compress: { target: 'es2022' }, mangle: { keepNames: { class: true, function: false } } };
