@@ -60,8 +60,15 @@ async function archiveItem(t, storage) {
     template: ID_TABLE,
     archive: { storage },
   });
-  await db.documentClient().put({ TableName, Item: { id: 1 } });
-  await db.flushArchive().finally(() => db.close());
+  try {
+    await db.flushArchive();
+    await db.documentClient().put({ TableName, Item: { id: 1 } });
+    await db.flushArchive();
+    await db.createBackup({ TableName, BackupName: 'first' });
+    assert.deepEqual((await db.status()).problems, []);
+  } finally {
+    await db.close();
+  }
 }
 
 test('an upload of any length and alignment has its MD5', async (t) => {
