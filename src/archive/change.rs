@@ -25,7 +25,7 @@ pub struct Change {
     /// Whether it puts a row.
     #[serde(skip_serializing_if = "Not::not")]
     pub has_rows: bool,
-    /// Whether it changes a definition, the schema version or the shard's range.
+    /// Whether it changes a definition, the schema version, the set of subscriptions or the shard's range.
     #[serde(skip_serializing_if = "Not::not")]
     pub has_catalog: bool,
     /// If it changes a table: whether the whole database is then being restored.

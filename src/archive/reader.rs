@@ -140,9 +140,9 @@ impl ShardReader {
         self.shared.as_ref().unwrap_or(&self.local)
     }
 
-    /// The source and the name of each subscription that stores the schema version.
-    pub fn version(&self) -> &[(String, String)] {
-        &self.local.version
+    /// The source and the name of each subscription that a restore reads, including those of the schema version.
+    pub fn subscriptions(&self) -> &[(String, String)] {
+        &self.local.subscriptions
     }
 
     /// Selects the tables to read, by the root's [`Tables::encode`]. With `second`, their layers undo the PITR history in the base. Returns

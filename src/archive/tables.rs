@@ -1,4 +1,4 @@
-//! The table definitions and the schema version that a sequence of records leads to.
+//! The table definitions and the subscriptions that a sequence of records leads to.
 
 use super::values::RawRecord;
 use crate::ordered::OrderedMap;
@@ -9,18 +9,21 @@ use crate::store::value::Encoding;
 use crate::table::{FillScope, Recovery, Table, TableId, settled};
 use std::rc::Rc;
 
-/// The reserved subscriptions of `pkg-config/src/database/engine/schema-version.ts`.
-const VERSION_SOURCES: [&[u8]; 2] = [b"#version", b"#upgrade"];
+/// Whether a restore reads a source's subscriptions: the application's, the schema version, and the state that `restoreIfEmpty` needs.
+fn is_restored(source: &str) -> bool {
+    !source.starts_with('#') || ["#version", "#upgrade", "#restored", "#server"].contains(&source)
+}
 
 /// Whether a record changes the [`Tables`] of a log.
-pub fn is_definition(mut record: RawRecord<'_>) -> bool {
+pub fn is_definition(record: RawRecord<'_>) -> bool {
     match record.kind {
         // The other records of a definition follow that of its table.
         Some(records::TABLE | records::DROPPED | records::RECOVERY) => true,
-        Some(records::SUBSCRIPTION) => record
-            .content
-            .bytes()
-            .is_ok_and(|source| VERSION_SOURCES.contains(&source)),
+        Some(records::SUBSCRIPTION) => {
+            postcard::from_bytes(record.content.0).is_ok_and(|StoredSubscription { source, change, .. }| {
+                is_restored(&source) && !matches!(change, SubscriptionChange::Advanced(_))
+            })
+        }
         Some(_) | None => false,
     }
 }
@@ -29,8 +32,8 @@ pub fn is_definition(mut record: RawRecord<'_>) -> bool {
 #[derive(Debug, Default)]
 pub struct Tables {
     tables: OrderedMap<TableId, Definition>,
-    /// The source and the name of each subscription that stores the schema version.
-    pub(super) version: Vec<(String, String)>,
+    /// The source and the name of each subscription that a restore reads.
+    pub(super) subscriptions: Vec<(String, String)>,
 }
 
 #[derive(Debug)]
@@ -75,11 +78,11 @@ impl Tables {
             }
             Record::Scaling(id, scaling) => self.tables.get_mut(&id)?.table.scaling = Some(Rc::from(scaling)),
             Record::Recovery(id, recovery) => self.tables.get_mut(&id)?.recovery = recovery,
-            Record::Subscription(subscription) if VERSION_SOURCES.contains(&subscription.source.as_bytes()) => {
+            Record::Subscription(subscription) if is_restored(&subscription.source) => {
                 let StoredSubscription { source, name, change } = *subscription;
                 let key = (source, name);
-                self.version.retain(|known| *known != key);
-                self.version
+                self.subscriptions.retain(|known| *known != key);
+                self.subscriptions
                     .extend((change != SubscriptionChange::Removed).then_some(key));
             }
             _ => {}

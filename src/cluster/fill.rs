@@ -7,7 +7,7 @@ use crate::request::plan::Source;
 use crate::store::Corrupt;
 use crate::store::records::{self, Record};
 use crate::store::value::Encoding;
-use crate::table::{Fill, FillScope, Restoring, Table};
+use crate::table::{Fill, FillScope, Recovery, Restoring, Table};
 use std::rc::Rc;
 
 /// A step of a restore job.
@@ -15,8 +15,8 @@ use std::rc::Rc;
 pub enum Command {
     /// Creates tables from archived definitions.
     Begin(Fill, Vec<Table>),
-    /// Activates the tables of a job.
-    Finish(u32),
+    /// Activates the tables of a job. Each one that has an archived definition here gets all its settings back.
+    Finish(u32, Vec<(Table, Option<Recovery>)>),
     /// Deletes them.
     Discard(u32),
 }
@@ -26,23 +26,29 @@ impl Command {
     pub fn decode(bytes: &[u8]) -> Option<Command> {
         let (job, rest) = bytes.split_first_chunk()?;
         let (job, (kind, content)) = (u32::from_le_bytes(*job), rest.split_first()?);
-        let scope = match kind {
-            0 => FillScope::Database,
-            1 => FillScope::Table,
-            2 => return Some(Command::Finish(job)),
-            3 => return Some(Command::Discard(job)),
-            _ => return None,
-        };
-        let mut tables = Vec::<Table>::new();
+        let mut tables = Vec::<(Table, Option<Recovery>)>::new();
         let read = records::read(content, Encoding::Tagged, &mut |record| {
             if let Record::Table(table) = record {
-                tables.push(*table);
+                tables.push((*table, None));
             } else if let Record::Restoring(_, restoring) = record {
-                tables.last_mut().ok_or(Corrupt::Undecodable)?.restoring = Some(Rc::from(restoring));
+                tables.last_mut().ok_or(Corrupt::Undecodable)?.0.restoring = Some(Rc::from(restoring));
+            } else if let Record::Scaling(_, scaling) = record {
+                tables.last_mut().ok_or(Corrupt::Undecodable)?.0.scaling = Some(Rc::from(scaling));
+            } else if let Record::Recovery(_, recovery) = record {
+                tables.last_mut().ok_or(Corrupt::Undecodable)?.1 = recovery;
             }
             Ok(())
         });
-        read.ok().map(|()| Command::Begin(Fill { job, scope }, tables))
+        read.ok()?;
+        let scope = match kind {
+            0 => FillScope::Database,
+            1 => FillScope::Table,
+            2 => return Some(Command::Finish(job, tables)),
+            3 => return Some(Command::Discard(job)),
+            _ => return None,
+        };
+        let tables = tables.into_iter().map(|(table, _)| table).collect();
+        Some(Command::Begin(Fill { job, scope }, tables))
     }
 
     /// Whether it replaces tables, and so needs a database without items or writes in flight.
@@ -55,12 +61,12 @@ impl Command {
     /// # Errors
     /// If the database has items, or the name of a single table is taken. Nothing has changed then.
     pub fn apply(&self, cluster: &mut Cluster) -> Result<(), Error> {
-        let (Command::Begin(Fill { job, .. }, _) | Command::Finish(job) | Command::Discard(job)) = self;
+        let (Command::Begin(Fill { job, .. }, _) | Command::Finish(job, _) | Command::Discard(job)) = self;
         let own = tables(cluster, |table| table.fill().is_some_and(|fill| fill.job == *job));
         match self {
             Command::Begin(..) if own.iter().any(|table| table.is_unfilled()) => {}
             Command::Begin(fill, archived) => begin(cluster, *fill, archived)?,
-            Command::Finish(_) => own.iter().for_each(|table| mark(cluster, table, None)),
+            Command::Finish(_, archived) => own.iter().for_each(|table| activate(cluster, table, archived)),
             Command::Discard(_) => own.iter().for_each(|table| release(cluster, table)),
         }
         cluster.drain(cluster.now());
@@ -102,6 +108,13 @@ fn marked(table: &Table, fill: Option<Fill>) -> Table {
 
 fn mark(cluster: &mut Cluster, table: &Table, fill: Option<Fill>) {
     cluster.with_admin(|admin, out| admin.set_restoring(marked(table, fill), out));
+}
+
+fn activate(cluster: &mut Cluster, table: &Table, archived: &[(Table, Option<Recovery>)]) {
+    mark(cluster, table, None);
+    if let Some((source, recovery)) = archived.iter().find(|(source, _)| source.name == table.name) {
+        cluster.with_admin(|admin, out| admin.restore_settings(table.id, source, *recovery, out));
+    }
 }
 
 /// Deletes a table that a restore has created, and unmarks any other.

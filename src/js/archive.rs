@@ -101,7 +101,7 @@ impl ShardReader {
         });
         let description = json!({
             "tables": tables.collect::<serde_json::Value>(),
-            "version": self.reader.version(),
+            "version": self.reader.subscriptions(),
             "neighbour": self.reader.state.neighbour(),
             "leads": self.reader.state.leads().ok_or_else(undecodable)?,
         });

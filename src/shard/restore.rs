@@ -106,7 +106,7 @@ pub async fn command(node: Rc<Node>, command: Command) -> Result<Vec<u8>, Error>
     let mut checked = None;
     match &command {
         Command::Begin(fill, _) if command.begins_database() => checked = Some(check_empty(&node, fill.job).await?),
-        Command::Finish(_) => (report::gather(&node, DrainOutbox, report::TIMEOUT).await.1).map_or(Ok(()), Err)?,
+        Command::Finish(..) => (report::gather(&node, DrainOutbox, report::TIMEOUT).await.1).map_or(Ok(()), Err)?,
         Command::Begin(..) | Command::Discard(_) => {}
     }
     change(&node, checked, |cluster| command.apply(cluster)).await?;
