@@ -20,6 +20,7 @@ export { ArchiveOperation } from '../database/archive/operations.js';
 export { erase, eraseShard, prune } from '../database/archive/retention.js';
 export { Shipper } from '../database/archive/shipper.js';
 export { supersededKey } from '../database/archive/shipping-state.js';
+export { openOrRestore } from './disposable/open.js';
 export { openBucket, openObjectBucket };
 
 /** {@link Shipping} lacks it, because the layers below the archive cannot name its result. */

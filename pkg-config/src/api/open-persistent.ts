@@ -14,6 +14,7 @@ import type { StoredEngine, StoredFormat } from '../database/engine/stored-forma
 import { instantiate } from '../database/engine/wasm.js';
 import {
   masterKeys,
+  rejectRestoreIfEmpty,
   type Settings,
   type StorageOption,
   storedEngineOptions,
@@ -86,7 +87,10 @@ async function deploymentOf(settings: Settings, isRestore: boolean): Promise<Dep
     return 'indexedDB' in globalThis && 'BroadcastChannel' in globalThis ? 'tabs' : 'single';
   if (storage === 'opfs' && hostLocks() !== undefined && 'BroadcastChannel' in globalThis) return 'tabs';
   if (isPageBuild || settings.replica || !isStorageAdapter(storage)) return 'single';
-  if (storage instanceof DurableObjectStorage) return 'object';
+  if (storage instanceof DurableObjectStorage) {
+    if (!isCore) rejectRestoreIfEmpty(settings);
+    return 'object';
+  }
   if (!isCore && settings.archive && !isDirectory(storage)) throw unsupportedArchive();
   if (typeof storage.create !== 'function' || (await isRegion(settings, storage, isRestore))) return 'single';
   const traits = {
@@ -134,6 +138,11 @@ export async function openStored(settings: Settings, seed: number | undefined): 
   if (!isPageBuild && deployment === 'object')
     return ObjectDatabase.open(settings.storage as DurableObjectStorage, settings, reopen, reopen);
   if (!isPageBuild && deployment === 'shared') return openWithManyWriters(settings);
+  if (!isCore && !isPageBuild && settings.archive?.restoreIfEmpty) {
+    const isEmpty = async (storage: StorageAdapter) =>
+      (await survey(formatOf(await engineModule()), withDeadline(storage, settings), settings.name)).liveKeys.length === 0;
+    return (await importArchive()).openOrRestore(settings, { openStorage, isEmpty, openAlone });
+  }
   return withSession(await openAlone(settings), settings);
 }
 

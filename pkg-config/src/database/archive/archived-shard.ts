@@ -19,6 +19,7 @@ export interface ArchivedTable {
 
 export interface ShardDescription {
   readonly tables: ArchivedTable[];
+  /** The named subscriptions, some of which store the schema version. */
   readonly version: [source: string, name: string][];
   readonly neighbour: number | null;
   /** For each transaction that has locked rows in this shard. */

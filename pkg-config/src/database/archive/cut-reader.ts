@@ -59,6 +59,7 @@ export class CutReader {
   /** The records that define `tables`. */
   definitions!: Uint8Array;
   schema!: SchemaState;
+  subscriptions!: ShardDescription['version'];
   readonly shards: readonly number[];
   readonly #open: { source?: ArchivedShard | undefined; lead?: ArchivedShard | undefined } = {};
   /** The cursor at which the open source stands, as JSON. */
@@ -81,6 +82,7 @@ export class CutReader {
       const root = await reader.#load('source', ROOT_SHARD);
       const { tables, version } = root.describe(selector.table);
       reader.tables = tables;
+      reader.subscriptions = version;
       reader.definitions = root.use((shard) => shard.definitions(selector.table));
       reader.schema = parseSchemaState((source) => version.filter(([own]) => own === source).map(([, name]) => name));
       return reader;

@@ -5,7 +5,7 @@ import { jobState } from '../engine/restore-state.js';
 import type { Session } from '../engine/session.js';
 import { type ArchiveOptions, archiveOf } from '../options/options.js';
 import { isStorageAdapter } from '../storage/adapter.js';
-import { locate, type RestoreSettings, Restores, withRetries } from './restores.js';
+import { type Job, locate, type RestoreSettings, Restores, withRetries } from './restores.js';
 
 /** The progress of a restore from an archive. */
 export interface RestoreProgress {
@@ -52,14 +52,22 @@ export async function prepareRestore(
   return async (session) => {
     const restores = new Restores(session, settings);
     const job = restores.jobFor(request) ?? (await restores.restoreDatabase(request, found));
-    const report = (progress: number) => onProgress?.({ from: job.from, at: job.at, progress });
-    try {
-      do report(session.use((engine) => jobState(engine, job).progress));
-      while (!(await withRetries(() => restores.step(job))));
-    } finally {
-      restores.close();
-    }
-    await session.flush();
-    report(1);
+    await runJob(session, restores, job, (progress) => onProgress?.({ from: job.from, at: job.at, progress }));
   };
+}
+
+export async function runJob(
+  session: Session,
+  restores: Restores,
+  job: Job,
+  report: (progress: number) => void,
+): Promise<void> {
+  try {
+    do report(session.use((engine) => jobState(engine, job).progress));
+    while (!(await withRetries(() => restores.step(job))));
+  } finally {
+    restores.close();
+  }
+  await session.flush();
+  report(1);
 }

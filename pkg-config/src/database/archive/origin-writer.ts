@@ -11,6 +11,7 @@ import { type Lineage, lineageOf, type Origin, type RestoredLineage } from './li
 import { recordName } from './names.js';
 import { Notes } from './notes.js';
 import type { Primary } from './primary.js';
+import { isRestoring } from './server-state.js';
 
 export class OriginWriter {
   /** Uploads and checks both record. */
@@ -69,7 +70,8 @@ export class OriginWriter {
       ...(lineage.parent && { parent: lineage.parent }),
       predecessors: [...(known?.predecessors ?? []), ...predecessors.flat()],
       time: Math.max(createdAt(id.incarnation), restored?.time ?? 0),
-      group: this.backlog.stored,
+      // Until its restore has finished, the empty start of a disposable server must not pass for a database.
+      group: restored === undefined && this.primary.use(isRestoring) ? Number.MAX_SAFE_INTEGER : this.backlog.stored,
     };
   }
 

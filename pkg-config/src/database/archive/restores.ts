@@ -33,6 +33,7 @@ import { type CutCursor, CutReader } from './cut-reader.js';
 import { findRestorePoint, type RestorePoint } from './discovery.js';
 import { type Lineage, setLineage } from './lineage.js';
 import { command, writePiece } from './restore-target.js';
+import { inheritSubscriptions } from './server-state.js';
 import type { ArchiveId, Cut } from './types.js';
 
 const RETRY_MS = { first: 50, max: 60_000 };
@@ -63,6 +64,9 @@ export interface TableRequest extends ArchiveId, Required<Pick<Job, 'cut' | 'sel
   readonly definition: Uint8Array;
 }
 
+/** Whether `restoreIfEmpty` has started it. */
+export const isContinuation = (job: Job): boolean => job.lineage?.kind === 'continued';
+
 const isThrottled = (error: unknown): boolean => (error as Error).name === 'ThrottlingException';
 
 const isFull = (error: unknown): boolean => [error, Object(error).cause].some((one) => Object(one).reason === 'full');
@@ -73,7 +77,7 @@ const isFinal = (error: unknown): boolean =>
     ? error.$fault === 'client' && !isThrottled(error)
     : error instanceof StorageError && error.reason === 'damaged';
 
-const isTransient = (error: unknown): boolean =>
+export const isTransient = (error: unknown): boolean =>
   error instanceof StorageError
     ? ['failed', 'busy'].includes(error.reason)
     : error instanceof DynamoDBServiceException && !isFinal(error) && !isFull(error);
@@ -137,7 +141,18 @@ export class Restores {
 
   /** The unfinished job of an earlier call with the same arguments. */
   jobFor(request: DatabaseRequest): Job | undefined {
-    return this.#unfinished.find((job) => job.request === requestKey(request) && this.#tables(job).length > 0);
+    return this.#unfinished.find(
+      (job) => job.request === requestKey(request) && !isContinuation(job) && this.#tables(job).length > 0,
+    );
+  }
+
+  /** The job of `restoreIfEmpty`. An unfinished one is resumed only if it has the same cut. */
+  async continueFrom(point: RestorePoint): Promise<Job> {
+    const { source, incarnation } = point.archive.id;
+    const hasCut = (job: Job) => job.incarnation === incarnation && JSON.stringify(job.cut) === JSON.stringify(point.cut);
+    const job = this.#unfinished.find((own) => isContinuation(own) && hasCut(own) && this.#tables(own).length > 0);
+    // An operator may have chosen this history since.
+    return job ? { ...job, lineage: point.lineage } : this.restoreDatabase({ source, from: source }, point);
   }
 
   /**
@@ -152,14 +167,14 @@ export class Restores {
     const reader = await withRetries(() => CutReader.open(session.module, archive, cut)).catch(async (error) => {
       throw await archive.explain(error);
     });
-    const { definitions, schema, tables } = reader;
+    const { definitions, tables } = reader;
     reader.close();
     const job = await this.#start(
       { ...archive.id, cut, lineage, from: request.from, at: cut.time, request: requestKey(request) },
       definitions,
     );
     // Without tables, it has no further step.
-    if (tables.length === 0) this.#adopt(job, schema);
+    if (tables.length === 0) this.#adopt(job, reader);
     return job;
   }
 
@@ -287,27 +302,29 @@ export class Restores {
     return false;
   }
 
-  async #finish(job: Job, { schema }: CutReader): Promise<void> {
+  async #finish(job: Job, reader: CutReader): Promise<void> {
     const session = this.#session;
+    const settings = isContinuation(job) ? [reader.definitions] : [];
     const activate = async (): Promise<void> => {
       const remove = async () => session.change((engine) => unfilledTables(engine, job).length > 0 || removeJob(engine, job));
       // Before the first split, the command takes effect at once, and both are in one commit.
-      await Promise.all([command(session, job.id, 'finish'), remove()]);
+      await Promise.all([command(session, job.id, 'finish', ...settings), remove()]);
       await remove();
     };
     this.close();
     if (job.request === undefined || this.#tables(job).length === 0) return activate();
     this.#removeObsolete(job);
-    this.#adopt(job, schema);
+    this.#adopt(job, reader);
     await this.aroundActivation(activate);
   }
 
   /** Stores what the database takes from its source besides the tables. */
-  #adopt(job: Job, schema: CutReader['schema']): void {
+  #adopt(job: Job, { schema, subscriptions }: CutReader): void {
     const time = Math.floor(this.#session.time());
     this.#session.change((engine) => {
       setSchemaState(engine, schema);
-      setRestoredTables(engine, unfilledTables(engine, job));
+      if (isContinuation(job)) inheritSubscriptions(engine, subscriptions, job.cut);
+      else setRestoredTables(engine, unfilledTables(engine, job));
       if (job.lineage !== undefined) setLineage(engine, { ...job.lineage, job: job.id, time });
     });
   }

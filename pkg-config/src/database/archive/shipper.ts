@@ -136,6 +136,11 @@ export class Shipper implements LogObserver {
     this.#checks.start();
   }
 
+  /** The last commit batch in the database's own storage. */
+  get storedBatch(): number {
+    return this.backlog.stored;
+  }
+
   get #waitMs(): number {
     return !this.#isActive ? NEVER : this.#hasWork ? 0 : this.#dueAt - this.#waker.now();
   }

@@ -3,7 +3,7 @@
 import type { Engine } from './engine.js';
 
 const JOBS = '#restore';
-const TTL_OFF = '#restored';
+export const TTL_OFF = '#restored';
 /** How long `status()` reports the failed restore of a single table. */
 const FAILURE_KEPT_MS = 24 * 3_600_000;
 

@@ -77,6 +77,8 @@ export interface ArchiveOptions {
   days?: number;
   /** How many milliseconds after a write its upload starts; default 10,000. */
   intervalMs?: number;
+  /** Restores the latest state at the opening, if the directory has no database of this name. */
+  restoreIfEmpty?: boolean;
 }
 
 export type ArchiveSettings = Readonly<Required<ArchiveOptions>>;
@@ -474,8 +476,8 @@ export function archiveOf(archive: ArchiveOptions, cwd: string): ArchiveSettings
     shown(archive),
     'an object such as { storage: { directory } }',
   );
-  rejectUnknown('archive option', archive, ['storage', 'days', 'intervalMs']);
-  const { storage, days = HISTORY_DAYS_MAX, intervalMs = 10_000 } = archive;
+  rejectUnknown('archive option', archive, ['storage', 'days', 'intervalMs', 'restoreIfEmpty']);
+  const { storage, days = HISTORY_DAYS_MAX, intervalMs = 10_000, restoreIfEmpty = false } = archive;
   const isTarget = isFolder(storage) || (isStorageAdapter(storage) && typeof storage.create === 'function');
   expect(
     isTarget,
@@ -487,7 +489,13 @@ export function archiveOf(archive: ArchiveOptions, cwd: string): ArchiveSettings
   expect(isDays, 'archive.days', days, `an integer from 1 to ${ARCHIVE_DAYS_MAX}`);
   const isInterval = typeof intervalMs === 'number' && intervalMs >= 0 && intervalMs <= DAY_MS;
   expect(isInterval, 'archive.intervalMs', intervalMs, 'a number of milliseconds, at most one day');
-  return { storage: resolved(storage, cwd), days, intervalMs };
+  expect(typeof restoreIfEmpty === 'boolean', 'archive.restoreIfEmpty', restoreIfEmpty, 'true or false');
+  return { storage: resolved(storage, cwd), days, intervalMs, restoreIfEmpty };
+}
+
+export function rejectRestoreIfEmpty({ archive }: Settings): void {
+  if (archive?.restoreIfEmpty)
+    throw new TypeError('archive.restoreIfEmpty is not supported in a Durable Object: call restore()');
 }
 
 function bucketsOf(buckets: BucketsOption = {}): BucketsOption {

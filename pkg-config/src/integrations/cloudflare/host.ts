@@ -12,7 +12,7 @@ import { isReady } from '../../database/client/readiness.js';
 import type { ResponseReader } from '../../database/engine/backend.js';
 import { blockingJob } from '../../database/engine/restore-state.js';
 import { Session } from '../../database/engine/session.js';
-import { type DatabaseOptions, rejectSchema, type Settings } from '../../database/options/options.js';
+import { type DatabaseOptions, rejectRestoreIfEmpty, rejectSchema, type Settings } from '../../database/options/options.js';
 import type { StoredDatabase } from '../../database/owner/local-database.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import type { StreamHandler, SubscribeOptions } from '../../database/streams/streams.js';
@@ -89,6 +89,7 @@ function objectSettings(options: ObjectOptions, objectStorage: DurableObjectStor
   expect((durability ?? 'strict') === 'strict', 'durability', durability, "'strict' in a SnowglobeObject");
   const settings = settingsOf({ ...options, storage: objectStorage });
   rejectSchema(settings, 'options()', 'use static template');
+  rejectRestoreIfEmpty(settings);
   return settings;
 }
 

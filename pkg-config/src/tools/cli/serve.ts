@@ -39,8 +39,8 @@ async function openOptions({ open, directory, keyFile, archive }: Command): Prom
   if (directory === undefined) return open;
   const options = { ...open, ...(await readKeys({ 'key-file': keyFile })) };
   if (archive === undefined) return options;
-  const { location, ...schedule } = archive;
-  return { ...options, archive: { ...schedule, storage: await archiveStorage(location) } };
+  const { location, ...settings } = archive;
+  return { ...options, archive: { ...settings, storage: await archiveStorage(location) } };
 }
 
 async function run(command: Command, databases: Databases): Promise<void> {

@@ -1,10 +1,11 @@
 // The items of `SnowglobeSync`. Their format is permanent: see docs/internals/sync-server.md.
 import { sha256 } from '@noble/hashes/sha2.js';
 import { base64 } from '../../../base/bytes.js';
+import { SYNC_TABLE } from '../../../base/sync-table.js';
 import { type Action, byteLength, type PushResult, type SyncError, type WireItem } from '../protocol.js';
 import { fromWire, toWire } from '../values.js';
 import type { Image } from './store.js';
-import { LONE_SURROGATE, type Partition, SYNC_TABLE } from './tables.js';
+import { LONE_SURROGATE, type Partition } from './tables.js';
 
 export interface Head {
   readonly number: number;

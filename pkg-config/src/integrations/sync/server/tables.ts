@@ -1,13 +1,13 @@
 // The synchronized tables, and the validation of their keys.
 import { expect, isRecord } from '../../../base/checks.js';
 import { fitsNumberType, isPlainNumber, significand } from '../../../base/formats/numbers.js';
+import { SYNC_TABLE } from '../../../base/sync-table.js';
 import type { CreateTableInput, ScalarAttributeType } from '../../../base/types/api.js';
 import { itemId, keyOf, partitionId } from '../keys.js';
 import { byteLength, type WireItem, type WirePartition, type WireValue } from '../protocol.js';
 import { mapValues, plainKey } from '../values.js';
 import type { SyncPartition, SyncServerOptions } from './types.js';
 
-export const SYNC_TABLE = 'SnowglobeSync';
 const KEY_BYTES_MAX = [2048, 1024];
 
 /** A database could replace a lone surrogate, and so write another key than the authorized one. */

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { OpenOptions, RegionNetworkOptions } from 'snowglobe';
+import type { ArchiveOptions, OpenOptions, RegionNetworkOptions } from 'snowglobe';
 import type { ServedBuckets } from '../../server/buckets.js';
 import type { TableDelays } from '../../server/table-delays.js';
 import { DAYS_MAX, locationHelp } from '../archive/location.js';
@@ -30,6 +30,7 @@ Serve a database and its console over HTTP.
   --archive-interval-ms N
                           delay before a write is uploaded (default 10000)
   --archive-restart       upload a new archive, and make it the database's history
+  --restore-if-empty      restore from --archive first if --data has no database
   --no-archive            do not warn that --data had an archive
   --read-timeout-ms N     deadline of a read from the storage (default 30000)
   --memory                keep the database in memory (the default without --data)
@@ -83,6 +84,7 @@ const REQUIRES = [
   ['archive', 'data'],
   ['archive-days', 'archive'],
   ['archive-restart', 'archive'],
+  ['restore-if-empty', 'archive'],
   ['archive-interval-ms', 'archive'],
 ] as const;
 
@@ -91,7 +93,7 @@ export interface Command {
   /** Undefined if the data is in memory. */
   readonly directory: string | undefined;
   readonly keyFile: string | undefined;
-  readonly archive: { readonly location: string; readonly days?: number; readonly intervalMs?: number } | undefined;
+  readonly archive: ({ readonly location: string } & Omit<ArchiveOptions, 'storage'>) | undefined;
   readonly restartsArchive: boolean;
   /** Whether each database is compacted before it is served. */
   readonly compact: boolean;
@@ -135,6 +137,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       archive: { type: 'string' },
       'no-archive': { type: 'boolean' },
       'archive-restart': { type: 'boolean' },
+      'restore-if-empty': { type: 'boolean' },
       'archive-days': { type: 'string' },
       'archive-interval-ms': { type: 'string' },
       port: { type: 'string', default: '8000' },
@@ -240,11 +243,17 @@ function parse(args: string[]): Command | 'help' | 'version' {
   };
 }
 
-function archiveOf(values: { archive?: string; 'archive-days'?: string; 'archive-interval-ms'?: string }): Command['archive'] {
+function archiveOf(values: {
+  archive?: string;
+  'archive-days'?: string;
+  'archive-interval-ms'?: string;
+  'restore-if-empty'?: boolean;
+}): Command['archive'] {
   const { archive: location, 'archive-days': days, 'archive-interval-ms': interval } = values;
   if (location === undefined) return undefined;
   return {
     location,
+    restoreIfEmpty: values['restore-if-empty'] === true,
     ...(days !== undefined && { days: integer('--archive-days', days, DAYS_MAX, 1) }),
     ...(interval !== undefined && { intervalMs: integer('--archive-interval-ms', interval, 86_400_000, 1) }),
   };

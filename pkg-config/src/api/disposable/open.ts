@@ -1,0 +1,141 @@
+// `archive.restoreIfEmpty`: opens a directory, and restores it first if it has no database. See docs/internals/restore.md.
+
+import { deadlineTimer } from '../../base/host-timers.js';
+import { StorageError } from '../../base/storage-error.js';
+import { findContinuation, type RestorePoint } from '../../database/archive/discovery.js';
+import { listArchives } from '../../database/archive/histories.js';
+import { runJob } from '../../database/archive/local-restore.js';
+import { isContinuation, isTransient, type Job, Restores, withRetries } from '../../database/archive/restores.js';
+import { isRestoring, serverState, setServerState } from '../../database/archive/server-state.js';
+import type { Shipper } from '../../database/archive/shipper.js';
+import { blockingJob } from '../../database/engine/restore-state.js';
+import type { Session } from '../../database/engine/session.js';
+import { masterKeys, type Settings, type StorageOption } from '../../database/options/options.js';
+import type { LocalDatabase } from '../../database/owner/local-database.js';
+import { release } from '../../database/owner/sharing.js';
+import { isStorageAdapter, type StorageAdapter } from '../../database/storage/adapter.js';
+import { ENTRIES } from '../../database/storage/file-names.js';
+import { exists } from '../../hosts/directory/folder-files.js';
+import { realFileSystem } from '../../hosts/directory/folder-host.js';
+import { openBucket } from '../archive-bucket.js';
+import { type OpenDatabase, withSession } from '../open.js';
+import { RestoreReporter } from './reporter.js';
+import { invalidateCursors, markCleanClose, revokeCleanClose, tableNames } from './sync-reload.js';
+
+/** The parts of `open-persistent.ts`, which imports this module. */
+export interface DirectoryAccess {
+  /** Takes the lock. The caller must release the result. */
+  openStorage(settings: Settings): Promise<StorageAdapter>;
+  isEmpty(storage: StorageAdapter): Promise<boolean>;
+  openAlone(settings: Settings): Promise<LocalDatabase>;
+}
+
+/** The state to restore, or else the IDs that the archive has. */
+type Lookup = { readonly point: RestorePoint } | { readonly point?: undefined; readonly ids: readonly string[] };
+
+/** Until the lookup has succeeded, nothing is written: a data key would tie the directory to a wrong master key. */
+export async function openOrRestore(settings: Settings, access: DirectoryAccess): Promise<OpenDatabase> {
+  const early = (await isUnused(settings.storage)) ? await lookUp(settings) : undefined;
+  const storage = await access.openStorage(settings);
+  try {
+    const lookup = (await access.isEmpty(storage)) ? (early ?? (await lookUp(settings))) : undefined;
+    const reporter = new RestoreReporter(settings);
+    const opened = withSession(await access.openAlone({ ...settings, storage, onProgress: reporter.onLoad }), settings);
+    const session = opened.backend.session!;
+    try {
+      await prepare(session, settings, reporter, lookup);
+      reporter.complete();
+    } catch (error) {
+      await session
+        .drain(false)
+        .then(opened.close)
+        .catch(() => {});
+      throw error;
+    }
+    // Without the mark, replicas only reload needlessly.
+    return { ...opened, close: () => markCleanClose(session).then(opened.close, opened.close) };
+  } finally {
+    await release(storage);
+  }
+}
+
+const isUnused = async (storage: StorageOption): Promise<boolean> =>
+  typeof storage === 'object' &&
+  !isStorageAdapter(storage) &&
+  !(await exists(await realFileSystem(), `${storage.directory}/${ENTRIES}`));
+
+async function lookUp(settings: Settings): Promise<Lookup> {
+  const { name, archive, readTimeoutMs } = settings;
+  const bucket = openBucket(archive!.storage);
+  let failure = new StorageError('failed', `the archive did not respond within ${readTimeoutMs} ms`);
+  let hasTimedOut = false;
+  // With its usual deadline and retries, a bucket that hangs would delay the error by a quarter of an hour.
+  const cancel = deadlineTimer(() => {
+    hasTimedOut = true;
+    bucket.close(failure);
+  }, readTimeoutMs);
+  const mayRetry = (error: unknown): boolean => {
+    failure = error as StorageError;
+    return !hasTimedOut && isTransient(error);
+  };
+  try {
+    await withRetries(() => listArchives(bucket, name), mayRetry).finally(cancel);
+    return await withRetries(async () => {
+      const point = await findContinuation(bucket, name, masterKeys(settings));
+      return point ? { point } : { ids: (await listArchives(bucket)).map(({ source }) => source) };
+    });
+  } catch (error) {
+    throw withContext(`the database "${name}" cannot be restored from its archive`, error);
+  }
+}
+
+/** An error of the bucket would otherwise read like one of the directory. */
+const withContext = (context: string, cause: unknown): unknown =>
+  cause instanceof StorageError && cause.reason === 'failed'
+    ? new StorageError('failed', `${context}: ${cause.message}`, { cause })
+    : cause;
+
+async function prepare(
+  session: Session,
+  settings: Settings,
+  reporter: RestoreReporter,
+  lookup: Lookup | undefined,
+): Promise<void> {
+  if (lookup !== undefined && lookup.point === undefined) return reporter.created(lookup.ids);
+  const shipper = session.persistence!.shipper as Shipper;
+  const hasTables = () => session.use(tableNames).length > 0;
+  // A kill may have torn the first commit.
+  const isNew = lookup !== undefined || (shipper.storedBatch === 0 && !hasTables());
+  // No `await` may precede this: it has to be in the first commit.
+  if (isNew) session.use((engine) => setServerState(engine, 'restoring'));
+  const [state, job] = [session.use(serverState), session.use(blockingJob) as Job | undefined];
+  // An operator's unfinished restore is not replaced. The opening reports it.
+  if (state === undefined || (job !== undefined && !isContinuation(job))) return;
+  // A database in a full storage must still open. The next opening tries again.
+  if (!session.use(isRestoring)) return revokeCleanClose(session).catch((error) => reporter.notRevoked(error));
+  if (job !== undefined || !hasTables()) {
+    const found = lookup ?? (await lookUp(settings));
+    if (found.point === undefined) {
+      if (!isNew) throw sourceGone(settings.name);
+      session.change(setServerState);
+      return reporter.created(found.ids);
+    }
+    const restores = new Restores(session, { ...settings, openBucket });
+    reporter.restoring(found.point);
+    await runJob(session, restores, await restores.continueFrom(found.point), (progress) => reporter.advance(progress));
+  }
+  if (session.use(serverState) === 'restoring') await invalidateCursors(session);
+  // Later writes are restorable only once the restored rows are.
+  await withRetries(() => shipper.flush()).catch((error) => {
+    throw withContext(`the restored database "${settings.name}" cannot be archived`, error);
+  });
+  session.change(setServerState);
+  await session.flush();
+  reporter.restored();
+}
+
+const sourceGone = (name: string): StorageError =>
+  new StorageError(
+    'damaged',
+    `the restore of the database "${name}" is incomplete, and the archive no longer has it: check the archive's location, or delete the directory to start a new database`,
+  );
