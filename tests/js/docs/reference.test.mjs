@@ -213,8 +213,7 @@ test('the pages and headings that messages and comments name exist', async () =>
     }
   }
   assert.ok(named.includes('docs/spread.md#restoring-shards'));
-  // The action of `archiveStopped` names no heading.
-  assert.match(await page('archive'), /start a new archive.+restart: true/);
+  assert.ok(named.includes('docs/recovery.md#two-histories'));
 });
 
 test('the README lists every page', async () => {

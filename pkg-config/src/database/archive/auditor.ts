@@ -3,6 +3,7 @@
 import { StorageError } from '../../base/storage-error.js';
 import { Archive } from './archive.js';
 import type { Backlog } from './backlog.js';
+import { mapConcurrently } from './bucket.js';
 import { floorOf } from './cut.js';
 import { archiveConflict, ignoreDamage } from './errors.js';
 import { History, listArchives, readHistories, revive, rivalsOf, SHARDS_MAX } from './histories.js';
@@ -57,8 +58,9 @@ export class Auditor {
       position.shard === shard && isAtOrBefore(position, this.#progress ?? position);
     let lost = await this.#checkBackups(archive, await archive.backupNames(), (at) => (isOwn(at) ? timeline : undefined));
     let needsPreviousKey = false;
-    for (const other of others.filter(({ isErasing }) => !isErasing)) {
-      const names = await other.archive.backupNames();
+    const withBackups = async (other: History) => [other, await other.archive.backupNames()] as const;
+    const earlier = others.filter(({ isErasing }) => !isErasing);
+    for (const [other, names] of await mapConcurrently(earlier, withBackups, archive.bucket.concurrentReads)) {
       lost += await this.#checkBackups(other.archive, names, (position) => other.timeline(position.shard));
       needsPreviousKey ||= await this.#needsPreviousKey(other, names.length > 0);
     }

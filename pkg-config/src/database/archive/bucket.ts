@@ -19,10 +19,11 @@ export type BucketOpener = (storage: { readonly directory: string } | StorageAda
 export async function mapConcurrently<Item, Result>(
   items: readonly Item[],
   map: (item: Item) => Promise<Result>,
+  width = CONCURRENT_CALLS,
 ): Promise<Result[]> {
   const results: Result[] = [];
-  for (let at = 0; at < items.length; at += CONCURRENT_CALLS) {
-    const calls = items.slice(at, at + CONCURRENT_CALLS).map(map);
+  for (let at = 0; at < items.length; at += width) {
+    const calls = items.slice(at, at + width).map(map);
     await Promise.allSettled(calls);
     results.push(...(await Promise.all(calls)));
   }

@@ -129,7 +129,7 @@ export async function readHistories(
   ids: readonly ArchiveId[],
   { keys, shardsMax }: ReadOptions = {},
 ): Promise<History[]> {
-  const all = await mapConcurrently(ids, (id) => History.read(new Archive(bucket, id, keys)));
+  const all = await mapConcurrently(ids, (id) => History.read(new Archive(bucket, id, keys)), bucket.concurrentReads);
   const claims = new Map(all.map((history) => [history.incarnation, { history, endings: [] as Ending[] }]));
   for (const successor of all.filter(({ isComplete }) => isComplete)) {
     for (const { incarnation, kind, extent, isAncestor } of successor.origin?.predecessors ?? []) {
@@ -137,14 +137,15 @@ export async function readHistories(
       if (isAncestor) claims.get(incarnation)?.history.heirs.add(successor);
     }
   }
-  await mapConcurrently([...claims.values()], async ({ history, endings }) => {
+  const decide = async ({ history, endings }: { history: History; endings: Ending[] }): Promise<void> => {
     const noted = (await history.notes.read('end'))?.header;
     for (const heir of noted?.heirs ?? []) if (claims.has(heir)) history.heirs.add(claims.get(heir)!.history);
     const claimed = [...endings, noted, await destructionOf(history, shardsMax)].filter((ending) => ending !== undefined);
     const extent = claimed.length === 0 ? {} : await history.extent(shardsMax);
     const valid = claimed.filter((ending) => !hasGrown(extent, ending.extent));
     history.ending = valid.sort((a, b) => PRECEDENCE.indexOf(b.kind) - PRECEDENCE.indexOf(a.kind) || a.time - b.time)[0];
-  });
+  };
+  await mapConcurrently([...claims.values()], decide, bucket.concurrentReads);
   // An abandoned ancestor shares the fate of its heirs. This is derived, so that an heir that returns cancels it too.
   for (const history of all.toReversed()) {
     const fates = [...history.heirs].map(({ ending, isErasing }) => (isErasing ? undefined : ending));
