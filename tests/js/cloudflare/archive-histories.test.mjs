@@ -108,6 +108,35 @@ test('an object that restarts between writes repairs a lost base', async () => {
   assert.deepEqual([await archived(shop), await codes(shop)], [44, ['archiveGap']]);
 });
 
+test('a flush ends although its check takes longer than a call between shards may', async () => {
+  const shop = await shopOf(SPLIT_BYTES);
+  shop.bucket.latencyMs = () => 3_000;
+  await shop.put([100]);
+  await shop.wait(shop.db.flushArchive());
+  assert.equal(await archived(shop), 31);
+});
+
+test('a restart that has failed in the root continues in the same incarnation', async () => {
+  const shop = await shopOf(SPLIT_BYTES);
+  shop.bucket.fault = (_method, _key, object) => (object === shop.root ? 'lose request' : undefined);
+  await assert.rejects(shop.wait(shop.db.flushArchive({ restart: true })));
+  shop.bucket.fault = () => undefined;
+  await shop.wait(shop.db.flushArchive({ restart: true }));
+  const incarnations = new Set(shop.bucket.keys.flatMap((key) => /^shop\/index\/(.*)\//.exec(key)?.[1] ?? []));
+  assert.deepEqual([await codes(shop), incarnations.size], [[], 2]);
+});
+
+test("a child's gap covers the start of the root's window", async () => {
+  const shop = await shopOf(SPLIT_BYTES);
+  await shop.root.advance(DAY_MS);
+  await shop.put(range(0, 30));
+  await shop.root.advance(1.5 * DAY_MS);
+  for (const key of shop.bucket.keys) if (key.includes('/1/base/')) shop.bucket.values.delete(key);
+  await shop.wait(shop.db.flushArchive());
+  const { from, gaps } = (await statusOf(shop)).archive;
+  assert.equal(gaps[0].from, from);
+});
+
 test('work over many shards makes a bounded number of calls in each alarm', async () => {
   const shop = await shopOf(undefined);
   const [slices, bucket, counts] = [new Slices(), openBucket(shop.bucket), []];

@@ -43,7 +43,8 @@ export async function checkArchive(report: Report, session: Session, settings: S
     ...(incompleteFrom && { incompleteFrom }),
   };
   if (status.isKeyPending || verdict.needsPreviousKey) report.shard.usesPreviousKey = true;
-  if (rivals.length > 0 && !isRestoring) {
+  // A database that has stopped its uploads no longer checks.
+  if (rivals.length > 0 && !isRestoring && !status.isStopped) {
     const message = `The database was lost or runs twice: its archive has another history with items (${rivals.join(', ')})`;
     report.add('critical', 'archiveConflict', message, CHOOSE_HISTORY);
   }
@@ -55,7 +56,8 @@ export async function checkArchive(report: Report, session: Session, settings: S
   const to = isAhead ? now : window.to;
   if (window.from > window.to && incompleteFrom !== undefined) return;
   // `snowglobe archive prune` may move the start this far at any time.
-  const pruned = Math.min(Math.floor(now - settings.archive!.days * DAY_MS), (incompleteFrom ?? now) - 1);
+  // A child leaves that to the root, whose window its gaps have to cover.
+  const pruned = isRoot ? Math.min(Math.floor(now - settings.archive!.days * DAY_MS), (incompleteFrom ?? now) - 1) : 0;
   // Only the commits of other shards can move it beyond this one's last.
   const from = Math.max(isAhead ? Math.min(window.from, to) : window.from, settings.spread ? pruned : Math.min(pruned, to));
   report.database.archive = within({ ...window, incarnation }, from, Math.max(from, to));

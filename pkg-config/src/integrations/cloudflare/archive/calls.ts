@@ -2,14 +2,26 @@
 import { delay } from '../../../base/host-timers.js';
 import { errorOf, summaryOf } from '../../../base/serialized-error.js';
 import type { OperationHandler, ServiceHost } from '../service.js';
-import { decodeJson, encodeJson, NO_BYTES, within } from '../spread/peers.js';
+import { decodeJson, encodeJson, within } from '../spread/peers.js';
 
 /** Below the timeout of a call. */
 const RESPONSE_MS = 20_000;
 const RETRY_MS = [50, 200, 800];
 
-/** Null while the work continues. An error travels as a value, so that it keeps its class and is not retried. */
-type Reply<Result> = { result: Result } | { error: ReturnType<typeof summaryOf> } | null;
+/** Bounds the replies that are kept for callers that never return. */
+const TICKETS_MAX = 256;
+
+/** An earlier release sends an empty body, and ignores this one. */
+interface Call {
+  readonly argument?: string | undefined;
+  readonly ticket?: string | undefined;
+}
+
+/**
+ * While the work continues, a ticket for the next call, or null if either side is of an earlier release. An error travels as a value, so that
+ * it keeps its class and is not retried.
+ */
+type Reply<Result> = { result: Result } | { error: ReturnType<typeof summaryOf> } | { ticket: string } | null;
 
 const replyOf = <Result>(work: Promise<Result>): Promise<Reply<Result>> =>
   work.then(
@@ -17,29 +29,39 @@ const replyOf = <Result>(work: Promise<Result>): Promise<Reply<Result>> =>
     (error) => ({ error: summaryOf(error) }),
   );
 
-/** Serves {@link poll}. A repeated call starts `work` again, and may get the failure of an earlier one, which it would otherwise never see. */
-export function polled(work: (body: Uint8Array) => Promise<unknown>): OperationHandler {
+/**
+ * Serves {@link poll}. A call with a ticket waits for the same work: on a slow bucket, a new one would never finish in time either. Any other
+ * starts `work`, and may get the failure of an earlier one, which it would otherwise never see.
+ */
+export function polled(work: (argument: string | undefined) => Promise<unknown>): OperationHandler {
   const waiting = new Set<(reply: Reply<unknown>) => void>();
+  const started = new Map<string, Promise<Reply<unknown>>>();
+  let calls = 0;
   return async (body) => {
+    const call = body.length === 0 ? undefined : decodeJson<Call>(body);
+    // After a reset, it may name another caller's work. That has begun after this caller's first call, and so serves it too.
+    const ticket = call?.ticket !== undefined && started.has(call.ticket) ? call.ticket : `${++calls} ${call?.argument}`;
+    const outcome = started.get(ticket) ?? replyOf(work(call?.argument));
+    started.delete(ticket);
     let respond!: (reply: Reply<unknown>) => void;
     const response = new Promise<Reply<unknown>>((resolve) => {
       respond = resolve;
     });
     waiting.add(respond);
-    void replyOf(work(body)).then((reply) => {
+    void outcome.then((reply) => {
       for (const resolve of 'error' in reply! ? waiting : [respond]) resolve(reply);
     });
-    return encodeJson(await within(RESPONSE_MS, response, () => null).finally(() => waiting.delete(respond)));
+    const reply = await within(RESPONSE_MS, response, () => null).finally(() => waiting.delete(respond));
+    if (reply !== null || call === undefined) return encodeJson(reply);
+    if (started.set(ticket, outcome).size > TICKETS_MAX) started.delete(started.keys().next().value!);
+    return encodeJson({ ticket });
   };
 }
 
-export async function poll<Result>(
-  host: ServiceHost,
-  shard: number,
-  operation: string,
-  body: Uint8Array = NO_BYTES,
-): Promise<Result> {
+export async function poll<Result>(host: ServiceHost, shard: number, operation: string, argument?: string): Promise<Result> {
+  let ticket: string | undefined;
   for (let failures = 0; ; ) {
+    const body = encodeJson({ argument, ticket } satisfies Call);
     const reply = await host.callShard(shard, operation, body).then(decodeJson<Reply<Result>>, async (error) => {
       if (failures === RETRY_MS.length) throw error;
       await delay(RETRY_MS[failures++]!);
@@ -47,6 +69,7 @@ export async function poll<Result>(
     });
     if (reply === null) continue;
     if ('error' in reply) throw errorOf(reply.error);
-    return reply.result;
+    if (!('ticket' in reply)) return reply.result;
+    ticket = reply.ticket;
   }
 }

@@ -1,32 +1,37 @@
 // Makes all shards upload, and finds a cut that has all writes acknowledged before.
 
+import { deferred } from '../../../base/deferred.js';
 import { StorageError } from '../../../base/storage-error.js';
 import type { Archive } from '../../../database/archive/archive.js';
 import type { Choice } from '../../../database/archive/cut.js';
 import type { Position } from '../../../database/archive/types.js';
 import type { ServiceHost } from '../service.js';
-import { encodeJson } from '../spread/peers.js';
+import { within } from '../spread/peers.js';
 import { poll } from './calls.js';
 
 /** The second round uploads all that the positions of the first depend on. Only a gap needs more. */
 const ROUNDS_MAX = 5;
 /** Each call may load a shard into the same isolate. */
 const CONCURRENT_CALLS = 16;
+/** How long a round that has failed waits for its last calls. On a bucket that hangs, each takes minutes. */
+const AFTER_FAILURE_MS = 20_000;
 
 /** A shard that fails does not keep the others from uploading. One that is in an earlier incarnation than `target` joins that. */
 export async function uploadAll(host: ServiceHost, shards: readonly number[], target?: Archive) {
-  const body = target && encodeJson(target.id.incarnation);
   const [left, positions, errors] = [[...shards], [] as Position[], [] as unknown[]];
+  const failed = deferred();
   const uploadNext = async (): Promise<void> => {
     for (let shard = left.shift(); shard !== undefined; shard = left.shift()) {
       await target?.bucket.pace?.();
-      await poll<Position>(host, shard, 'archiveUpload', body).then(
+      await poll<Position>(host, shard, 'archiveUpload', target?.id.incarnation).then(
         (position) => positions.push(position),
         (error) => errors.push(error),
       );
     }
+    if (target !== undefined && errors.length > 0) failed.resolve();
   };
-  await Promise.all(shards.slice(0, CONCURRENT_CALLS).map(uploadNext));
+  const all = Promise.all(shards.slice(0, CONCURRENT_CALLS).map(uploadNext));
+  await Promise.race([all, failed.promise.then(() => within(AFTER_FAILURE_MS, all, () => []))]);
   return { positions, errors };
 }
 

@@ -53,7 +53,7 @@ export class ObjectArchive {
   /** Returns a restorable cut with all writes acknowledged before the call. It works in any shard. */
   async flush(restart = false): Promise<Cut> {
     await this.archive();
-    if (restart) await this.host.callShard(ROOT, 'archiveRestart', NO_BYTES);
+    if (restart) await poll(this.host, ROOT, 'archiveRestart');
     await poll(this.host, ROOT, 'archiveStart');
     const archive = await this.archive();
     return archive.accept(await flushAll(this.host, archive), Number.POSITIVE_INFINITY);

@@ -2,6 +2,7 @@
 
 import { lazyModule } from '../../../api/lazy-modules.js';
 import { dateOf, timeUntil } from '../../../base/clock.js';
+import { StorageError } from '../../../base/storage-error.js';
 import type { Archive } from '../../../database/archive/archive.js';
 import { type Job, NEVER } from '../../../database/jobs/job.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
@@ -30,6 +31,8 @@ interface State {
   readonly start?: { readonly time: number; readonly failures: number } | undefined;
   /** Set with it while the shards move to this new incarnation. */
   readonly incarnation?: string | undefined;
+  /** Such an incarnation that a child cannot continue, because it was rolled back meanwhile. */
+  readonly diverged?: string;
   /** The root has no name if it was woken by its id. */
   readonly name?: string | undefined;
   /** The first upload after this time causes a run of retention. */
@@ -43,7 +46,7 @@ interface State {
 export class Upkeep implements ObjectService {
   readonly shardOperations = {
     archiveStart: polled(() => this.#startWindow()),
-    archiveRestart: () => this.#planRestart().then(() => NO_BYTES),
+    archiveRestart: polled(() => this.#planRestart()),
     archiveAbandoned: async (body: Uint8Array) => {
       const abandoned = [...(this.#state?.abandoned ?? []), decodeJson<number>(body)].slice(-ABANDONED_MAX);
       await this.#update({ abandoned, pruneTime: this.#state?.pruneTime ?? Date.now() + SWEEP_DELAY_MS });
@@ -145,10 +148,23 @@ export class Upkeep implements ObjectService {
   /** It is stored first, so that the alarm completes it. */
   async #planRestart(): Promise<void> {
     const { nextIncarnation } = await lazyModule('archive');
+
     await this.#starting?.catch(() => {});
+    const [current, planned = current] = [await this.uploads.incarnation(), this.#state?.incarnation];
+    // An interrupted one continues. Otherwise what its children have uploaded would stay for good.
+    const continues = planned > current && planned !== this.#state?.diverged;
     const now = dateOf(this.host.instance().database.backend.clock);
-    const incarnation = nextIncarnation(this.#state?.incarnation ?? (await this.uploads.incarnation()), now);
+    const incarnation = continues ? planned : nextIncarnation(planned > current ? planned : current, now);
     await this.#update({ incarnation, start: { time: Date.now() + RETRY_MS, failures: 0 } });
+  }
+
+  async #moveChildren(archive: Archive): Promise<void> {
+    try {
+      await uploadRound(this.host, archive, (shard) => shard !== ROOT);
+    } catch (error) {
+      if (error instanceof StorageError && error.reason === 'taken') await this.#update({ diverged: archive.id.incarnation });
+      throw error;
+    }
   }
 
   /** Shards of earlier releases record no dependencies. The first round shows that none is left, so a cut after it is consistent. */
@@ -159,7 +175,7 @@ export class Upkeep implements ObjectService {
       const { Archive } = await lazyModule('archive');
       const archive = incarnation === undefined ? current : new Archive(current.bucket, { ...current.id, incarnation });
       // The root comes last, because it records where the previous incarnation has ended.
-      if (incarnation !== undefined) await uploadRound(host, archive, (shard) => shard !== ROOT);
+      if (incarnation !== undefined) await this.#moveChildren(archive);
       // Only the state may have been lost.
       if ((await archive.windowStart()) === undefined) {
         await uploadRound(host, archive);

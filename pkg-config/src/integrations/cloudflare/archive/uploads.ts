@@ -8,14 +8,13 @@ import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import type { ObjectService, ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
 import { INCARNATION_KEY, ROOT_KEY } from '../spread/begin.js';
-import { decodeJson } from '../spread/peers.js';
 import { poll, polled } from './calls.js';
 import { inUploadSlot } from './upload-slots.js';
 
 export class Uploads implements ObjectService, ArchiveHost {
   readonly shardOperations = {
     archiveIncarnation: polled(() => this.incarnation()),
-    archiveUpload: polled((body) => this.#upload(body.length === 0 ? undefined : decodeJson(body))),
+    archiveUpload: polled((incarnation) => this.#upload(incarnation)),
   };
   readonly admit = inUploadSlot;
   #session: Session | undefined;
