@@ -152,6 +152,31 @@ describe('a restored database', () => {
     });
   }
 
+  test('reports no gap if its empty directory was archived before, and the restore was not', async (t) => {
+    const site = await setUp(t);
+    await site.closed('lost', 20);
+    await site.closed('next', 0);
+    const restored = await site.restore('next', {}, { archive: undefined });
+    await restored.compact();
+    await restored.close();
+    const db = await site.open('next');
+    await db.flushArchive();
+    assert.deepEqual([await codes(db), await site.count({ at: (await db.status()).archive.from })], [[], 20]);
+  });
+
+  test("does not list the backups of its source once the bucket has lost that one's data key", async (t) => {
+    const site = await setUp(t);
+    const source = await site.open('source', { encryptionKey: OLD_KEY });
+    await site.write(source);
+    await backUp(source);
+    await source.close();
+    const [key] = await site.files(/key$/);
+    const next = await site.restore('next', {}, { encryptionKey: OLD_KEY });
+    await site.lose(key);
+    await next.flushArchive();
+    assert.deepEqual([await codes(next), await backupsOf(next)], [['archiveGap'], 0]);
+  });
+
   test('needs the previous key for the backups of its source', async (t) => {
     const site = await setUp(t);
     const source = await site.open('source', { encryptionKey: OLD_KEY });
@@ -193,6 +218,43 @@ describe('a copy', () => {
     assert.deepEqual([await codes(db), await site.states()], [['archiveStopped'], ['live critical']]);
     await db.flushArchive({ restart: true });
     assert.deepEqual([await codes(db), await site.count()], [[], 3]);
+  });
+
+  for (const order of ['before', 'after']) {
+    test(`that uploads first, and is deleted ${order} the original notices, does not expire its backups`, async (t) => {
+      const site = await setUp(t);
+      const db = await site.open('data');
+      await site.write(db);
+      await backUp(db);
+      await db.close();
+      await site.copy('data', 'copy');
+      await site.closed('copy', 5);
+      if (order === 'before') await site.delete('copy');
+      const stopped = await site.open('data');
+      assert.deepEqual(await codes(stopped), ['archiveStopped']);
+      if (order === 'after') await site.delete('copy');
+      await site.pruneAfter(36);
+      assert.equal(await backupsOf(stopped), 1);
+    });
+  }
+
+  test("that reuses the number of the original's lost log stops the original", async (t) => {
+    const site = await setUp(t);
+    await site.closed('data', 3);
+    await site.copy('data', 'copy');
+    const shared = await site.files(/./);
+    await site.closed('data', 1);
+    for (const path of await site.files(/(log|head)\/./)) if (!shared.includes(path)) await site.lose(path);
+    await site.closed('copy', 1);
+    assert.deepEqual(await codes(await site.open('data')), ['archiveStopped']);
+  });
+
+  test('that began empty and was deleted does not hide the idle original from a restore', async (t) => {
+    const site = await setUp(t);
+    await site.closed('data', 3);
+    await site.closed('staging', 1);
+    await site.delete('staging');
+    assert.deepEqual([await codes(await site.open('data')), await site.count()], [[], 3]);
   });
 
   test('with a shorter period does not shorten the window', async (t) => {

@@ -208,6 +208,11 @@ export class Archive {
     await mapConcurrently(positions, (position) => this.timeline(position.shard).check(position));
   }
 
+  /** The same with the data keys. */
+  async checkWithKeys({ positions }: Cut): Promise<void> {
+    await mapConcurrently(positions, (position) => this.timeline(position.shard).checkWithKey(position));
+  }
+
   /** `baseName` is that of an earlier call, for a restore that resumes. */
   history(position: Position, baseName?: string): Promise<ShardHistory> {
     return ShardHistory.open(this.timeline(position.shard), this.dataKey(position.shard), position, baseName);

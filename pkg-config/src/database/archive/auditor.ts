@@ -6,12 +6,12 @@ import type { Backlog } from './backlog.js';
 import { mapConcurrently } from './bucket.js';
 import { floorOf } from './cut.js';
 import { archiveConflict, ignoreDamage } from './errors.js';
-import { History, listArchives, readHistories, revive, rivalsOf, SHARDS_MAX } from './histories.js';
+import { type History, historiesOf, listArchives, readHistories, revive, rivalsOf, SHARDS_MAX } from './histories.js';
 import { logKey, markerKeys, PAGE_LOGS } from './layout.js';
 import type { OriginWriter } from './origin-writer.js';
 import type { Primary } from './primary.js';
 import { hasKey } from './shard-writer.js';
-import type { ShippingState, Verdict } from './shipping-state.js';
+import { isForeign, type ShippingState, type Verdict } from './shipping-state.js';
 import { latestTime, lostBackups, OPEN, succeeds, surveyLog } from './survey.js';
 import type { Timeline } from './timeline.js';
 import { type Cut, type Gap, isAtOrBefore, type Position, type Progress, ROOT_SHARD } from './types.js';
@@ -108,7 +108,8 @@ export class Auditor {
       origin?.predecessors.some(({ incarnation }) => incarnation === other.incarnation) === true;
     const rivals = rivalsOf({ isLegacy }, others).filter((other) => !isEnded(other));
     // This database exists, so only a copy was destroyed. But it must not undo the choice of another history.
-    if (own.ending?.kind === 'destroyed' || (own.ending !== undefined && rivals.length === 0)) await revive(own);
+    if (own.ending?.kind === 'destroyed' || (rivals.length === 0 && (own.ending !== undefined || isHidden(own, others))))
+      await revive(own);
     const names = rivals.slice(-QUICK_MAX).map(({ incarnation }) => incarnation);
     if (names.some((name) => !this.#previous?.rivals.includes(name)) && !this.primary.isRestoring) {
       const subject = `the archive of "${own.archive.id.source}" has another history with items (${names.join(', ')})`;
@@ -125,6 +126,7 @@ export class Auditor {
     if (floor > state.progress!.log || (last !== undefined && last.group > this.backlog.stored))
       throw archiveConflict(logKey(id, last?.log ?? floor));
     const header = (await timeline.end(progress.log).catch(ignoreDamage))?.header;
+    if (isForeign(state, progress.log, header)) throw archiveConflict(logKey(id, progress.log));
     if (header !== undefined) {
       state.window ??= { to: latestTime(header), gaps: header.gaps };
       for (const key of markerKeys(id)) if (!(await bucket.get(key))) await bucket.create(key, await encodeValue(key, {}));
@@ -152,7 +154,9 @@ export class Auditor {
     names: readonly string[],
     timelineOf: Parameters<typeof lostBackups>[2],
   ): Promise<number> {
-    const lost = this.#skips(names.length > QUICK_MAX) ? [] : await lostBackups(archive, names, timelineOf);
+    const lost = this.#skips(names.length > QUICK_MAX)
+      ? []
+      : await lostBackups(archive, names, timelineOf, archive !== this.archive);
     for (const name of lost) await archive.markLost(name, this.primary.now);
     return lost.length;
   }
@@ -172,9 +176,21 @@ export class Auditor {
   }
 }
 
-/** Shows a conflict to `snowglobe archive list`, and keeps the other writer from shortening the history that both share. */
-export async function recordDivergence(archive: Archive, days: number): Promise<void> {
-  const history = await History.read(archive);
-  const known = (await history.notes.read('diverged'))?.header.days ?? 0;
-  await history.notes.add('diverged', { extent: await history.extent(SHARDS_MAX), days: Math.max(days, known) });
+/** Whether a default restore would prefer a later incarnation that was destroyed, because nothing shows that this one has outlived it. */
+const isHidden = ({ incarnation, notes }: History, others: readonly History[]): boolean =>
+  notes.lastNumber('live') < 0 &&
+  others.some((other) => other.incarnation > incarnation && other.hasItems && other.ending?.kind === 'destroyed');
+
+/** Shows a conflict to `snowglobe archive list`, and keeps the other writer from shortening or expiring the history that both share. */
+export async function recordDivergence({ bucket, id }: Archive, days: number): Promise<void> {
+  const all = await historiesOf(bucket, id.source, { shardsMax: SHARDS_MAX });
+  const history = all.find(({ incarnation }) => incarnation === id.incarnation);
+  if (history === undefined) return;
+  if (history.ending?.kind === 'destroyed' && !history.isErasing) await revive(history);
+  const { days: known = 0, copies = 0 } = (await history.notes.read('diverged'))?.header ?? {};
+  await history.notes.add('diverged', {
+    extent: await history.extent(SHARDS_MAX),
+    days: Math.max(days, known),
+    copies: copies + 1,
+  });
 }

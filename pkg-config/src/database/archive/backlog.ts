@@ -179,11 +179,17 @@ export class Backlog {
     const { state } = this;
     const { progress, gap, chains } = state;
     if (reason === undefined || progress === undefined || (chains[0]?.group ?? this.stored) <= progress.group + 1) return;
-    if (gap !== undefined && gap.to === undefined) return;
+    if ((gap !== undefined && gap.to === undefined) || this.precedesRestore((state.window?.to ?? NONE) + 1)) return;
     state.gap = { from: state.firstTime ?? state.uploadedAt! };
     console.error(
       `snowglobe: the archive of the database "${this.primary.name}" has a gap. Commits are missing because ${reason}`,
     );
+  }
+
+  /** A gap from such a time loses nothing: a restore needs an empty database, and may run without the option. */
+  precedesRestore(time: number): boolean {
+    const { origin } = this.state;
+    return origin?.kind === 'restored' && time <= origin.time;
   }
 
   /** Makes the current checkpoint the next base. */

@@ -32,7 +32,7 @@ export async function findBackups({ bucket, id, keys }: Archive, prefix: string,
     await mapConcurrently(names, async (key) => {
       const backup = await archive.backup(key).catch(skipUnreadable);
       if (backup === undefined || (backup.cut.expiresAt ?? Number.POSITIVE_INFINITY) <= now) return;
-      const isLost = suspects.includes(key) && !(await succeeds(archive.check(backup.cut)));
+      const isLost = suspects.includes(key) && !(await succeeds(archive.checkWithKeys(backup.cut)));
       if (!isLost || prefix !== '') found.push({ archive, key, cut: backup.cut, record: backup.description, isLost });
     });
   }

@@ -22,14 +22,24 @@ export async function deleteArchived(
 ): Promise<void> {
   const state = await readState(storage, name);
   await remove();
-  // After a conflict, the incarnation may belong to a database that is still in use.
-  if (state?.progress === undefined || state.conflict !== undefined) return;
+  if (state?.progress === undefined) return;
   const bucket = openBucket(archive!.storage);
   const cancel = deadlineTimer(() => bucket.close(new StorageError('failed', 'the archive did not respond')), TIMEOUT_MS);
   try {
     const history = await History.read(new Archive(bucket, { source: name, incarnation: state.incarnation }));
+    const diverged = (await history.notes.read('diverged'))?.header;
+    // After a conflict, the incarnation may belong to a database that is still in use.
+    if (state.conflict !== undefined) {
+      if (diverged?.copies) await history.notes.add('diverged', { ...diverged, copies: diverged.copies - 1 });
+      return;
+    }
     const extent = await history.extent();
     if (extent[ROOT_SHARD]! > state.progress.log) throw new Error('it has later uploads, so a copy may be in use');
+    if (diverged?.copies) {
+      const heirs = (await history.notes.read('end'))?.header.heirs ?? [];
+      await history.notes.add('end', { kind: 'replaced', time: Date.now(), extent, heirs });
+      throw new Error("a copy that has diverged from it may be in use. If none is, run 'snowglobe archive remove'");
+    }
     await history.archive.markDestroyed(Date.now(), extent);
   } catch (error) {
     console.warn(`snowglobe: the archive of the deleted database "${name}" will not expire: ${messageOf(error)}`);

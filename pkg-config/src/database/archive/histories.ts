@@ -151,7 +151,11 @@ export async function readHistories(
     const fates = [...history.heirs].map(({ ending, isErasing }) => (isErasing ? undefined : ending));
     if (history.ending === undefined || history.ending.kind === 'destroyed' || fates.length === 0) continue;
     if (!fates.every((fate) => fate?.kind === 'destroyed')) continue;
-    history.ending = { ...history.ending, kind: 'destroyed', time: Math.max(...fates.map((fate) => fate!.time)) };
+    history.ending = {
+      ...history.ending,
+      kind: 'destroyed',
+      time: Math.max(history.ending.time, ...fates.map((fate) => fate!.time)),
+    };
   }
   return all;
 }
@@ -159,7 +163,11 @@ export async function readHistories(
 async function destructionOf(history: History, shardsMax: number | undefined): Promise<Ending | undefined> {
   const { time, extent } = (await history.archive.destruction().catch(ignoreDamage)) ?? {};
   if (time === undefined) return undefined;
-  if (extent !== undefined) return { kind: 'destroyed', time, extent };
+  if (extent !== undefined) {
+    // A fork is the same database, so only a copy was deleted.
+    const isForked = [...history.heirs].some(({ origin }) => origin?.kind === 'forked');
+    return { kind: isForked ? 'replaced' : 'destroyed', time, extent };
+  }
   // The marker of an earlier release has only its time.
   if (time !== ERASING && (history.uploadedAt > time || history.notes.lastNumber('live') >= 0)) return undefined;
   return { kind: 'destroyed', time, extent: await history.extent(shardsMax) };

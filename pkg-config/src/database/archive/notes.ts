@@ -14,8 +14,8 @@ interface Headers {
   readonly end: Ending & { readonly heirs?: readonly string[] };
   /** Counts as an upload, and so cancels all endings. */
   readonly live: object;
-  /** A database has stopped its uploads, because the log has another's commits. */
-  readonly diverged: { readonly extent: Extent; readonly days: number };
+  /** A database has stopped its uploads, because the log has another's commits. `copies` counts those that were not deleted since. */
+  readonly diverged: { readonly extent: Extent; readonly days: number; readonly copies?: number };
   /** Its body is the name. */
   readonly name: { readonly slot: string };
 }

@@ -105,7 +105,7 @@ export class ArchiveOperation {
         backups.find(({ key }) => key === step.backup),
       );
     // DescribeBackup must not call it available.
-    if (step === undefined) for (const { archive, cut, isLost } of backups) if (isLost) await archive.check(cut);
+    if (step === undefined) for (const { archive, cut, isLost } of backups) if (isLost) await archive.checkWithKeys(cut);
     if (step?.kind === 'create') await this.#create(ticket, step.table);
     if (step?.kind === 'delete') for (const { archive, key } of backups) if (key === step.key) await archive.deleteBackup(key);
     return SUCCESS;

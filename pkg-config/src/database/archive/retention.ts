@@ -166,7 +166,7 @@ async function* expiredBackups(archive: Archive, start: number, now: number): As
     // Until then, a damaged record stops retention, because the values that it pins are unknown.
     const cut = await archive.backupCut(name).catch(isOverdue ? ignoreDamage : undefined);
     if (cut === undefined || (cut.expiresAt ?? now) < now) return undefined;
-    if (!suspects.includes(name) || (await succeeds(archive.check(cut)))) return cut;
+    if (!suspects.includes(name) || (await succeeds(archive.checkWithKeys(cut)))) return cut;
     if (isOverdue) return undefined;
     lost.add(name);
     return cut;
@@ -180,7 +180,7 @@ async function* expiredBackups(archive: Archive, start: number, now: number): As
 async function hasIntactHeir(history: History): Promise<boolean> {
   for (const { archive, isErasing } of [...history.descendants].slice(1).reverse()) {
     const cut = isErasing ? undefined : (await archive.choose().catch(ignoreDamage))?.cut;
-    if (cut !== undefined && (await succeeds(archive.check(cut)))) return true;
+    if (cut !== undefined && (await succeeds(archive.checkWithKeys(cut)))) return true;
   }
   return false;
 }

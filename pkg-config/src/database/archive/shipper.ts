@@ -385,10 +385,13 @@ export class Shipper implements LogObserver {
   }
 
   async refreshVerdict(): Promise<void> {
+    const hadKey = !this.#uploader.isKeyPending;
     await this.identity().catch(() => {});
     // A restore ends the conflict that it was meant to resolve.
     if (this.#id?.shard === ROOT_SHARD && this.backlog.stored > 0 && this.#origin.isPending) this.backlog.outdate();
     await this.#checks.refresh();
+    // A key that the bucket has lost would otherwise be reported as a pending rotation.
+    if (hadKey && this.#uploader.isKeyPending) await this.#upload.runIfDue();
   }
 
   verdict(): ArchiveVerdict {

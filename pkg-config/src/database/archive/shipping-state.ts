@@ -5,6 +5,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { archiveKey, hex } from '../storage/keys.js';
 import { getValue } from '../storage/values.js';
 import { checksumOf } from './checksum.js';
+import type { LogHeader } from './headers.js';
 import { newIncarnation } from './layout.js';
 import type { Lineage, Origin } from './lineage.js';
 import type { ClockReading, Gap, Progress } from './types.js';
@@ -45,6 +46,8 @@ export interface ShippingState {
   restoredAt?: number;
   /** From the last uploaded header. */
   window?: { readonly to: number; readonly gaps: readonly Gap[] };
+  /** Identifies that header. An earlier release may have advanced the progress since. */
+  tail?: { readonly log: number; readonly checksum: string };
   verdict?: Verdict;
   /** Set if the bucket has changed since by more than appended logs. */
   isOutdated?: true | undefined;
@@ -84,6 +87,12 @@ export const DAY_MS = 86_400_000;
 const CHECKSUM_DIGITS = 8;
 
 const checksumOfText = (text: string): string => hex(checksumOf(new TextEncoder().encode(text)), CHECKSUM_DIGITS);
+
+export const tailOf = (log: number, header: LogHeader) => ({ log, checksum: checksumOfText(JSON.stringify(header)) });
+
+/** Whether the bucket has lost the last upload, and a copy of the database has reused its number. */
+export const isForeign = ({ tail }: ShippingState, log: number, header: LogHeader | undefined): boolean =>
+  header !== undefined && tail?.log === log && tail.checksum !== tailOf(log, header).checksum;
 
 export const initialState = (now: number, isEncrypted: boolean): ShippingState => ({
   incarnation: newIncarnation(now),

@@ -74,13 +74,16 @@ export async function lostBackups(
   archive: Archive,
   names: readonly string[],
   timelineOf: (position: Position) => Timeline | undefined,
+  withKeys: boolean,
 ): Promise<string[]> {
   const cuts = await mapConcurrently(names, (name) => archive.backupCut(name).catch((error) => ignoreDamage(error) ?? null));
   const lost: string[] = [];
   for (const [at, cut] of cuts.entries()) {
-    const checks = mapConcurrently(cut?.positions ?? [], async (position) => timelineOf(position)?.check(position));
+    const checks = mapConcurrently(cut?.positions ?? [], async (position) =>
+      withKeys ? timelineOf(position)?.checkWithKey(position) : timelineOf(position)?.check(position),
+    );
     // The cached listings may predate the backup.
-    if (cut === null || (!(await succeeds(checks)) && !(await succeeds(archive.check(cut!))))) lost.push(names[at]!);
+    if (cut === null || (!(await succeeds(checks)) && !(await succeeds(archive.checkWithKeys(cut!))))) lost.push(names[at]!);
   }
   return lost;
 }

@@ -7,6 +7,7 @@ import {
   type BaseName,
   baseKey,
   correctionPrefix,
+  dataKeyKey,
   headPrefix,
   indexKey,
   logKey,
@@ -37,6 +38,7 @@ export class Timeline {
   #heads: string[] | undefined;
   #segments: Set<string> | undefined;
   #lastLog: number | undefined;
+  #hasKey = false;
   readonly #recent: Point[] = [];
 
   /** With `lastLog`, it ignores later values. */
@@ -214,6 +216,15 @@ export class Timeline {
     await this.checkBase(base);
     const [missing] = await this.missingLogs(base.log, position.log);
     if (missing !== undefined) throw archiveDamage(logKey(this.id, missing), 'missing');
+  }
+
+  /** The same with the data key, which only a running database can upload again. */
+  async checkWithKey(position: Progress): Promise<void> {
+    await this.check(position);
+    const { bucket, id } = this;
+    if (this.#hasKey || !(await ArchiveValue.open(bucket, logKey(id, position.log))).isEncrypted) return;
+    await (await ArchiveValue.open(bucket, dataKeyKey(id), 'whole')).body();
+    this.#hasKey = true;
   }
 
   /** The same for a base and its segments. */

@@ -14,7 +14,7 @@ import { logKey } from './layout.js';
 import type { OriginWriter } from './origin-writer.js';
 import { LOG_BYTES, type Primary, type StoredBase } from './primary.js';
 import { hasKey, ShardWriter } from './shard-writer.js';
-import { DAY_MS, type PendingBase } from './shipping-state.js';
+import { DAY_MS, isForeign, type PendingBase, tailOf } from './shipping-state.js';
 import { latestTime, OPEN } from './survey.js';
 import { ROOT_SHARD, type ShardId } from './types.js';
 
@@ -105,6 +105,8 @@ export class Uploader {
       if (!isLost) backlog.outdate();
       backlog.restart(progress!.group);
     }
+    if (progress && isForeign(backlog.state, progress.log, this.#writer.header))
+      throw archiveConflict(logKey(id, progress.log));
     if (isLost) backlog.state.isLost = undefined;
     this.#isResumed = true;
     return this.#writer;
@@ -217,11 +219,16 @@ export class Uploader {
     const { state } = this.backlog;
     const header = writer.header!;
     if (state.restartFrom === undefined) state.gap = header.gaps.at(-1);
+    state.tail = tailOf(writer.progress!.log, header);
     state.window = { to: latestTime(header), gaps: header.gaps };
     if (isRestoringAt(header, lastGroup(header))) state.restoredAt = OPEN;
     else if (header.restores.length > 0 || state.restoredAt === OPEN) {
       state.restoredAt = timeAt(header, header.restores.at(-1));
       this.backlog.outdate();
+    }
+    if (state.gap?.to !== undefined && this.backlog.precedesRestore(state.gap.from)) {
+      state.restoredAt = Math.max(state.restoredAt ?? 0, state.gap.to);
+      state.gap = undefined;
     }
     return this.backlog.save();
   }

@@ -55,7 +55,7 @@ async function rowOf(history: History, all: readonly History[]) {
   const window = await archive.window((shard) => history.timeline(shard)).catch(ignoreDamage);
   const surveys = await mapConcurrently(shards, (shard) => surveyShard(history, shard, start));
   const losses = surveys.flatMap((survey) => survey.losses);
-  const lost = await lostBackups(archive, backups, ({ shard }) => history.timeline(shard));
+  const lost = await lostBackups(archive, backups, ({ shard }) => history.timeline(shard), true);
   const isBroken = losses.some(({ to }) => to === OPEN) && !history.isErasing;
   const critical = [...(isBroken ? [UNRESTORABLE] : []), ...(await conflictsOf(history, all))];
   const gaps = [...(window?.gaps ?? []), ...losses].sort((a, b) => a.from - b.from);
