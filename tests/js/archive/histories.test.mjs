@@ -128,7 +128,7 @@ describe('a lost database', () => {
 });
 
 describe('a restored database', () => {
-  test('serves the times after its cut-over, although its source was written later than its last commit', async (t) => {
+  test('serves the times after its cut-over, and never expires the writes that its source took before that', async (t) => {
     const site = await setUp(t);
     const source = await site.open('source');
     await site.write(source, 2);
@@ -138,6 +138,10 @@ describe('a restored database', () => {
     const next = await site.open('next');
     const at = await site.write(next, 0);
     assert.deepEqual([await codes(next), await site.count({ at })], [[], 2]);
+    assert.ok(site.logged.some((line) => line.includes('lacks what that has uploaded since the restore')));
+    await site.delete('next');
+    await site.pruneAfter(36);
+    assert.equal(await site.count(), 5);
   });
 
   for (const isAbandoned of [true, false]) {

@@ -20,6 +20,7 @@ import {
 import { hostSpace } from './space.js';
 import type { DatabaseStatus, ResourceUsage } from './types.js';
 
+const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnations in an archive may need it: see docs/archive.md#encryption'}`;
 const STREAM_LAG_MS = 5 * 60_000;
 /** A tenth of a large disk is plenty for a small database. */
 const AMPLE_BYTES = 2 ** 28;
@@ -73,8 +74,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
     checkStreams(report, source, session),
     session.persistence && checkStorage(report, source, session),
   ]);
-  if (report.shard.usesPreviousKey)
-    report.add('warning', 'previousKey', 'A previous key is still in use', 'Keep it in encryptionKey');
+  if (report.shard.usesPreviousKey) report.add('warning', 'previousKey', 'A previous key is still in use', KEEP_KEY);
   return report;
 }
 

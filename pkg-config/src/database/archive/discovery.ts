@@ -110,7 +110,8 @@ function wasReplaced({ ending, incarnation }: History, all: readonly History[], 
   return ending.kind !== 'destroyed' || all.some((other) => other.hasItems && (isLater(other) || isChosen(other)));
 }
 
-const describe = ({ incarnation, uploadedAt }: History): string => `${incarnation} (last upload ${isoTime(uploadedAt)})`;
+const describe = ({ incarnation, uploadedAt }: History): string =>
+  `${incarnation} (last upload ${uploadedAt ? isoTime(uploadedAt) : 'unknown'})`;
 
 /** The histories of the source, or else of the only one that `from` names. Also returns the other sources of that name. */
 async function findSource(bucket: ArchiveBucket, source: string, { from = source, incarnation, keys }: RestoreQuery) {
@@ -154,7 +155,8 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
   // The default is a guess, and must not silence the alarm about a lost history.
   const isRejected = (other: History): boolean => incarnation !== undefined || createdAt(other.incarnation) > at;
   const predecessors = [asPredecessor(chosen, true), ...endedWith(chosen, histories, isRejected)];
-  return pointOf('restored', chosen, cut, predecessors);
+  const point = pointOf('restored', chosen, cut, predecessors);
+  return { ...point, lineage: { ...point.lineage, parentExtent: await chosen.extent() } };
 }
 
 /** A wrong choice looks like success. */

@@ -34,6 +34,8 @@ export interface Lineage {
   readonly kind: 'new' | 'legacy' | 'forked' | 'restored' | 'continued';
   /** With the time of the last commit that both have. */
   readonly parent?: ArchiveId & { readonly time: number };
+  /** That of the parent at the restore. If it grows before the cut-over, the parent has a life of its own, and is no ancestor. */
+  readonly parentExtent?: Extent;
   readonly predecessors: readonly Predecessor[];
 }
 

@@ -7,7 +7,7 @@ import type { Backlog } from './backlog.js';
 import { mapConcurrently } from './bucket.js';
 import { asPredecessor, type History, isLegacyAncestor, listArchives, readHistories } from './histories.js';
 import { createdAt } from './layout.js';
-import { type Lineage, lineageOf, type Origin, type RestoredLineage } from './lineage.js';
+import { hasGrown, type Lineage, lineageOf, type Origin, type RestoredLineage } from './lineage.js';
 import { recordName } from './names.js';
 import { Notes } from './notes.js';
 import type { Primary } from './primary.js';
@@ -63,7 +63,15 @@ export class OriginWriter {
     const lineage = restored && (known || !fork) ? restored : this.#lineage(id.incarnation, others);
     const predecessors = await mapConcurrently(lineage.predecessors, async (predecessor) => {
       const history = others.find(({ incarnation }) => incarnation === predecessor.incarnation);
-      return history === undefined ? [] : [{ ...predecessor, extent: predecessor.extent ?? (await history.extent()) }];
+      if (history === undefined) return [];
+      const extent = predecessor.extent ?? (await history.extent());
+      const { parent, parentExtent = extent } = lineage;
+      if (history.incarnation !== parent?.incarnation || !hasGrown(extent, parentExtent)) return [{ ...predecessor, extent }];
+      const subject = `the restored database "${id.source}" replaces the incarnation ${parent.incarnation}`;
+      console.warn(
+        `snowglobe: ${subject}, and lacks what that has uploaded since the restore. Those writes stay in the archive`,
+      );
+      return [{ ...predecessor, extent, isAncestor: false }];
     });
     return {
       kind: lineage.kind,

@@ -22,12 +22,14 @@ import { ROOT_SHARD, type ShardId } from './types.js';
 const BASE_AFTER_BYTES = 16 * 2 ** 20;
 /** A restore needs a request for each log, however short. */
 const LOG_WEIGHT_MIN = 4096;
+/** Uploads read the previous one again at this interval, which can reveal an emptied bucket before the next check. */
+const REREAD_MS = 600_000;
 const STEP_SEGMENTS = 4;
 
 export class Uploader {
   #writer: ShardWriter | undefined;
-  /** Whether the writer has read the header that the next log continues. */
-  #isResumed = false;
+  /** When the writer last read the header that the next log continues. */
+  #resumedAt = Number.NaN;
   #isLogTurn = false;
   /** No upload of this database that has ended had a later batch. */
   #attempted: number;
@@ -70,7 +72,7 @@ export class Uploader {
     } catch (error) {
       // The bucket may return without its values.
       this.#base = undefined;
-      this.#isResumed = false;
+      this.#resumedAt = Number.NaN;
       throw error;
     }
   }
@@ -91,9 +93,9 @@ export class Uploader {
     if (this.#writer?.id !== id) {
       const options = { days, dataKey: this.primary.database.encryption?.dataKey, storedGroup: () => this.#attempted };
       this.#writer = new ShardWriter(this.bucket, id, options, progress);
-      this.#isResumed = false;
+      this.#resumedAt = Number.NaN;
     }
-    if (this.#isResumed && !isLost) return this.#writer;
+    if (Math.abs(Date.now() - this.#resumedAt) < REREAD_MS && !isLost) return this.#writer;
     if ((!(await this.#writer.check()) || isLost) && backlog.shipped >= 0) {
       // A stale copy finds its last upload pruned, and must not add its state to the other's log.
       const floor = floorOf(await new Archive(this.bucket, id).windowStart(), id.shard);
@@ -108,7 +110,7 @@ export class Uploader {
     if (progress && isForeign(backlog.state, progress.log, this.#writer.header))
       throw archiveConflict(logKey(id, progress.log));
     if (isLost) backlog.state.isLost = undefined;
-    this.#isResumed = true;
+    this.#resumedAt = Date.now();
     return this.#writer;
   }
 

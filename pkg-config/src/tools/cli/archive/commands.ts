@@ -146,7 +146,7 @@ async function list(
     }
     const rows = await reading.shift()!;
     for (const row of rows) console.log(asJson ? JSON.stringify(row) : rowLines(row).join('\n'));
-    if (rows.some(({ problems }) => problems.includes(UNRESTORABLE)))
+    if (rows.some(({ problems, state }) => state === 'live' && problems.includes(UNRESTORABLE)))
       throw new StorageError('damaged', `${source}: ${UNRESTORABLE}. 'snowglobe archive verify' names the missing values`);
   });
 }
