@@ -261,6 +261,21 @@ describe('a copy', () => {
     assert.deepEqual([await codes(await site.open('data')), await site.count()], [[], 3]);
   });
 
+  test('that prunes by a shorter period before the original notices it does not shorten the window', async (t) => {
+    const site = await setUp(t);
+    await site.closed('data', 1);
+    const at = Date.now();
+    site.pass(DAY_MS);
+    await site.closed('data', 1);
+    await site.copy('data', 'copy');
+    site.pass(3 * DAY_MS);
+    await site.closed('copy', 1, { days: 1 });
+    await site.cli('prune');
+    assert.deepEqual(await codes(await site.open('data')), ['archiveStopped']);
+    await site.pruneAfter(1);
+    assert.equal(await site.count({ at }), 1);
+  });
+
   test('with a shorter period does not shorten the window', async (t) => {
     const site = await setUp(t);
     const [db, staging] = [await site.open('data'), await site.open('staging', { days: 1 })];

@@ -141,6 +141,19 @@ export class Archive {
       await this.bucket.create(key, await encodeValue(key, { positions, movedAt, ...(isLater && { time }) }));
   }
 
+  /** Takes back retention's moves of the window beyond a time, unless it has deleted by them already. */
+  async reopenWindow(time: number): Promise<void> {
+    const numbers = numbersOf(await this.bucket.list(windowPrefix(this.id)));
+    for (let number = numbers.pop(); number !== undefined && number > time; number = numbers.pop()) {
+      const { cut, movedAt } = await this.#windowAt(number);
+      if (movedAt === undefined) return;
+      // A deletion ends with that of the earlier starts.
+      const isWhole = async ({ shard, log }: Position) => (await this.timeline(shard).missingLogs(0, log)).length === 0;
+      if (numbers.length === 0 && (await mapConcurrently(cut.positions, isWhole)).includes(false)) return;
+      await this.bucket.remove([numbered(windowPrefix(this.id), number)]);
+    }
+  }
+
   /** The latest cut up to a time, even if that is in a gap or ambiguous. Undefined if there is none in the window. */
   async choose(at = LATEST, rule?: TimeRule): Promise<Choice | undefined> {
     const start = await this.windowStart();

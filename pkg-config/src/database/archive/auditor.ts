@@ -11,7 +11,7 @@ import { logKey, markerKeys, PAGE_LOGS } from './layout.js';
 import type { OriginWriter } from './origin-writer.js';
 import type { Primary } from './primary.js';
 import { hasKey } from './shard-writer.js';
-import { isForeign, type ShippingState, type Verdict } from './shipping-state.js';
+import { DAY_MS, isForeign, type ShippingState, type Verdict } from './shipping-state.js';
 import { latestTime, lostBackups, OPEN, succeeds, surveyLog } from './survey.js';
 import type { Timeline } from './timeline.js';
 import { type Cut, type Gap, isAtOrBefore, type Position, type Progress, ROOT_SHARD } from './types.js';
@@ -182,7 +182,7 @@ const isHidden = ({ incarnation, notes }: History, others: readonly History[]): 
   others.some((other) => other.incarnation > incarnation && other.hasItems && other.ending?.kind === 'destroyed');
 
 /** Shows a conflict to `snowglobe archive list`, and keeps the other writer from shortening or expiring the history that both share. */
-export async function recordDivergence({ bucket, id }: Archive, days: number): Promise<void> {
+export async function recordDivergence({ bucket, id }: Archive, days: number, now: number): Promise<void> {
   const all = await historiesOf(bucket, id.source, { shardsMax: SHARDS_MAX });
   const history = all.find(({ incarnation }) => incarnation === id.incarnation);
   if (history === undefined) return;
@@ -193,4 +193,5 @@ export async function recordDivergence({ bucket, id }: Archive, days: number): P
     days: Math.max(days, known),
     copies: copies + 1,
   });
+  if ((history.last?.header.days ?? days) < days) await history.archive.reopenWindow(now - days * DAY_MS);
 }

@@ -262,7 +262,7 @@ export class Shipper implements LogObserver {
 
   async #diverge({ message }: Error): Promise<void> {
     this.backlog.stop(message);
-    await recordDivergence(new Archive(this.#bucket, this.#id!), this.#options.days).catch(() => {});
+    await recordDivergence(new Archive(this.#bucket, this.#id!), this.#options.days, this.primary.now).catch(() => {});
   }
 
   #takeDue(): void {
