@@ -1,0 +1,72 @@
+// By deployment, the rules whose removal must break a guarantee. ../../model/patches.mjs describes the format.
+
+const canary = (failsWith, file, find, replace, more) => ({
+  failsWith,
+  file: `database/archive/${file}.js`,
+  find,
+  replace,
+  ...more,
+});
+
+const intact = { without: ['removals', 'copies', 'faults', 'encryption'] };
+const copies = { with: ['copies'], without: ['removals', 'faults', 'encryption'] };
+const removals = { with: ['removals'], without: ['copies', 'faults', 'encryption'] };
+
+export const CANARIES = {
+  directory: {
+    'a lost value is a gap': canary('restorable', 'survey', 'losses: gaps', 'losses: CANARY ? [] : gaps', {
+      ...removals,
+      seed: 0,
+    }),
+    'a replaced history keeps its latest state': canary(
+      'retention',
+      'retention',
+      "hasEnded && ending.kind === 'destroyed'",
+      '($&) || (hasEnded && CANARY)',
+      { ...intact, seed: 0 },
+    ),
+    'a deleted copy does not expire the archive': {
+      patches: [
+        {
+          file: 'database/archive/histories.js',
+          find: '!hasGrown(extent, ending.extent)',
+          replace: "$& || (CANARY && ending.kind === 'destroyed')",
+        },
+        { file: 'database/archive/histories.js', find: "await notes.add('live', {});", replace: '$& if (CANARY) return;' },
+      ],
+      ...copies,
+      seed: 0,
+    },
+    'another live history is critical': canary('conflict', 'auditor', '!isEnded(other)', '$& && !CANARY', {
+      ...intact,
+      seed: 0,
+    }),
+    'a restore names an unrelated history': canary('conflict', 'discovery', 'others.length === 0', '$& || CANARY', {
+      ...intact,
+      seed: 0,
+    }),
+    'a restore ends its source': canary('false alarm', 'discovery', "pointOf('restored', chosen, cut,", '$& CANARY ? [] :', {
+      ...intact,
+      seed: 3,
+    }),
+  },
+  object: {
+    'status() repeats a check that is a day old': canary(
+      'false alarm',
+      'checks',
+      'this.#isOlderThan(DAY_MS)',
+      '($& && !CANARY)',
+      {
+        ...intact,
+        seed: 0,
+      },
+    ),
+    'a tenant is found by its name': canary('names', 'names', 'names[at] === name', '$& && !CANARY', { ...intact, seed: 1 }),
+    'a name is encrypted': canary('names', 'names', 'bytesOf(name), dataKey', 'bytesOf(name), CANARY ? undefined : dataKey', {
+      with: ['encryption'],
+      without: ['removals'],
+      seed: 0,
+    }),
+  },
+  spread: {},
+};

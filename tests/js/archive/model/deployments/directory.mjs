@@ -1,0 +1,97 @@
+// Servers with one ID, each in a directory on a simulated machine.
+
+import { Machine } from '../../../../support/fake-machine.mjs';
+import { Volume } from '../../../../support/fake-volume.mjs';
+import { ID_TABLE } from '../../../../support/storage.mjs';
+import { load } from '../../../support/compiled.mjs';
+import { TENANT } from '../world.mjs';
+
+const { Snowglobe } = await load('entries/node.js');
+const { Folder } = await load('hosts/directory/folder.js');
+
+const ROOT = '/data';
+
+class Server {
+  db;
+  #volume = new Volume();
+  #machine = new Machine(this.#volume, { name: 'a', wait() {} });
+  #process;
+
+  constructor(world, days, files) {
+    this.world = world;
+    this.days = days;
+    if (files) this.#volume.restore(files);
+  }
+
+  /** Starts a process, and returns its options. */
+  async #spawn(more) {
+    this.#process?.kill();
+    const process = this.#machine.spawn();
+    this.#process = process;
+    const bucket = this.world.bucket.adapter(() => process.isAlive || Promise.reject(new Error('the process is gone')));
+    const archive = { storage: bucket, days: this.days, ...more };
+    return { name: TENANT, storage: await Folder.open(ROOT, true, process), archive, encryptionKey: this.world.keys };
+  }
+
+  async #close() {
+    await this.db?.close();
+    this.db = undefined;
+  }
+
+  /** Also restarts it. */
+  async start(archive) {
+    await this.#close();
+    this.db = await Snowglobe.open({ ...(await this.#spawn(archive)), template: ID_TABLE });
+  }
+
+  /** `snowglobe restore` does not archive its target, and a program may. */
+  async restore(point) {
+    await this.#close();
+    const { archive, ...options } = await this.#spawn();
+    this.db = await Snowglobe.restore({ archive, ...point }, this.world.chance(0.5) ? options : { ...options, archive });
+    await this.start();
+  }
+
+  crash() {
+    this.#process.kill();
+    void this.db?.session.persistence.abandon(new Error('crashed')).catch(() => {});
+  }
+
+  async recover() {
+    if (this.#process.isAlive || this.db === undefined) return;
+    await this.db.close().catch(() => {});
+    this.db = undefined;
+    await this.start();
+  }
+
+  lose() {
+    this.crash();
+    void this.db?.close().catch(() => {});
+  }
+
+  async destroy() {
+    await this.#close();
+    await Snowglobe.delete(await this.#spawn());
+  }
+
+  snapshot() {
+    const files = this.#volume.copy(ROOT);
+    files.delete(`${ROOT}/LOCK`);
+    return files;
+  }
+}
+
+export default class Directory {
+  static seeds = 4;
+  id = TENANT;
+  sitesMax = 2;
+  isDirectory = true;
+
+  constructor(world) {
+    this.world = world;
+  }
+
+  server(days, files) {
+    return new Server(this.world, days, files);
+  }
+}

@@ -1,0 +1,54 @@
+// The process of one deployment: `node main.mjs NAME` runs its seeds and canaries.
+
+import { host } from '../../model/host.mjs';
+import { imports, installPatches, switches } from '../../model/patches.mjs';
+import { intercept } from '../../model/run.mjs';
+import { checkSeeds, name, runModel, seeds, selection } from '../../model/runner.mjs';
+import { load } from '../../support/compiled.mjs';
+import { CANARIES } from './canaries.mjs';
+import { play } from './operator.mjs';
+import { DAY_MS, World } from './world.mjs';
+
+/** They apply to every seed. */
+const PATCHES = [
+  // A lock's heartbeats would take nearly all the CPU time of a simulated day.
+  { file: 'hosts/directory/folder-lock.js', find: '}, BEAT_MS)', replace: `}, ${DAY_MS})` },
+  // So would the checks of a database that has a conflict.
+  { file: 'database/archive/checks.js', find: 'RETRY_MS - ageOf', replace: `(lastCheck?.error ? 0 : ${DAY_MS / 2}) + $&` },
+  { file: 'tools/cli/archive/location.js', find: 'existingArchive(location) {', replace: '$& return modelSwitches.bucket;' },
+];
+
+const canaries = CANARIES[name];
+const patchErrors = installPatches({ always: { patches: PATCHES }, ...canaries });
+if (patchErrors.has('always')) throw patchErrors.get('always');
+const { default: Deployment } = await import(`./deployments/${name}.mjs`);
+const product = { ...(await load('entries/node.js')), ...(await load('tools/cli/archive/commands.js')) };
+for (const module of imports) await module;
+await host.until(product.Snowglobe.open({ storage: 'memory' }).then((db) => db.close()));
+
+async function runSeed(seed, { forced, canary }) {
+  host.reset(seed);
+  switches.digests.clear();
+  const world = new World(product, Deployment, seed, forced);
+  const { config, coverage } = world;
+
+  Object.assign(switches, { canary, journalDivisor: config.journalDivisor, bucket: world.bucket.adapter() });
+  const restore = intercept(world);
+  let isDone = false;
+  play(world).then(
+    () => (isDone = true),
+    (error) => world.report(error.message, error),
+  );
+  await host
+    .run(() => isDone || world.failure || Date.now() > world.deadline)
+    .catch((error) => world.report(`a timer threw ${error}`, error));
+  if (!isDone) world.report('a step hangs');
+  const [{ failure }, trace] = [world, [...world.trace]];
+  await host.until(world.stop());
+  restore();
+  return { failure, config, trace, coverage };
+}
+
+const checkWorkloads = () => checkSeeds(seeds(Deployment.seeds), selection, 'seeds');
+
+await runModel({ file: 'tests/js/archive/model/model.test.mjs', canaries, patchErrors, runSeed, checkWorkloads });

@@ -1,0 +1,214 @@
+// Checks the archive's guarantees after each step. A failure begins with the name of the guarantee:
+//
+//   restorable   the times and the backups that a database reports restore exactly, and a loss is reported
+//   retention    no history ends or shrinks before its own period allows that, and a destroyed one does end
+//   conflict     a lost, duplicated or diverged database is critical, and a restore names what it passes over
+//   names        the bucket and the key suffice to find a tenant, and without the key its name is unreadable
+//   false alarm  every problem has a cause
+
+import { isDeepStrictEqual } from 'node:util';
+import { host } from '../../model/host.mjs';
+import { statesAt } from './history.mjs';
+import { DAY_MS, itemsOf, TENANT } from './world.mjs';
+
+export function check(holds, message) {
+  if (!holds) throw new Error(message);
+}
+
+export function checkItems({ items, error }, states, subject) {
+  if (error) throw new Error(`${subject} fails: ${error}`, { cause: error });
+  if (states.some((state) => isDeepStrictEqual(state.items, items))) return;
+  throw new Error(`${subject} has ${JSON.stringify(items)}, not ${states.map((state) => JSON.stringify(state.items))}`);
+}
+
+export const pointOf = ({ id, incarnation }, at) => ({ from: id, incarnation, at });
+
+const isInGap = ({ gaps }, time) => gaps.some(({ from, to }) => from <= time && time < to);
+const covers = (window, time) => window.from <= time && time <= window.to && !isInGap(window, time);
+const hasProblem = ({ problems }, code) => problems.some((problem) => problem.code === code);
+
+/** Without `flushes`, the databases must have checked the bucket by themselves. `isThorough` restores every time instead of a sample. */
+export async function audit(world, { flushes = true, isThorough = false } = {}) {
+  const sample = (all) => (isThorough || all.length === 0 ? all : [world.random.pick(all)]);
+  // Each must see what the other has uploaded.
+  for (const { server } of flushes ? [...world.sites, ...world.sites.slice(0, -1)] : [])
+    await server.db
+      .flushArchive()
+      .catch((error) => check((error.cause ?? error).reason === 'taken', `a flush fails: ${error}`));
+  for (const site of world.sites) await observe(world, site);
+  for (const site of world.sites) {
+    checkProblems(world, site.history, site.status);
+    if (site.isStopped) continue;
+    await checkWindow(world, site, sample);
+    await checkBackups(world, site);
+  }
+  const undisputed = world.sites.filter(({ status }) => status.state !== 'critical');
+  check(new Set(undisputed.map(({ history }) => history)).size <= 1, 'conflict: neither of two databases is critical');
+  if (world.sites.length > 0) world.current = undisputed[0]?.history;
+  if (isThorough || world.histories.length > 1) await checkDefault(world);
+  for (const history of sample(world.histories.filter(({ isKept }) => isKept))) {
+    for (const at of sample([undefined, ...history.times])) {
+      const states = statesAt(history.states, at ?? Date.now());
+      checkItems(await world.rehearse(pointOf(history, at)), states, `retention: ${history.incarnation} at ${at ?? 'its end'}`);
+    }
+  }
+}
+
+/** Reads the status, and learns which of two copies has continued their history. */
+async function observe(world, site) {
+  const { server, history, states } = site;
+  site.status = await server.db.status();
+  if (hasProblem(site.status, 'archiveGap')) {
+    // The repair follows the check.
+    await host.sleep(30_000);
+    site.status = await server.db.status();
+  }
+  const { archive, problems } = site.status;
+  world.log(`  status ${JSON.stringify([archive, ...problems.map(({ code }) => code)])}`);
+  for (const { code } of problems) world.count(code);
+  const wasStopped = site.isStopped;
+  site.isStopped = hasProblem(site.status, 'archiveStopped');
+  if (site.isStopped && !wasStopped) history.stoppedCopies += 1;
+  history.incarnation ??= archive?.incarnation;
+  if (history.fate !== 'live') {
+    history.mayBeLive = true;
+    history.isDamaged ||= !history.isKept;
+  }
+  // Only a copy was destroyed.
+  if (history.fate === 'destroyed' && history.heirs.length === 0 && !wasStopped) history.revive();
+  if (site.isStopped) return;
+  const continues = history.states.every((state, at) => state === states[at]);
+  check(continues || history.isDamaged, 'conflict: a database that has diverged from its archive is not stopped');
+  if (history.states.at(-1) !== states.at(-1) || !hasProblem(site.status, 'archiveConflict')) history.revive();
+  history.states = states;
+}
+
+export function checkProblems(world, own, status) {
+  const all = world.historiesOf(own.id);
+  const others = all.filter((other) => other !== own);
+  const isDamaged = all.some((history) => history.isDamaged);
+  const causes = {
+    archiveConflict: others.some(({ fate, mayBeLive }) => fate === 'live' || mayBeLive) || (isDamaged && others.length > 0),
+    archiveStopped: own.isShared,
+    archiveGap: isDamaged,
+    previousKey: world.keys?.length > 1,
+  };
+  for (const { code, message } of status.problems) check(causes[code], `false alarm: ${code}: ${message}`);
+  const rival = others.find(({ fate, isKept }) => fate === 'live' && isKept);
+  check(!rival || status.state === 'critical', `conflict: the status is not critical beside ${rival?.incarnation}`);
+}
+
+async function checkWindow(world, site, sample) {
+  const { history, states, status, window: previous } = site;
+  const window = status.archive;
+  check(window !== undefined, 'restorable: the status has no window');
+  check(window.incarnation === history.incarnation, 'the incarnation has changed by itself');
+  check(Date.now() - window.checkedAt < DAY_MS + 60_000, 'restorable: the last check is over a day old');
+  site.window = window;
+  for (const time of history.times.filter((one) => !covers(window, Math.min(one, window.to)))) {
+    check(history.isDamaged, `retention: the window lacks ${time}`);
+    const isNew = previous !== undefined && covers(previous, time);
+    check(!isNew || hasProblem(status, 'archiveGap'), `restorable: the loss of ${time} is not reported`);
+  }
+  const usesPreviousKey = status.shards.some((shard) => shard.usesPreviousKey);
+  const keys = world.keys?.slice(0, 1);
+  const edges = [window.from, window.to, ...window.gaps.flatMap(({ from, to }) => [from - 1, to])];
+  const times = [...new Set([...edges, ...history.times])].filter((time) => covers(window, time));
+  for (const at of sample([undefined, ...times])) {
+    const expected = statesAt(states, at ?? Date.now());
+    checkItems(await world.rehearse(pointOf(history, at), keys), expected, `restorable: the restore to ${at ?? 'the end'}`);
+  }
+  for (const other of world.keys?.length > 1 && !usesPreviousKey ? world.historiesOf(history.id) : []) {
+    if (other !== history && other.isKept && other.backups.length > 0)
+      checkItems(await world.rehearse(pointOf(other), keys), [other], 'restorable: without the previous keys, a history');
+  }
+}
+
+/** Before a flush, the window must end where the slowest shard's uploads do. */
+export async function checkWindowEnd(world, { server, history, states }) {
+  const { archive } = await server.db.status();
+  if (history.isShared || archive === undefined || !covers(archive, archive.to)) return;
+  const restored = await world.rehearse(pointOf(history, archive.to));
+  checkItems(restored, statesAt(states, archive.to), `restorable: before a flush, the restore to ${archive.to}`);
+}
+
+async function listedBackups({ server }) {
+  return (await server.db.listBackups({})).BackupSummaries.map(({ BackupArn }) => BackupArn);
+}
+
+async function checkBackups(world, site) {
+  const kept = world.historiesOf(site.history.id).flatMap(({ isKept, backups }) => (isKept ? backups : []));
+  const listed = kept.length === 0 ? [] : await listedBackups(site);
+  for (const { arn } of kept) check(listed.includes(arn), `retention: ${arn} is not listed`);
+}
+
+/** It writes to the database, so it is not part of {@link audit}. */
+export async function restoreBackups(world, site) {
+  const [{ db }, listed, TableName] = [site.server, await listedBackups(site), 'Restored'];
+  const restore = async (BackupArn) => {
+    await db.restoreTableFromBackup({ BackupArn, TargetTableName: TableName });
+    while ((await db.describeTable({ TableName })).Table.TableStatus === 'CREATING') await host.sleep(5_000);
+    const items = await itemsOf(db, TableName);
+    await db.deleteTable({ TableName });
+    await host.sleep(5_000);
+    return { items };
+  };
+  for (const backup of world.histories.flatMap(({ backups }) => backups).filter(({ arn }) => listed.includes(arn))) {
+    world.count('restored backups');
+    checkItems(await restore(backup.arn).catch((error) => ({ error })), [backup], `restorable: ${backup.arn}`);
+  }
+}
+
+/** A restore that names no incarnation. */
+async function checkDefault(world) {
+  const [all, { current, sites }] = [world.historiesOf(), world];
+  const restored = await world.rehearse({ from: world.deployment.id });
+  if (current && (current.isKept || sites.length > 0)) checkItems(restored, [current], 'restorable: the default restore');
+  if (restored.error) return;
+  for (const { incarnation, items } of all.filter(({ fate, isKept }) => fate === 'live' && isKept)) {
+    const isNamed = restored.warnings.includes(incarnation);
+    check(isNamed || isDeepStrictEqual(items, restored.items), `conflict: a restore silently passes over ${incarnation}`);
+  }
+  const isChain = all.every(
+    (one, at) =>
+      !one.isDamaged &&
+      !one.mayBeLive &&
+      (at === all.length - 1 || (one.fate === 'replaced' && one.heirs.includes(all[at + 1]))),
+  );
+  check(!isChain || restored.warnings === '', `false alarm: ${restored.warnings}`);
+}
+
+/** Within a day of a check, watching a database is free. */
+export async function checkIdleStatus({ bucket }, { server }) {
+  await server.db.status();
+  const { calls } = bucket;
+  await server.db.status();
+  check(bucket.calls === calls, 'restorable: status() calls the bucket again');
+}
+
+export async function checkNames(world) {
+  const { bucket, deployment, histories, keys } = world;
+  for (const [key, value] of keys && !deployment.isDirectory ? bucket.values : [])
+    check(!key.includes(TENANT) && !Buffer.from(value).includes(TENANT), `names: ${key} has the name in plaintext`);
+  if (histories.some(({ isDamaged }) => isDamaged)) return;
+  const rows = (await world.command('list', '--json')).map((line) => JSON.parse(line));
+  for (const { incarnation } of histories.filter(({ isKept }) => isKept)) {
+    const row = rows.find((listed) => listed.incarnation === incarnation);
+    check(row && (keys || deployment.isDirectory || row.name === TENANT), `names: the list lacks ${incarnation} or its name`);
+  }
+}
+
+/** After all periods have passed, and retention has run. */
+export function checkExpiry(world) {
+  for (const { id, incarnation, expiryStart, fate } of world.histories) {
+    const isCertain = world
+      .historiesOf(id)
+      .every((other) => !other.isDamaged && !other.mayBeLive && (other.fate !== 'erased' || fate === 'erased'));
+    if (!isCertain || !(fate === 'erased' || Number.isFinite(expiryStart))) continue;
+    world.count('expired histories');
+    // That includes the incarnations of interrupted steps.
+    const isAll = world.historiesOf(id).every((other) => Number.isFinite(other.expiryStart));
+    const left = world.bucket.keys.find((key) => key.includes(isAll ? `${id}/` : incarnation));
+    check(left === undefined, `retention: ${left} is left of a history that was ${fate}`);
+  }
+}
