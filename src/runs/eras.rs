@@ -52,11 +52,35 @@ pub struct Ambiguity {
 impl Era {
     /// No change is later than the result and at or before `second`. It is 0 if there is none up to then.
     fn change_before(&self, second: u64) -> u64 {
-        let pause = self.pauses.iter().find(|(from, to)| (*from..*to).contains(&second));
         match second < self.first {
             true => 0,
-            false => pause.map_or(second.min(self.last), |(from, _)| *from),
+            false => self.pause_at(second).map_or(second.min(self.last), |(from, _)| from),
         }
+    }
+
+    fn pause_at(&self, second: u64) -> Option<(u64, u64)> {
+        self.pauses
+            .iter()
+            .copied()
+            .find(|(from, to)| (*from..*to).contains(&second))
+    }
+
+    /// Whether its pause around `second` is likelier than that of `earlier` to hold the forward step that matches its backward one.
+    /// A forward step that `end` corrects in turn is no evidence.
+    fn was_behind(&self, earlier: &Era, end: Option<ClockStep>, second: u64, now: u64) -> bool {
+        let idle = (1..=second)
+            .contains(&self.last)
+            .then_some((self.last, end.map_or(now, |step| step.from)));
+        let (Some((from, to)), Some((paused, resumed))) = (earlier.pause_at(second), self.pause_at(second).or(idle))
+        else {
+            return false;
+        };
+        let length = self.step.from.saturating_sub(self.step.to);
+        let (before, after) = (to.saturating_sub(from), resumed.saturating_sub(paused));
+        length > 1
+            && end.is_none_or(|step| step.to >= resumed)
+            && after >= length - 1
+            && (before < length - 1 || after < before && after <= length.saturating_add(length / 2))
     }
 
     /// When the clock is corrected, its forward step is longer than all later pauses. So such pauses are dropped last.
@@ -187,9 +211,10 @@ impl Eras {
             shown.push(at);
             let change = era.change_before(second);
             // So has one without a change since a later one began. A new history dates changes up to a second late.
-            let is_superseded = self.list.iter().skip(at + 1).any(|later| {
+            let is_superseded = self.list.iter().enumerate().skip(at + 1).any(|(index, later)| {
                 (change.saturating_sub(1)..=second).contains(&later.step.to)
                     && (later.change_before(second) > 0 || era.last > now)
+                    && !later.was_behind(era, self.step_after(index), second, now)
             });
             if !is_superseded && change >= since.max(1) {
                 since = since.max(era.first);
@@ -269,5 +294,47 @@ impl ClockStep {
     pub fn read(input: &mut Decoder<'_>) -> Result<Self, FieldError> {
         let (from, to) = (Eras::second(input.uint()?), Eras::second(input.uint()?));
         Ok(ClockStep { from, to })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The era that minute 690 selects, after changes at these minutes.
+    fn era_after(changes: &[u64], now: u64) -> Result<Option<usize>, Ambiguity> {
+        let (mut eras, mut from) = (Eras::new(1, 1), 1);
+        for (number, minute) in (1..).zip(changes) {
+            let to = minute * 60;
+            if to < from {
+                eras.begin(number, ClockStep { from, to });
+            }
+            eras.note_change(to);
+            from = to;
+        }
+        Ok(eras.locate(690 * 60, now * 60, None)?.map(Eras::era))
+    }
+
+    #[test]
+    fn a_backward_step_that_is_undone_is_ambiguous() {
+        let step = ClockStep {
+            from: 720 * 60,
+            to: 660 * 60,
+        };
+        let ambiguous = Err(Ambiguity {
+            step,
+            occurrences: (1, 2),
+        });
+        assert_eq!(era_after(&[600, 720, 660, 725], 5000), ambiguous);
+        assert_eq!(era_after(&[600, 720, 660], 725), ambiguous);
+        assert_eq!(era_after(&[650, 700, 720, 660, 3000], 5000), ambiguous);
+    }
+
+    #[test]
+    fn a_correction_selects_the_later_era() {
+        assert_eq!(era_after(&[600, 720, 660, 700], 5000), Ok(Some(1)));
+        assert_eq!(era_after(&[659, 720, 660, 725], 5000), Ok(Some(1)));
+        assert_eq!(era_after(&[600, 720, 660, 3000], 5000), Ok(Some(1)));
+        assert_eq!(era_after(&[600, 720, 660, 740, 695], 5000), Ok(Some(1)));
     }
 }
