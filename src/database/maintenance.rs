@@ -744,7 +744,10 @@ impl Maintenance {
             (Some(Step::ListGarbage), _) if self.is_shared() => self.end_cleanup(contents, out),
             (Some(Step::ListGarbage), _) => self.delete_segments(contents.journal),
             (Some(Step::DeleteGarbage), outcome) => {
-                if let (Cleanup::Delete(_, names), Outcome::Done) = (&mut self.cleanup, outcome) {
+                if let Cleanup::Delete(_, names) = &mut self.cleanup {
+                    if let Outcome::Pinned(last) = outcome {
+                        names.retain(|name| name.checkpoint > last);
+                    }
                     inventory.forget(names);
                 }
                 self.end_cleanup(contents, out);

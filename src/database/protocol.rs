@@ -176,8 +176,8 @@ pub enum Outcome {
     Slow,
     /// More garbage is left.
     Partial,
-    /// Nothing was deleted, because a reader in another process may need it.
-    Pinned,
+    /// The segments of this checkpoint and earlier ones were not deleted, because a reader in another process may need them.
+    Pinned(u64),
     /// The writer epoch.
     Claimed(u64),
     /// The size of the reserve.

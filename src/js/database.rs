@@ -216,14 +216,15 @@ impl Engine {
         Ok(next.map_or(JsValue::UNDEFINED, |next| output::to_js(&next, decoder)))
     }
 
-    /// `figures` has the epoch that was claimed, the size of the reserve, or the name and the number of parts of each leftover.
+    /// `figures` has the epoch that was claimed, the size of the reserve, the pinned checkpoint, or the name and the number of parts of
+    /// each leftover.
     pub fn complete(&mut self, action: f64, outcome: OutcomeKind, figures: Option<Vec<f64>>) -> Result<(), JsValue> {
         let outcome = match (outcome, figures.as_deref().unwrap_or_default()) {
             (OutcomeKind::Done, _) => Outcome::Done,
             (OutcomeKind::Appended, _) => Outcome::Appended,
             (OutcomeKind::Slow, _) => Outcome::Slow,
             (OutcomeKind::Partial, _) => Outcome::Partial,
-            (OutcomeKind::Pinned, _) => Outcome::Pinned,
+            (OutcomeKind::Pinned, figures) => Outcome::Pinned(figures.first().map_or(u64::MAX, |last| *last as u64)),
             (OutcomeKind::Claimed, [epoch]) => Outcome::Claimed(*epoch as u64),
             (OutcomeKind::Reserved, [bytes]) => Outcome::Reserved(*bytes as u64),
             (OutcomeKind::Leftovers, figures) => {

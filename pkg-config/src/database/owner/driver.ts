@@ -32,7 +32,8 @@ export interface CommitLog {
   writeSegment(location: Location, value: Uint8Array): Promise<void>;
   commitRoot(action: ActionOf<'commitRoot'>): Promise<void>;
   listGarbage(retained: Retained | undefined): Promise<void>;
-  deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial' | 'pinned'>;
+  /** A number is the last checkpoint whose segments a pin has retained. */
+  deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial' | number>;
 }
 
 export interface DriverListener {
@@ -261,6 +262,7 @@ type StorageAction = Exclude<Action, { kind: 'load' | 'yield' }>;
 type Result = Awaited<ReturnType<Required<CommitLog>[keyof CommitLog]>>;
 
 function outcomeOf({ kind }: Action, result: Result): [Outcome, Float64Array?] {
-  if (typeof result === 'number') return [kind === 'claim' ? 'claimed' : 'reserved', Float64Array.of(result)];
+  if (typeof result === 'number')
+    return [kind === 'claim' ? 'claimed' : kind === 'reserve' ? 'reserved' : 'pinned', Float64Array.of(result)];
   return Array.isArray(result) ? ['leftovers', Float64Array.from(result.flat())] : [result || 'done'];
 }

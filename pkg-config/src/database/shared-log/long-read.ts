@@ -6,6 +6,9 @@ import type { EngineFactory, SharedStore } from './engines.js';
 import type { SharedLog } from './log.js';
 import { pin } from './pins.js';
 
+/** After so many pins that a checkpoint has overtaken, a reader pins all generations. */
+const OVERTAKEN_PINS_MAX = 4;
+
 /** `refresh` returns a copy of the current log. A result with `end`, which is a snapshot stream's, keeps the engine until that is called. */
 export async function longRead(
   store: SharedStore,
@@ -14,8 +17,7 @@ export async function longRead(
   refresh: () => Promise<SharedLog>,
   read: (session: Session) => unknown,
 ): Promise<unknown> {
-  const hadAnchor = store.log.keys !== undefined;
-  let unpin = await pin(store);
+  let unpin = async (): Promise<void> => {};
   let free: (() => void) | undefined;
   const release = (): Promise<void> => {
     free?.();
@@ -23,11 +25,15 @@ export async function longRead(
     return unpin();
   };
   try {
-    let log = await refresh();
-    // A pin needs the database's id.
-    if (!hadAnchor && log.keys !== undefined) {
-      unpin = await pin({ ...store, log });
+    let { log } = store;
+    for (let overtaken = 0; ; overtaken += 1) {
+      const { generation, keys } = log;
+      const pinsAll = overtaken === OVERTAKEN_PINS_MAX;
+      await unpin();
+      unpin = await pin({ ...store, log }, pinsAll ? [] : [generation]);
       log = await refresh();
+      // A pin needs the database's id, and counts only if its root was still the newest after it was stored.
+      if (pinsAll || (log.generation === generation && log.keys?.id === keys?.id)) break;
     }
     const loaded = await engines.load(log);
     const session = new Session(loaded.engine, store.module, clock.fork(), { seed: 0, sequence: 0 });

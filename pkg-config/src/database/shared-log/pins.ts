@@ -1,5 +1,5 @@
-// A pin keeps all instances from deleting segments while one of them reads the whole database. It expires, because its owner may crash. A pin
-// that expires too early fails the read, and damages nothing.
+// A pin keeps all instances from deleting the segments of a checkpoint while one of them reads it. It expires, because its owner may crash. A
+// pin that expires too early fails the read, and damages nothing.
 // biome-ignore lint/style/noRestrictedImports: the heartbeat of a pin ends with its reader.
 import { backgroundTimeout, clearHostTimeout } from '../../base/host-timers.js';
 import { storedKeys } from '../storage/values.js';
@@ -14,8 +14,20 @@ const AHEAD_MS_MAX = 86_400_000;
 export const isLivePin = ([, , expires = 0]: readonly number[]): boolean =>
   expires * 1000 > Date.now() && expires * 1000 < Date.now() + AHEAD_MS_MAX;
 
-/** Stores a pin, and renews it until the returned function is called. */
-export async function pin({ log: { keys }, storage }: SharedStore): Promise<() => Promise<void>> {
+/**
+ * The last checkpoint whose segments the pins retain, or 0, given the current root's generation and checkpoint. A pin's fourth number is the
+ * generation that it reads. Without one, as from earlier releases, it retains everything.
+ */
+export function pinnedCheckpoint(drafts: readonly (readonly number[])[], generation: number, checkpoint: number): number {
+  return drafts.filter(isLivePin).reduce((last, [, , , pinned]) => {
+    if (pinned === undefined) return Number.POSITIVE_INFINITY;
+    // No garbage is in the current root or a later one. Each generation has a higher checkpoint than the one before.
+    return pinned < generation ? Math.max(last, checkpoint - (generation - pinned)) : last;
+  }, 0);
+}
+
+/** Stores a pin of one generation or of all, and renews it until the returned function is called. */
+export async function pin({ log: { keys }, storage }: SharedStore, generation: [number] | []): Promise<() => Promise<void>> {
   let key: string | undefined;
   let timer: ReturnType<typeof backgroundTimeout> | undefined;
   let isReleased = keys === undefined;
@@ -23,7 +35,10 @@ export async function pin({ log: { keys }, storage }: SharedStore): Promise<() =
     if (old !== undefined) await storage.delete(old).catch(() => {});
   };
   const renew = async (): Promise<void> => {
-    const [previous, next] = [key, keys!.key('draft', 0, randomId(), Math.ceil((Date.now() + LIFETIME_MS) / 1000))];
+    const [previous, next] = [
+      key,
+      keys!.key('draft', 0, randomId(), Math.ceil((Date.now() + LIFETIME_MS) / 1000), ...generation),
+    ];
     key = next;
     timer = backgroundTimeout(renew, LIFETIME_MS / 3);
     await storage.put(next, PLACEHOLDER).then(

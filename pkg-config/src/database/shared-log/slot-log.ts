@@ -6,7 +6,7 @@ import { hex, segmentPrefix } from '../storage/keys.js';
 import { deleteKeys, storedKeys } from '../storage/values.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
 import { PLACEHOLDER } from './keys.js';
-import { isLivePin } from './pins.js';
+import { isLivePin, pinnedCheckpoint } from './pins.js';
 
 /** How often a root competes for a slot. */
 const APPENDS_MAX = 100;
@@ -29,8 +29,10 @@ interface Attempt {
   readonly previousPosition: number | undefined;
   /** Whether it can still be committed. */
   fits(): boolean;
-  /** The drafts that can no longer be committed; undefined if nothing may be deleted. */
-  obsolete?: string[];
+  /** The drafts that can no longer be committed, and the expired pins. */
+  obsolete: string[];
+  /** The last checkpoint whose segments must not be deleted, or 0. */
+  pinned: number;
   /** The catalog is written last. */
   written?: { readonly location: Location; readonly value: Uint8Array };
   /** The slot of its root. */
@@ -61,9 +63,9 @@ export class SlotLog implements CommitLog {
     return this.#attempt.slot !== undefined;
   }
 
-  /** Whether the latest checkpoint has left its garbage to a later one. */
+  /** Whether the latest checkpoint has left garbage to a later one. */
   get isPinned(): boolean {
-    return this.#attempt.obsolete === undefined;
+    return this.#attempt.pinned > 0;
   }
 
   /** There is always one new batch: an engine whose commit fails is replaced. */
@@ -89,7 +91,14 @@ export class SlotLog implements CommitLog {
     else if (loaded.origin !== undefined) await this.#fenceOwner();
     if (commits && !fits()) return log.sync().then(() => Promise.reject(CONFLICT));
     const draft = log.keys!.key('draft', checkpoint, loaded.epoch);
-    this.#attempt = { draft, position: commits ? undefined : this.#batchSlot, previousPosition: log.root?.position, fits };
+    this.#attempt = {
+      draft,
+      position: commits ? undefined : this.#batchSlot,
+      previousPosition: log.root?.position,
+      fits,
+      obsolete: [],
+      pinned: Number.POSITIVE_INFINITY,
+    };
     await storage.put(draft, PLACEHOLDER);
     // Another conversion may have read another state, and may win. So nothing is deleted before the first root is committed.
     return loaded.origin === undefined ? this.#failedAttempts() : this.#segments.leftovers(checkpoint);
@@ -110,22 +119,28 @@ export class SlotLog implements CommitLog {
     const { database, log, storage } = this.store;
     const [committed, winner] = this.loaded.catalogue!;
     const listed = log.keys!.parse('draft', await storedKeys(storage, database, log.keys!.prefix('draft')));
-    // The catalog lists what is skipped now, for a later checkpoint.
-    if (listed.some(({ numbers }) => isLivePin(numbers))) return [];
-    const drafts = listed.filter(({ numbers }) => numbers[0]! <= committed);
+    const pinned = pinnedCheckpoint(
+      listed.map(({ numbers }) => numbers),
+      this.loaded.generation,
+      committed,
+    );
+    const isRetained = (numbers: number[]): boolean => (numbers.length === 2 ? numbers[0]! <= pinned : isLivePin(numbers));
+    const drafts = listed.filter(({ numbers }) => numbers[0]! <= committed && !isRetained(numbers));
     const found: ListedSegment[][] = [];
     for (const { numbers } of drafts.filter(({ numbers }) => numbers.length === 2 && numbers[1] !== winner)) {
       found.push(await this.#segments.list(attemptPrefix(database, numbers)));
     }
+    this.#attempt.pinned = pinned;
     this.#attempt.obsolete = drafts.map(({ key }) => key);
     return found.flat();
   }
 
-  async deleteGarbage(segments: readonly Location[]): Promise<'done' | 'pinned'> {
-    const { obsolete } = this.#attempt;
-    if (obsolete === undefined) return 'pinned';
-    await deleteKeys(this.store.storage, [...segments.flatMap((location) => this.#segments.keys(location)), ...obsolete]);
-    return 'done';
+  async deleteGarbage(segments: readonly Location[]): Promise<'done' | number> {
+    const { obsolete, pinned } = this.#attempt;
+    // The catalog lists what is skipped now, for a later checkpoint.
+    const unpinned = segments.filter(([checkpoint]) => checkpoint > pinned);
+    await deleteKeys(this.store.storage, [...unpinned.flatMap((location) => this.#segments.keys(location)), ...obsolete]);
+    return pinned || 'done';
   }
 
   async writeSegment(location: Location, value: Uint8Array): Promise<void> {

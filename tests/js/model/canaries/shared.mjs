@@ -153,8 +153,8 @@ export default {
   },
   'a pin retains segments': {
     file: 'database/shared-log/slot-log.js',
-    find: 'isLivePin(numbers)',
-    replace: '$& && !CANARY',
+    find: 'checkpoint > pinned',
+    replace: 'CANARY || $&',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
     seed: 1,
