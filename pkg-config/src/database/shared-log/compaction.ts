@@ -16,6 +16,7 @@ export class Compaction {
   #isErased = true;
   #beganMs = 0;
   #retries = 0;
+  #isPartial = false;
 
   /** `isNeeded` is asked until the first step has started. */
   constructor(
@@ -25,6 +26,19 @@ export class Compaction {
     // One checkpoint deletes the segments that the merges have replaced, and the next the slots with copies of their data. Only then does
     // a commit move the deadline, so an interrupted cleanup is repeated.
     this.#jobs = [...jobs, 'checkpoint', 'checkpoint', 'commit'];
+  }
+
+  /** At most one step of merging. It counts as pinned even if the pin ends meanwhile, so that a whole cleanup follows. */
+  static underPin(jobs: readonly Step['job'][]): Compaction {
+    const compaction = new Compaction(jobs);
+    compaction.mergeSteps = 1;
+    compaction.#isPartial = true;
+    return compaction;
+  }
+
+  /** Whether {@link mergeSteps} has ended it early. */
+  get isTruncated(): boolean {
+    return this.mergeSteps <= 0;
   }
 
   get isDone(): boolean {
@@ -42,7 +56,7 @@ export class Compaction {
       if (reasonOf(outcome.error) !== 'full' || ++this.#retries > FULL_RETRIES) throw outcome.error;
     } else if (job === 'checkpoint') {
       this.#jobs.shift();
-      this.isPinned = outcome.isPinned;
+      this.isPinned = outcome.isPinned || this.#isPartial;
     } else {
       this.#unmerged = outcome.unmerged;
       this.#isErased &&= outcome.isErased;

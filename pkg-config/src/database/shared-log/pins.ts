@@ -14,6 +14,8 @@ const AHEAD_MS_MAX = 86_400_000;
 export const isLivePin = ([, , expires = 0]: readonly number[]): boolean =>
   expires * 1000 > Date.now() && expires * 1000 < Date.now() + AHEAD_MS_MAX;
 
+export const pinsEverything = (numbers: readonly number[]): boolean => numbers.length === 3;
+
 /**
  * The last checkpoint whose segments the pins retain, or 0, given the current root's generation and checkpoint. A pin's fourth number is the
  * generation that it reads. Without one, as from earlier releases, it retains everything.
@@ -55,7 +57,7 @@ export async function pin({ log: { keys }, storage }: SharedStore, generation: [
   };
 }
 
-export async function hasLivePin({ storage, database, log: { keys } }: SharedStore): Promise<boolean> {
+export async function livePins({ storage, database, log: { keys } }: SharedStore): Promise<number[][]> {
   const drafts = keys?.parse('draft', await storedKeys(storage, database, keys.prefix('draft'))) ?? [];
-  return drafts.some(({ numbers }) => isLivePin(numbers));
+  return drafts.map(({ numbers }) => numbers).filter(isLivePin);
 }

@@ -142,6 +142,11 @@ export class Space {
     return true;
   }
 
+  /** After a failed refill: whether a step of a merge would leave room for deletions, even if it frees nothing. */
+  affordsMerge(loaded: LoadedEngine): boolean {
+    return (this.#room ?? 0) >= this.#target(loaded);
+  }
+
   /** After the write that did not fit was rejected or admitted. */
   forgetDemand(): void {
     this.#demand = undefined;

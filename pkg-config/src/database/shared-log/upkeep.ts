@@ -8,12 +8,13 @@ import type { Step, StepOutcome } from './committer.js';
 import { Compaction } from './compaction.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
 import { Notice } from './notices.js';
-import { hasLivePin } from './pins.js';
+import { livePins, pinsEverything } from './pins.js';
 
 const RETRY_MS = { first: 600_000, max: 600_000 };
 /** Where a request has few storage calls, an instance that only reads takes no step in its first seconds. */
 const COLD_MS = 10_000;
 const CLOSING_MERGE_STEPS = 8;
+const PINNED_MERGE_STEPS = 8;
 /** How long a full store that has not changed rejects writes before its reserve is tried again. */
 const REFUSAL_MS = 1_000;
 /** Each commit to a full store adds a run, so they are merged after this many. */
@@ -58,6 +59,8 @@ export class Upkeep {
   /** The state after the last recovery, if that has failed. The times are those of the first rejection. */
   #refusal: { readonly position: number; since?: { readonly elapsed: number; readonly now: number } } | undefined;
   #isReported = false;
+  /** The log position after the last recovery under a pin. It gets no notice, because the end of the pin frees more. */
+  #pinnedPosition = 0;
 
   constructor(
     private readonly store: SharedStore,
@@ -178,11 +181,29 @@ export class Upkeep {
     }
     if (await space.refill(this.host.loaded())) return;
     if (log.position <= (log.notices?.get(Notice.Full) ?? 0)) return;
-    // Merges would use up the reserve, and their inputs could not be deleted.
-    if (await hasLivePin(this.store)) return;
+    const pins = await livePins(this.store);
+    // Two checkpoints free the log before the merges need its space.
+    if (pins.length === 0) await this.#withoutReserve(new Compaction(['checkpoint', 'checkpoint', 'cleanup']));
+    else if (!pins.some(pinsEverything) && log.position > this.#pinnedPosition) await this.#recoverUnderPin();
+  }
+
+  /** Merges of pinned segments free nothing and would use up the reserve, so the space is measured after each step. */
+  async #recoverUnderPin(): Promise<void> {
+    const { log, space } = this.store;
+    await this.#withoutReserve(Compaction.underPin([]));
+    for (let step = 0; step < PINNED_MERGE_STEPS && space.isFull && space.affordsMerge(this.host.loaded()); step += 1) {
+      const compaction = Compaction.underPin(['cleanup']);
+      await this.#withoutReserve(compaction);
+      if (!compaction.isTruncated) break;
+    }
+    this.#pinnedPosition = log.position;
+  }
+
+  async #withoutReserve(compaction: Compaction): Promise<void> {
+    const { log, space } = this.store;
     await space.release();
     try {
-      await Promise.allSettled([this.#reclaim()]);
+      await Promise.allSettled([this.#reclaim(compaction)]);
       await space.refill(this.host.loaded());
     } finally {
       this.#compaction = undefined;
@@ -196,10 +217,8 @@ export class Upkeep {
     return Date.now() < until * 1000 && until <= reclaimingUntil() + RECLAIMING_SECONDS;
   }
 
-  async #reclaim(): Promise<void> {
+  async #reclaim(compaction: Compaction): Promise<void> {
     const { log } = this.store;
-    // Two checkpoints free the log before the merges need its space.
-    const compaction = new Compaction(['checkpoint', 'checkpoint', 'cleanup']);
     this.#compaction = compaction;
     while (!compaction.isDone) {
       await log.notices!.raise(Notice.Reclaiming, reclaimingUntil());
