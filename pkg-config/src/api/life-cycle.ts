@@ -15,11 +15,13 @@ import { isStorageAdapter, type StorageAdapter } from '../database/storage/adapt
 import { ENTRIES } from '../database/storage/file-names.js';
 import { MemoryStorage } from '../database/storage/memory.js';
 import { ReadDeadline } from '../database/storage/read-deadline.js';
+import { WriteDeadline } from '../database/storage/write-deadline.js';
 import { rejectMissingFeatures } from '../database/template/core-support.js';
 import { noIndexedDb, refusalOf } from '../hosts/browser/indexeddb-connection.js';
 import { deleteShared } from '../hosts/browser/tabs/deletion.js';
 import { deleteFromOpfs } from '../hosts/browser/tabs/opfs-site.js';
 import { DirectoryStorage } from '../hosts/directory/directory.js';
+import { DurableObjectStorage, hostStorageOf } from '../hosts/durable-object/durable-object.js';
 import { lazyModule } from './lazy-modules.js';
 import { isNameOpen, Location, outdate } from './locations.js';
 import { migrate, readTemplate } from './migration.js';
@@ -144,17 +146,33 @@ async function deleteAt(location: Location | undefined, settings: Settings): Pro
   if (isStorageAdapter(storage)) {
     return borrow(storage, async () => {
       await closeAll();
-      await deleteFrom(new ReadDeadline(settings).around(storage), settings, mayHaveOwners(storage, name));
+      await deleteFrom(storage, settings, mayHaveOwners(storage, name));
     });
   }
   await closeAll();
   await deleteFromDirectory(settings, storage.directory);
 }
 
-function deleteFrom(storage: StorageAdapter, settings: Settings, mayHaveOwners: boolean): Promise<void> {
+async function deleteFrom(
+  adapter: StorageAdapter,
+  settings: Settings,
+  mayHaveOwners: boolean,
+  release?: () => Promise<void>,
+): Promise<void> {
+  const identity = !isPageBuild && adapter instanceof DurableObjectStorage ? hostStorageOf(adapter) : adapter;
+  WriteDeadline.rejectIfHung(identity, settings.name);
+  const writes = new WriteDeadline(settings, adapter.isExclusive === true ? identity : undefined);
+  const storage = new ReadDeadline(settings).around(adapter, release, writes);
   const remove = () => deleteStored(storage, settings.name, mayHaveOwners);
-  if (isCore || settings.archive === undefined) return remove();
-  return lazyModule('archive').then(({ deleteArchived, openBucket }) => deleteArchived(settings, storage, openBucket, remove));
+  try {
+    if (isCore || settings.archive === undefined) await remove();
+    else
+      await lazyModule('archive').then(({ deleteArchived, openBucket }) =>
+        deleteArchived(settings, storage, openBucket, remove),
+      );
+  } finally {
+    await storage.close!();
+  }
 }
 
 /** Only this thread can reach a MemoryStorage, though perhaps through another adapter that wraps it. */
@@ -180,5 +198,5 @@ async function deleteFromDirectory(settings: Settings, directory: string): Promi
   );
   if (isMissing) return;
   const folder = await DirectoryStorage.open(directory);
-  await deleteFrom(folder, settings, false).finally(() => folder.close());
+  await deleteFrom(folder, settings, false, () => folder.close());
 }

@@ -34,6 +34,7 @@ import { cipherKey, isTombstone, sharedMarkerKey } from '../database/storage/key
 import { ReadDeadline } from '../database/storage/read-deadline.js';
 import { relocked } from '../database/storage/revocable-lock.js';
 import { getValue } from '../database/storage/values.js';
+import { WriteDeadline } from '../database/storage/write-deadline.js';
 import { IndexedDbStorage } from '../hosts/browser/indexeddb.js';
 import { emptiedError, noIndexedDb, refusalOf } from '../hosts/browser/indexeddb-connection.js';
 import { OpfsStorage } from '../hosts/browser/opfs.js';
@@ -95,10 +96,17 @@ async function deploymentOf(settings: Settings, isRestore: boolean): Promise<Dep
   return (await hasConditionalWrites(storage, settings, traits)) ? 'shared' : 'single';
 }
 
+type TimedStorage = StorageAdapter & { readonly writes: WriteDeadline };
+
 /** Releasing the result releases `storage`. A Durable Object's guard has its own deadline, which excludes its waits for memory. */
-function withDeadline(storage: StorageAdapter, settings: Settings): StorageAdapter {
+function withDeadline(storage: StorageAdapter, settings: Settings): TimedStorage {
   if (!isPageBuild && storage instanceof GuardedStorage) return storage;
-  return new ReadDeadline(settings).around(storage, () => release(storage));
+  const hasFence = storage.isExclusive !== true || storage instanceof IndexedDbStorage;
+  const writes = new WriteDeadline(settings, hasFence ? undefined : storage);
+  return Object.assign(
+    new ReadDeadline(settings).around(storage, () => release(storage), writes),
+    { writes },
+  );
 }
 
 /** A database that is already shared stays so, whatever its name. */
@@ -346,7 +354,7 @@ async function intoStorage(
 ): Promise<StoredDatabase> {
   const format = formatOf(module);
   let adapter: StorageAdapter | undefined;
-  let storage: StorageAdapter | undefined;
+  let storage: TimedStorage | undefined;
   let ownsKey = false;
   const openEmpty = async () => {
     adapter = await open();
@@ -366,7 +374,16 @@ async function intoStorage(
     engine = (await readSnapshot(module, settings, source, async () => (await target()).outer)) as Engine & StoredEngine;
     await backfilled(engine);
     const { empty, encryption, outer } = await target();
-    persistence = persist(format, settings, adapter!, outer, engine, { ...empty, isSnapshot: true, refused: [] }, notify);
+    persistence = persist(
+      format,
+      settings,
+      adapter!,
+      storage!,
+      outer,
+      engine,
+      { ...empty, isSnapshot: true, refused: [] },
+      notify,
+    );
     const stored = { module, engine, persistence, ...(encryption && { encryption }) };
     const shipper = !isCore && settings.archive && (await attachShipper(settings, stored, storage!, empty));
     await persistence.storeAll();
@@ -414,13 +431,14 @@ async function storeReadable(format: Format, source: Source, to: Settings): Prom
   let hasTrapped = false;
   try {
     const adapter = await openStorage(to);
-    storage = withDeadline(adapter, to);
+    const timed = withDeadline(adapter, to);
+    storage = timed;
     const { empty, ...surveyed } = await surveyEmpty(format, storage, to.name, 'salvage');
     if (to.encryptionKey) storage = await encrypted(to.name, masterKeys(to), storage, surveyed);
     const skipped = await copySegments(source, found, storage, to.name);
     // With a later epoch, no new segment has the name of a copied one.
     const start = { ...empty, term: Math.max(empty.term, found.term), isSnapshot: true, refused: [] };
-    persistence = persist(format, to, adapter, storage, await backfilled(engine), start, () => {});
+    persistence = persist(format, to, adapter, timed, storage, await backfilled(engine), start, () => {});
     return { losses: await persistence.salvage(), skipped, ...(damagedJournal !== undefined && { damagedJournal }) };
   } catch (error) {
     hasTrapped = isTrap(error);
@@ -453,7 +471,7 @@ async function fromStorage(
   notify: (event: StorageEvent) => void,
 ): Promise<StoredDatabase> {
   const given = withDeadline(adapter, settings);
-  let storage = given;
+  let storage: StorageAdapter = given;
   let persistence: StoredDatabase['persistence'] | undefined;
   try {
     const { encryptionKey } = settings;
@@ -478,7 +496,7 @@ async function fromStorage(
     const engine = await backfilled(found.engine ?? (new module.Engine(options()) as Engine & StoredEngine));
     const reserve = new Reserve(storage, settings.name);
     if (found.engine !== undefined) await (encryption?.hasPlaintext ? reserve.resize(0) : reserve.read());
-    persistence = persist(format, settings, adapter, storage, engine, found, notify, reserve.bytes);
+    persistence = persist(format, settings, adapter, given, storage, engine, found, notify, reserve.bytes);
     const stored = { module, engine, persistence, ...(encryption && { encryption }) };
     const shipper = !isCore && settings.archive && (await attachShipper(settings, stored, given, found));
     // Even a stale read must not show a batch that the rival's first one would void.
@@ -541,6 +559,7 @@ function persist(
   format: StoredFormat<unknown>,
   { host, durability, name, encryptionKey, clock }: Settings,
   adapter: StorageAdapter,
+  { writes }: TimedStorage,
   storage: StorageAdapter,
   engine: Engine & StoredEngine,
   found: Omit<Found<unknown>, 'engine'>,
@@ -552,6 +571,7 @@ function persist(
   const options = {
     host,
     jobs: engineJobs(host),
+    writes,
     lifecycle,
     durability,
     isEncrypted: encryptionKey !== undefined,
@@ -566,6 +586,7 @@ function persist(
 
 async function openStorage(settings: Settings): Promise<StorageAdapter> {
   const storage = await storageOf(settings);
+  WriteDeadline.rejectIfHung(storage, settings.name);
   const isUnused = !isInUse(storage);
   // First, so that the last close() of another database cannot release the lock afterwards.
   share(storage);

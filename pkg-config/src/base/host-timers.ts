@@ -10,9 +10,15 @@ export const delay = (ms: number): Promise<undefined> => new Promise((resolve) =
 /** A timeout that does not keep the process alive. */
 export function backgroundTimeout(work: () => void, ms: number): ReturnType<typeof hostTimeout> {
   const timer = hostTimeout(work, ms);
-  if (typeof timer === 'number') (host as { Deno?: { unrefTimer(id: number): void } }).Deno?.unrefTimer(timer);
-  else (timer as { unref?: () => void }).unref?.();
+  setTimerRef(timer, false);
   return timer;
+}
+
+/** Sets whether a timer keeps the process alive. */
+export function setTimerRef(timer: ReturnType<typeof hostTimeout>, hasRef: boolean): void {
+  const method = hasRef ? 'ref' : 'unref';
+  if (typeof timer === 'number') (host as { Deno?: Record<string, (id: number) => void> }).Deno?.[`${method}Timer`]?.(timer);
+  else (timer as { ref?(): void; unref?(): void })[method]?.();
 }
 
 /** Yields to the event loop. */
@@ -30,8 +36,8 @@ export const isFakeTimer = (timer: object): boolean => 'clock' in timer || '_isM
 export const isFake = isFakeTimer(hostTimeout);
 
 /** A deadline is a chain of timers, so that a suspended process or a blocked thread uses up only one of them. */
-const DEADLINE_STEPS = 4;
-const TIMER_MS_MAX = 2 ** 31 - 1;
+export const DEADLINE_STEPS = 4;
+export const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Calls `expire` after `ms`, unless the returned function is called first. Without real timers there is no deadline. */
 export function deadlineTimer(expire: () => void, ms: number): () => void {

@@ -53,6 +53,7 @@ export const PERIODIC_FEATURES = {
   readFaults: (seed) => seed % 3 === 1,
   compressible: (seed) => seed % 5 < 3,
   compressionChanges: (seed) => seed % 7 > 3,
+  lastingFaults: (seed) => seed % 4 === 2,
   keyLists: (seed) => seed % 9 > 4,
   uncompressed: (seed) => seed % 10 === 2,
 };

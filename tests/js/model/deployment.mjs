@@ -50,6 +50,8 @@ export class Deployment {
    */
   isConcurrent = false;
   hasPartiql = true;
+  /** Whether reads return the last durable state while writes fail. */
+  readsDuringOutages = true;
   worksOnlyInRequests = false;
   /** Whether closing all instances closes the database. */
   canClose = true;

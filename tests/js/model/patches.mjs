@@ -14,11 +14,13 @@ import { createRequire, register } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { builtFile } from '../../support/built-file.mjs';
 
-/** What the patched code reads: the active canary, the factor by which the limits of the journal are divided, and the read faults. */
+/** What the patched code reads: the active canary, the factor by which the limits of the journal are divided, and the storage faults. */
 export const switches = {
   canary: undefined,
   journalDivisor: 1,
   readFaults: undefined,
+  writeFaults: undefined,
+  write: (key, start) => (switches.writeFaults ? switches.writeFaults.write(key, start) : start()),
   digests: new Map(),
   read: (key, start, isCheck) => switches.readFaults?.read(key, start, isCheck) ?? start(),
 };
@@ -52,6 +54,12 @@ const READ_FAULTS = [
     replace: '$& if (modelSwitches.readFaults?.failsDirectRead()) return false;',
   },
 ];
+
+const WRITE_FAULTS = {
+  file: 'database/storage/write-deadline.js',
+  find: 'start()',
+  replace: 'modelSwitches.write(key, start)',
+};
 
 /** The model's clock would jump to its next timer during a real turn of the event loop. */
 const NEXT_TURN = { file: 'base/next-turn.js', find: 'hostIdle()', replace: 'new Promise((resolve) => setTimeout(resolve))' };
@@ -93,7 +101,7 @@ export function installPatches(canaries, checkout, hasSlices) {
     sources.set(url.href, source.replace(patternOf(find), replace.replaceAll('CANARY', isActive)));
   };
   // Another build may have other sources.
-  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, NEXT_TURN, DIGESTS]) apply(patch);
+  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, WRITE_FAULTS, NEXT_TURN, DIGESTS]) apply(patch);
   if (!checkout && hasSlices) for (const patch of TIME_SLICES) apply(patch);
   const errors = new Map();
   for (const [name, canary] of Object.entries(canaries)) {

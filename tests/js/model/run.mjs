@@ -4,6 +4,7 @@ import { Administrator } from './administrator.mjs';
 import { audit } from './audit.mjs';
 import { host } from './host.mjs';
 import { HotRows } from './hot-rows.mjs';
+import { checkLastingFault } from './lasting-faults.mjs';
 import { observe } from './observers.mjs';
 import { CallOrder } from './order/workload.mjs';
 import { switches } from './patches.mjs';
@@ -47,7 +48,12 @@ export async function runSeed(Deployment, seed, { forced, canary }) {
   const world = new World(Deployment, seed, forced);
   current = world;
   host.use(world.deployment.scheduler);
-  Object.assign(switches, { canary, readFaults: undefined, journalDivisor: world.config.journalDivisor });
+  Object.assign(switches, {
+    canary,
+    readFaults: undefined,
+    writeFaults: undefined,
+    journalDivisor: world.config.journalDivisor,
+  });
   const restore = intercept(world);
   let isDone = false;
   (world.has.callOrder ? new CallOrder(world).play() : play(world))
@@ -89,6 +95,7 @@ async function play(world) {
   world.log('audit');
   const audited = await audit(world);
   if (has.longSleeps) await checkErasure(world, audited);
+  if (has.lastingFaults) await checkLastingFault(world);
   world.crashAll();
   world.log('audit');
   const instance = await audit(world);

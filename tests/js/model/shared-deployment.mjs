@@ -260,7 +260,7 @@ export class SharedDeployment extends Deployment {
     }
   }
 
-  /** The pin of a reader that has crashed keeps all segments for ten minutes. */
+  /** The pin of a reader that has crashed keeps the segments of its checkpoint for ten minutes. */
   async outlastPins() {
     if ([...this.store.values.keys()].some((key) => /\/draft\/\w+-0+-/.test(key))) await host.sleep(601_000);
   }

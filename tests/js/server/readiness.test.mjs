@@ -88,7 +88,7 @@ simulate('a flood of checks makes the storage calls of one, and writes nothing',
 });
 
 for (const deployment of Object.keys(DEPLOYMENTS)) {
-  simulate(`${deployment}: a write that takes longer than the read deadline`, async () => {
+  simulate(`${deployment}: a write that takes longer than its deadline`, async () => {
     const opened = await openCold(deployment, { readTimeoutMs: 5_000 });
     const { db, doc, hooks } = opened;
     await doc.put({ Item: { id: 1 } });
@@ -99,12 +99,14 @@ for (const deployment of Object.keys(DEPLOYMENTS)) {
         return host.sleep(20_000);
       };
     });
-    const write = doc.put({ Item: { id: 2 } }).promise();
+    const write = assert.rejects(doc.put({ Item: { id: 2 } }), { name: 'InternalServerError' });
     await stalled;
     assert.deepEqual(await visit(opened), [200, 200]);
     await host.sleep(5_000);
     assert.deepEqual(await visit(opened), [200, 503]);
     await write;
+    hooks.before = undefined;
+    await host.sleep(13_000);
     assert.deepEqual(await visit(opened), [200, 200]);
     await db.close();
   });

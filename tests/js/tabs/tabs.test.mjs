@@ -341,6 +341,8 @@ for (const fault of ['cannot open the database', 'cannot write']) {
     const { browser, pages } = await openAll(1, 3);
     const [leader, next, sender] = pages;
     for (const { db } of pages) db.on('storage', () => {});
+    // Renews the leader's lease, so that its next transaction is the write.
+    await browser.until(leader.add('earlier'));
     const added = sender.add('n');
     browser.onTransaction = () => leader.tab.kill();
     if (fault === 'cannot write') {

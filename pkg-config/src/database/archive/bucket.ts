@@ -2,8 +2,8 @@
 
 import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError, storageError } from '../../base/storage-error.js';
+import { abortRead } from '../storage/abort-read.js';
 import type { StorageAdapter } from '../storage/adapter.js';
-import { abortRead } from '../storage/read-deadline.js';
 import { getValue, type RangeReader, rangeReader } from '../storage/values.js';
 
 const STORE = 'the archive';

@@ -37,10 +37,8 @@ export async function isReady(backend: Backend, { readTimeoutMs: timeoutMs, host
   } catch {
     return false;
   }
-  const { fault, readError, writingSince } = backend.storageState() ?? {};
-  // A write has no deadline, because it could still take effect afterwards.
-  const isWriteStalled = writingSince !== undefined && elapsedMs() - writingSince >= timeoutMs;
-  return fault === undefined && readError === undefined && !isWriteStalled;
+  const { fault, readError } = backend.storageState() ?? {};
+  return fault === undefined && readError === undefined;
 }
 
 async function probe(backend: Backend, waitMs: number): Promise<void> {

@@ -427,14 +427,17 @@ export class Session extends Backend implements EncodedResponse {
     };
     if (!isCore && this.isTimed && this.rejection === undefined) {
       this.engine.holdReceipt(order);
-      const count = (ms: number) => this.isOpen && this.use((engine) => engine.releaseReceipt(order, ms));
-      // After a trap, `use` has failed the session.
-      stored
-        .then(
-          () => count(elapsedMs() - execution.startedAt),
-          () => count(Number.NaN),
-        )
-        .catch(() => {});
+      const count = (ms: number): void => {
+        try {
+          if (this.isOpen) this.use((engine) => engine.releaseReceipt(order, ms));
+        } catch {
+          // After a trap, `use` has failed the session.
+        }
+      };
+      stored.then(
+        () => count(elapsedMs() - execution.startedAt),
+        () => count(Number.NaN),
+      );
     }
     this.heldResponses.add(pending);
     pending.onCancel = release;

@@ -173,7 +173,7 @@ export interface DatabaseOptions {
    */
   staleMs?: number;
   /**
-   * How many milliseconds a read from the storage may take. After that, the requests that need it fail, and a `storage` event fires. The
+   * How many milliseconds a read or a write of the storage may take. After that, the requests that need it fail, and a `storage` event fires. The
    * default is 30,000; `Infinity` disables the deadline.
    */
   readTimeoutMs?: number;

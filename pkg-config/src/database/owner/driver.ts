@@ -127,6 +127,12 @@ export class Driver {
     this.#poll();
   }
 
+  /** Begins an outage, and rejects every job. The actions in flight keep their outcomes, so a late write counts as stored. */
+  timeOut(error: unknown): void {
+    this.fail(error);
+    for (const job of this.#jobs.keys()) this.#take(job)?.reject(error);
+  }
+
   /** The engine retries a merge without an event, and frees space by itself. A failed merge retains obsolete data as a failed checkpoint does. */
   #failSegment(error: unknown, action: number): void {
     const events = this.#events;

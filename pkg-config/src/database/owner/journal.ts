@@ -88,7 +88,7 @@ export class Journal {
     // A custom adapter may have an `append` that means something else.
     const grows = !this.fencing.isNeeded && storage.append !== undefined && number > this.#checkpointed;
     if (bytes.length > this.#bytesMax) return this.#putParts(key, bytes);
-    if (!grows) return putWhole(storage, key, bytes);
+    if (!grows) return storage.put(key, bytes);
     this.#value = { key, header: bytes.slice(0, this.headerBytes), bytes: bytes.length };
     return storage.append!(key, bytes);
   }

@@ -27,6 +27,7 @@ import { COMMIT_RETRY, SPACE_PROBE } from '../jobs/kinds.js';
 import type { Host } from '../options/host.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { lockOf, type RevocableLock } from '../storage/revocable-lock.js';
+import type { WriteDeadline } from '../storage/write-deadline.js';
 import { Cleanup } from './cleanup.js';
 import { Driver, messageOf, reasonOf } from './driver.js';
 import type { Opened } from './fencing.js';
@@ -59,6 +60,8 @@ interface PersistenceOptions {
   readonly host: Host;
   /** A scope of its own, which it closes. */
   readonly jobs: Jobs;
+  /** That of its storage. */
+  readonly writes: WriteDeadline;
   /** Set on a thread with a user interface. */
   readonly lifecycle: Lifecycle | undefined;
   readonly durability: Durability;
@@ -88,6 +91,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
 
   readonly #host: Host;
   readonly #storage: StorageAdapter;
+  readonly #writes: WriteDeadline;
   readonly #engine: Engine;
   readonly #log: OwnerLog;
   readonly #driver: Driver;
@@ -130,7 +134,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     database: string,
     engine: Engine,
     found: Opened,
-    { host, jobs, lifecycle, durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
+    { host, jobs, writes, lifecycle, durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
     tell: (event: StorageEvent) => void,
   ) {
     this.#host = host;
@@ -178,6 +182,9 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       onProgress: () => this.wake(),
       onFailure: (cause) => this.hooks.onTrap(cause),
     });
+    this.#writes = writes;
+    writes.keepsOutcome = true;
+    writes.onChange = () => (writes.error ? this.#driver.timeOut(writes.error) : void this.#request('commit'));
     this.#commitRetry = jobs.add(COMMIT_RETRY, { step: () => this.#request('commit') });
     this.#spaceProbe = jobs.add(SPACE_PROBE, { step: () => this.#tryReserve() });
     this.#trim = jobs.add(
@@ -313,12 +320,12 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     // A commit that fails may have begun before this call, which then gets an attempt of its own.
     await this.#request('flush')?.catch(() => this.#request('commit'));
     // A custom adapter may have a `sync` that means something else.
-    if (this.#storage.isExclusive === true) await this.#storage.sync?.();
+    if (this.#storage.isExclusive === true) await (this.#storage.sync && this.#writes.unlessHung(this.#storage.sync()));
   }
 
   whenReserved(): Promise<unknown> | undefined {
     this.#driver.begin();
-    return this.#log.whenReserved;
+    return this.#log.whenReserved && this.#writes.unlessHung(this.#log.whenReserved).catch(() => {});
   }
 
   /** Commits the whole database by a checkpoint, and deletes all earlier ones. */
@@ -355,7 +362,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       } while (this.#isCompactionUnfinished && mayContinue());
       // The new deadline and the new size of the reserve. A failure to store them is an outage, which the next write reports.
       if (this.#closing === undefined) await this.#request('commit')?.catch(() => {});
-      await this.#log.whenReserved;
+      await this.#writes.unlessHung(this.#log.whenReserved);
     });
     this.#compacted = compacted.catch(() => {});
     return compacted;
@@ -363,7 +370,15 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
 
   /** Stores what is not stored yet, completes a checkpoint that is in progress, and releases the storage, also if that fails. */
   close(): Promise<void> {
-    this.#closing ??= this.#finish().finally(() => this.#release());
+    const writes = this.#writes;
+    this.#closing ??= writes
+      .unlessHung(this.#finish())
+      .catch((error) => {
+        // Behind a fence, a hung write holds no lock, and its callers have had their errors.
+        const isHarmless = error === writes.error && !writes.exclusive;
+        if (!isHarmless || !(this.#isStrict || this.#driver.use((engine) => engine.isSaved()))) throw error;
+      })
+      .finally(() => this.#release());
     return this.#closing;
   }
 
@@ -404,14 +419,14 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.#endPause();
     this.jobs.close();
     const abandoning = isCore ? undefined : this.#log.observer?.abandon();
-    await this.#driver.stop(new DatabaseClosedError());
-    if (abandoning) await abandoning;
+    await this.#writes.unlessHung(this.#driver.stop(new DatabaseClosedError()).then(() => abandoning)).catch(() => {});
     this.#log.segments.close();
     await release(this.#storage);
   }
 
   #request(job: EngineJob): Promise<void> | undefined {
     if (this.#outage?.isFinal === true) return this.#driver.whenDone() ?? failed(this.#outage.error);
+    if (this.#writes.error) return failed(this.#writes.error);
     const done = this.#driver.request(job);
     this.wake();
     return done;
@@ -497,6 +512,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   }
 
   #onCommit(): void {
+    // The engine ends an outage with any commit, also one that has overtaken the hung write.
+    if (this.#writes.error) return void this.#driver.timeOut(this.#writes.error);
     this.#behindSince = Number.POSITIVE_INFINITY;
     this.#savedAt = elapsedMs();
     this.#isInDoubt = false;

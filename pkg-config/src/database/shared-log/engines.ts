@@ -23,6 +23,7 @@ import { randomId } from './keys.js';
 import type { Root, SharedLog } from './log.js';
 import { ReadCache } from './read-cache.js';
 import type { Space } from './space.js';
+import type { SharedWriteDeadline } from './write-deadline.js';
 
 /** The writer epoch in the checksums of all groups. The slots order them, so no epoch has to. */
 export const GROUP_TERM = 1;
@@ -39,6 +40,7 @@ export interface SharedStore {
   readonly log: SharedLog;
   readonly conversion: Conversion<Engine & StoredEngine>;
   readonly deadline: ReadDeadline;
+  readonly writes: SharedWriteDeadline;
   readonly health: StorageHealth;
   readonly space: Space;
 }

@@ -81,6 +81,7 @@ export class SharedLog {
     private readonly database: string,
     private readonly anchor: Anchor,
     private readonly predecessor: { readonly deletedTerm: number },
+    private readonly writes?: { readonly error: unknown },
   ) {
     this.turns = new Turns(plain);
   }
@@ -161,7 +162,7 @@ export class SharedLog {
 
   /** The same state as another writer, whose calls do not wait for those of this one. */
   copy(): SharedLog {
-    const copy = new SharedLog(this.storage, this.plain, this.database, this.anchor, this.predecessor);
+    const copy = new SharedLog(this.storage, this.plain, this.database, this.anchor, this.predecessor, this.writes);
     const { root, position, pointers, notices, confirmedAt } = this;
     copy.#slots = this.#slots;
     copy.#knownIds = this.#knownIds;
@@ -195,6 +196,8 @@ export class SharedLog {
       const startedAt = elapsedMs();
       let failure: { error: unknown } | undefined;
       const isCreated = await slots.create(number, slot, this.groups).catch((error) => {
+        // The requests have waited for a whole timeout already.
+        if (this.writes?.error !== undefined) throw error;
         failure = { error };
       });
       if (isCreated === true) {

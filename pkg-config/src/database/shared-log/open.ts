@@ -25,6 +25,7 @@ import { anchorKey, probeKey, randomId } from './keys.js';
 import { Lease } from './lease.js';
 import { SharedLog } from './log.js';
 import { ignoreFull, Space } from './space.js';
+import { SharedWriteDeadline } from './write-deadline.js';
 
 /** The properties of a store that need no probe. */
 export interface StoreTraits {
@@ -54,18 +55,23 @@ export async function hasConditionalWrites(adapter: StorageAdapter, settings: Se
 
 /** Makes up for a probe before the first conditional write. */
 function probedOnUse(storage: SharedStorage, adapter: SharedStorage, settings: Settings): SharedStorage {
+  const { create: timedCreate } = storage;
   const create: SharedStorage['create'] = async (key, value) => {
     const traits = unprobed.get(adapter);
     if (traits && !(await probe(adapter, settings, traits)))
       throw new StorageError('failed', 'the storage has no conditional writes: reopen the database');
     unprobed.delete(adapter);
-    return adapter.create(key, value);
+    return timedCreate(key, value);
   };
   return unprobed.has(adapter) ? Object.assign(storage, { create }) : storage;
 }
 
 async function probe(adapter: StorageAdapter, settings: Settings, traits: StoreTraits): Promise<boolean> {
-  const [storage, database] = [new ReadDeadline(settings).around(adapter), settings.name];
+  const storage = new ReadDeadline(settings).around(adapter);
+  return probeTimed(storage, settings.name, traits).finally(storage.close);
+}
+
+async function probeTimed(storage: StorageAdapter, database: string, traits: StoreTraits): Promise<boolean> {
   if (typeof storage.create !== 'function' || storage.isExclusive === true) return false;
   if (await wasProbed(traits, storage as SharedStorage, database)) return true;
   const key = probeKey(database);
@@ -126,11 +132,10 @@ export async function openShared(
 ) {
   const { name: database, encryptionKey } = settings;
   const deadline = new ReadDeadline(settings);
-  const space = new Space(probedOnUse(deadline.around(adapter), adapter, settings), database, batchBytesOf(settings));
-  const plain: SharedStorage = Object.assign(
-    deadline.around(adapter, () => release(adapter)),
-    space.writes(),
-  );
+  const writes = new SharedWriteDeadline(settings, adapter);
+  const timed = () => deadline.around(adapter, () => release(adapter), writes);
+  const space = new Space(probedOnUse(timed(), adapter, settings), database, batchBytesOf(settings));
+  const plain: SharedStorage = Object.assign(timed(), space.writes());
   let storage = plain;
   let backend: SharedBackend | undefined;
   const events = new StorageEvents();
@@ -151,7 +156,7 @@ export async function openShared(
     const encryption = surveyed && (await encrypt(plain, withSlots(surveyed, anchor, database)));
     storage = (encryption as SharedStorage | undefined) ?? plain;
     const conversion = new Conversion(format, storage, database, anchor, surveyed?.empty.keys);
-    const log = new SharedLog(storage, plain, database, anchor, conversion);
+    const log = new SharedLog(storage, plain, database, anchor, conversion, writes);
     const store = {
       host: settings.host,
       jobs,
@@ -163,6 +168,7 @@ export async function openShared(
       log,
       conversion,
       deadline,
+      writes,
       health,
       space,
     };

@@ -99,6 +99,7 @@ export class Rounds {
     this.#probeKey = probeKey(store.database);
     this.committer = new Committer(store, (outcome) => this.#checkpointEnded(outcome));
     store.space.log = store.log;
+    store.writes.onChange = (hasSucceeded) => this.#followHungWrite(hasSucceeded);
     this.#jobs = store.jobs.scope();
     this.#retry = this.#jobs.add(COMMIT_RETRY, {
       step: async () => {
@@ -187,6 +188,10 @@ export class Rounds {
     this.#isInherited = this.#isHolding = false;
     this.store.space.limit(loaded, this.upkeep.isRecovering);
     this.committer.isBackfillDue = false;
+    const { error: hung } = this.store.writes;
+    if (hung !== undefined) loaded.engine.refuseWrites(hung.message);
+    // The opening may have ignored that write.
+    if (hung !== undefined && this.tasks.lastNumber === 0) this.#fail(hung, true);
     this.#persistence = this.#persistenceOf(loaded);
     this.tasks.replaceSession(loaded, this.#persistence, doubt);
     this.#rejectNext(doubt?.error);
@@ -215,7 +220,10 @@ export class Rounds {
       probeSpace: () => this.upkeep.probeSpace(),
       whenStored: (kind, order) => this.#whenStored(kind, order),
       // A failed commit replaces the engine, so a session never serves an outage.
-      state: () => (this.#rejection ? this.state() : { isSaved: true, savedAtElapsed: undefined, fault: undefined }),
+      state: () =>
+        this.#rejection
+          ? this.state()
+          : { isSaved: true, savedAtElapsed: undefined, fault: undefined, error: this.store.writes.error },
       save: async () => {
         this.upkeep.endRefusal();
         return this.#hold(!this.#hasChanges, false);
@@ -339,6 +347,9 @@ export class Rounds {
 
   /** Starts the next piece of work, if there is any. */
   #step(mayStartTasks: boolean): Promise<void> | undefined {
+    // No job runs in a Worker, and no commit is attempted that could end this outage.
+    const probe = this.store.host.isRequestScoped ? this.store.writes.probe(this.#probeKey) : undefined;
+    if (probe !== undefined) return probe;
     // A write that waits for space goes first: its recovery is a cleanup too.
     if (this.isHealthy && !(this.#isHolding && this.#loaded.isFull)) this.upkeep.cleanUp();
     if (this.#hasWork(mayStartTasks)) return this.#guardedRound(mayStartTasks);
@@ -482,12 +493,13 @@ export class Rounds {
   async probeWrites(): Promise<void> {
     const failure = this.#failure;
     const isCurrent = () => failure === this.#failure && this.#rejection === undefined && !this.#isStopped;
-    if (failure === undefined || !isCurrent()) return;
-    const { storage, deadline, log } = this.store;
+    const { storage, log, writes } = this.store;
     const key = this.#probeKey;
+    if (writes.error !== undefined) return writes.probe(key);
+    if (failure === undefined || !isCurrent()) return;
     try {
       await log.copy().sync();
-      await deadline.run(key, () => storage.create(key, PLACEHOLDER).finally(() => storage.delete(key)));
+      await storage.create(key, PLACEHOLDER).finally(() => storage.delete(key));
       if (!isCurrent()) return;
       this.#recovered();
       this.wake();
@@ -496,7 +508,23 @@ export class Rounds {
     }
   }
 
+  /** While a write is hung, engines reject writes. Otherwise each would delay all reads by another timeout. */
+  #followHungWrite(hasSucceeded = false): void {
+    if (this.#isStopped || this.isDeleted) return;
+    const { log, writes } = this.store;
+    this.#loaded.isValid = false;
+    if (writes.error !== undefined) this.#fail(writes.error, true);
+    else if (hasSucceeded && this.#rejection === undefined) {
+      // It may have been a slot, which even a stale read of this instance has to show.
+      log.confirmedAt = this.#unconfirmedAt = Number.NEGATIVE_INFINITY;
+      this.#recovered();
+    }
+    this.#onChange?.();
+    this.wake();
+  }
+
   #recovered(): void {
+    if (this.store.writes.error !== undefined) return;
     if (this.#failure !== undefined) this.store.health.tell({ state: 'saved' });
     this.#failure = undefined;
     this.#endBackoff();
@@ -532,7 +560,8 @@ export class Rounds {
       else {
         // A backfill would request the next one at once.
         this.#backOff(outcome.error);
-        this.store.health.tell({ state: 'growing', ...described(outcome.error) });
+        if (outcome.error !== this.store.writes.error)
+          this.store.health.tell({ state: 'growing', ...described(outcome.error) });
       }
     } else if (!this.#isStopped) this.store.health.endGrowth();
     this.#onChange?.();
@@ -542,7 +571,8 @@ export class Rounds {
   /** Starts a step of a compaction, also after a failure. */
   run(step: Step): Promise<StepOutcome> {
     if (this.#isStopped) return Promise.resolve({ error: new DatabaseClosedError() });
-    if (this.#rejection !== undefined) return Promise.resolve(this.#rejection);
+    const { error } = this.#rejection ?? this.store.writes;
+    if (error !== undefined) return Promise.resolve({ error });
     this.#endBackoff();
     const outcome = this.committer.request(step);
     this.wake();

@@ -1,28 +1,22 @@
 // The deadline of storage reads. It wraps the adapter itself, below encryption and every cache, so nothing keeps a read that has timed out.
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
-import { StorageError } from '../../base/storage-error.js';
-import type { StorageAdapter } from './adapter.js';
-import { rangeReader } from './values.js';
-
-/** A method of the promise of a built-in adapter's read. It releases what the read holds, such as a socket. */
-export const abortRead = Symbol('abortRead');
+import { abortRead } from './abort-read.js';
+import type { StorageAdapter, StorageOperation } from './adapter.js';
+import { deferredPut, type JournalStorage, rangeReader } from './values.js';
+import { type DeadlineSettings, timeoutError, WriteDeadline } from './write-deadline.js';
 
 /** A deletion lists the whole database, which takes many pages. */
 const FULL_LISTING_TIMEOUTS = 20;
+
+type Write = (target?: string | readonly StorageOperation[], value?: Uint8Array) => Promise<unknown>;
 
 /** The reads that one database has in flight. */
 export class ReadDeadline {
   readonly #inFlight = new Set<(error: Error) => void>();
   #isClosed = false;
 
-  constructor(
-    private readonly settings: {
-      readonly name: string;
-      readonly readTimeoutMs: number;
-      readonly host: { readonly isRequestScoped: boolean };
-    },
-  ) {}
+  constructor(private readonly settings: DeadlineSettings) {}
 
   /** Each read has its own timer: it keeps the process alive, and in a Worker it belongs to the same request as the read. */
   run<Result>(key: string, start: () => Promise<Result>): Promise<Result> {
@@ -40,7 +34,7 @@ export class ReadDeadline {
         reject(error);
         read[abortRead]?.();
       };
-      const cancelTimer = deadlineTimer(() => abort(timeoutError(key, ms)), ms);
+      const cancelTimer = deadlineTimer(() => abort(timeoutError('read', key, ms)), ms);
       // A Worker request cannot clear another's timer, and a cancelled one would never remove its entry.
       if (!host.isRequestScoped) this.#inFlight.add(abort);
       read.then(end, end);
@@ -54,18 +48,31 @@ export class ReadDeadline {
     for (const abort of this.#inFlight) abort(new DatabaseClosedError());
   }
 
-  /** The storage with a deadline on `get`, `getRange` and `list`. Closing it ends its reads, and calls `release`. */
-  around<Storage extends StorageAdapter>(storage: Storage, release?: () => Promise<void>): Storage {
-    const overrides: Partial<StorageAdapter> = {
+  /** The storage with a deadline on each call. Closing it ends its reads, and calls `release`. */
+  around<Storage extends StorageAdapter>(
+    storage: Storage,
+    release = async (): Promise<void> => {},
+    writes = new WriteDeadline(this.settings),
+  ): Storage {
+    const overrides: Partial<JournalStorage> = {
       supportsGetRange: rangeReader(storage) !== undefined,
       get: (key) => this.run(key, () => storage.get(key)),
       getRange: (key, offset, length) => this.run(key, () => storage.getRange!(key, offset, length)),
       list: (prefix) => this.run(prefix, () => storage.list(prefix)),
       close: async () => {
         this.close();
-        await release?.();
+        await writes.close(release);
       },
     };
+    const methods = storage as unknown as Record<PropertyKey, Write>;
+    for (const method of ['put', 'append', 'create', 'delete', 'batch', 'sync', deferredPut]) {
+      const write: Write = (...args) => {
+        const key = typeof args[0] === 'string' ? args[0] : (args[0]?.[0]?.key ?? this.settings.name);
+        return writes.run(key, () => methods[method]!(...args));
+      };
+      const exists = method === deferredPut ? method in storage : typeof methods[method] === 'function';
+      if (exists) Object.assign(overrides, { [method]: write });
+    }
     return new Proxy(overrides as Storage, {
       has: (_, member) => member in storage,
       get(target, member) {
@@ -75,9 +82,4 @@ export class ReadDeadline {
       },
     });
   }
-}
-
-function timeoutError(key: string, ms: number): StorageError {
-  const message = `a read of "${key}" timed out: the storage did not respond within ${ms} ms (readTimeoutMs)`;
-  return new StorageError('failed', message, { cause: Object.assign(new Error(message), { name: 'TimeoutError' }) });
 }

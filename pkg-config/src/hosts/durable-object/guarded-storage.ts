@@ -10,6 +10,7 @@ import type { StorageAdapter, StorageOperation } from '../../database/storage/ad
 import { GrowingValue } from '../../database/storage/growing-value.js';
 import { allSegmentsPrefix, archiveKey, cipherKey, journalPrefix } from '../../database/storage/keys.js';
 import { ReadDeadline } from '../../database/storage/read-deadline.js';
+import { WriteDeadline } from '../../database/storage/write-deadline.js';
 import {
   type DurableObjectStorage,
   hostStorageOf,
@@ -45,6 +46,7 @@ export class GuardedStorage implements StorageAdapter {
   readonly maxValueBytes: number;
   readonly maxAppendedBytes: number;
   readonly isExclusive = true;
+  readonly writes: WriteDeadline;
   /** While it is set, listings of the journal start after this key. */
   journalAfter: string | undefined;
   /** Closing ends the reads of data. The checks of {@link isIntact} outlive the engine. */
@@ -79,6 +81,7 @@ export class GuardedStorage implements StorageAdapter {
     this.database = settings.name;
     this.#reads = new ReadDeadline(settings);
     this.#checks = new ReadDeadline(settings);
+    this.writes = new WriteDeadline(settings, hostStorageOf(storage));
     this.#idKey = `${settings.name}/object-id`;
     this.#removals = watchedRemovals.get(hostStorageOf(storage));
   }
@@ -214,10 +217,11 @@ export class GuardedStorage implements StorageAdapter {
     const mayHideGap = !isConfirmed && (this.#removals?.running ?? 0) > 0;
     // A deleteAll() can come between an asynchronous check and the put. It would have removed the id.
     const id = isConfirmed || key === this.#idKey ? NOTHING : this.#read(this.#idKey, this.#checks);
-    const [foundId] = await Promise.all([id, this.#run(() => this.storage.put(key, value))]);
-    if (foundId === undefined) {
+    const written = this.#run(() => this.writes.run(key, () => this.storage.put(key, value)));
+    if (id === NOTHING) await written;
+    else if ((await Promise.all([id, written]))[0] === undefined) {
       this.#hasGap = true;
-      await this.storage.delete(key);
+      await this.writes.run(key, () => this.storage.delete(key));
       throw emptiedError(this.database);
     }
     // The archive's progress is overwritten too, and may be lost.
@@ -237,20 +241,24 @@ export class GuardedStorage implements StorageAdapter {
     const kept = this.#witnesses.filter(({ key }) => !keys.has(key));
     const needsId = this.lease.objectId !== undefined && kept.length === 0;
     if (kept.length < this.#witnesses.length) this.#witnesses = needsId ? [...kept, witnessOf(this.#idKey, NOTHING)] : kept;
-    await this.#run(() => this.storage.batch(operations));
+    await this.#run(() => this.#batch(operations));
     const last = operations.findLast(({ value }) => value !== undefined);
     // A deletion that is rolled back loses nothing.
     if (last === undefined) return;
     // A deleteAll() can come between the check and the commit.
     if (!(await this.isIntact())) {
-      await this.storage.batch([...keys].map((key) => ({ key })));
+      await this.#batch([...keys].map((key) => ({ key })));
       throw emptiedError(this.database);
     }
     this.#noteWritten(this.#witness(last.key, last.value!));
   }
 
+  #batch(operations: readonly StorageOperation[]): Promise<void> {
+    return this.writes.run(operations[0]?.key ?? this.database, () => this.storage.batch(operations));
+  }
+
   sync(): Promise<void> {
-    return this.storage.sync();
+    return this.writes.run(this.database, () => this.storage.sync());
   }
 
   /** Frees the engine, too. */
@@ -259,7 +267,7 @@ export class GuardedStorage implements StorageAdapter {
     this.#isClosed = true;
     registry.revoke(this.lease);
     this.#reads.close();
-    await release(this.storage);
+    await this.writes.close(() => release(this.storage));
   }
 
   /** Runs an operation unless the lease is revoked: another engine may own the stored data by then. */
@@ -268,9 +276,12 @@ export class GuardedStorage implements StorageAdapter {
     if (lease.isRevoked) throw this.revoked();
     lease.touch();
     lease.operations += 1;
-    const result = await operation().finally(() => {
+    let result: Result;
+    try {
+      result = await operation();
+    } finally {
       lease.operations -= 1;
-    });
+    }
     if (lease.isRevoked) throw this.revoked();
     lease.touch();
     return result;

@@ -4,7 +4,8 @@ import type { Settings } from '../../database/options/options.js';
 import type { StoredDatabase } from '../../database/owner/local-database.js';
 import { share } from '../../database/owner/sharing.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
-import type { DurableObjectStorage } from './durable-object.js';
+import { WriteDeadline } from '../../database/storage/write-deadline.js';
+import { type DurableObjectStorage, hostStorageOf } from './durable-object.js';
 import { GuardedStorage } from './guarded-storage.js';
 import { type Lease, Workload } from './lease.js';
 import { leasedModule, unleased } from './leased-module.js';
@@ -39,6 +40,7 @@ export async function load(
   reloader?: Reloader,
 ): Promise<Loaded> {
   for (;;) {
+    WriteDeadline.rejectIfHung(hostStorageOf(storage), settings.name);
     const lease = registry.grant({
       module: await engineModule(),
       workload: reloader?.workload ?? new Workload(),

@@ -2,8 +2,8 @@ import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { crc32 } from '../../base/checksum.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import { fromStore, StorageError } from '../../base/storage-error.js';
+import { abortRead } from '../../database/storage/abort-read.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
-import { abortRead } from '../../database/storage/read-deadline.js';
 import { applyEach, keysOf, objectName, setStoreIdentity, withRetries } from './object-store.js';
 
 /** The options of {@link S3Storage}. */

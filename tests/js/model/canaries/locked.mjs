@@ -25,6 +25,14 @@ export const common = {
 };
 
 export default {
+  'a write that never settles times out': {
+    file: 'database/storage/write-deadline.js',
+    find: 'this.#timer.add(write);',
+    replace: 'if (!CANARY) $&',
+    with: ['lastingFaults'],
+    failsWith: 'a promise stays pending',
+    seed: 0,
+  },
   'a full storage releases its reserve': {
     file: 'database/owner/reserve.js',
     find: 'async resize(bytes) {',

@@ -6,6 +6,14 @@ export const common = { without: ['observers', 'manyItems', 'checkpoints', 'leas
 const FAULTS = ['outages', 'fatalOutages', 'failures', 'stalls', 'commitFaults', 'singleOwner'];
 
 export default {
+  'a write that never settles times out': {
+    file: 'database/storage/write-deadline.js',
+    find: 'this.#timer.add(write);',
+    replace: 'if (!CANARY) $&',
+    with: ['lastingFaults'],
+    failsWith: 'a promise stays pending',
+    seed: 0,
+  },
   'a response waits for its commit': {
     file: 'database/shared-log/rounds.js',
     find: 'if (isStored && !needsCheck && this.#isCurrent)',

@@ -39,6 +39,9 @@ export default class Spread extends ObjectDeployment {
     administer: { ...STEPS.administer, run: (world) => this.#administer(world) },
   };
 
+  /** A shard has no read-only view. */
+  readsDuringOutages = false;
+
   constructor(world) {
     super(world);
     const { has, random, config } = world;

@@ -30,7 +30,7 @@ Serve a database and its console over HTTP.
   --archive-interval-ms N
                           delay before a write is uploaded (default 10000)
   --archive-restart       upload a new archive, after damage or a rollback of --data
-  --read-timeout-ms N     deadline of a read from the storage (default 30000)
+  --read-timeout-ms N     deadline of a storage read or write (default 30000)
   --memory                keep the database in memory (the default without --data)
   --region NAME           region in ARNs, for requests that specify none (default local-1)
   --account ID            account in ARNs, 12 digits
