@@ -1,5 +1,8 @@
 // The deadline of storage writes. One that exceeds it is *hung*: it cannot be cancelled, and may take effect at any later time.
+
+import { isPageBuild } from '../../base/edition.js';
 import { StorageError } from '../../base/storage-error.js';
+import { RATE_LIMITED_MS, rateLimit } from './rate-limit.js';
 import { type TimedWrite, WriteTimer } from './write-timer.js';
 
 export interface DeadlineSettings {
@@ -64,9 +67,14 @@ export class WriteDeadline {
     reject?: (error: unknown) => void,
   ): Promise<Result> {
     const promise = Promise.resolve(start());
+    const { responses } = rateLimit;
     const write = {
       ms: this.timeoutMs,
       expire: (): void => {
+        if (!isPageBuild && rateLimit.responses > responses && write.ms < RATE_LIMITED_MS) {
+          write.ms = RATE_LIMITED_MS;
+          return void this.#timer.add(write);
+        }
         this.hung.add(write);
         if (this.error === undefined) this.#begin(timeoutError('write', key, write.ms));
         reject?.(this.error);

@@ -1,5 +1,6 @@
 import { fromStore } from '../../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
+import { rateLimit } from '../../database/storage/rate-limit.js';
 import { applyEach, keysOf, objectName, setStoreIdentity, withRetries } from './object-store.js';
 
 /** The part of `R2Bucket` that is used here; no Cloudflare types are needed to compile. */
@@ -34,8 +35,13 @@ const isRateLimited = (error: unknown): boolean => String(error).includes('(1005
 
 /** Waiting for the rate limit takes all attempts, so it has its own. */
 function call<Result>(work: () => Promise<Result>): Promise<Result> {
-  const attempt = () => withRetries(work, isRateLimited);
+  const attempt = () => withRetries(work, noteRateLimit);
   return fromStore(STORE, withRetries(attempt, isTransient));
+}
+
+function noteRateLimit(error: unknown): boolean {
+  rateLimit.responses += Number(isRateLimited(error));
+  return isRateLimited(error);
 }
 
 /** Storage adapter for an R2 binding of a Cloudflare Worker: `new R2Storage(env.BUCKET)`. Any number of instances can share it. */
