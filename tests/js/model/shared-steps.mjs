@@ -66,6 +66,19 @@ async function overtake(world, instance) {
   await Promise.all([sent, slow.get()]);
 }
 
+/** Checkpoints overtake a snapshot that has pinned its root. */
+async function overtakeSnapshot(world, instance) {
+  const [slow, fast] = await rivals(world, instance);
+  if (slow === undefined) return;
+  await replaceAll(world, fast);
+  // Otherwise the read of the new catalog would be held up, and the snapshot would pin a later root.
+  await call(world, slow, 'listTables');
+  const suspended = world.deployment.suspend(instance, 'read segment', 'request', 300 * world.config.latencyMs);
+  const sent = call(world, slow, 'snapshot');
+  await Promise.race([suspended, sent]);
+  await Promise.all([sent, replaceAll(world, fast)]);
+}
+
 /** Two checkpoints overlap, and either may commit first. */
 async function raceCheckpoints(world, instance) {
   const { deployment, random, config } = world;
@@ -161,6 +174,7 @@ async function verify(world, instance) {
 }
 
 export const SHARED_STEPS = {
+  overtakeSnapshot: { weight: 20, needs: 'slowSnapshots', run: overtakeSnapshot },
   anotherInstance: { ...STEPS.anotherInstance, weight: 14 },
   convert: { weight: 15, needs: 'singleOwner', once: true, run: convert },
   overtake: { weight: 12, needs: 'suspensions', run: overtake },

@@ -26,7 +26,7 @@ async function afterCrash(t) {
   await reader.db.snapshot();
   const writer = await left.open(t, { template });
   writer.db.on('storage', () => {});
-  return writer;
+  return { ...writer, store: left };
 }
 
 for (const items of [1, 7]) {
@@ -35,6 +35,19 @@ for (const items of [1, 7]) {
     for (let n = 0; n < 40; n += 1) await put(writer, n % items, n);
   });
 }
+
+test('a table that is created and dropped during a pin is erased at close()', async (t) => {
+  const { db, doc, store } = await afterCrash(t);
+  const secret = incompressibleString(64, 'secret');
+  const isStored = () => [...store.values.values()].some((value) => Buffer.from(value).includes(secret.slice(8, 56)));
+  await db.createTable({ ...template, TableName: 'Dropped' });
+  await doc.put({ TableName: 'Dropped', Item: { id: secret } });
+  await db.compact();
+  assert.ok(isStored());
+  await db.deleteTable({ TableName: 'Dropped' });
+  await db.close();
+  assert.deepEqual([isStored(), store.keys('draft').some(isPin)], [false, true]);
+});
 
 test('deletions free a full store while a pin lasts', async (t) => {
   const writer = await afterCrash(t);

@@ -27,11 +27,11 @@ export const common = {
 export default {
   'a write that never settles times out': {
     file: 'database/storage/write-deadline.js',
-    find: 'this.#timer.add(write);',
+    find: 'this.#timer.add(write); return promise;',
     replace: 'if (!CANARY) $&',
     with: ['lastingFaults'],
     failsWith: 'a promise stays pending',
-    seed: 0,
+    seed: 2,
   },
   'a full storage releases its reserve': {
     file: 'database/owner/reserve.js',

@@ -8,7 +8,7 @@ const FAULTS = ['outages', 'fatalOutages', 'failures', 'stalls', 'commitFaults',
 export default {
   'a write that never settles times out': {
     file: 'database/storage/write-deadline.js',
-    find: 'this.#timer.add(write);',
+    find: 'this.#timer.add(write); return promise;',
     replace: 'if (!CANARY) $&',
     with: ['lastingFaults'],
     failsWith: 'a promise stays pending',
@@ -160,10 +160,10 @@ export default {
     seed: 4,
   },
   'a pin retains segments': {
-    file: 'database/shared-log/slot-log.js',
-    find: 'checkpoint > pinned',
-    replace: 'CANARY || $&',
-    with: ['suspensions', 'smallCache'],
+    file: 'database/shared-log/pins.js',
+    find: 'pinned < generation',
+    replace: '!CANARY && $&',
+    with: ['slowSnapshots', 'smallCache'],
     without: FAULTS,
     seed: 1,
   },
