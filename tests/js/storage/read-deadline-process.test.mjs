@@ -1,4 +1,4 @@
-// The deadline of reads on Node's real timers and sockets. A process that does not exit fails its test by the timeout.
+// The deadlines of storage calls on Node's real timers and sockets. A process that does not exit fails its test by the timeout.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -61,4 +61,20 @@ test('a read from S3 that times out is aborted, and not retried', async (t) => {
   await assert.rejects(Snowglobe.delete({ storage, readTimeoutMs: 5 }), /timed out/);
   await assert.rejects(list.mock.calls[0].result, ({ cause }) => cause.name === 'AbortError');
   assert.equal(send.mock.callCount(), 1);
+});
+
+test('a process stays alive for the error of a write that hangs, and not for the idle timer of writes', async () => {
+  const program = `
+    import { MemoryStorage, Snowglobe } from '${import.meta.resolve('snowglobe')}';
+    for (const readTimeoutMs of [3_600_000, 200]) {
+      const storage = new MemoryStorage();
+      const put = storage.put.bind(storage);
+      storage.put = (...args) => put(...args).then(() => new Promise(setImmediate));
+      const db = await Snowglobe.open({ storage, readTimeoutMs, template: ${JSON.stringify(ID_TABLE)} });
+      if (readTimeoutMs > 200) continue;
+      storage.put = () => new Promise(() => {});
+      await db.deleteTable({ TableName: 'Things' }).catch(({ cause }) => console.log(cause.cause.name));
+    }`;
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { timeout: 120_000 });
+  assert.equal(stdout, 'TimeoutError\n');
 });
