@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,browser-quota,large,restore,directory,slow-storage,
-// capacity,10gb,large-object,shared,sync,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,archive,soak`
+// capacity,10gb,large-object,shared,sync,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,tenants,archive,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls with another build of the package.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -65,7 +65,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,browser-quota,idle-tables,archive,large,restore,directory,slow-storage,shared,sync,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,browser-quota,idle-tables,tenants,archive,large,restore,directory,slow-storage,shared,sync,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -93,7 +93,7 @@ const sections = new Set(
   selected.length > 0 ? selected : (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS).split(','),
 );
 const scale = positiveOption('scale') ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE);
-// The targets of the directory and slow-storage sections apply to the full size.
+// The targets of the directory, slow-storage and tenants sections apply to the full size.
 const orderScale = options.scale !== undefined || options.quick ? scale : 1;
 if (options.write) writeTablesToPage();
 const rounds = options.quick ? 8 : 40;
@@ -109,6 +109,7 @@ if (sections.has('console')) await inConsole();
 if (sections.has('stored')) await measureStored({ rounds, count, items: options.quick ? 10_000 : 100_000 });
 if (sections.has('browser-quota')) await measureBrowserQuota({ isQuick: options.quick });
 if (sections.has('idle-tables')) await measureIdleTables({ rounds: options.quick ? 3 : 7 });
+if (sections.has('tenants')) tenants();
 if (sections.has('archive')) await measureArchive({ rounds: options.quick ? 2 : 12 });
 if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
@@ -140,6 +141,11 @@ function positiveOption(name) {
   const value = Number(options[name]);
   if (!(value > 0 && Number.isFinite(value))) throw new RangeError(`--${name} expects a positive number, got ${options[name]}`);
   return value;
+}
+
+function tenants() {
+  const args = [fileURLToPath(new URL('tenants.mjs', import.meta.url)), `${orderScale}`, ...(options.write ? ['--write'] : [])];
+  if (spawnSync(process.execPath, ['--expose-gc', ...args], { stdio: 'inherit' }).status !== 0) process.exitCode = 1;
 }
 
 function inDirectory() {

@@ -68,7 +68,7 @@ const INPUTS = [
   ...readdirSync(inRoot('src'))
     .filter((name) => name !== 'sim')
     .map((name) => `src/${name}`),
-  ...['Cargo.toml', 'Cargo.lock', '.cargo'],
+  ...['Cargo.toml', 'Cargo.lock', '.cargo', 'allocator'],
   ...['rust-build.mjs', 'cold-code.mjs', 'glue'].map((name) => `scripts/setup/${name}`),
   ...['binary', 'calls', 'frame-pointer', 'instructions', 'prune', 'reorder'].map((name) => `scripts/split/${name}.mjs`),
 ];

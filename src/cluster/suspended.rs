@@ -6,12 +6,15 @@ use super::snapshot_read::SnapshotRead;
 use crate::error::Error;
 use crate::ordered::OrderedQueue;
 use crate::request::plan::{Outcome, Work};
-use crate::runs::{Reader, Round};
+use crate::runs::{Reader, Reservation, Round};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// Reads up to this size may use twice the memory limit, so that scans do not exclude gets.
 const SMALL_READ_BYTES: usize = 512 * 1024;
+
+/// A page of a larger read, and its blocks.
+const PAGE_BYTES: usize = 2 << 20;
 
 /// A round, and the reads that wait for it.
 type SharedRound = (Rc<Round>, Vec<Ticket>);
@@ -35,6 +38,8 @@ struct SuspendedRead {
     reader: Reader,
     /// Its share of [`Suspended::bytes`].
     bytes: usize,
+    /// Needed only in a full memory.
+    reservation: Option<Rc<Reservation>>,
 }
 
 /// Completes or suspends a read. Returns false if the work has to be routed instead.
@@ -47,6 +52,7 @@ pub(super) fn start_read(cluster: &mut Cluster, ticket: Ticket, work: &Work) -> 
         read,
         reader: Reader::default(),
         bytes: 0,
+        reservation: None,
     });
     match attempt(cluster, ticket, read) {
         // An observer expects its messages.
@@ -61,10 +67,24 @@ pub(super) fn start_read(cluster: &mut Cluster, ticket: Ticket, work: &Work) -> 
 fn attempt(cluster: &mut Cluster, ticket: Ticket, mut own: Box<SuspendedRead>) -> Option<Result<Outcome, Error>> {
     let paging = cluster.runtime.paging.as_ref()?;
     let suspended = cluster.suspended.get_or_insert_default();
-    let SuspendedRead { read, reader, bytes } = &mut *own;
+    let SuspendedRead {
+        read,
+        reader,
+        bytes,
+        reservation,
+    } = &mut *own;
     suspended.bytes -= *bytes;
     if let Some(result) = reader.attempt(&paging.pager, || read.run()) {
         return Some(result);
+    }
+    Reservation::renew(reservation.as_deref());
+    let is_large = read.page_bytes() > 0 || reader.bytes() > SMALL_READ_BYTES;
+    if is_large && reservation.is_none() && !paging.pager.has_room(PAGE_BYTES) {
+        *reservation = paging.pager.reserve(PAGE_BYTES as u64);
+        if reservation.is_none() {
+            read.rewind();
+            *reader = Reader::default();
+        }
     }
     let has_progressed = *bytes > 0 && read.page_bytes() > 0;
     *bytes = reader
@@ -90,7 +110,7 @@ fn attempt(cluster: &mut Cluster, ticket: Ticket, mut own: Box<SuspendedRead>) -
         }
     } else {
         read.rewind();
-        (*reader, *bytes) = (Reader::default(), 0);
+        (*reader, *bytes, *reservation) = (Reader::default(), 0, None);
         suspended.deferred.push_back(ticket);
     }
     suspended.reads.insert(ticket, own);

@@ -11,13 +11,15 @@ use super::protocol::{
     Action, Event, Failure, Id, JournalSize, Layout, Outcome, Ownership, Retained, RootId, StorageOptions, Violation,
 };
 use super::space::{Phase, Space};
+use crate::cluster::paging;
 use crate::features::Feature;
 use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Journal, Loss, Mode};
 use crate::region::Region;
 use crate::replica::{Canary, is_in};
-use crate::runs::{Location, SegmentName};
+use crate::runs::{Location, Reservation, SegmentName};
 use crate::store::records::Tally;
 use crate::store::{Corrupt, value};
+use std::rc::Rc;
 
 /// At this multiple of the limit, checkpoints have evidently failed to keep up, and writes wait for one.
 const OVERDUE_FACTOR: u64 = 2;
@@ -29,6 +31,10 @@ const SETTLING_TRIMS: u8 = 4;
 const PATIENCE_MS: u64 = 1_000;
 /// A full storage has a tree rewritten if this share of it is obsolete.
 const RECLAIMED_SHARE: i64 = 256;
+/// Flushes and merges hold their data as blocks, as a segment, and as the value to write.
+const MEMORY_FACTOR: u64 = 3;
+/// They work on one segment at a time.
+const MEMORY_BYTES_MAX: u64 = 10 << 20;
 /// The generations of one epoch.
 const ROOTS_PER_EPOCH: u64 = 1 << 20;
 
@@ -51,6 +57,8 @@ struct Running {
     replaced: JournalSize,
     /// The length of its last batch.
     batch_bytes: u64,
+    /// Whether it has reserved its memory.
+    is_admitted: bool,
     /// True from the end of its flush until it is sealed: see [`Maintenance::defers_root`].
     awaits_merges: bool,
     goal: Goal,
@@ -138,6 +146,8 @@ pub(super) struct Maintenance {
     /// The retained root before it. `Some(None)` stands for the journal alone, before the first one.
     spare: Option<Option<RootId>>,
     running: Option<Running>,
+    /// The memory of the last checkpoint, until its merges end.
+    reservation: Option<Rc<Reservation>>,
     is_checkpoint_requested: bool,
     compaction: Option<(Id, Compaction)>,
     /// The goal of the last one that was requested.
@@ -179,6 +189,7 @@ impl Maintenance {
             current: options.root,
             spare: None,
             running: None,
+            reservation: None,
             is_checkpoint_requested: false,
             compaction: None,
             cleanup: Cleanup::Idle,
@@ -208,6 +219,12 @@ impl Maintenance {
             .unwrap_or_default();
         let JournalSize { bytes, values } = self.buffer.size;
         self.buffer.load(bytes + replaced.bytes, values + replaced.values) >= OVERDUE_FACTOR
+    }
+
+    /// The size of the journal that a checkpoint in progress is flushing.
+    pub fn flushing_bytes(&self) -> Option<u64> {
+        let running = self.running.as_ref().filter(|running| !running.is_paused);
+        running.map(|running| running.replaced.bytes)
     }
 
     fn root_failures(&self) -> u64 {
@@ -427,6 +444,7 @@ impl Maintenance {
             purpose,
             replaced: std::mem::take(&mut self.buffer.size),
             batch_bytes,
+            is_admitted: false,
             awaits_merges: false,
             goal,
             ending,
@@ -589,6 +607,10 @@ impl Maintenance {
                 self.step = Some((out.send(action)?, step));
             }
         }
+        Reservation::renew(self.reservation.as_deref());
+        if !self.has_work() && !self.merger.is_active() {
+            self.reservation = None;
+        }
         Ok(())
     }
 
@@ -647,6 +669,16 @@ impl Maintenance {
         };
         let running = self.running.as_mut().ok_or(Violation("a step has work"))?;
         let (inventory, commits) = (&mut contents.journal.inventory, running.purpose == Purpose::Commit);
+        if let Some(pager) = paging::pager(contents.region.cluster()).filter(|_| !running.is_admitted) {
+            // Most routine checkpoints merge little.
+            let merged = inventory.listed_plain_bytes() / if running.goal.is_forced() { 1 } else { 8 };
+            // The previous reservation still counts, so a busy database gives way to those that wait.
+            self.reservation = pager.reserve(MEMORY_BYTES_MAX.min(MEMORY_FACTOR * (running.replaced.bytes + merged)));
+            running.is_admitted = self.reservation.is_some();
+            if !running.is_admitted {
+                return Ok(Some((Step::Flush, Action::Load { patience_ms: None })));
+            }
+        }
         let (RootId { generation, batch }, value) = match (running.checkpoint.step(inventory), &running.root) {
             (Ok(CheckpointStep::Write(location, value)), _) => {
                 return Ok(Some((Step::Flush, Action::WriteSegment { location, value })));

@@ -49,6 +49,9 @@ use crate::transfer::BackupRequests;
 use std::rc::Rc;
 use writer::Writer;
 
+/// A shorter journal is worth a checkpoint only if a write waits for its memory.
+const RELIEVED_BYTES_MIN: u64 = 32 * 1024;
+
 /// One database. It stays in memory until it is [attached](Database::attach) to a storage.
 #[derive(Debug)]
 pub struct Database {
@@ -295,6 +298,27 @@ impl Database {
     pub fn has_backpressure(&self) -> bool {
         let is_behind = |writer: &Writer| writer.maintenance.is_far_behind();
         self.journal.needs_checkpoint(&self.region) || self.writer.as_deref().is_some_and(is_behind)
+    }
+
+    /// Under memory pressure: requests a checkpoint if that frees overlays. Returns about how many bytes are going to be freed.
+    pub fn relieve(&self, is_urgent: bool, may_write_unasked: bool) -> u64 {
+        let Some(pager) = paging::pager(self.region.cluster()).filter(|pager| !pager.is_resident()) else {
+            return 0;
+        };
+        pager.release_buffers();
+        let Some(writer) = self
+            .writer
+            .as_ref()
+            .filter(|writer| writer.may_flush(may_write_unasked))
+        else {
+            return 0;
+        };
+        writer.maintenance.flushing_bytes().unwrap_or_else(|| {
+            let bytes = writer.maintenance.buffer.size.bytes + self.region.executor.gate.admitted.memory;
+            let is_due = bytes > if is_urgent { 0 } else { RELIEVED_BYTES_MIN };
+            pager.wants_checkpoint.update(|wants| wants || is_due);
+            u64::from(is_due) * bytes
+        })
     }
 
     /// The size of the segments and of the journal after the last checkpoint.

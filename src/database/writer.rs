@@ -137,6 +137,12 @@ impl Writer {
         self.ownership != Ownership::Fenced || self.stored.batch > self.opened_batch
     }
 
+    /// Whether memory pressure may start a checkpoint. That must neither take the database over nor migrate it.
+    pub fn may_flush(&self, may_write_unasked: bool) -> bool {
+        let is_owner = may_write_unasked || self.taken.batch > self.opened_batch;
+        is_owner && self.ownership != Ownership::Shared && self.health == Health::Working
+    }
+
     pub fn is_saved(&self, contents: &Contents<'_>) -> bool {
         self.stored.revision == contents.revision
     }

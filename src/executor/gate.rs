@@ -143,6 +143,7 @@ impl Gate {
                     || lacks_space
                     || !is_first && total.memory > limits.batch_bytes
                     || (!is_first || limits.is_flushing) && lacks_memory()
+                    || cost.grows && memory.must_wait(cost.memory, total.memory)
             }
         };
         if !self.is_holding {

@@ -6,9 +6,11 @@
 use crate::cluster::{Cluster, TableOrIndex, backup};
 use crate::error::{Error, Unavailable};
 use crate::request::plan::{Action, Control, RecoveryChange, Restore, RestoreSource, TableAsk, Work, Write};
+use crate::runs::Reservation;
 use crate::table::{IndexChange, Projection, Table, VectorDefinition};
 use crate::value::vector;
 use std::fmt;
+use std::rc::Rc;
 
 /// The memory that work needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +72,18 @@ pub trait HostMemory: fmt::Debug {
     fn has_free(&self, estimate: MemoryEstimate) -> bool;
     /// The total size, in bytes.
     fn limit_bytes(&self) -> u64;
+    /// Whether a write lacks memory that a database of the process is about to free. The host retries it after a pause.
+    fn must_wait(&self, _growth: u64, _buffer: u64) -> bool {
+        false
+    }
+    /// Whether a request for which there is no free memory may be queued, to wait for some.
+    fn may_overdraw(&self, _bytes: u64) -> bool {
+        false
+    }
+    /// See [`Reserver`](crate::runs::Reserver).
+    fn reserve(&self, bytes: u64) -> Option<Rc<Reservation>> {
+        Some(Reservation::new(bytes))
+    }
 }
 
 impl dyn HostMemory {

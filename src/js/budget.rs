@@ -1,71 +1,99 @@
-//! A memory budget that several databases share. Before memory grows beyond it, the host frees databases that it can reload.
-//!
-//! The allocator keeps no statistics, so free memory is measured by allocating it.
+//! The memory that all databases of a process share: their caches, their reservations, and what only the package can free.
 
-use super::memory::{size_bytes, take};
+use super::heap;
+use crate::runs::{Cache, Reservation, Sizes};
 use serde::Deserialize;
+use std::cell::{Cell, RefCell};
+use std::rc::{Rc, Weak};
 use wasm_bindgen::prelude::*;
 
-/// Free memory is counted in chunks of this size. Smaller holes are not counted.
-const CHUNK_BYTES: usize = 64 * 1024;
-/// Kept free in addition to what a request needs: for its response, and for the next page of a database that is loading.
-const HEADROOM_BYTES: usize = 2 * 1024 * 1024;
+/// A reservation without progress for so long holds up no other work: its storage may hang, or its Durable Object may be gone.
+const STALLED_MS: u64 = 2_000;
+
+thread_local! {
+    // A user takes a list out of its cell, so that a trap cannot leave it borrowed.
+    static CACHES: RefCell<Vec<Weak<Cache>>> = const { RefCell::new(Vec::new()) };
+    static RESERVATIONS: RefCell<Vec<Weak<Reservation>>> = const { RefCell::new(Vec::new()) };
+    static USES: Cell<u64> = const { Cell::new(0) };
+}
 
 #[wasm_bindgen]
 extern "C" {
-    /// The package's registry of loaded databases.
+    /// `BudgetHost` in `pkg-config/src/database/options/memory-budget.ts`.
     #[derive(Clone, Debug)]
     #[wasm_bindgen(is_type_of = JsValue::is_object)]
-    type Registry;
+    pub type BudgetHost;
 
-    /// Whether more than one database is loaded.
-    #[wasm_bindgen(method, js_name = hasOthers)]
-    fn has_others(this: &Registry) -> bool;
-
-    /// Frees one engine, never the calling one. Returns false if none can be freed.
     #[wasm_bindgen(method)]
-    fn evict(this: &Registry) -> bool;
+    pub fn unload(this: &BudgetHost) -> bool;
+    #[wasm_bindgen(method)]
+    pub fn flush(this: &BudgetHost, bytes: f64, is_urgent: bool);
+    #[wasm_bindgen(method, js_name = isFlushing)]
+    pub fn is_flushing(this: &BudgetHost) -> Option<bool>;
+    #[wasm_bindgen(method)]
+    pub fn now(this: &BudgetHost) -> f64;
 }
 
-/// The option `budget` of an engine.
-#[derive(Clone, Debug, Deserialize)]
-pub struct Budget {
-    #[serde(with = "serde_wasm_bindgen::preserve")]
-    registry: Registry,
-    /// A budget below the memory limit. Without one, the limit is the budget.
-    pub bytes: Option<f64>,
-}
-
-impl Budget {
-    /// Frees one other database. Returns false if none can be freed.
-    pub fn evict(&self) -> bool {
-        self.registry.evict()
+impl<'de> Deserialize<'de> for BudgetHost {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        serde_wasm_bindgen::preserve::deserialize(deserializer)
     }
+}
 
-    /// Frees other databases until `bytes` are free below the address `line`, or none is left to free.
-    pub fn reclaim(&self, bytes: usize, line: u64) {
-        while self.registry.has_others() && !is_free_below(bytes.saturating_add(HEADROOM_BYTES), line) && self.evict() {
+/// A cache that memory pressure may evict from, unless its database is resident.
+pub fn new_cache(capacity: usize) -> Rc<Cache> {
+    let (cache, mut caches) = (Cache::new(capacity, Sizes::default()), CACHES.take());
+    caches.retain(|cache| cache.strong_count() > 0);
+    if capacity < usize::MAX {
+        caches.push(Rc::downgrade(&cache));
+    }
+    CACHES.set(caches);
+    cache
+}
+
+/// Makes a cache the most recently used one.
+#[inline]
+pub fn touch(cache: &Cache) {
+    USES.set(USES.get() + 1);
+    cache.last_use.set(USES.get());
+}
+
+/// Evicts up to `bytes` from the least recently used cache, but leaves `floor` in all together. Returns false if that frees nothing.
+pub fn evict(bytes: u64, floor: u64) -> bool {
+    let (caches, mut total, mut victim) = (CACHES.take(), 0, None::<Rc<Cache>>);
+    for cache in caches.iter().filter_map(Weak::upgrade) {
+        total += cache.bytes() as u64;
+        if cache.bytes() > 0 && victim.as_ref().is_none_or(|victim| cache.last_use < victim.last_use) {
+            victim = Some(cache);
         }
     }
+    CACHES.set(caches);
+    total > floor && victim.is_some_and(|victim| victim.shrink_by(bytes.min(total - floor) as usize))
 }
 
-fn is_free_below(bytes: usize, line: u64) -> bool {
-    // The allocator uses the end of memory last, so the search is complete when it gets there.
-    let last = size_bytes().saturating_sub(2 * CHUNK_BYTES as u64).max(line);
-    let mut held = Vec::new();
-    let mut missing = bytes;
-    while missing > 0 {
-        let Some(chunk) = held.try_reserve(1).ok().and_then(|()| take(CHUNK_BYTES)) else {
+/// The sum of the reservations. Given the time, it leaves out the stalled ones.
+pub fn reserved(now_ms: Option<u64>) -> u64 {
+    let (mut reservations, mut total) = (RESERVATIONS.take(), 0);
+    reservations.retain(|reservation| {
+        let Some(reservation) = reservation.upgrade() else {
             return false;
         };
-        let end = chunk.as_ptr().addr() as u64 + CHUNK_BYTES as u64;
-        if end > last {
-            return false;
+        if now_ms.is_none_or(|now_ms| reservation.idle_ms(now_ms) < STALLED_MS) {
+            total += reservation.bytes;
         }
-        if end <= line {
-            missing = missing.saturating_sub(CHUNK_BYTES);
-        }
-        held.push(chunk);
-    }
-    true
+        true
+    });
+    RESERVATIONS.set(reservations);
+    total
+}
+
+/// Reserves memory below `ceiling`. Work that frees memory must also run in a full one, so `overdraft`, and any one reservation, may exceed it.
+pub fn reserve(host: &BudgetHost, bytes: u64, ceiling: u64, overdraft: u64) -> Option<Rc<Reservation>> {
+    let fits = |others| others == 0 || others + bytes <= overdraft.max(ceiling.saturating_sub(heap::live()));
+    (fits(reserved(None)) || fits(reserved(Some(host.now() as u64)))).then(|| {
+        let (reservation, mut reservations) = (Reservation::new(bytes), RESERVATIONS.take());
+        reservations.push(Rc::downgrade(&reservation));
+        RESERVATIONS.set(reservations);
+        reservation
+    })
 }

@@ -212,6 +212,7 @@ impl Engine {
     }
 
     pub fn poll(&mut self, decoder: &OutputDecoder) -> Result<JsValue, JsValue> {
+        self.memory.keep_room(0);
         let next = self.database.poll()?;
         Ok(next.map_or(JsValue::UNDEFINED, |next| output::to_js(&next, decoder)))
     }
@@ -264,6 +265,13 @@ impl Engine {
                 &[job.done as f64, job.total as f64, job.failures.into()],
             );
         }
+    }
+
+    /// See [`Database::relieve`](database::Database::relieve).
+    pub fn relieve(&mut self, is_urgent: bool, may_write_unasked: bool) -> f64 {
+        let bytes = self.database.relieve(is_urgent, may_write_unasked);
+        self.set_flags();
+        bytes as f64
     }
 
     #[wasm_bindgen(js_name = hasBackpressure)]

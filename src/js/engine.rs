@@ -3,11 +3,11 @@
 //! Requests and responses cross the boundary as bytes in wasm memory, never as JS values. JavaScript writes a flat request tree
 //! into the request area, makes one call, and reads the response where the registers say. Serde converts only what is rare:
 //! options and descriptions. All state belongs to the handle. Two databases in one process, or two Durable Objects in one
-//! isolate, share code, memory, and what is known of its end ([`super::memory`]).
+//! isolate, share code, memory, and its budget ([`super::memory`]).
 
-use super::memory::{self, Memory};
+use super::memory::Memory;
 use super::options::EngineOptions;
-use super::{policy, to_js};
+use super::{budget, heap, policy, to_js};
 use crate::cluster::{Purpose, Random, Ticket, paging};
 use crate::database::{Database, Freshness};
 use crate::error::{Error, Unavailable};
@@ -46,7 +46,8 @@ pub(super) enum Register {
     Length = 2,
     Ticket = 3,
     /// Flags: 1 if an event is scheduled, 2 if a job waits for the host, 4 if blocks are needed, 8 if a checkpoint is, 16 if
-    /// the shard needs the host, 32 if a write waits for the storage's budgets, 64 if a cleanup is due, 256 if a backup job waits.
+    /// the shard needs the host, 32 if a write waits for the storage's budgets, 64 if a cleanup is due, 256 if a backup job waits,
+    /// 4096 under memory pressure, 8192 if a write has lacked memory.
     Timed = 4,
     Recorded = 5,
     Noted = 6,
@@ -108,7 +109,7 @@ pub struct Engine {
     registers: Box<[u32; REGISTERS]>,
     pub(super) request: Vec<u8>,
     response: Vec<u8>,
-    memory: Rc<Memory>,
+    pub(super) memory: Rc<Memory>,
 }
 
 #[wasm_bindgen]
@@ -172,9 +173,10 @@ impl Engine {
                 ..ROUNDED_AREA_BYTES => capacity.next_power_of_two(),
                 _ => capacity,
             };
+            self.memory.keep_room(size as u64);
             let refusal = if capacity > REQUEST_BYTES_MAX {
                 Error::RequestEntityTooLargeException
-            } else if let Some(area) = memory::take(size) {
+            } else if let Some(area) = heap::allocate(size as u64) {
                 self.request = area;
                 self.request.resize(size, 0);
                 return self.request.as_ptr().addr();
@@ -484,6 +486,9 @@ impl Engine {
     }
 
     pub(super) fn finish(&mut self, status: Status) -> u32 {
+        if let Some(pager) = paging::pager(self.database.region.cluster()) {
+            budget::touch(&pager.cache);
+        }
         self.memory.keep_room(0);
         self.set(Register::Status, status as u32);
         self.set(Register::Address, self.response.as_ptr().addr() as u32);
@@ -514,6 +519,8 @@ impl Engine {
                     | u32::from(Journal::has_backlog(&database.region)) << 1
                     | u32::from(database.is_holding()) << 3
                     | u32::from(needs_cleanup) << 4
+                    | u32::from(self.memory.is_under_pressure()) << 10
+                    | u32::from(self.memory.is_awaited()) << 11
             }
             None => 0,
         };

@@ -24,6 +24,12 @@ impl Engine {
 #[cfg(feature = "metrics")]
 #[wasm_bindgen]
 impl Engine {
+    /// The total size of the allocations of all databases.
+    #[wasm_bindgen(js_name = liveBytes)]
+    pub fn live_bytes() -> f64 {
+        super::heap::live() as f64
+    }
+
     /// The time of the oldest record that a named subscription has not handled, then that subscription's source and name. It is empty if
     /// there is none or it cannot be read, and `undefined` after a cache miss.
     #[wasm_bindgen(js_name = oldestUnhandled)]

@@ -1,281 +1,264 @@
-//! Wasm memory, which ends: by its nature at 4 GB, earlier where the host or the options say so. All engines of a process share it.
-//!
-//! An allocation that finds no room traps, and a trap ends the database. So near the end a region asks before it grows, and
-//! [`Memory`] looks for as much room, and for a reserve beside it. The reserve is what any request may take while it is carried out.
-//! It also makes up for estimates that are too low, since it has to be there again before the next request that grows.
-//!
-//! Memory grows in pages, and the allocator asks for no more than it needs. But each growth detaches every view that JavaScript holds, and is
-//! a reason for V8 to collect all garbage: grown by a thirty-second each time, a process with many objects took twice as long to fill a database.
-//! So whenever memory has grown, an eighth of it is asked for at once and given back to the allocator. Growth is then geometric,
-//! and a database that fills up detaches views a few dozen times rather than thousands.
-//!
-//! The same shows where the host's memory ends. The eighth is asked for again once half of it may be written, so the end is found while
-//! there is room. Then every database of the process looks before it grows.
+//! Admits work by the live bytes of the process, and frees memory under pressure: see docs/internals/memory.md.
 
-use super::budget::Budget;
-use super::paging::shrink_caches;
+use super::budget::{self, BudgetHost};
+use super::heap;
 use crate::executor::{HostMemory, MemoryEstimate};
-use core::arch::wasm32::memory_size;
+use crate::runs::Reservation;
 use std::cell::Cell;
+use std::rc::Rc;
 
-const PAGE_BYTES: usize = 64 * 1024;
-/// What 32 bits can address.
-const PAGES_MAX: usize = 1 << 16;
-/// One part in this many of the memory is kept as room to grow. Memory would grow more often by a smaller share, and be wasted by a larger one.
-const SHARE: usize = 8;
-/// The reserve is an eighth of the limit, within these bounds: a reply of 16 MB takes some 100 MB until it is JSON over HTTP.
-const RESERVE_BYTES_MIN: usize = 16 * 1024 * 1024;
-const RESERVE_BYTES_MAX: usize = 256 * 1024 * 1024;
-/// The reserve under a limit that is above the budget. That limit is the isolate's: an allocation beyond it does not trap.
-const ISOLATE_RESERVE_BYTES: usize = 4 * 1024 * 1024;
-/// Other databases are freed so far below the size at which writes are rejected. That keeps the reserve in one piece.
-const EVICTION_MARGIN_BYTES: usize = 2 * 1024 * 1024;
-/// Room is looked for in pieces as large as an item, since what a full memory has left lies between items.
-const PIECE_BYTES: usize = 400 * 1024;
-/// A search that must not grow the memory much looks for so many adjacent parts of a buffer.
-const EXTENT_PARTS: usize = 16;
-/// The most that the allocator puts between adjacent allocations.
-const HEADER_BYTES: u64 = 32;
-
-/// What all databases of the process know of the memory that they share.
-#[derive(Debug)]
-struct Shared {
-    /// Its size when room was last looked for.
-    pages: Cell<usize>,
-    /// How much may be written before room is looked for again: half of what was there.
-    unspent_bytes: Cell<usize>,
-    /// The size at which the host had no more to give.
-    end_pages: Cell<usize>,
-}
+const MB: u64 = 1 << 20;
+/// The reserve is an eighth of the limit, within these bounds: a response of 16 MB takes about 100 MB until it is JSON over HTTP.
+const RESERVE_BYTES_MIN: u64 = 16 * MB;
+const RESERVE_BYTES_MAX: u64 = 256 * MB;
+/// The reserve under an isolate's default limit, which has its own margin.
+const ISOLATE_RESERVE_BYTES: u64 = 4 * MB;
+/// Memory grows by this share. Each growth detaches JavaScript's views, and can cause a full garbage collection.
+const GROWTH_SHARE: u64 = 8;
+/// The caches together keep this share of the target for as long as no write would be rejected.
+const CACHE_SHARE: u64 = 3;
+/// Pressure is relieved in steps of this size, which amortizes the search for a victim.
+const STEP_BYTES: u64 = MB;
+/// The most by which the executor's estimate of a write exceeds the gate's.
+const ESTIMATE_MARGIN_BYTES: u64 = 128 * 1024;
+/// How long a database waits for others to free memory. For as long again, its writes are rejected without a wait.
+const WAIT_MS_MAX: f64 = 10_000.0;
 
 thread_local! {
-    static SHARED: Shared = const {
-        Shared {
-            pages: Cell::new(0),
-            unspent_bytes: Cell::new(0),
-            end_pages: Cell::new(PAGES_MAX),
-        }
-    };
+    /// The size of the memory when it last grew ahead, and the live bytes that were certain to fit then.
+    static GROWN: Cell<(u64, u64)> = const { Cell::new((0, 0)) };
+    /// Where the step of live bytes begins in which pressure was last relieved.
+    static RELIEVED: Cell<u64> = const { Cell::new(0) };
 }
 
-impl Shared {
-    /// Whether there is room to write so much without a look, and to gather so much.
-    fn spend(&self, bytes: usize, buffer: usize) -> bool {
-        let left = self.unspent_bytes.get().checked_sub(bytes);
-        self.unspent_bytes.set(left.unwrap_or(0));
-        left.is_some_and(|left| left >= buffer)
-    }
-
-    /// Makes room to grow, and for `growth` at once. Returns false if the host has not as much.
-    fn make_room(&self, growth: usize) -> bool {
-        let size = memory_size(0);
-        let spare = size / SHARE * PAGE_BYTES;
-        let has_room = take(spare.saturating_add(growth)).is_some();
-        if !has_room && take(spare).is_none() {
-            self.end_pages.set(size);
-        }
-        self.pages.set(memory_size(0));
-        self.unspent_bytes.set(spare / 2);
-        has_room
-    }
-}
-
-/// Memory as one database sees it: it may have a limit of its own.
+/// The memory of the process under the limit of one database.
 #[derive(Debug)]
 pub struct Memory {
-    limit_pages: usize,
-    /// From this size on, the limit is near.
-    near_pages: usize,
-    reserve_bytes: usize,
-    budget: Option<Budget>,
+    limit: u64,
+    /// For the temporary allocations of one request, and for estimates that are too low.
+    reserve: u64,
+    /// The live bytes above which writes are rejected.
+    ceiling: u64,
+    /// The live bytes above which caches are evicted and overlays flushed.
+    target: u64,
+    /// The size up to which memory grows geometrically.
+    plenty: u64,
+    host: Option<BudgetHost>,
+    /// When a write of this database began to wait for memory.
+    waiting_since: Cell<Option<f64>>,
 }
 
 impl Memory {
-    /// Memory that is to end at `limit_bytes`, or where it ends by itself.
-    pub fn new(limit_bytes: Option<f64>) -> Self {
-        let limit_pages = limit_bytes.map_or(PAGES_MAX, |bytes| (bytes / PAGE_BYTES as f64) as usize);
-        let limit_pages = limit_pages.min(PAGES_MAX);
-        let reserve_bytes = (limit_pages / 8 * PAGE_BYTES).clamp(RESERVE_BYTES_MIN, RESERVE_BYTES_MAX);
-        Memory {
-            limit_pages,
-            near_pages: limit_pages.saturating_sub(2 * reserve_bytes / PAGE_BYTES),
-            reserve_bytes,
-            budget: None,
-        }
-    }
-
-    /// The same memory for a database that has others freed before it grows beyond the budget. An empty database takes memory, too, so
-    /// this may free some at once.
-    pub fn with_budget(mut self, budget: Budget) -> Self {
-        self.near_pages = match budget.bytes {
-            Some(bytes) => {
-                self.reserve_bytes = ISOLATE_RESERVE_BYTES;
-                (bytes as usize).saturating_sub(RESERVE_BYTES_MIN) / PAGE_BYTES
-            }
-            None => self.near_pages.saturating_sub(EVICTION_MARGIN_BYTES / PAGE_BYTES),
-        };
-        if memory_size(0) >= self.near_pages {
-            budget.reclaim(0, bytes_of(self.near_pages));
-        }
-        self.budget = Some(budget);
-        self
-    }
-
-    /// Makes room to grow if memory has grown since that was last done, or if `growth` may take what there was.
-    pub fn keep_room(&self, growth: usize) {
-        SHARED.with(|shared| {
-            let has_room = shared.spend(growth, 0) && memory_size(0) == shared.pages.get();
-            if !has_room && memory_size(0) < self.scarce_pages() {
-                shared.make_room(0);
-            }
-        });
-    }
-
-    /// From this size on, room is looked for before anything grows.
-    fn scarce_pages(&self) -> usize {
-        self.near_pages.min(SHARED.with(|shared| shared.end_pages.get()))
-    }
-
-    /// Where the host's memory ends early, as much is left as was unspent when that was found: half of a share.
-    fn reserve_bytes(&self) -> usize {
-        let left = SHARED.with(|shared| shared.end_pages.get()) / SHARE / 2 * PAGE_BYTES;
-        left.min(self.reserve_bytes)
-    }
-
-    /// Whether what is needed can be had, if necessary from other databases or the block caches. `bytes` is all that the request takes.
+    /// `budget_bytes` is a size below the limit that only busy databases exceed.
     #[cold]
-    fn finds(&self, need: MemoryEstimate, bytes: usize) -> bool {
-        if let Some(budget) = &self.budget {
-            budget.reclaim(bytes, bytes_of(self.near_pages));
+    pub fn new(limit_bytes: Option<f64>, budget_bytes: Option<f64>, host: Option<BudgetHost>) -> Self {
+        let limit = limit_bytes.map_or(heap::BYTES_MAX, |bytes| heap::BYTES_MAX.min(bytes as u64));
+        let reserve = match budget_bytes {
+            Some(_) => ISOLATE_RESERVE_BYTES,
+            None => (limit / 8).clamp(RESERVE_BYTES_MIN, RESERVE_BYTES_MAX),
+        };
+        // The second reserve is for fragmentation. At 4 GB, a trial allocation fails instead of exceeding the limit.
+        let ceiling = limit.saturating_sub(reserve << u8::from(limit < heap::BYTES_MAX));
+        let plenty = match budget_bytes {
+            Some(bytes) => (bytes as u64).saturating_sub(RESERVE_BYTES_MIN),
+            None => limit.saturating_sub(2 * reserve),
+        };
+        let memory = Memory {
+            limit,
+            reserve,
+            ceiling,
+            target: plenty / 4 * 3,
+            plenty,
+            host,
+            waiting_since: Cell::new(None),
+        };
+        // An empty database takes memory too.
+        memory.relieve(0);
+        memory
+    }
+
+    /// Whether the live bytes exceed the target.
+    #[inline]
+    pub fn is_under_pressure(&self) -> bool {
+        heap::live() > self.target
+    }
+
+    /// Whether the last write at the gate lacked memory.
+    #[inline]
+    pub fn is_awaited(&self) -> bool {
+        self.waiting_since.get().is_some()
+    }
+
+    /// Prepares for `growth` that cannot be rejected, and makes up for what has grown since the last call.
+    #[inline]
+    pub fn keep_room(&self, growth: u64) {
+        let (live, (size, fitting)) = (heap::live() + growth, GROWN.get());
+        if live > self.target {
+            self.relieve(growth);
         }
-        while !self.fits(need) {
-            if !self.budget.as_ref().is_some_and(Budget::evict) && !shrink_caches() {
+        if live > fitting || heap::size() != size {
+            self.grow_ahead();
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn grow_ahead(&self) {
+        let size = heap::size();
+        let spare = if size < self.plenty {
+            size / GROWTH_SHARE
+        } else {
+            self.reserve / 4
+        };
+        if size < heap::end() && (size < self.plenty || size + spare + self.reserve < self.limit) {
+            heap::grow_ahead(spare);
+        }
+        // At this size, growth means that cached blocks are splitting the free memory.
+        if size + self.reserve > self.limit && size > GROWN.get().0 {
+            self.evict_to(heap::live().saturating_sub(self.reserve), 0);
+        }
+        GROWN.set((heap::size(), heap::live() + spare / 2));
+    }
+
+    /// Frees memory down to the target. If that is impossible, it tries again only after another step of growth.
+    #[cold]
+    #[inline(never)]
+    fn relieve(&self, growth: u64) {
+        let live = heap::live() + growth;
+        if live <= self.target || (RELIEVED.get()..RELIEVED.get() + STEP_BYTES).contains(&live) {
+            return;
+        }
+        let goal = self.target.saturating_sub(growth + STEP_BYTES);
+        if !self.evict_to(goal, self.target / CACHE_SHARE) {
+            self.flush(goal, false);
+        }
+        // Centred, so that small changes in both directions stay within the step.
+        RELIEVED.set(heap::live().saturating_sub(STEP_BYTES / 2));
+    }
+
+    /// Evicts from the caches down to `floor`, and then unloads idle databases. Returns whether that has reached the goal.
+    #[cold]
+    #[inline(never)]
+    fn evict_to(&self, goal: u64, floor: u64) -> bool {
+        while heap::live() > goal {
+            if !budget::evict(heap::live() - goal, floor) && !self.host.as_ref().is_some_and(BudgetHost::unload) {
                 return false;
             }
         }
         true
     }
 
-    /// Whether what is needed can be had, and the reserve beside it.
-    fn fits(&self, need: MemoryEstimate) -> bool {
-        // A full database can be emptied, and an emptied one be read: each goes deeper into the reserve.
-        let whole = self.reserve_bytes();
-        let (reserve, growth) = match need {
-            MemoryEstimate::Grow(bytes) => (whole, bytes),
-            // A few small objects can fragment the memory of an idle database for good. So the first write of a batch accepts a reserve in
-            // pieces. The last reserve below the limit is still in one.
-            MemoryEstimate::GrowWithBuffer { growth, buffer } if buffer == growth && self.has_own_limit() => {
-                (buffer, whole.saturating_add(growth))
+    fn flush(&self, goal: u64, is_urgent: bool) {
+        if let Some(host) = &self.host {
+            host.flush(heap::live().saturating_sub(goal).max(STEP_BYTES) as f64, is_urgent);
+        }
+    }
+
+    /// Whether `growth` and a `buffer` fit, if necessary at the cost of caches. `quarters` is the part of the reserve that has to remain.
+    #[cold]
+    #[inline(never)]
+    fn make_room(&self, growth: u64, buffer: u64, quarters: u64) -> bool {
+        if growth + buffer > self.ceiling {
+            return false;
+        }
+        while !self.fits(growth, buffer, quarters) {
+            let live = heap::live();
+            self.evict_to(live.saturating_sub(self.reserve / 16), 0);
+            if heap::live() >= live {
+                return false;
             }
-            MemoryEstimate::GrowWithBuffer { growth, buffer } => (whole.saturating_add(buffer), growth),
-            MemoryEstimate::Delete => (whole / 2, 0),
-            MemoryEstimate::Read => (whole / 4, 0),
+        }
+        true
+    }
+
+    fn fits(&self, growth: u64, buffer: u64, quarters: u64) -> bool {
+        let (bytes, size, end) = (growth + buffer, heap::size(), heap::end());
+        // Only growth ends at the limit: a database without one may have filled the memory beyond it.
+        if bytes > 0 && heap::live() + bytes > self.ceiling {
+            return false;
+        }
+        // A large write may reach an end that is not known yet.
+        let has_spare = || size + bytes >= self.plenty || heap::allocate(bytes + size / GROWTH_SHARE / 2).is_some();
+        if size + bytes + 2 * self.reserve < end && (bytes < STEP_BYTES || has_spare()) {
+            return heap::has_blocks(bytes, 0, 0, self.limit.saturating_sub(self.reserve / 2), self.limit);
+        }
+        // An allocation can trap here. When the end was found, half of a step of growth was left.
+        let reserve = self.reserve.min(end / GROWTH_SHARE / 2);
+        heap::allocate(buffer)
+            .is_some_and(|_held| heap::has_blocks(growth, quarters, reserve / 4, heap::BYTES_MAX, end))
+    }
+
+    /// See [`HostMemory::has_free`]. Far from the limit, it only compares counts.
+    #[inline]
+    fn admits(&self, growth: u64, buffer: u64, quarters: u64) -> bool {
+        let bytes = growth + buffer;
+        let is_plenty = heap::size() + bytes < self.plenty.min(heap::end());
+        is_plenty && heap::live() + bytes <= GROWN.get().1 || self.make_room(growth, buffer, quarters)
+    }
+
+    /// Has overlays flushed, and returns whether that or other work is about to free memory.
+    #[cold]
+    #[inline(never)]
+    fn awaits_relief(&self) -> bool {
+        let Some((host, is_flushing)) = self.host.as_ref().and_then(|host| Some((host, host.is_flushing()?))) else {
+            return false;
         };
-        let mut taken: Vec<Vec<u8>> = Vec::new();
-        let is_too_much = reserve as u64 + growth as u64 > bytes_of(self.limit_pages);
-        if is_too_much || taken.try_reserve_exact(growth / PIECE_BYTES + 2).is_err() {
-            return false;
-        }
-        // Only growth ends at the limit: another database, with none, may have filled the memory beyond it.
-        if growth == 0 {
-            return take(reserve).is_some();
-        }
-        let pieces = (0..growth).step_by(PIECE_BYTES).map(|at| PIECE_BYTES.min(growth - at));
-        let wanted = std::iter::once(reserve).chain(pieces);
-        taken.extend(wanted.map_while(|bytes| self.take_within(bytes)));
-        taken.len() == 1 + growth.div_ceil(PIECE_BYTES)
+        self.flush(self.target, true);
+        let now = host.now();
+        // The package looks for overlays only after this call.
+        let Some(since) = self.waiting_since.get().filter(|since| now - since < 2.0 * WAIT_MS_MAX) else {
+            self.waiting_since.set(Some(now));
+            return true;
+        };
+        now - since < WAIT_MS_MAX && (is_flushing || budget::reserved(Some(now as u64)) > 0)
     }
-
-    /// Room that does not lie behind the limit. To look for it may make memory grow, so what lies in the last reserve counts as behind.
-    fn take_within(&self, bytes: usize) -> Option<Vec<u8>> {
-        if self.limit_pages == PAGES_MAX {
-            return take(bytes);
-        }
-        let limit = bytes_of(self.limit_pages);
-        let line = limit.saturating_sub(self.reserve_bytes() as u64);
-        // Memory never shrinks, so the search itself must not exceed the limit.
-        if bytes > PIECE_BYTES && size_bytes() + bytes as u64 > limit && !has_extent(bytes, line) {
-            return None;
-        }
-        take(bytes).filter(|room| address_of(room) + bytes as u64 <= line)
-    }
-
-    /// Whether the configured limit is reached before the end of the host's memory.
-    fn has_own_limit(&self) -> bool {
-        self.limit_pages < SHARED.with(|shared| shared.end_pages.get())
-    }
-}
-
-fn address_of(room: &[u8]) -> u64 {
-    room.as_ptr().addr() as u64
-}
-
-/// Whether so many adjacent bytes are free below the address `line`. Memory grows at most one part beyond it.
-fn has_extent(bytes: usize, line: u64) -> bool {
-    let part = bytes.div_ceil(EXTENT_PARTS);
-    let (mut held, mut end, mut adjacent) = (Vec::new(), 0, 0);
-    if held
-        .try_reserve_exact((size_bytes().max(line) / part as u64) as usize)
-        .is_err()
-    {
-        return false;
-    }
-    while adjacent < EXTENT_PARTS {
-        let Some(room) = take(part) else { return false };
-        let is_adjacent = address_of(&room).wrapping_sub(end) <= HEADER_BYTES;
-        end = address_of(&room) + part as u64;
-        // The allocator uses the end of memory last.
-        if end > line && end + (part + PAGE_BYTES) as u64 > size_bytes() {
-            return false;
-        }
-        adjacent = usize::from(end <= line) * (usize::from(is_adjacent) * adjacent + 1);
-        held.push(room);
-    }
-    true
 }
 
 impl HostMemory for Memory {
     #[inline]
     fn has_free(&self, need: MemoryEstimate) -> bool {
-        if need == MemoryEstimate::Read && memory_size(0) < self.scarce_pages() {
-            return true;
-        }
-        let (growth, buffer) = match need {
-            MemoryEstimate::Grow(bytes) => (bytes, 0),
-            MemoryEstimate::GrowWithBuffer { growth, buffer } => (growth, buffer),
-            MemoryEstimate::Read | MemoryEstimate::Delete => (0, 0),
+        // A full database can be emptied, and an emptied one be read: each goes deeper into the reserve.
+        let (growth, buffer, quarters) = match need {
+            MemoryEstimate::Read if heap::size() + 2 * self.reserve < heap::end() => return true,
+            MemoryEstimate::Read => (0, 0, 1),
+            MemoryEstimate::Delete => (0, 0, 2),
+            MemoryEstimate::Grow(growth) => (growth, 0, 4),
+            MemoryEstimate::GrowWithBuffer { growth, buffer } => (growth, buffer, 4),
         };
-        let is_plenty = memory_size(0) + growth.saturating_add(buffer) / PAGE_BYTES < self.scarce_pages();
-        let has_room = SHARED.with(|shared| {
-            shared.spend(growth, buffer) || is_plenty && shared.make_room(growth.saturating_add(buffer))
-        });
-        is_plenty && has_room || self.finds(need, growth.saturating_add(buffer))
+        self.admits(growth as u64, buffer as u64, quarters)
     }
+
     fn limit_bytes(&self) -> u64 {
-        let ends_early = SHARED.with(|shared| shared.end_pages.get()) < PAGES_MAX;
-        bytes_of(if ends_early {
-            self.limit_pages.min(memory_size(0))
+        if heap::end() < heap::BYTES_MAX {
+            self.limit.min(heap::size())
         } else {
-            self.limit_pages
-        })
+            self.limit
+        }
     }
-}
 
-/// The size of wasm memory.
-pub fn size_bytes() -> u64 {
-    bytes_of(memory_size(0))
-}
+    fn must_wait(&self, growth: u64, buffer: u64) -> bool {
+        let fits = self.admits(growth + ESTIMATE_MARGIN_BYTES, buffer, 4);
+        if fits {
+            self.waiting_since.set(None);
+        }
+        !fits && self.awaits_relief()
+    }
 
-/// In 64 bits, since the end of all memory is more than 32 hold.
-fn bytes_of(pages: usize) -> u64 {
-    pages as u64 * PAGE_BYTES as u64
-}
+    fn may_overdraw(&self, bytes: u64) -> bool {
+        heap::live() + bytes <= self.ceiling + self.reserve / 2 && self.admits(0, 0, 3)
+    }
 
-/// Memory that is free or can be had, until it is dropped.
-pub fn take(bytes: usize) -> Option<Vec<u8>> {
-    let mut room: Vec<u8> = Vec::new();
-    room.try_reserve_exact(bytes).ok()?;
-    // Without a use the allocation would be optimised away.
-    core::hint::black_box(&mut room);
-    Some(room)
+    #[cold]
+    fn reserve(&self, bytes: u64) -> Option<Rc<Reservation>> {
+        let ceiling = self.plenty.min(heap::end() / 8 * 7);
+        match &self.host {
+            Some(host) => budget::reserve(
+                host,
+                bytes,
+                ceiling,
+                self.reserve.max(RESERVE_BYTES_MIN).min(ceiling / 8),
+            ),
+            None => Some(Reservation::new(bytes)),
+        }
+    }
 }

@@ -14,6 +14,7 @@ pub mod explore;
 #[cfg(feature = "simulation")]
 mod faults;
 mod health;
+mod heap;
 #[cfg(feature = "simulation")]
 mod inspect;
 mod live;

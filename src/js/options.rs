@@ -1,6 +1,6 @@
 //! Reads a database's options from a JS object. The package rejects the options of features that this build lacks.
 
-use super::budget::Budget;
+use super::budget::{self, BudgetHost};
 use super::memory::Memory;
 use crate::cluster::{InvalidNetwork, Network};
 use crate::executor::HostMemory;
@@ -37,8 +37,9 @@ pub struct EngineOptions {
     /// The size of the block cache, for a database that is stored.
     cache_bytes: Option<f64>,
     compresses: Option<bool>,
-    /// Set if the host can free other databases.
-    budget: Option<Budget>,
+    /// See [`Memory::new`].
+    budget_bytes: Option<f64>,
+    budget_host: Option<BudgetHost>,
     clock: ClockOptions,
     cluster: ClusterOptions,
     #[cfg_attr(not(feature = "spread"), serde(skip))]
@@ -147,11 +148,7 @@ impl EngineOptions {
 
     /// The memory that the database sees.
     pub fn memory(&self) -> Memory {
-        let memory = Memory::new(self.memory_limit_bytes);
-        match &self.budget {
-            Some(budget) => memory.with_budget(budget.clone()),
-            None => memory,
-        }
+        Memory::new(self.memory_limit_bytes, self.budget_bytes, self.budget_host.clone())
     }
 
     /// The region's options.
@@ -184,8 +181,7 @@ impl EngineOptions {
             collection_bytes: self.cluster.thresholds.collection_bytes.map(|bytes| bytes as u64),
             heartbeat: (self.cluster.thresholds.heartbeat_ms).map_or(defaults.heartbeat, span_of),
             memory: Rc::clone(memory) as Rc<dyn HostMemory>,
-            // The databases of an isolate share one cache.
-            cache: (self.cache_bytes).map(|bytes| super::paging::cache(bytes as usize, self.budget.is_some())),
+            cache: self.cache_bytes.map(|bytes| budget::new_cache(bytes as usize)),
             compresses: self.compresses == Some(true),
             clock: ClockStart {
                 start: Time::from_ms(self.clock.start_ms),

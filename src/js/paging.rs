@@ -1,48 +1,18 @@
-//! Stored rows for the package: the block caches, the rounds in which it loads blocks, and the jobs that read everything.
+//! Stored rows for the package: the rounds in which it loads blocks, and the jobs that read everything.
 
 use super::engine::Engine;
 use super::to_js;
 use crate::cluster::{Ticket, paging};
 use crate::executor::{Executor, Response};
 use crate::persistence::{Preload, Verification, distinct_segments, stored_parts};
-use crate::runs::{Cache, Location, Pager, Read, Round, Scope, Sizes, Unread};
+use crate::runs::{Location, Pager, Read, Round, Scope, Unread};
 use js_sys::{Array, Float64Array, Uint8Array};
 use serde::Serialize;
-use std::cell::RefCell;
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 use wasm_bindgen::prelude::*;
 
 /// A fork of a larger database reads its blocks on demand.
 const PINNED_BYTES_MAX: u64 = 1 << 30;
-
-thread_local! {
-    /// Each with whether it is shared.
-    static CACHES: RefCell<Vec<(Weak<Cache>, bool)>> = const { RefCell::new(Vec::new()) };
-}
-
-/// A cache of this size. With `is_shared`, all databases that ask for that size get the same one.
-pub(super) fn cache(bytes: usize, is_shared: bool) -> Rc<Cache> {
-    CACHES.with_borrow_mut(|caches| {
-        caches.retain(|(cache, _)| cache.strong_count() > 0);
-        let mut shared = caches
-            .iter()
-            .filter(|(_, own)| *own && is_shared)
-            .filter_map(|(cache, _)| cache.upgrade());
-        shared.find(|cache| cache.capacity() == bytes).unwrap_or_else(|| {
-            let cache = Cache::new(bytes, Sizes::default());
-            caches.push((Rc::downgrade(&cache), is_shared));
-            cache
-        })
-    })
-}
-
-/// Shrinks every cache, because memory is scarce. Returns false if none could be shrunk.
-pub(super) fn shrink_caches() -> bool {
-    CACHES.with_borrow(|caches| {
-        let caches = caches.iter().filter_map(|(cache, _)| cache.upgrade());
-        caches.filter(|cache| cache.shrink()).count() > 0
-    })
-}
 
 /// A location as the package takes it: checkpoint, epoch, number, length and part length.
 pub(super) fn figures(location: Location) -> [f64; 5] {
@@ -108,6 +78,12 @@ impl ReadRound {
         self.round.reads.iter().flat_map(read).collect()
     }
 
+    /// See [`Round::awaits_memory`].
+    #[wasm_bindgen(js_name = awaitsMemory)]
+    pub fn awaits_memory(&self) -> bool {
+        self.round.awaits_memory()
+    }
+
     /// See [`Round::supply`].
     pub fn supply(&self, index: usize, bytes: &[u8], is_shared: bool) -> bool {
         (self.round.reads.get(index)).is_some_and(|read| self.round.supply(read, bytes, is_shared))
@@ -136,6 +112,7 @@ impl Engine {
     /// Starts a round with the misses of a job; `undefined` without stored rows.
     #[wasm_bindgen(js_name = beginRound)]
     pub fn begin_round(&self) -> Option<ReadRound> {
+        self.memory.keep_room(0);
         paging::pager(self.database.region.cluster()).map(ReadRound::begin)
     }
 

@@ -5,7 +5,9 @@ use super::memory::Memory;
 use super::options::EngineOptions;
 use super::paging::{self, ReadRound, is_done};
 use super::snapshot::{check_room, corrupt};
+use crate::executor::HostMemory;
 use crate::persistence::{Batch, BatchSequencer, Preload, Replay};
+use crate::runs::Reservation;
 use crate::store::page::PagePlace;
 use crate::store::root::{CataloguePlace, Root};
 use crate::store::{Corrupt, value};
@@ -39,6 +41,7 @@ pub struct ReplayJob {
     preload: Option<Preload>,
     options: EngineOptions,
     memory: Rc<Memory>,
+    reservation: Option<Rc<Reservation>>,
 }
 
 #[wasm_bindgen]
@@ -63,7 +66,18 @@ impl ReplayJob {
             preload: None,
             options,
             memory,
+            reservation: None,
         })
+    }
+
+    /// Reserves memory for the replay. After `false`, the host pauses and calls it again.
+    pub fn reserve(&mut self) -> bool {
+        /// A full journal, its overlays, and the blocks that they replace.
+        const BYTES: u64 = 2 << 20;
+        if !self.memory.must_wait(BYTES, 0) {
+            self.reservation = self.memory.reserve(BYTES);
+        }
+        self.reservation.is_some()
     }
 
     /// The last group whose changes are in the checkpoint; 0 without one.
@@ -107,6 +121,7 @@ impl ReplayJob {
     /// # Errors
     /// A JS `Error` if it is no journal value, or if memory is full.
     pub fn journal(&mut self, term: f64, first: f64, stored: &[u8]) -> Result<(), JsValue> {
+        Reservation::renew(self.reservation.as_deref());
         check_room(&self.memory, stored.len())?;
         self.groups.add(term as u64, first as u64, stored).map_err(corrupt)
     }

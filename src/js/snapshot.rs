@@ -257,7 +257,7 @@ impl Restoring {
 /// # Errors
 /// A JS `Error` once memory is full.
 pub(super) fn check_room(memory: &Memory, piece_bytes: usize) -> Result<(), JsValue> {
-    memory.keep_room(piece_bytes.saturating_mul(GROWTH_MAX));
+    memory.keep_room(piece_bytes.saturating_mul(GROWTH_MAX) as u64);
     if memory.has_free(MemoryEstimate::Read) {
         return Ok(());
     }

@@ -27,6 +27,9 @@ const QUEUED_BYTES: u64 = 512;
 /// The memory that the queue leaves free.
 const EXECUTION_BYTES: u64 = 1 << 20;
 
+/// A request up to this size may only delete, so it is queued in a full memory too.
+const DELETE_BYTES_MAX: usize = 16 * 1024;
+
 /// The requests that have not started, in the order in which they will.
 #[derive(Debug, Default)]
 pub struct Scheduler {
@@ -153,10 +156,13 @@ impl Region {
         if queued > 0 && queued + request.tree.len() as u64 > share + u64::from(is_read) * share / 4 {
             return Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }));
         }
+        if queued < EXECUTION_BYTES && memory.may_overdraw(request.tree.len() as u64) {
+            return Ok(());
+        }
         // The writes ahead of it need memory to execute.
         memory.check(match request.tree.len() + queued.min(EXECUTION_BYTES) as usize {
             _ if is_read => MemoryEstimate::Read,
-            _ if queued == 0 => MemoryEstimate::Delete,
+            bytes if queued == 0 && (bytes <= DELETE_BYTES_MAX || request.is_sync_commit()) => MemoryEstimate::Delete,
             growth => MemoryEstimate::GrowWithBuffer { growth, buffer: growth },
         })
     }

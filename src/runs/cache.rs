@@ -1,4 +1,4 @@
-//! One memory budget and eviction policy for heads, blocks and rows. Several databases may share it.
+//! One capacity and eviction policy for the heads, blocks and rows of a database.
 //!
 //! The policy follows S3-FIFO. A block enters a short probation queue, and moves to the main queue only if range reads return to it. So
 //! neither a scan nor the neighbours of hot rows displace the working set. In the main queue, each hit earns another pass, up to a limit.
@@ -68,6 +68,8 @@ pub struct Cache {
     capacity: usize,
     /// Tests use small ones.
     pub sizes: Sizes,
+    /// Orders the caches of a process. The host sets it.
+    pub last_use: Cell<u64>,
     head_bytes: Cell<usize>,
     round: Cell<u32>,
     /// Advances with the bytes that are inserted.
@@ -153,6 +155,7 @@ impl Cache {
         Rc::new(Cache {
             capacity,
             sizes,
+            last_use: Cell::new(0),
             head_bytes: Cell::new(0),
             round: Cell::new(1),
             clock: Cell::new(1),
@@ -226,13 +229,19 @@ impl Cache {
         self.round.update(|round| round.wrapping_add(1));
     }
 
-    /// Frees half of the cache, because memory is scarce. Returns false if nothing could be freed.
-    pub fn shrink(&self) -> bool {
+    /// Frees about so many bytes, because memory is scarce. Returns false if nothing could be freed.
+    #[cold]
+    pub fn shrink_by(&self, bytes: usize) -> bool {
         let before = self.bytes();
-        self.evict_to(before / 2);
+        self.evict_to(before.saturating_sub(bytes));
         if self.bytes() == before {
             self.round.update(|round| round.wrapping_add(1));
-            self.evict_to(before / 2);
+            self.evict_to(before.saturating_sub(bytes));
+        }
+        for queue in [&self.probation, &self.main] {
+            if queue.len() == 0 {
+                queue.slots.take();
+            }
         }
         self.bytes() < before
     }

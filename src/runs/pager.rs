@@ -6,7 +6,7 @@
 
 use super::cache::Cached;
 use super::round::{Attempt, Read};
-use super::{Cache, CachedRow, Location, Segment, Unread};
+use super::{Cache, CachedRow, Location, Reservation, Reserver, Segment, Unread};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
 use std::ops::Range;
@@ -32,6 +32,9 @@ pub struct Pager {
     pub cache: Rc<Cache>,
     /// Whether there is memory for so many more bytes.
     has_room: Box<dyn Fn(usize) -> bool>,
+    reserver: OnceCell<Reserver>,
+    /// Whether the last reservation was denied.
+    pub(super) lacks_memory: Cell<bool>,
     is_resident: Cell<bool>,
     violation: Cell<Option<&'static str>>,
     direct: OnceCell<DirectReader>,
@@ -86,6 +89,8 @@ impl Pager {
             segment_bytes: Cell::new(cache.sizes.segment_bytes),
             cache,
             has_room,
+            reserver: OnceCell::new(),
+            lacks_memory: Cell::new(false),
             compresses: Cell::new(true),
             is_encrypted: Cell::new(false),
             violation: Cell::new(None),
@@ -117,6 +122,26 @@ impl Pager {
     /// Whether there is memory for so many more bytes. Asking may shrink the cache.
     pub fn has_room(&self, bytes: usize) -> bool {
         (self.has_room)(bytes)
+    }
+
+    /// Makes reservations count against a budget. Only the first call has an effect.
+    pub fn set_reserver(&self, reserver: Reserver) {
+        self.reserver.get_or_init(|| reserver);
+    }
+
+    /// See [`Reserver`].
+    pub fn reserve(&self, bytes: u64) -> Option<Rc<Reservation>> {
+        let reservation = self
+            .reserver
+            .get()
+            .map_or_else(|| Some(Reservation::new(bytes)), |reserve| reserve(bytes));
+        self.lacks_memory.set(reservation.is_none());
+        reservation
+    }
+
+    /// Frees the buffers of direct reads.
+    pub fn release_buffers(&self) {
+        self.buffers.take();
     }
 
     /// Whether every segment stays in memory, so that no read misses once the database is open.

@@ -158,6 +158,11 @@ impl Round {
         is_intact
     }
 
+    /// For a round without reads: whether its reader was denied a reservation, so that the host should pause.
+    pub fn awaits_memory(&self) -> bool {
+        self.pager.lacks_memory.get()
+    }
+
     /// Wakes its [`Reader`], after all reads were supplied.
     pub fn complete(&self) {
         self.is_complete.set(true);

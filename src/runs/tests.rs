@@ -283,7 +283,7 @@ fn readers_complete_although_the_cache_is_emptied_before_each_attempt() {
         let mut store = Store::new(1 << 20);
         let (runs, model) = filled(&mut store, &mut Rand32::new(seed));
         let expected: Vec<_> = model.into_iter().collect();
-        let empty_cache = || while store.pager.cache.shrink() {};
+        let empty_cache = || while store.pager.cache.shrink_by(usize::MAX) {};
 
         let (mut scan, mut found) = (runs.scan(&KeyRange::all(), true, 0), Vec::new());
         let resumed = store.read(|| {

@@ -152,7 +152,8 @@ describe('memory', () => {
       await shop.fill(10, 11);
       assert.deepEqual(await shop.followed(), { results: [10, 11], changes: [10] });
       const instance = await shop.open();
-      await neighbour.create(0, { ...LIMIT, cacheBytes: 64 * MB });
+      // This size makes it resident. A smaller cache would shrink before an engine is unloaded.
+      await neighbour.create(0, { ...LIMIT, cacheBytes: 2 ** 32 });
       for (let n = 0; await shop.isInMemory(); n += 1) {
         assert.ok(n < 200, 'the engine was not freed');
         await neighbour.request('put', { Item: { id: n, text: incompressibleString(300_000) } });

@@ -103,7 +103,7 @@ impl Disk {
 
 /// As under memory pressure: only the pins keep what the readers need.
 fn squeeze(pager: &Pager) {
-    while pager.cache.capacity() == 0 && pager.cache.shrink() {}
+    while pager.cache.capacity() == 0 && pager.cache.shrink_by(usize::MAX) {}
 }
 
 /// All groups, checkpoints and segments that a storage has ever had, for the archive.

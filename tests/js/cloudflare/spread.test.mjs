@@ -157,7 +157,7 @@ test('this.db reaches all shards from any of them, also after it was closed', as
   const { storageStats } = await import('../../../target/js/api/maintenance.js');
   const ownStats = ({ instance }) => instance.database.backend.control('database.storageStats', [], storageStats);
   const own = await Promise.all(shop.stored.map((object) => shop.inside(object, ownStats)));
-  assert.equal(cachedBytes, Math.max(...own.map((stats) => stats.cachedBytes)), 'shards may share their cache');
+  assert.equal(cachedBytes, Math.max(...own.map((stats) => stats.cachedBytes)));
   assert.deepEqual(messages, []);
 });
 

@@ -380,14 +380,17 @@ test('a trap fails all requests that have waited for a reload', async (t) => {
   await Promise.all([1, 2, 3].map((id) => assert.rejects(put(id), { name: 'EngineFailedError' })));
 });
 
-test('a damaged database is an error of open(), and leaves no engine behind', async () => {
+test('a damaged database is an error of open(), and leaves no engine behind', async (t) => {
   const { db, host, put } = await create(hostStorage());
   for (const id of [1, 2]) await put(id, { text: incompressibleString(10_000) });
   await db.close();
   host.data.delete([...host.data.keys()].filter((key) => key.includes('/journal/')).sort()[1]);
-  await create(hostStorage());
+  const { mock } = t.mock.method(registry, 'grant');
   await assert.rejects(open(host), { name: 'StorageError', reason: 'damaged' });
-  assert.equal(registry.hasOthers(), false);
+  assert.deepEqual(
+    mock.calls.map(({ result }) => result.isRevoked),
+    [true],
+  );
 });
 
 test('a read that is waiting for a block is repeated after an eviction', async () => {

@@ -19,6 +19,8 @@ export const Flag = {
   Holding: 32,
   NeedsCleanup: 64,
   BackupJob: 256,
+  MemoryPressure: 4096,
+  LacksMemory: 8192,
 } as const;
 
 /** An update of a live query that is encoded on demand. */
@@ -42,6 +44,8 @@ export interface Engine {
   releaseRequest(): void;
   /** Frees the last response. */
   releaseResponse(): void;
+  /** Sets `Flag.NeedsCheckpoint` if that frees memory, and returns about how much. */
+  relieve(isUrgent: boolean, mayWriteUnasked: boolean): number;
   /** Runs an operation whose request lies in the request area; returns a {@link Status}. */
   call(operation: number, length: number, now: number): number;
   /** Whether the last error says that stored data cannot be read. */

@@ -4,6 +4,7 @@
 import { breather } from '../../base/breather.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { hasSlices, nextSlice } from '../../base/time-slice.js';
+import { memoryPause } from '../options/memory-budget.js';
 
 /** The reads of one round. Freeing it ends the round. */
 export interface ReadRound {
@@ -11,6 +12,8 @@ export interface ReadRound {
   reads(): Float64Array;
   /** Returns false if the bytes are missing or damaged. If the read `isShared`, another round has made the storage call. */
   supply(index: number, bytes: Uint8Array, isShared: boolean): boolean;
+  /** For a round without reads: whether its reader waits for memory. */
+  awaitsMemory(): boolean;
   /** Begins the next attempt of a job, which lasts until the round is freed. */
   enter(): void;
   free(): void;
@@ -122,6 +125,7 @@ export class Loader {
       await undefined;
       if (this.#stopped !== undefined) throw this.#stopped;
       const figures = round.reads();
+      if (figures.length === 0 && round.awaitsMemory()) await memoryPause();
       const reads = Array.from({ length: figures.length / READ_FIGURES }, (_, at) =>
         this.#read(figures.slice(at * READ_FIGURES, (at + 1) * READ_FIGURES)),
       );

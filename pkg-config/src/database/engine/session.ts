@@ -19,6 +19,7 @@ import { type FailureCode, failureCodeOf, withFailureCode } from '../../base/fai
 import { elapsedMs, hostMicrotask } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import { endPause, hasSlices } from '../../base/time-slice.js';
+import { addTenant, memoryPause } from '../options/memory-budget.js';
 import {
   Backend,
   type EncodedRequest,
@@ -39,6 +40,9 @@ import type { ResponseKind, SessionPersistence } from './session-persistence.js'
 import { SliceQueue } from './slice-queue.js';
 import type { StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
+
+/** Under memory pressure, larger requests and responses are freed at once. */
+const PRESSURE_BYTES_KEPT = 16 * 1024;
 
 /** Interrupts the work of a session whose engine is no longer the database: another tab has taken over, or the engine was evicted. */
 export class SupersededError extends Error {
@@ -113,6 +117,7 @@ export class Session extends Backend implements EncodedResponse {
   private readonly errorDecoder: Decoder;
   private readonly numbers: Map<string, number>;
   private readonly waiting = new Map<number, Waiter>();
+  private awaitsMemory = false;
   private onIdle: (() => void) | undefined;
   /** Resolved at the end of the next tick. A virtual clock advances while there are any. */
   private tickWaiters: (() => void)[] = [];
@@ -181,6 +186,7 @@ export class Session extends Backend implements EncodedResponse {
         this.onIdle?.();
       };
       persistence.cleanUp();
+      addTenant(this);
     }
     this.loader = loaders.get(engine);
     this.registers = engine.registers();
@@ -293,7 +299,12 @@ export class Session extends Backend implements EncodedResponse {
       this.countLatency(startedAt);
       return reader.read(this);
     }
-    return this.respond(status, { operation, length, reader, startedAt, id: undefined, mayRetry: true, bytes: undefined });
+    try {
+      return this.respond(status, { operation, length, reader, startedAt, id: undefined, mayRetry: true, bytes: undefined });
+    } finally {
+      // A burst over many databases would otherwise leave a request area in each, before the budget can relieve any.
+      if (this.isOversized(this.limit - this.base) && this.rejection === undefined) this.releaseRequest();
+    }
   }
 
   exchange<Result>(length: number, reader: ResponseReader<Result>): Result | Pending<Result> {
@@ -333,7 +344,43 @@ export class Session extends Backend implements EncodedResponse {
 
   /** Many engines may share the memory, so none keeps the area of a large request. */
   private runCopy(operation: number, bytes: Uint8Array): number {
-    return this.run(operation, this.writeRequest(bytes), bytes.length > BUFFER_BYTES_KEPT);
+    return this.run(operation, this.writeRequest(bytes), bytes.length > BUFFER_BYTES_KEPT || this.isOversized(bytes.length));
+  }
+
+  /** Whether memory is too scarce to keep a buffer of this size. */
+  private isOversized(bytes: number): boolean {
+    return bytes > PRESSURE_BYTES_KEPT && (this.register(Register.Timed) & Flag.MemoryPressure) !== 0;
+  }
+
+  private releaseRequest(): void {
+    this.engine.releaseRequest();
+    this.base = this.limit = 0;
+  }
+
+  /** See `Tenant`. An engine that can be unloaded is relieved that way instead. */
+  relieve(isUrgent: boolean): number {
+    const { persistence } = this;
+    if (this.rejection !== undefined || this.revalidate !== undefined || persistence === undefined) return 0;
+    try {
+      const buffers = this.limit - this.base + this.length;
+      this.releaseRequest();
+      this.engine.releaseResponse();
+      const overlays = this.engine.relieve(isUrgent, persistence.mayWriteUnasked);
+      if (overlays > 0) persistence.touch((this.register(Register.Timed) & Flag.NeedsCheckpoint) !== 0);
+      // Every request allocates buffers, so they are no reason for a write to keep waiting.
+      return isUrgent ? overlays : overlays + buffers;
+    } catch (error) {
+      this.fail(error);
+      return 0;
+    }
+  }
+
+  /** No event tells a waiting write that another database has freed memory. */
+  private async retryAfterPause(): Promise<void> {
+    this.awaitsMemory = true;
+    await memoryPause();
+    this.awaitsMemory = false;
+    this.persistence?.hooks.onResume();
   }
 
   /** Executes the request in the request area, and returns a {@link Status}. */
@@ -343,10 +390,7 @@ export class Session extends Backend implements EncodedResponse {
     try {
       const status =
         operation === EXCHANGE ? this.engine.exchange(length, now, callersNow) : this.engine.call(operation, length, now);
-      if (releasesArea) {
-        this.engine.releaseRequest();
-        this.base = this.limit = 0;
-      }
+      if (releasesArea) this.releaseRequest();
       this.afterCall();
       return status;
     } catch (error) {
@@ -365,7 +409,7 @@ export class Session extends Backend implements EncodedResponse {
     const result = (error ?? reader.read(this)) as Result;
     // With a storage, the result outlives the next call, so it is a copy.
     const isCopied = this.persistence !== undefined && this.rejection === undefined;
-    if (isCopied && this.length > BUFFER_BYTES_KEPT) this.engine.releaseResponse();
+    if (isCopied && (this.length > BUFFER_BYTES_KEPT || this.isOversized(this.length))) this.engine.releaseResponse();
     const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
     const isUnreadable = error === undefined ? reader.isUnreadable?.(result) : this.loader && this.engine.isUnreadable();
     const stored =
@@ -785,7 +829,7 @@ export class Session extends Backend implements EncodedResponse {
 
   private afterCall(): void {
     const timed = this.register(Register.Timed);
-    if (timed !== 0) {
+    if ((timed & ~Flag.MemoryPressure) !== 0) {
       this.attendStorage(timed);
       this.schedule();
       this.loadBlocks();
@@ -803,6 +847,7 @@ export class Session extends Backend implements EncodedResponse {
   private attendStorage(flags: number): void {
     this.isHolding = (flags & Flag.Holding) !== 0;
     if (this.isHolding) this.persistence?.wake();
+    if (this.isHolding && (flags & Flag.LacksMemory) !== 0 && !this.awaitsMemory) void this.retryAfterPause();
     if ((flags & Flag.NeedsCleanup) !== 0) this.persistence?.cleanUp();
     if ((flags & Flag.BackupJob) !== 0) this.onBackupJob?.();
   }

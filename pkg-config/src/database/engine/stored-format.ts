@@ -148,6 +148,8 @@ export interface ReplayJob<Engine> {
   readonly group: number;
   /** The location of the catalog; in formats 3 to 9, the writer epoch, number and length of its page. */
   readonly cataloguePlace: Float64Array;
+  /** Reserves memory for the replay. Returns false if it has to wait. */
+  reserve(): boolean;
   /** Loads the catalog. Returns the writer epoch, number and length of each page to load next. */
   catalogue(page: Uint8Array): Float64Array;
   page(page: Uint8Array): void;

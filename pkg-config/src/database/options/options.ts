@@ -11,6 +11,7 @@ import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { type BucketsOption, isBucket } from '../storage/bucket.js';
 import type { EncryptionKey, MasterKey } from '../storage/encryption/encrypted-storage.js';
 import type { Host } from './host.js';
+import { budgetHost } from './memory-budget.js';
 
 /** The simulated network between replicas. By default it has no latency and no loss. */
 export interface NetworkOptions {
@@ -394,6 +395,7 @@ export function engineOptions(settings: Settings): object {
     history,
     credentials: credentials && expandSecrets(credentials),
     memoryLimitBytes,
+    budgetHost: budgetHost(settings.host),
     // A virtual or custom clock may never advance, so the engine must not defer work there.
     clock: { ...clockStart(settings.clock), isPaced: settings.clock === 'real' },
     cluster,

@@ -6,6 +6,7 @@ import { joined } from '../../base/bytes.js';
 import { StorageError } from '../../base/storage-error.js';
 import { Loader } from '../engine/loader.js';
 import type { ReplayJob, StoredFormat } from '../engine/stored-format.js';
+import { memoryPause } from '../options/memory-budget.js';
 import type { ProgressHandler, Settings } from '../options/options.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { isEncrypted } from '../storage/encryption/header.js';
@@ -370,6 +371,7 @@ class Reader<Engine> {
     let journal: { readonly journalBytes: number; readonly journalValues: number };
     let group: number;
     try {
+      while (!job.reserve()) await memoryPause();
       checkpoint = root && { ...(await this.checkpoint(job, generation)), root };
       journal = await this.journal(job, termOfGeneration(generation));
       let last = this.checked(() => job.replay());

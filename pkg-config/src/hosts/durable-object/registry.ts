@@ -1,10 +1,11 @@
 // All loaded databases on `DurableObjectStorage`. Objects share their isolate's memory and are evicted without notice, so that memory is
-// a cache: when an engine needs room, it calls `evict()`, which synchronously frees another one. No I/O, timer or promise of the other
+// a cache: under pressure, the memory budget calls `evict()`, which synchronously frees an engine. No I/O, timer or promise of the other
 // object is touched. If that object is alive, it finds its lease revoked and reloads.
 
 import { elapsedMs, hostTimeout } from '../../base/host-timers.js';
 import { isWorkerd } from '../../base/workerd.js';
 import type { EngineModule } from '../../database/engine/engine.js';
+import { setUnloader } from '../../database/options/memory-budget.js';
 import { Lease, type LeaseTerms } from './lease.js';
 
 const MB = 2 ** 20;
@@ -35,6 +36,7 @@ class Registry {
 
   /** Registers a database that is about to be loaded. */
   grant(terms: LeaseTerms): Lease {
+    setUnloader(evict);
     // A trap has replaced the wasm instance.
     this.revokeIdle((module) => module !== terms.module);
     const lease = new Lease(terms);
@@ -84,12 +86,7 @@ class Registry {
     lease.revoke();
   }
 
-  /** Called by an engine. */
-  hasOthers(): boolean {
-    return this.#leases.size > 1;
-  }
-
-  /** Called by an engine. Frees the least recently used idle engine, or else a stalled one. Returns false if there is neither. */
+  /** Called by the memory budget. Frees the least recently used idle engine, or else a stalled one. Returns false if there is neither. */
   evict(): boolean {
     const stalledAtMs = elapsedMs() - STALLED_MS;
     const candidates = [...this.#leases]
@@ -114,10 +111,9 @@ class Registry {
     }
   }
 
-  /** The engine options that apply the budget. Outside workerd there is none unless a limit is given. */
+  /** The engine options for the default limits on workerd. */
   memoryOptions(memoryLimitBytes: number | undefined): object {
-    if (memoryLimitBytes !== undefined) return { budget: { registry: this } };
-    return isWorkerd ? { memoryLimitBytes: LIMIT_BYTES, budget: { registry: this, bytes: BUDGET_BYTES } } : {};
+    return isWorkerd && memoryLimitBytes === undefined ? { memoryLimitBytes: LIMIT_BYTES, budgetBytes: BUDGET_BYTES } : {};
   }
 }
 
@@ -128,3 +124,5 @@ async function staysSilent(lease: Lease): Promise<boolean> {
 }
 
 export const registry = /* @__PURE__ */ new Registry();
+
+const evict = (): boolean => registry.evict();

@@ -63,6 +63,6 @@ function sum({ jobs: earlier = [], ...a }: StorageStats, b: StorageStats): Stora
   const jobs = earlier.concat(b.jobs ?? []);
   const names = Object.keys(a) as (keyof typeof a)[];
   const sums = Object.fromEntries(names.map((name) => [name, a[name] + b[name]])) as unknown as StorageStats;
-  // The shards in an isolate share one cache.
+  // The fullest cache is the one to compare with `cacheBytes`.
   return { ...sums, cachedBytes: Math.max(a.cachedBytes, b.cachedBytes), ...(jobs.length > 0 && { jobs }) };
 }

@@ -1,0 +1,86 @@
+// The package's part of the memory budget of a process (src/js/memory.rs): it frees what only a database's host can free.
+
+import { delay, elapsedMs, hostMicrotask } from '../../base/host-timers.js';
+import type { Host } from './host.js';
+
+/** An engine calls it in the middle of a request. */
+export interface BudgetHost {
+  /** Frees an engine that can be reloaded, never the calling one. Returns false if there is none. */
+  unload(): boolean;
+  /** Has databases free about so many bytes after the current call. It `isUrgent` if a write waits for them. */
+  flush(bytes: number, isUrgent: boolean): void;
+  /** Whether the last urgent flush has found anything. Undefined if one database must not start the I/O of another. */
+  isFlushing(): boolean | undefined;
+  now(): number;
+}
+
+/** A stored database. */
+export interface Tenant {
+  /** Frees its buffers and starts a flush. Returns the bytes that this is going to free. */
+  relieve(isUrgent: boolean): number;
+}
+
+const PAUSE_MS_MAX = 500;
+
+/** The one that was relieved longest ago comes first. */
+const tenants = new Set<WeakRef<Tenant>>();
+let collected: FinalizationRegistry<WeakRef<Tenant>> | undefined;
+let unload = (): boolean => false;
+let demand: { bytes: number; isUrgent: boolean } | undefined;
+let isFlushing = false;
+let lastRetryAt = 0;
+
+/** It stays until it is collected. Only Workers lack weak references, and their databases are never flushed for each other. */
+export function addTenant(tenant: Tenant): void {
+  if (typeof WeakRef !== 'function') return;
+  const ref = new WeakRef(tenant);
+  collected ??= new FinalizationRegistry((dead) => tenants.delete(dead));
+  collected.register(tenant, ref);
+  tenants.add(ref);
+}
+
+/** For a host that can reload its engines: see {@link BudgetHost.unload}. */
+export function setUnloader(unloader: () => boolean): void {
+  unload = unloader;
+}
+
+function relieveTenants(bytes: number, isUrgent: boolean): void {
+  let freed = 0;
+  for (const ref of [...tenants]) {
+    if (freed >= bytes) break;
+    const tenant = tenants.delete(ref) && ref.deref();
+    if (!tenant) continue;
+    tenants.add(ref);
+    freed += tenant.relieve(isUrgent);
+  }
+  if (isUrgent) isFlushing = freed > 0;
+}
+
+function flush(bytes: number, isUrgent: boolean): void {
+  if (demand === undefined) {
+    const due = { bytes, isUrgent };
+    demand = due;
+    hostMicrotask(() => {
+      demand = undefined;
+      relieveTenants(due.bytes, due.isUrgent);
+    });
+  }
+  demand.bytes = bytes;
+  demand.isUrgent ||= isUrgent;
+}
+
+export const budgetHost = ({ isRequestScoped }: Host): BudgetHost => ({
+  unload: () => unload(),
+  flush: isRequestScoped ? () => {} : flush,
+  isFlushing: () => (isRequestScoped ? undefined : isFlushing),
+  now: elapsedMs,
+});
+
+/** Resolves when work that lacks memory should retry. It polls, because Durable Objects cannot await each other. Waiters take turns, one per millisecond. */
+export async function memoryPause(): Promise<void> {
+  const now = elapsedMs();
+  const retryAt = Math.min(Math.max(lastRetryAt, now) + 1, now + PAUSE_MS_MAX);
+  lastRetryAt = retryAt;
+  await delay(retryAt - now);
+  if (lastRetryAt === retryAt) lastRetryAt = 0;
+}

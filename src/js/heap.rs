@@ -1,0 +1,87 @@
+//! What the count of live bytes cannot show: the end of the host's memory, and fragmentation. Trial allocations detect both.
+//!
+//! Wasm memory never shrinks, and the allocator grows it only if no free block is large enough.
+
+use core::arch::wasm32::memory_size;
+use std::cell::Cell;
+
+const PAGE_BYTES: u64 = 64 * 1024;
+/// What 32 bits can address.
+pub const BYTES_MAX: u64 = 1 << 32;
+/// The largest item, which is the largest allocation that a write retains.
+const ITEM_BYTES: u64 = 400 * 1024;
+
+thread_local! {
+    /// The size at which the host refused to grow the memory.
+    static END: Cell<u64> = const { Cell::new(BYTES_MAX) };
+    /// The smallest need that counts as fragmented, and the live bytes below which it is tried again.
+    static FRAGMENTED: Cell<(u64, u64)> = const { Cell::new((BYTES_MAX, 0)) };
+}
+
+/// The total size of all allocations.
+#[inline]
+pub fn live() -> u64 {
+    snowglobe_allocator::live_bytes() as u64
+}
+
+/// The size of wasm memory.
+#[inline]
+pub fn size() -> u64 {
+    memory_size(0) as u64 * PAGE_BYTES
+}
+
+/// The size beyond which the host has little more, as far as it is known.
+#[inline]
+pub fn end() -> u64 {
+    END.get()
+}
+
+/// An empty buffer of this capacity, unless the host has no memory for it.
+#[inline(never)]
+pub fn allocate(bytes: u64) -> Option<Vec<u8>> {
+    let mut buffer = Vec::new();
+    buffer.try_reserve_exact(bytes.try_into().ok()?).ok()?;
+    // An unused allocation would be optimised away.
+    core::hint::black_box(&mut buffer);
+    Some(buffer)
+}
+
+/// Grows the memory unless so many adjacent bytes are free. That finds the host's end while some memory is left.
+pub fn grow_ahead(bytes: u64) {
+    if allocate(bytes).is_none() {
+        END.set(end().min(size()));
+    }
+}
+
+/// Whether there are free blocks for `bytes` of items, and for `buffers` of `buffer_bytes` each, without growth beyond `size_max`.
+///
+/// A trial that fails has grown the memory by one block. So it is repeated only after data was freed, and the closer the memory is to
+/// `limit`, the more.
+pub fn has_blocks(bytes: u64, buffers: u64, buffer_bytes: u64, size_max: u64, limit: u64) -> bool {
+    let ((fragmented, retry_below), live) = (FRAGMENTED.get(), live());
+    if live < retry_below {
+        FRAGMENTED.set((BYTES_MAX, 0));
+    } else if bytes >= fragmented && size() > size_max {
+        return false;
+    }
+    let (mut held, mut found, size_before) = (Vec::new(), 0, size());
+    while found < bytes || (held.len() as u64) < buffers {
+        let is_buffer = (held.len() as u64) < buffers;
+        let block_bytes = if is_buffer {
+            buffer_bytes
+        } else {
+            ITEM_BYTES.min(bytes - found)
+        };
+        let Some(block) = held.try_reserve(1).ok().and_then(|()| allocate(block_bytes)) else {
+            return false;
+        };
+        held.push(block);
+        found += if is_buffer { 0 } else { block_bytes };
+        if !is_buffer && size() > size_max.max(size_before) {
+            let blocks_left = limit.saturating_sub(size()) / ITEM_BYTES;
+            FRAGMENTED.set((found.div_ceil(2), live - live / (blocks_left + 2)));
+            return false;
+        }
+    }
+    true
+}

@@ -1,0 +1,154 @@
+// Many databases under the memory limit of one process.
+
+import assert from 'node:assert/strict';
+import { test as nodeTest } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Snowglobe } from 'snowglobe';
+import { incompressibleBytes } from '../../support/incompressible.mjs';
+import { ID_TABLE } from '../../support/storage.mjs';
+import { range, TableName, withDatabase } from '../support/layouts.mjs';
+import { TenantStorage } from '../support/tenant-storage.mjs';
+
+const MB = 2 ** 20;
+const ITEM_BYTES = 10_000;
+const LARGE_BYTES = 390_000;
+
+const put = (db, id, bytes = ITEM_BYTES) =>
+  db.documentClient().put({ TableName, Item: { id, data: incompressibleBytes(bytes, id) } });
+const putAll = (db, count) => Promise.all(range(count).map((id) => put(db, id)));
+const lengthOf = async (db, id) => (await db.documentClient().get({ TableName, Key: { id } })).Item.data.length;
+const missesOf = async (db) => (await db.storageStats()).cacheMisses;
+const newStorage = (options) => new TenantStorage({ latency: nextTurn, ...options });
+
+async function readAll(db, count) {
+  for (const id of range(count)) assert.equal(await lengthOf(db, id), ITEM_BYTES);
+}
+
+/** Returns the first id that was rejected. */
+async function fill(db, first, bytes) {
+  let id = first;
+  await assert.rejects(async () => {
+    for (; ; id += 1) await put(db, id, bytes);
+  }, /Not enough memory/);
+  return id;
+}
+
+async function stored(count, isCompacted) {
+  const storage = newStorage();
+  await withDatabase({ storage, template: ID_TABLE }, async (db) => {
+    await putAll(db, count);
+    if (isCompacted) await db.compact();
+  });
+  return storage;
+}
+
+const [eightMb, journalOnly] = [await stored(800, true), await stored(40, false)];
+
+/** Wasm memory never shrinks, so each test gets a new instance, as after a trap. */
+function test(name, run, memoryLimitBytes = 64 * MB) {
+  nodeTest(name, async (t) => {
+    await withDatabase({ storage: 'memory' }, (db) => db.session.module.traps.noteTrap());
+    const all = [];
+    t.after(() => Promise.all(all.map((db) => db.close())));
+    await run(async (storage, options) => {
+      const db = await Snowglobe.open({ storage, template: ID_TABLE, memoryLimitBytes, ...options });
+      all.push(db);
+      return db;
+    });
+    const { byteLength } = all[0].session.module.memory.buffer;
+    t.diagnostic(`${byteLength / MB} MB`);
+    assert.ok(byteLength <= memoryLimitBytes, `${byteLength / MB} MB`);
+  });
+}
+
+test('reads evict from the coldest caches, but not from a resident database, and writes still succeed', async (open) => {
+  const resident = await open(eightMb.copy(), { cacheBytes: Number.POSITIVE_INFINITY });
+  const [hot, ...others] = await Promise.all(range(9).map(() => open(eightMb.copy())));
+  await readAll(hot, 100);
+  const misses = [await missesOf(hot), await missesOf(resident)];
+  for (const db of others) {
+    await readAll(db, 800);
+    await readAll(hot, 100);
+  }
+  await readAll(resident, 800);
+  assert.deepEqual([await missesOf(hot), await missesOf(resident)], misses);
+  for (const db of others) await put(db, 800, 200);
+});
+
+test('a cache of three quarters of the limit leaves memory for writes', async (open) => {
+  const db = await open(newStorage(), { cacheBytes: 48 * MB });
+  for (const id of range(180)) await put(db, id, LARGE_BYTES);
+  for (const id of range(180)) assert.equal(await lengthOf(db, id), LARGE_BYTES);
+  await put(db, 180, 200);
+});
+
+for (const isExclusive of [true, false]) {
+  test(`the overlays of idle databases are flushed, ${isExclusive ? 'with' : 'without'} a lock`, async (open) => {
+    const all = [];
+    while (all.length < 120) {
+      all.push(await open(newStorage({ isExclusive })));
+      await putAll(all.at(-1), 40);
+    }
+    await Promise.all(all.map((db) => db.compact()));
+    await Promise.all(all.map((db) => put(db, 40, 100_000)));
+    await readAll(all[0], 40);
+  });
+}
+
+test('databases whose journals exceed the limit open at once', async (open) => {
+  const all = await Promise.all(range(180).map(() => open(journalOnly.copy())));
+  await Promise.all(all.map((db) => put(db, 40)));
+  await readAll(all[0], 41);
+});
+
+test('concurrent scans and compactions take turns', async (open) => {
+  const all = await Promise.all(range(60).map(() => open(eightMb.copy())));
+  const count = async (db) => (await db.documentClient().scan({ TableName })).Count;
+  assert.deepEqual(new Set(await Promise.all(all.map(count))), new Set([await count(all[0])]));
+  await Promise.all(all.slice(0, 10).map((db) => put(db, 0, 200).then(() => db.compact())));
+});
+
+test('a storage that hangs does not hold up the checkpoints of others', async (open) => {
+  let resume;
+  const resumed = new Promise((resolve) => (resume = resolve));
+  const storages = range(5).map(() => eightMb.copy());
+  const all = await Promise.all(storages.map((storage) => open(storage)));
+  for (const db of all) await put(db, 0, 200);
+  for (const storage of storages.slice(1)) storage.latency = (method) => method === 'get' && resumed;
+  const hung = all.slice(1).map((db) => db.compact());
+  await nextTurn();
+  await all[0].compact().finally(resume);
+  await Promise.all(hung);
+  assert.equal((await all[0].storageStats()).runs, 1);
+});
+
+test('pressure writes only to databases that the process owns, and writes resume once memory is free', async (open) => {
+  const storages = [journalOnly.copy(), journalOnly.copy({ isExclusive: false }), journalOnly.copy()];
+  const owner = await open(storages[0]);
+  await open(storages[1]);
+  await open(storages[2], { readOnly: true, template: undefined });
+  const filler = await open('memory');
+  await fill(filler, 0, ITEM_BYTES);
+  await assert.rejects(put(owner, 40, LARGE_BYTES), /Not enough memory/);
+  assert.deepEqual([(await owner.storageStats()).segments, storages[1].writes, storages[2].writes], [1, 0, 0]);
+  await filler.close();
+  await put(owner, 40, LARGE_BYTES);
+});
+
+test(
+  'large items are rejected if only small blocks are free',
+  async (open) => {
+    const db = await open('memory');
+    const remove = (id) => db.documentClient().delete({ TableName, Key: { id } });
+    const count = await fill(db, 0, ITEM_BYTES);
+    let next = count;
+    for (const rest of range(7)) {
+      for (let id = rest; id < count; id += 8) await remove(id);
+      for (const _retry of range(30)) next = await fill(db, next, LARGE_BYTES);
+    }
+    await put(db, 0);
+    for (let id = 7; id < count; id += 8) await remove(id);
+    assert.ok((await fill(db, next, LARGE_BYTES)) > next + 100);
+  },
+  128 * MB,
+);
