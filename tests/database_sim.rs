@@ -154,6 +154,7 @@ fn a_quota_stops_only_growth() {
         "cleanup in a full storage",
         "crash during a cleanup",
         "crash while the reserve is released",
+        "delete during a reclamation",
         "delete in a full storage",
         "deleted data erased by a cleanup",
         "put rejected by a full storage",

@@ -440,6 +440,15 @@ pub fn set_stream_log(cluster: &mut Cluster, stream: &ChangeStream, lane: u32, l
     }
 }
 
+/// Drops the records of the streams that are disabled, or whose tables are deleted.
+pub fn drop_closed_streams(cluster: &mut Cluster) {
+    for chain in cluster.consumers.shard_chains.iter_mut() {
+        let streams = cluster.admin.catalog().streams_of(chain.table_name().as_str());
+        let is_closed = (streams.iter()).any(|stream| stream.id == chain.stream() && !stream.status.is_recording());
+        cluster.changes += u64::from(is_closed && chain.drop_records());
+    }
+}
+
 /// Moves all rows in the cluster to a new checkpoint.
 pub fn rebase(cluster: &mut Cluster, rebase: &Rebase) {
     let install = |message: &mut replica::Message| {

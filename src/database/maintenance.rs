@@ -515,7 +515,7 @@ impl Maintenance {
 
     /// See [`Space::publish`].
     pub fn publish_limits(&self, region: &mut Region, is_working: bool) -> bool {
-        (self.space).publish(region, is_working, self.is_busy())
+        (self.space).publish(region, is_working, self.is_busy(), self.is_compacting())
     }
 
     /// After [`Maintenance::start_commit`]: whether the commit is incomplete. A single owner's includes the deletion of earlier data,
@@ -808,15 +808,24 @@ impl Maintenance {
         self.buffer.resize(contents.region, contents.journal);
         self.space
             .note_root(contents, self.buffer.size.bytes, self.buffer.saved_bytes);
+        if ending.merged > 0 {
+            self.space.note_step(contents.region, ending.merged);
+        }
         self.spare = Some(self.current.replace(root)).filter(|_| keeps_previous);
         self.move_compaction(Compaction::Writing, Compaction::Deleting);
         (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Root(ending));
         Ok(())
     }
 
-    fn delete_segments(&mut self, journal: &Journal) {
+    fn delete_segments(&mut self, journal: &mut Journal) {
         // Until this owner has a root, a late one of an earlier owner may become current, and may list that owner's segments.
-        let deletes_all = self.options.ownership != Ownership::Fenced || self.current != self.options.root;
+        let mut deletes_all = self.options.ownership != Ownership::Fenced || self.current != self.options.root;
+        // Its own root may need their space. The host then fences late roots: see `Action::DeleteGarbage`.
+        if !deletes_all && self.needs_space() && self.options.layout == Layout::Segments && !self.options.has_newer_root
+        {
+            journal.inventory.release_doubtful();
+            deletes_all = true;
+        }
         let writing = self.merger.writing().filter(|_| !is_in(Canary::CollectMergeOutput));
         let garbage = journal.inventory.garbage().filter(|garbage| Some(*garbage) != writing);
         let segments: Vec<Location> = garbage
@@ -840,6 +849,7 @@ impl Maintenance {
             let inventory = &contents.journal.inventory;
             let is_pinned =
                 ending.merged > 0 && inventory.bytes() > inventory.listed_bytes() + self.space.merge_room / 2;
+            self.space.note_usage(inventory.bytes());
             self.space.note_round(ending.merged, is_unfinished && !is_pinned);
         }
         if job.is_some() {
@@ -873,8 +883,15 @@ impl Maintenance {
         fails_checkpoint
     }
 
+    /// Whether the running checkpoint began before the reserve was released, so that a new one would delete more garbage first.
+    pub fn predates_reclamation(&self) -> bool {
+        let is_earlier = |running: &Running| !running.ending.reclaims && running.root.is_none();
+        self.space.phase == Phase::Flushing && self.running.as_ref().is_some_and(is_earlier)
+    }
+
     /// Takes the failure of the action in flight. Returns whether that belonged to [`Maintenance::discard_output`].
-    pub fn fail(&mut self, out: &mut Outbox) -> bool {
+    /// If it `restarts`, the reclamation continues with a new checkpoint.
+    pub fn fail(&mut self, restarts: bool, out: &mut Outbox) -> bool {
         let retries_root = !self.is_shared();
         match self
             .running
@@ -889,10 +906,12 @@ impl Maintenance {
             }
         }
         (self.step, self.cleanup) = (None, Cleanup::Idle);
-        self.space.note_round(0, false);
+        if !restarts {
+            self.space.note_round(0, false);
+        }
         match &mut self.compaction {
             // It continues once space is reclaimed.
-            Some((_, stage)) if self.space.phase == Phase::Releasing => *stage = Compaction::Requested,
+            Some((_, stage)) if restarts || self.space.phase == Phase::Releasing => *stage = Compaction::Requested,
             _ => self.reject_compaction(out),
         }
         std::mem::replace(&mut self.occasion, Occasion::Preparation) == Occasion::Full

@@ -5,6 +5,7 @@
 
 use super::outbox::Outbox;
 use super::protocol::{Action, Id, Violation};
+use super::space::STEP_SEGMENTS;
 use crate::job::{Backoff, JobKind, JobStatus};
 use crate::persistence::{CheckpointOptions, FlushedTree, Inventory};
 use crate::rows::{Base, MergeDebt};
@@ -333,7 +334,7 @@ impl Merger {
             is_old && u64::from(segment.stored_bytes) > room.bytes / UNINSTALLED_SHARE
         };
         let bytes = merge.cut(&is_large).unwrap_or(0);
-        if self.uninstalled > 0 && self.uninstalled + bytes > room.bytes / 2 {
+        if self.uninstalled > 0 && self.uninstalled + bytes > (room.bytes / 2).min(STEP_SEGMENTS * self.segment_bytes) {
             (self.merge, self.is_cut_short) = (None, true);
         }
         self.merge.is_some()

@@ -110,9 +110,6 @@ impl Database {
         if options.ownership != Ownership::Locked || options.has_newer_root {
             self.journal.expect_checkpoint();
         }
-        if options.ownership == Ownership::Fenced {
-            self.journal.inventory.retain_merge_output();
-        }
         self.region.executor.mark_persisted();
         let revision = self.revision();
         // Relaxed writes are acknowledged before they are stored, so hiding them would break read-your-writes.
@@ -120,6 +117,9 @@ impl Database {
             self.fallback = Fallback::new(&self.region, revision);
         }
         let writer = Writer::new(options, &self.region, &self.journal, revision);
+        if options.ownership == Ownership::Fenced {
+            self.journal.inventory.retain_merge_output();
+        }
         self.writer.insert(Box::new(writer)).publish_limits(&mut self.region);
     }
 

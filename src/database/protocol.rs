@@ -66,7 +66,7 @@ pub struct StorageOptions {
     pub layout: Layout,
     /// The root that was opened.
     pub root: Option<RootId>,
-    /// Whether a newer root exists, but could not be read.
+    /// Whether a newer root exists, but could not be read or is fenced.
     pub has_newer_root: bool,
     /// The last batch that was recovered.
     pub batch: u64,
@@ -151,6 +151,7 @@ pub enum Action {
     /// Find what is obsolete apart from segments, and then check ownership. Without `retained`, nothing is.
     ListGarbage { retained: Option<Retained> },
     /// Add these segments to the garbage, and delete some of it, roots first. After a failure, forget the rest.
+    /// Without a lock and a root of this owner, fence late roots before deleting a segment of an earlier epoch.
     DeleteGarbage { segments: Vec<Location> },
     /// Give the reserve this size, as far as it fits: [`Outcome::Reserved`].
     Reserve { bytes: u64 },

@@ -8,7 +8,7 @@ use super::protocol::{Action, Event, Id, Layout, StorageOptions, Violation};
 use super::{Contents, Shortage};
 use crate::cluster::paging;
 use crate::executor::{Limits, Patience};
-use crate::persistence::Journal;
+use crate::persistence::{Journal, largest_holder};
 use crate::region::Region;
 use crate::store::records::Tally;
 use crate::time::{Span, Time};
@@ -23,8 +23,12 @@ const MERGE_SHARE: u64 = 32;
 const PIECE_SHARE: u64 = 24;
 /// The headroom has this share of that room.
 const HEADROOM_SHARE: u64 = 8;
-/// Writes wait while space is reclaimed, so that pauses after the merges have written so many whole segments.
+/// A file system rounds a segment up by this share of a whole one, on average.
+const ROUNDING_SHARE: u64 = 1024;
+/// Puts wait while space is reclaimed, so that pauses after the merges have written so many whole segments.
 const RECLAIMED_SEGMENTS_MAX: u64 = 128;
+/// A step of a reclamation writes about so many. A deletion waits for a step, or for the whole reclamation of a smaller database.
+pub(super) const STEP_SEGMENTS: u64 = 3;
 /// A commit batch takes at most the memory of so many segments, and this share of the limit.
 const BATCH_SEGMENTS: u64 = 8;
 const BATCH_MEMORY_SHARE: u64 = 32;
@@ -81,10 +85,16 @@ pub(super) struct Space {
     /// Whether anything has changed since space was last reclaimed.
     may_reclaim: bool,
     /// Whether the reserve that was released has room for the flush.
-    pub covers_flush: bool,
+    covers_flush: bool,
     /// Whether a full database is to try its reserve again.
     is_probe_due: bool,
     held: u64,
+    /// The size of the reserve, the segments and the journal when the reserve was released.
+    footprint: u64,
+    /// The part of it that is free between two steps of the merges.
+    released: u64,
+    /// Whether a deletion has been queued for a whole step, because it or an earlier write needs space.
+    is_blocking: bool,
     /// The action in flight, and the size that it asks for.
     resizing: Option<(Id, u64)>,
     /// The space for the write that is waiting.
@@ -209,11 +219,64 @@ impl Space {
         self.is_full || self.phase != Phase::Idle
     }
 
-    /// Takes the end of such a checkpoint, and the output of its merges.
+    fn step_bytes(&self) -> u64 {
+        STEP_SEGMENTS * self.segment_bytes
+    }
+
+    /// Takes the root of a step of the merges, before the gate closes, and their output.
+    pub fn note_step(&mut self, region: &Region, merged: u64) {
+        let is_waiting = self.demand > 0 && self.merged + merged > self.step_bytes();
+        self.is_blocking = is_waiting && self.admits_deletions(true) && region.has_queued_deletion();
+    }
+
+    /// Takes the size of all stored segments, after a checkpoint has deleted its garbage.
+    pub fn note_usage(&mut self, bytes: u64) {
+        self.released = self.footprint.saturating_sub(bytes);
+    }
+
+    /// Whether deletions run beside the reclamation. Between two steps they wait, or their checkpoints would starve the merges.
+    fn admits_deletions(&self, is_merging: bool) -> bool {
+        match self.phase {
+            Phase::Merging => is_merging && self.stored > self.step_bytes(),
+            Phase::Refilling => {
+                self.held == self.step_bytes() && self.resizing.is_some_and(|(_, asked)| asked > 2 * self.held)
+            }
+            Phase::Idle | Phase::Releasing | Phase::Flushing | Phase::Returning(_) => false,
+        }
+    }
+
+    /// The credit of those deletions.
+    fn released_credit(&self, region: &Region) -> i64 {
+        self.released.cast_signed() - self.need(region).cast_signed()
+    }
+
+    /// Whether a checkpoint has to commit the admitted writes, because a batch with their old images would take the space of the flush
+    /// or of the merges.
+    pub fn excludes_batch(&self, region: &Region) -> bool {
+        if self.phase != Phase::Merging {
+            return self.phase == Phase::Flushing && self.covers_flush;
+        }
+        let bytes = region.executor.gate.admitted.memory;
+        let spare = self.headroom().cast_signed() + self.released_credit(region).min(0);
+        bytes > 0 && (self.journal + bytes).cast_signed() > spare
+    }
+
+    /// Takes writes that a checkpoint commits, so that no batch measures them.
+    pub fn note_rewrite(&mut self, region: &Region) {
+        self.may_reclaim = true;
+        if self.phase == Phase::Merging {
+            self.freed += region.executor.gate.admitted.memory;
+        }
+    }
+
+    /// Takes the end of a checkpoint that reclaims space, and the output of its merges.
     pub fn note_round(&mut self, merged: u64, is_unfinished: bool) {
         if self.is_reclaiming() {
             self.merged += merged;
-            let is_paused = is_unfinished && self.merged > RECLAIMED_SEGMENTS_MAX * self.segment_bytes;
+            self.is_blocking &= is_unfinished;
+            // A write that blocks a deletion is rejected, but only a refill can show that the storage is full.
+            let is_paused = is_unfinished && self.merged > RECLAIMED_SEGMENTS_MAX * self.segment_bytes
+                || self.is_blocking && !self.is_full;
             self.phase = if is_unfinished && !is_paused {
                 Phase::Merging
             } else {
@@ -261,8 +324,10 @@ impl Space {
     }
 
     fn credit(&self, region: &Region) -> i64 {
+        // A reclamation flushes many small segments. This is at most an eighth of the rows, which `is_short` keeps spare.
+        let rounding = self.rows * (self.segment_bytes / ROUNDING_SHARE) / self.new_segment_bytes(true).max(1) as u64;
         let (covered, exemption) = (
-            self.held.cast_signed() - self.need(region).cast_signed(),
+            self.held.cast_signed() - (self.need(region) + rounding).cast_signed(),
             self.exemption(region),
         );
         if exemption < 0 { covered } else { covered.max(exemption) }
@@ -292,7 +357,8 @@ impl Space {
     pub fn holds_commit(&self, region: &Region) -> bool {
         let admitted = region.executor.gate.admitted;
         let is_uncovered = admitted.grows && admitted.space.cast_signed() > self.credit(region);
-        self.phase == Phase::Releasing || self.resizing.is_some() && (is_uncovered || self.phase != Phase::Idle)
+        self.phase == Phase::Releasing
+            || self.resizing.is_some() && (is_uncovered || self.phase != Phase::Idle && !self.admits_deletions(false))
     }
 
     /// Sends the next action, if any. It is `is_quiet` if no checkpoint or merge has one in flight.
@@ -310,6 +376,7 @@ impl Space {
             self.grace = None;
         } else if !gate.is_holding {
             self.demand = 0;
+            self.is_blocking = self.is_blocking && region.has_queued_deletion();
         }
         self.has_written |= gate.admitted.grows;
         if !self.is_enabled || self.resizing.is_some() {
@@ -343,7 +410,11 @@ impl Space {
                 self.phase = Phase::Idle;
                 return Ok(());
             }
-            Phase::Refilling if is_quiet => self.held.max(self.target(region)) + self.headroom(),
+            Phase::Refilling if is_quiet => match self.held.max(self.target(region)) + self.headroom() {
+                // The first step covers the flush of the deletions that run beside the rest.
+                bytes if self.held == 0 && bytes > 2 * self.step_bytes() => self.step_bytes(),
+                bytes => bytes,
+            },
             Phase::Returning(bytes) => bytes,
             Phase::Releasing | Phase::Flushing | Phase::Merging | Phase::Refilling => return Ok(()),
         };
@@ -356,8 +427,11 @@ impl Space {
     }
 
     /// Takes the new size of the reserve; `None` after a failure that is not for lack of space.
-    pub fn complete(&mut self, contents: &Contents<'_>, held: Option<u64>, out: &mut Outbox) {
+    pub fn complete(&mut self, contents: &mut Contents<'_>, held: Option<u64>, out: &mut Outbox) {
         let Some((_, asked)) = self.resizing.take() else { return };
+        if self.phase == Phase::Refilling {
+            contents.region.executor.gate.holder = largest_holder(contents.region);
+        }
         let (region, before) = (&*contents.region, self.held);
         self.held = held.unwrap_or(before.min(asked));
         self.grace = held.is_none().then_some(i64::MIN);
@@ -371,6 +445,7 @@ impl Space {
             Phase::Releasing if asked == 0 => {
                 (self.merged, self.freed, self.freed_saved, self.may_reclaim) = (0, 0, 0, false);
                 self.covers_flush = before >= self.unflushed(region);
+                self.footprint = before + self.stored + self.journal.saturating_sub(self.saved);
                 self.first_checkpoint = contents.journal.inventory.next_checkpoint();
                 self.reclaims_at = region.now() + RECLAIM_INTERVAL;
                 Phase::Flushing
@@ -383,6 +458,7 @@ impl Space {
                 Phase::Idle
             }
             Phase::Idle | Phase::Returning(_) => Phase::Idle,
+            Phase::Refilling if (before, asked) == (0, self.step_bytes()) && self.held == asked => Phase::Refilling,
             Phase::Refilling => {
                 self.is_probe_due = false;
                 self.refuses_until = if self.held < asked {
@@ -396,6 +472,7 @@ impl Space {
                 if held.is_some() && std::mem::replace(&mut self.is_full, is_full) != is_full {
                     out.emit(Event::Space { is_full });
                 }
+                self.is_blocking &= is_full;
                 let kept = (self.held - self.headroom().min(self.held / 2)).min(self.target(region));
                 match kept.max(before) {
                     kept if kept < self.held => Phase::Returning(kept),
@@ -420,17 +497,18 @@ impl Space {
         let (bytes, mut deletable) = (self.new_segment_bytes(shortage.is_some()), u64::MAX);
         if let Some(shortage) = shortage {
             (self.first_checkpoint, deletable) = (shortage.first_checkpoint, shortage.margin.into());
+            region.executor.gate.holder = largest_holder(region);
         }
         (self.has_shortage, self.demand) = (shortage.is_some(), 0);
         paging::set_space(region.cluster_mut(), bytes, deletable, self.has_shortage);
     }
 
     /// Passes its limits to the gate, to background jobs and to the writers of runs. Returns whether those of the gate have changed.
-    pub fn publish(&self, region: &mut Region, is_working: bool, is_flushing: bool) -> bool {
+    pub fn publish(&self, region: &mut Region, is_working: bool, is_flushing: bool, is_merging: bool) -> bool {
         if !self.is_enabled {
             return false;
         }
-        let limits = Limits {
+        let mut limits = Limits {
             patience: if self.is_unloading {
                 Patience::Never
             } else {
@@ -447,9 +525,15 @@ impl Space {
             margin: 2 * self.headroom().cast_signed(),
             is_full: self.is_full,
             is_paused: self.phase != Phase::Idle,
+            admits_deletions: self.admits_deletions(is_merging),
             is_flushing,
             refuses_until: self.refuses_until,
         };
+        if limits.admits_deletions {
+            limits.credit = self.released_credit(region);
+            let rejects = self.is_blocking && self.is_full;
+            limits.refuses_until = if rejects { Time::MAX } else { Time::default() };
+        }
         let is_scarce = self.is_scarce();
         let deletable = match limits.credit + limits.margin {
             _ if limits.is_paused => 0,

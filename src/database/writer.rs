@@ -343,10 +343,11 @@ impl Writer {
         Ok(self.out.pop())
     }
 
-    /// Whether a checkpoint is using the space of the reserve, and has yet to free the journal.
-    fn awaits_flush(&self) -> bool {
-        let is_running = self.maintenance.action().is_some() || self.maintenance.has_work() && self.may_maintain();
-        self.maintenance.space.phase == Phase::Flushing && is_running
+    /// Whether a checkpoint is using the space of the reserve, and leaves none for a batch.
+    fn awaits_flush(&self, region: &Region) -> bool {
+        let space = &self.maintenance.space;
+        (space.phase == Phase::Flushing || space.excludes_batch(region))
+            && (self.maintenance.action().is_some() || self.maintenance.has_work() && self.may_maintain())
     }
 
     fn continue_commit(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
@@ -363,7 +364,7 @@ impl Writer {
             Stage::Ready if self.maintenance.space.holds_commit(contents.region) => {}
             // Its checkpoint replaces the running one, between two actions.
             Stage::Ready if self.maintenance.action().is_some() && self.needs_rewrite(contents) => {}
-            Stage::Ready if self.awaits_flush() && !self.needs_rewrite(contents) => {}
+            Stage::Ready if self.awaits_flush(contents.region) && !self.needs_rewrite(contents) => {}
             Stage::Ready | Stage::RetryingRoot => {
                 let stage = self.first_stage(contents, commit)?;
                 self.set_stage(stage);
@@ -393,11 +394,8 @@ impl Writer {
                 self.taken,
             ));
         }
-        // A batch would take the space that its flush needs.
         let space = &self.maintenance.space;
-        if self.needs_rewrite(contents)
-            || space.phase == Phase::Flushing && space.covers_flush && !self.is_saved(contents)
-        {
+        if self.needs_rewrite(contents) || space.excludes_batch(contents.region) && !self.is_saved(contents) {
             return self.begin_rewrite(contents);
         }
         let is_required = match self.ownership {
@@ -480,7 +478,7 @@ impl Writer {
         (self.rewrite, self.converts) = (None, false);
         contents.region.global.track_changes(&mut contents.region.executor);
         if self.taken.revision != contents.revision {
-            self.maintenance.space.allow_reclaiming();
+            self.maintenance.space.note_rewrite(contents.region);
         }
         // Its changes are not examined, so any of them may be a deletion.
         let tally = Tally {
@@ -625,9 +623,10 @@ impl Writer {
     }
 
     fn fail_maintenance(&mut self, contents: &mut Contents<'_>, failure: Failure, reason: String) {
-        let retries = failure == Failure::Full && self.maintenance.space.note_exhaustion();
+        let restarts = failure == Failure::Full && self.maintenance.predates_reclamation();
+        let retries = restarts || failure == Failure::Full && self.maintenance.space.note_exhaustion();
         self.maintenance.space.note_failure(failure == Failure::Full);
-        let was_discarding = self.maintenance.fail(&mut self.out);
+        let was_discarding = self.maintenance.fail(restarts, &mut self.out);
         if matches!(self.stage(), Some(Stage::RetryingRoot | Stage::Rewriting)) {
             if !is_in(Canary::ForgetFailedRewrite) {
                 self.rewrite.get_or_insert_default();

@@ -18,6 +18,8 @@ const CHANGE_BYTES: u64 = 1024;
 const DEFINITION_BYTES: u64 = 512;
 /// The output of a backfill that may wait for a checkpoint.
 const BACKFILL_BYTES: u64 = 4 << 20;
+/// The tombstones that each step of a reclamation admits beyond the margin.
+const TOMBSTONE_BYTES_MIN: u64 = 4 << 10;
 
 /// When a write may wait at the gate. Otherwise it starts, unless the storage is full.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,6 +48,8 @@ pub struct Limits {
     pub is_full: bool,
     /// Whether space is being reclaimed, which needs all that is free.
     pub is_paused: bool,
+    /// Whether deletions continue nevertheless.
+    pub admits_deletions: bool,
     /// Whether a checkpoint or a merge is about to free memory.
     pub is_flushing: bool,
     /// Until then, a write beyond the credit is rejected instead of asking for more.
@@ -78,6 +82,8 @@ pub struct Gate {
     pub has_outbox: bool,
     /// Whether it is a replica's rebase, which may be far larger than a batch.
     pub is_rebase: bool,
+    /// The end of the message of a rejection, which names the largest holder of space.
+    pub holder: String,
     /// The last write that has started.
     last: Cost,
     /// Those that have not completed, and so may be in no batch.
@@ -120,26 +126,32 @@ impl Gate {
         }
         // An empty table may use the margin, so that a full database opens with a newer template.
         let is_exempt = matches!(work, Work::Control(Control::Create(_))) && limits.is_full && excess <= limits.margin;
-        let lacks_space = cost.grows && !is_exempt && (limits.is_full || excess > 0) || retaining.is_some();
+        let mut lacks_space = cost.grows && !is_exempt && (limits.is_full || excess > 0) || retaining.is_some();
         let (is_first, may_ask) = (self.admitted.memory == 0, now >= limits.refuses_until);
         // Earlier writes may free space, and their batch corrects the estimates.
-        let is_final = limits.patience == Patience::Never || is_first && !may_ask && !limits.is_paused;
+        let (mut is_settled, mut is_paused) = (is_first && !limits.is_paused, limits.is_paused);
+        if limits.admits_deletions {
+            lacks_space |= cost.grows;
+            is_settled = is_first || cost.grows;
+            is_paused = lacks_space || !is_first && excess > limits.margin && total.space > TOMBSTONE_BYTES_MIN;
+        }
+        let is_final = limits.patience == Patience::Never || is_settled && !may_ask;
         if lacks_space && is_final && (limits.is_full || !may_ask) {
-            return Err(full(retaining));
+            return Err(self.full(retaining));
         }
         self.is_holding = match limits.patience {
             Patience::Never => false,
             Patience::WhenFull => {
                 // Without latency, the clock stands still while a write waits, so the results are the same.
                 let is_burst = excess > limits.margin.saturating_mul(4) && cluster.network().is_instant();
-                limits.is_paused || lacks_space && (limits.is_full || !may_ask || is_burst)
+                is_paused || lacks_space && (limits.is_full || !may_ask || is_burst)
             }
             Patience::Always => {
                 let lacks_memory = || {
                     let (growth, buffer) = (cost.memory as usize, total.memory as usize);
                     !memory.has_free(MemoryEstimate::GrowWithBuffer { growth, buffer })
                 };
-                limits.is_paused
+                is_paused
                     || lacks_space
                     || !is_first && total.memory > limits.batch_bytes
                     || (!is_first || limits.is_flushing) && lacks_memory()
@@ -180,7 +192,9 @@ impl Gate {
 
     /// For a job that adds its rows at once: whether there is space for them. If not, it asks for it.
     pub fn covers(&self, bytes: u64) -> bool {
-        let fits = |limits: Limits| !limits.is_full && (self.admitted.space + bytes).cast_signed() <= limits.credit;
+        let fits = |limits: Limits| {
+            !limits.is_full && !limits.admits_deletions && (self.admitted.space + bytes).cast_signed() <= limits.credit
+        };
         let is_covered = self.limits.is_none_or(fits);
         if !is_covered {
             self.demand.set(Some(bytes));
@@ -197,7 +211,7 @@ impl Gate {
             return Ok(());
         };
         self.demand.set((now >= limits.refuses_until).then_some(0));
-        Err(full(None))
+        Err(self.full(None))
     }
 
     /// For a task of a shard that is about to add `bytes`. `None` while it has to wait for the reserve.
@@ -209,7 +223,7 @@ impl Gate {
         if lacks_space && now >= limits.refuses_until {
             self.demand.set(self.demand.get().max(Some(bytes)));
         } else if lacks_space && !limits.is_paused {
-            return Some(Err(full(None)));
+            return Some(Err(self.full(None)));
         } else if !limits.is_paused {
             (self.admitted.space, self.admitted.grows) = (self.admitted.space + bytes, true);
             return Some(Ok(()));
@@ -225,17 +239,20 @@ impl Gate {
     pub fn check_deletion(&self, write: &Write, cluster: &Cluster) -> Result<(), Error> {
         let is_exhausted = (self.limits).is_some_and(|limits| limits.is_full && limits.credit + limits.margin <= 0);
         let retaining = is_exhausted.then(|| retaining_table(write, cluster, false)).flatten();
-        retaining.map_or(Ok(()), |table| Err(full(Some(table))))
+        retaining.map_or(Ok(()), |table| Err(self.full(Some(table))))
     }
-}
 
-fn full(retaining: Option<(Rc<Table>, &'static str)>) -> Error {
-    Error::ServiceUnavailable(Unavailable::Full {
-        remedy: match retaining {
-            Some((table, remedy)) => [remedy, " of the table ", table.name.as_str(), ", or delete other data"].concat(),
-            None => "Reads and deletes still work, and writes resume once there is space".to_owned(),
-        },
-    })
+    #[cold]
+    fn full(&self, retaining: Option<(Rc<Table>, &'static str)>) -> Error {
+        Error::ServiceUnavailable(Unavailable::Full {
+            remedy: match retaining {
+                Some((table, remedy)) => {
+                    [remedy, " of the table ", table.name.as_str(), ", or delete other data"].concat()
+                }
+                None => "Reads and deletes still work, and writes resume once there is space".to_owned(),
+            } + &self.holder,
+        })
+    }
 }
 
 /// The table of a deletion that frees no space, and how to change that.

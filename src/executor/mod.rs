@@ -458,6 +458,13 @@ impl Executor {
         paging::mark_read_only(&mut self.cluster);
     }
 
+    /// See [`paging::drop_closed_streams`]. It does nothing in a read-only database.
+    pub fn drop_closed_streams(&mut self) {
+        if !self.is_read_only {
+            paging::drop_closed_streams(&mut self.cluster);
+        }
+    }
+
     /// Rejects writes because they cannot be stored, or accepts them again if `reason` is `None`.
     pub fn reject_writes(&mut self, reason: Option<String>) {
         self.write_rejection = reason;

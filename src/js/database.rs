@@ -340,6 +340,12 @@ impl Engine {
         (self.database.fallback).set_failure(&mut self.database.region, Some(reason));
     }
 
+    /// Drops the records of disabled streams and deleted tables.
+    #[wasm_bindgen(js_name = dropClosedStreams)]
+    pub fn drop_closed_streams(&mut self) {
+        self.database.region.executor.drop_closed_streams();
+    }
+
     /// Rejects every request for good.
     #[wasm_bindgen(js_name = refuseRequests)]
     pub fn refuse_requests(&mut self, reason: String) {

@@ -2,6 +2,7 @@
 
 use super::engine::Engine;
 use crate::executor::MemoryEstimate;
+use crate::persistence::largest_holder;
 use wasm_bindgen::prelude::*;
 
 /// Memory counts as full if a write that needs so much would be rejected. That is an item of the maximum size with its copies.
@@ -18,6 +19,12 @@ impl Engine {
             executor.memory().limit_bytes() as f64,
             (!executor.memory().has_free(MemoryEstimate::Grow(WRITE_BYTES))).into(),
         ]
+    }
+
+    /// See [`largest_holder`].
+    #[wasm_bindgen(js_name = largestHolder)]
+    pub fn largest_holder(&self) -> String {
+        largest_holder(&self.database.region)
     }
 }
 

@@ -31,6 +31,8 @@ struct Known {
     listed: Option<u64>,
     /// Whether the last catalogue lists it. That counts only once its root is written, because the checkpoint may be abandoned.
     is_in_catalogue: bool,
+    /// Whether it is retained only because a late root of an earlier owner may list it.
+    is_doubtful: bool,
 }
 
 impl Default for Inventory {
@@ -73,6 +75,7 @@ impl Inventory {
             segment: segment.map(Rc::downgrade).unwrap_or_default(),
             listed: is_listed.then_some(self.current),
             is_in_catalogue: false,
+            is_doubtful: false,
         };
         self.entries.insert(location.name, known);
     }
@@ -82,6 +85,9 @@ impl Inventory {
         let is_unread = (self.entries.get(&location.name)).is_none_or(|known| known.segment.strong_count() == 0);
         if is_unread && !self.is_retained(location.name) {
             self.add(location, None, is_listed);
+            if let Some(known) = self.entries.get_mut(&location.name) {
+                known.is_doubtful = is_listed;
+            }
         }
     }
 
@@ -90,8 +96,15 @@ impl Inventory {
     pub fn retain_merge_output(&mut self) {
         for (name, known) in self.entries.iter_mut() {
             if name.checkpoint == self.current {
-                known.listed = Some(self.current);
+                known.is_doubtful = known.listed.replace(self.current).is_none();
             }
+        }
+    }
+
+    /// Stops retaining values for late roots.
+    pub fn release_doubtful(&mut self) {
+        for (_, known) in self.entries.iter_mut().filter(|(_, known)| known.is_doubtful) {
+            known.listed = None;
         }
     }
 

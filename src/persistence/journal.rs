@@ -417,7 +417,9 @@ impl Journal {
             let new = history.records.range(new..);
             // Recovery derives the next sequence number from the last record.
             let next = new.clone().last().map_or(stored_up_to, |record| record.number.next());
-            if old.is_none_or(|old| old.shards != history.shards) || next != history.next {
+            let has_dropped = old.is_some_and(|old| old.trimmed != history.trimmed) && history.has_dropped();
+            out.tally.has_dropped |= has_dropped;
+            if has_dropped || old.is_none_or(|old| old.shards != history.shards) || next != history.next {
                 out.shard_chain(id, history)?;
             }
             for record in new {

@@ -37,4 +37,4 @@ pub use journal::Journal;
 pub use recovery::Replay;
 pub use sequencer::{Batch, BatchSequencer};
 pub use subscriptions::{SubscriptionKey, Subscriptions};
-pub use survey::{Preload, Problem, StoredPart, Verification, distinct_segments, stored_parts};
+pub use survey::{Preload, Problem, StoredPart, Verification, distinct_segments, largest_holder, stored_parts};

@@ -97,6 +97,31 @@ pub fn stored_parts(region: &Region) -> Vec<StoredPart> {
     parts
 }
 
+/// Names the part that takes the most space, as the continuation of a message. It is empty if there is no segment.
+pub fn largest_holder(region: &Region) -> String {
+    let (parts, mut largest, mut largest_bytes) = (stored_parts(region), None, 0_u64);
+    // A stream has a part for each partition.
+    for group in parts.chunk_by(|a, b| a.table == b.table && a.name == b.name) {
+        let mut bytes = 0_u64;
+        for part in group {
+            bytes += (part.segments.iter()).fold(0_u64, |sum, segment| sum + u64::from(segment.stored_bytes));
+        }
+        if bytes > largest_bytes {
+            (largest, largest_bytes) = (group.first(), bytes);
+        }
+    }
+    let Some(StoredPart { table, name, .. }) = largest else {
+        return String::new();
+    };
+    let remedy = if name == "stream" {
+        ". compact({ dropClosedStreams: true }) frees the records of disabled streams and deleted tables"
+    } else {
+        ""
+    };
+    let kilobytes = largest_bytes.div_ceil(1024);
+    format!(". Largest holder of space: the {name} of the table {table} ({kilobytes} KB){remedy}")
+}
+
 /// The segments of these parts, each once. The stored ones are in the order of their names.
 pub fn distinct_segments(parts: Vec<StoredPart>) -> Vec<Rc<Segment>> {
     let mut segments: Vec<_> = parts.into_iter().flat_map(|part| part.segments).collect();

@@ -323,6 +323,19 @@ impl Region {
         first.is_some_and(|first| first.ticket == ticket || first.precedes(ticket))
     }
 
+    /// Whether a request that only deletes is queued.
+    pub fn has_queued_deletion(&self) -> bool {
+        let is_deletion = |queued: &Queued| {
+            let Some(request) = &queued.request else { return false };
+            let planned = self
+                .executor
+                .plan_against(request.as_request(), self.executor.catalog());
+            planned.is_ok_and(|plan| MemoryEstimate::of(&plan.work, self.cluster()) == MemoryEstimate::Delete)
+        };
+        let Scheduler { writes, blocked, .. } = &self.scheduler;
+        writes.iter().any(|write| is_deletion(&write.queued)) || blocked.iter().any(is_deletion)
+    }
+
     /// Fails a write that is still queued for its blocks, so that it delays no other request. Returns whether it was, in which case
     /// the host calls [`Region::run_queued`].
     pub fn cancel(&mut self, ticket: Ticket) -> bool {

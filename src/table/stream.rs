@@ -223,7 +223,7 @@ pub struct History {
     pub shards: Vec<Shard>,
     /// The number that the next record gets.
     pub next: RecordNumber,
-    /// The last record that was forgotten for its age.
+    /// The last record that has expired, or 1 more than the last one that [`History::drop_records`] has dropped.
     pub trimmed: RecordNumber,
     /// The records up to the last checkpoint: see `store::stream_log`.
     pub stored: Log,
@@ -245,7 +245,11 @@ impl History {
     }
 
     /// Replaces the stored log, and drops the records that it has or that it has expired.
-    pub fn set_log(&mut self, log: Log) {
+    pub fn set_log(&mut self, mut log: Log) {
+        // A checkpoint that began before the drop still has the records.
+        if self.has_dropped() && log.last().is_some_and(|(last, _)| last < self.trimmed.0) {
+            log = Log::default();
+        }
         self.trimmed = self.trimmed.max(RecordNumber(log.expired));
         let last = log.last().map_or(self.trimmed, |(number, _)| RecordNumber(number));
         let stored = self.records.partition_point(|record| record.number <= last);
@@ -253,6 +257,25 @@ impl History {
             self.records = Rc::new(self.records.range(stored..).cloned().collect());
         }
         self.stored = log;
+    }
+
+    /// Drops all records before they expire. Returns whether there were any.
+    pub fn drop_records(&mut self) -> bool {
+        let stored = self.stored.last().map(|(number, _)| number);
+        let Some(last) = self.records.back().map(|record| record.number.0).or(stored) else {
+            return false;
+        };
+        self.trimmed = RecordNumber(
+            last.max(self.trimmed.0 - u64::from(self.has_dropped()))
+                .saturating_add(1),
+        );
+        self.set_log(Log::default());
+        true
+    }
+
+    /// Whether its records were dropped, instead of expiring.
+    pub fn has_dropped(&self) -> bool {
+        (self.trimmed.0.checked_sub(1)).is_some_and(|last| RecordNumber(last).lane() == self.lane())
     }
 
     /// Tells the shard chains of a stream apart, for good: the lane of its numbers.

@@ -88,6 +88,12 @@ export async function compact(session: Session): Promise<void> {
   await session.persistence?.compact();
 }
 
+export async function dropClosedStreams(session: Session): Promise<void> {
+  await session.flush();
+  session.change((engine) => engine.dropClosedStreams());
+  await session.flush();
+}
+
 export const storageStats = (session: Session): StorageStats =>
   session.use((engine) => {
     const jobs: StorageJob[] = [];

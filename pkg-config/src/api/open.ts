@@ -58,6 +58,7 @@ export interface AllShards {
   readonly controls: ControlObjects;
   verify(): Promise<StorageProblem[]>;
   compact(): Promise<unknown>;
+  dropClosedStreams(): Promise<unknown>;
   flushArchive?(): Promise<unknown>;
   storageStats(): Promise<StorageStats>;
 }

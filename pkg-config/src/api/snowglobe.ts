@@ -58,7 +58,15 @@ import { runLocalBackups } from './backups.js';
 import { type Copy, forkEngine, forkOf, pastOf, shareStorage, snapshotOf, snapshotStreamOf } from './copies.js';
 import { LazyDatabase } from './lazy.js';
 import { lazyModule } from './lazy-modules.js';
-import { compact, type SalvageReport, type StorageProblem, type StorageStats, storageStats, verify } from './maintenance.js';
+import {
+  compact,
+  dropClosedStreams,
+  type SalvageReport,
+  type StorageProblem,
+  type StorageStats,
+  storageStats,
+  verify,
+} from './maintenance.js';
 import { coreControls } from './missing-controls.js';
 import {
   type AllShards,
@@ -193,6 +201,7 @@ export class Snowglobe {
       changeKey: (key: EncryptionKey) => this.changeKey(key),
       verify: () => this.verify(),
       compact: () => this.compact(),
+      dropClosedStreams: () => this.dropClosedStreams(),
       storageStats: () => this.storageStats(),
       status: () => this.status(),
       version: () => this.version(),
@@ -591,9 +600,23 @@ export class Snowglobe {
     return this.shards?.verify() ?? this.backend.control('database.verify', [], verify);
   }
 
-  /** Merges the stored data and deletes what is obsolete. It also migrates an earlier storage format. Requests continue meanwhile. */
-  async compact(): Promise<void> {
+  /**
+   * Merges the stored data and deletes what is obsolete. It also migrates an earlier storage format. Requests continue meanwhile.
+   *
+   * With `dropClosedStreams`, it first drops the records of disabled streams and deleted tables, also unread ones.
+   */
+  async compact(options: { dropClosedStreams?: boolean } = {}): Promise<void> {
+    expect(isRecord(options), 'options', options, 'an object');
+    rejectUnknown('option', options, ['dropClosedStreams']);
+    const { dropClosedStreams: drops = false } = options;
+    expect(typeof drops === 'boolean', 'dropClosedStreams', drops, 'a boolean');
+    if (drops) await this.dropClosedStreams();
     await (this.shards?.compact() ?? this.backend.control('database.compact', [], compact));
+  }
+
+  /** A control method of its own, so that an owner of an earlier release rejects it instead of ignoring the option. */
+  private dropClosedStreams(): Promise<unknown> {
+    return this.shards?.dropClosedStreams() ?? this.backend.control('database.dropClosedStreams', [], dropClosedStreams);
   }
 
   /** Returns the size of the stored data and the counters of the block cache. They are all 0 for a database in memory. */

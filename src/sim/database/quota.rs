@@ -7,7 +7,7 @@ use super::dice::Dice;
 use super::node::Node;
 use super::report::{Checked, Coverage, Scenario, ensure, finding};
 use super::timeline::Timeline;
-use crate::database::{Job, Ownership, RootId};
+use crate::database::{Job, Ownership};
 use crate::error::{Error, Unavailable};
 use crate::region::RegionOptions;
 use crate::request::Operation;
@@ -37,8 +37,8 @@ struct Run<'s> {
     items: BTreeMap<String, String>,
     /// The payloads that were deleted or overwritten.
     obsolete: Vec<String>,
-    /// The roots on which a crash has interrupted a reclamation; `None` stands for the time before the first.
-    interrupted: Vec<Option<RootId>>,
+    /// The storage actions between two requests of a burst.
+    spacing: u64,
     coverage: Coverage,
 }
 
@@ -84,7 +84,7 @@ impl<'s> Run<'s> {
             timeline,
             items: BTreeMap::new(),
             obsolete: Vec::new(),
-            interrupted: Vec::new(),
+            spacing: 0,
             coverage: Coverage::default(),
         }
     }
@@ -99,8 +99,11 @@ impl<'s> Run<'s> {
             1 => return self.run_job(Job::Compact, crash_after),
             2..4 => return self.pass_day(crash_after),
             4..12 => self.deletes(count),
+            12..15 => self.deletes(count).into_iter().chain(self.puts(2)).collect(),
             _ => self.puts(count),
         };
+        // Later requests then meet the reclamation that an earlier one has started.
+        self.spacing = Dice::new(!self.scenario.seed, self.obsolete.len() as u32).pick([0, 0, 3, 12]);
         self.write(writes, crash_after).map(drop)
     }
 
@@ -178,7 +181,7 @@ impl<'s> Run<'s> {
         (0..count).filter_map(delete).collect()
     }
 
-    /// Sends the writes at once. Returns whether all were acknowledged.
+    /// Sends a burst of writes. Returns whether all were acknowledged.
     fn write(&mut self, writes: Writes, crash_after: Option<u64>) -> Checked<bool> {
         let requests: Vec<_> = (writes.iter())
             .map(|(key, payload)| request(key, payload.as_deref()))
@@ -213,14 +216,18 @@ impl<'s> Run<'s> {
     /// Sends requests, and performs storage actions until none is left. Returns `None` if the process is to crash before that.
     fn execute(&mut self, requests: &[(Operation, Value)], crash_after: Option<u64>) -> Checked<Option<Vec<Response>>> {
         let (mut responses, mut pending) = (BTreeMap::new(), BTreeMap::new());
-        for (at, (operation, body)) in requests.iter().enumerate() {
-            match client::send(&mut self.node.database.region, self.timeline.now(), *operation, body) {
-                Sent::Done(response) => drop(responses.insert(at, response)),
-                Sent::Pending(ticket) => drop(pending.insert(ticket, at)),
+        let mut unsent = requests.iter().enumerate().peekable();
+        for action in 0..crash_after.map_or(ACTIONS_MAX, |actions| actions * (1 + self.spacing / 3)) {
+            while let Some((at, (operation, body))) = unsent.next_if(|(at, _)| *at as u64 * self.spacing <= action) {
+                match client::send(&mut self.node.database.region, self.timeline.now(), *operation, body) {
+                    Sent::Done(response) => drop(responses.insert(at, response)),
+                    Sent::Pending(ticket) => drop(pending.insert(ticket, at)),
+                }
+                (self.coverage).hit_if(self.node.database.is_holding(), "write that waits for the reserve");
             }
-        }
-        (self.coverage).hit_if(self.node.database.is_holding(), "write that waits for the reserve");
-        for _ in 0..crash_after.unwrap_or(ACTIONS_MAX) {
+            let gate = &self.node.database.region.executor.gate;
+            let is_concurrent = gate.admitted.memory > 0 && gate.limits.is_some_and(|limits| limits.admits_deletions);
+            self.coverage.hit_if(is_concurrent, "delete during a reclamation");
             let is_busy = self.node.step(&mut self.coverage)?;
             ensure!(
                 !self.node.has_outage(),
@@ -231,7 +238,7 @@ impl<'s> Run<'s> {
             while let Some((ticket, result)) = self.node.database.region.next_completion() {
                 responses.extend(pending.remove(&ticket).map(|at| (at, client::decode(result))));
             }
-            if !is_busy {
+            if !is_busy && unsent.peek().is_none() {
                 ensure!(pending.is_empty(), "a request hangs", "{pending:?}");
                 ensure!(self.node.database.is_saved(), "a commit hangs", "{responses:?}");
                 return Ok(Some(responses.into_values().collect()));
@@ -277,13 +284,6 @@ impl<'s> Run<'s> {
         self.coverage.hit_if(is_released, "crash while the reserve is released");
         self.node.crash(&mut self.dice, &mut self.coverage);
         self.node.ownership = self.dice.pick([Ownership::Locked, Ownership::Fenced]);
-        // A known defect, which seed 29 finds without these lines: the leftover segments occupy the space of the reserve, and an owner
-        // without a lock may delete them only after a checkpoint, which needs that space.
-        let root = self.node.storage.root();
-        self.interrupted.extend(is_released.then_some(root));
-        if self.interrupted.contains(&root) {
-            self.node.ownership = Ownership::Locked;
-        }
         self.options.clock.start = self.timeline.now();
         self.node.reopen(self.options.clone())?;
         let string = |value: &Value| value["S"].as_str().unwrap_or_default().to_owned();

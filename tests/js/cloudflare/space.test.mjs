@@ -21,8 +21,8 @@ const put = (shop, id, bytes) => shop.wait(shop.doc.put({ TableName, Item: itemO
 const remove = (shop, id) => shop.wait(shop.doc.delete({ TableName, Key: { id } }));
 const storedBytes = ({ disk }) => [...disk.values.values()].reduce((sum, { length = 0 }) => sum + length, 0);
 
-async function splitShop() {
-  const shop = new Shop({ template });
+async function splitShop(table = template) {
+  const shop = new Shop({ template: table });
   await shop.put(range(0, 22));
   assert.ok((await shop.settledShards()).length > 1);
   await shop.deploy({ splitBytes: 2 ** 30 });
@@ -78,6 +78,24 @@ test('full shards read and delete, and then accept writes again', async () => {
   for (const id of range(0, 10)) await put(shop, id);
   assert.ok(!shop.exceeded.includes('storageBytes'));
 });
+
+for (const isSpread of [false, true]) {
+  test(`compact() drops the closed streams that fill ${isSpread ? 'all shards' : 'an object'}`, async () => {
+    const shop = isSpread ? await splitShop(PLAIN) : new Shop({ template: PLAIN, splitBytes: undefined });
+    shop.limits.storageBytes = MB / 2;
+    const failures = [];
+    for (const at of range(0, 50 * shop.objects.length)) {
+      await put(shop, at % (3 * shop.objects.length), 10_000).catch(({ message }) => failures.push(message));
+    }
+    assert.match(failures.at(-1), /full.*the stream of the table/);
+    await shop.inside(shop.root, ({ instance: { db } }) =>
+      db.updateTable({ TableName, StreamSpecification: { StreamEnabled: false } }),
+    );
+    await shop.inside(shop.root, ({ instance: { db } }) => db.compact({ dropClosedStreams: true }));
+    for (const object of shop.objects) assert.ok(storedBytes(object) < MB / 4, `${storedBytes(object)}`);
+    for (const id of range(0, 10)) await put(shop, id, 10_000);
+  });
+}
 
 test('a shard discards a batch that cannot fit', async () => {
   const shop = await splitShop();

@@ -1,6 +1,7 @@
 // A storage with a quota that it does not report, and a database of incompressible items on it.
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { Snowglobe, StorageError } from 'snowglobe';
 import { ID_TABLE } from '../../support/storage.mjs';
 
@@ -53,6 +54,13 @@ export class QuotaStorage {
       else this.entries.set(key, Buffer.from(value));
     }
   }
+}
+
+/** A storage without a lock that has the values of a fixture in `tests/released`. */
+export function releasedStorage(name) {
+  const values = JSON.parse(readFileSync(new URL(`../../released/${name}.json`, import.meta.url)));
+  const entries = Object.entries(values).map(([key, value]) => [key, Buffer.from(value, 'base64')]);
+  return new QuotaStorage(Number.POSITIVE_INFINITY, false, new Map(entries));
 }
 
 export const isFull = (error) => error.name === 'ServiceUnavailable' && error.cause?.reason === 'full';

@@ -79,6 +79,22 @@ test('writes that exceed the quota do not starve concurrent ones', async () => {
   }
 });
 
+test('a follower drops the stream records that fill the quota', async () => {
+  const browser = Object.assign(browserOf(1), { quotaBytes: 600_000 });
+  const { TableName } = NOTES;
+  const template = { ...NOTES, StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' } };
+  const open = () => inTab(browser, () => Snowglobe.open({ name: 'shop', template }));
+  const [leader, follower] = [await open(), await open()];
+  for (const use of [leader, follower]) await use((db) => db.on('storage', () => {}));
+  const overwrite = async (db) => {
+    for (;;) await put(db, 'draft', { data: randomBytes(8_000) });
+  };
+  await assert.rejects(follower(overwrite), /the stream of the table/);
+  await follower((db) => db.updateTable({ TableName, StreamSpecification: { StreamEnabled: false } }));
+  await follower((db) => db.compact({ dropClosedStreams: true }));
+  await follower(put, 'large', { data: randomBytes(150_000) });
+});
+
 test('followers get the error and the events of a full database, also across a failover', async () => {
   const browser = Object.assign(browserOf(1), { quotaBytes: 600_000 });
   const open = () => inTab(browser, () => Snowglobe.open({ name: 'shop', template: NOTES }));

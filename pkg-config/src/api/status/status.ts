@@ -80,6 +80,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
 
 async function checkStorage(report: Report, { opened, settings }: StatusSource, session: Session): Promise<void> {
   const { backend, events } = opened;
+  const holder = session.use((engine) => engine.largestHolder());
   const [host, probeError, isFull] = await Promise.all([
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
     withTimeout(CHECK_TIMEOUT_MS, backend.probeStorage()).catch(describeError),
@@ -96,9 +97,9 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
   if (failure !== undefined && !isOverflow)
     report.add('critical', 'storageFailing', describeError(failure), isTaken ? 'Open the database again' : 'Check the storage');
   if (events.growth) report.add('warning', 'checkpointFailing', describeError(events.growth), 'Check the storage');
-  if (space.isFull) report.add('critical', 'storageFull', 'The storage is full', FREE_SPACE);
+  if (space.isFull) report.add('critical', 'storageFull', `The storage is full${holder}`, FREE_SPACE);
   else if (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
-    report.add('warning', 'spaceLow', 'The storage is almost full', FREE_SPACE);
+    report.add('warning', 'spaceLow', `The storage is almost full${holder}`, FREE_SPACE);
 }
 
 /** Where no timer runs the probe, only a write would notice that there is space again. */

@@ -1,5 +1,6 @@
 // `GET /ready`: whether a database's storage works. The route needs no key, so it shows no cause, and its storage calls are rate-limited.
 import { deadlineTimer, elapsedMs } from '../../base/host-timers.js';
+import { isFull } from '../../base/storage-error.js';
 import type { Backend } from '../engine/backend.js';
 import type { Settings } from '../options/options.js';
 
@@ -37,8 +38,9 @@ export async function isReady(backend: Backend, { readTimeoutMs: timeoutMs, host
   } catch {
     return false;
   }
-  const { fault, readError } = backend.storageState() ?? {};
-  return fault === undefined && readError === undefined;
+  const { fault, error, readError } = backend.storageState() ?? {};
+  // A full storage still serves reads, and only deletions may free it.
+  return (fault === undefined || isFull(error)) && readError === undefined;
 }
 
 async function probe(backend: Backend, waitMs: number): Promise<void> {

@@ -24,6 +24,7 @@ export const controlMethods = {
     'changeKey',
     'verify',
     'compact',
+    'dropClosedStreams',
     'storageStats',
     'status',
     'version',

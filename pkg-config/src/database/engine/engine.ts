@@ -112,6 +112,9 @@ export interface Engine {
   storageStats(): unknown;
   /** For `status()`: see src/js/health.rs. */
   resources(): Float64Array;
+  /** The end of a message that names the largest holder of space; empty without segments. */
+  largestHolder(): string;
+  dropClosedStreams(): void;
   oldestUnhandled(): string[] | undefined;
   /** The latency and the capacity of responses: see src/js/receipts.rs. */
   measureLatency(): void;

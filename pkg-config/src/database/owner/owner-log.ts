@@ -14,6 +14,8 @@ import {
   journalValue,
   manifestKey,
   pagePrefix,
+  rootFence,
+  rootFenceKey,
   termOf,
   termPrefix,
 } from '../storage/keys.js';
@@ -153,6 +155,13 @@ export class OwnerLog implements CommitLog {
   }
 
   async deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial'> {
+    const { fencing } = this;
+    const own = segments.filter(([, epoch]) => epoch === fencing.term);
+    if (fencing.isNeeded && this.#rootKey === undefined && own.length < segments.length) {
+      // The other garbage makes room for the fence.
+      for (let added = own; (await this.deleteGarbage(added)) === 'partial'; ) added = [];
+      await this.#fenceRoots();
+    }
     let garbage = this.#garbage;
     if (segments.length > 0) garbage = segments.flatMap((location) => this.segments.keys(location)).concat(garbage);
     // If this batch fails, the rest is found again later: segments must not be deleted before their root.
@@ -160,6 +169,14 @@ export class OwnerLog implements CommitLog {
     if (garbage.length > 0) await this.#delete(garbage.splice(-DELETED_TOGETHER));
     this.#garbage = garbage;
     return garbage.length > 0 ? 'partial' : 'done';
+  }
+
+  /** Keeps every later opening from a late root of an earlier owner, so that the segments which only that would list can be deleted. */
+  async #fenceRoots(): Promise<void> {
+    const key = rootFenceKey(this.database, this.fencing.term!, this.opened.checkpoint?.generation ?? 0);
+    this.#roots.add(key);
+    await this.storage.put(key, new Uint8Array(1));
+    await this.fencing.refuseIfOvertaken();
   }
 
   async #delete(keys: string[]): Promise<void> {
@@ -216,9 +233,11 @@ export class OwnerLog implements CommitLog {
       ...pages.filter((key) => !usedPages?.has(base(key))),
       ...values.filter((key) => isReplaced(journalValue(database, base(key))) && (isCore || !isHeld(key))),
       ...terms.filter((key) => termOf(database, key) < fencing.term! && !isTombstone(key)),
-      // Until this owner has a root, it may have written nothing that gets a close marker of its own.
+      // Until this owner has a root, it may have written nothing that gets a close marker of its own, and late roots need their fence.
       ...roots.filter((key) =>
-        closeMarker(key) ? this.#rootKey !== undefined : !isRetained(format.generationOf(database, key) ?? 0),
+        (closeMarker(key) ?? rootFence(key))
+          ? this.#rootKey !== undefined
+          : !isRetained(format.generationOf(database, key) ?? 0),
       ),
     ];
   }

@@ -23,8 +23,10 @@ import {
   journalValue,
   keyVersionPrefix,
   latestOf,
+  manifestKey,
   pageKey,
   partKey,
+  rootFence,
   SHARED_FORMAT,
   termOf,
   termOfGeneration,
@@ -83,6 +85,8 @@ export interface Found<Engine> {
   readonly pendingClaims: readonly string[];
   /** All keys of roots, of the journal and of tombstones: other ones are somebody else's. */
   readonly keys: ReadonlySet<string>;
+  /** Whether a root fence has overridden a newer root. */
+  readonly hasFencedRoot?: boolean;
   /** Why newer checkpoints cannot be read. */
   readonly refused: readonly StorageError[];
 }
@@ -204,12 +208,24 @@ async function recoverFrom<Engine>(
   const reader = new Reader(format, storage, database, options, values, markers, new Set(keys), reading);
   const refused: StorageError[] = [];
   const writtenTerm = latestOf([...values, ...roots].map(({ term }) => term));
-  const term = latestOf([writtenTerm, ...markers.map(({ term }) => term), ...terms.map((key) => termOf(database, key))]);
+  const [fenceTerm = 0, base = 0] = rootFence(keys.filter(rootFence).sort().at(-1) ?? '') ?? [];
+  const term = latestOf([
+    writtenTerm,
+    fenceTerm,
+    ...markers.map(({ term }) => term),
+    ...terms.map((key) => termOf(database, key)),
+  ]);
   const pendingClaims = terms.filter((key) => !isTombstone(key) && termOf(database, key) > writtenTerm);
   const found = { term, writtenTerm, pendingClaims, keys: new Set([...keys, ...terms.filter(isTombstone)]), refused };
-  for (const { generation, key } of roots.sort((a, b) => b.generation - a.generation)) {
+  // A late root may list segments that the owner of the fence has deleted. If the fence itself came late, its base may be gone.
+  const readBase = () =>
+    (base > 0 ? reader.read(base, manifestKey(format.manifestPrefix(database), base)) : reader.replay(undefined, 0)).then(
+      (state) => state && { ...state, hasFencedRoot: true },
+      (reason) => (isDamage(reason) ? undefined : Promise.reject(reason)),
+    );
+  for (const { generation, key, term } of roots.sort((a, b) => b.generation - a.generation)) {
     try {
-      const state = await reader.read(generation, key);
+      const state = (term < fenceTerm && generation > base && (await readBase())) || (await reader.read(generation, key));
       if (state === undefined) continue;
       const others = roots.filter((root) => root.key !== key);
       return { ...found, ...state, isSnapshot: state.isSnapshot || (await reader.hasSnapshot(others)) };

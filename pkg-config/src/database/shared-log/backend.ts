@@ -35,6 +35,15 @@ const POSITION_RETRY_MS = 1_000;
 const ORPHAN_MS = 30_000;
 const LONG_READS: readonly ControlName[] = ['database.snapshot', 'database.at', 'database.verify'];
 
+/** The interruptions of a task. */
+interface Losses {
+  readonly count: number;
+  readonly outages: number;
+  /** Those that count as contention, and the time of the first. */
+  readonly lostSlots?: number;
+  readonly since?: number;
+}
+
 interface Interruption {
   doubt?: Doubt | undefined;
 }
@@ -60,7 +69,7 @@ export class SharedBackend extends SwitchingBackend {
   #lastStarted = 0;
   /** Shared with the tasks of the current session, which learn of it when they are interrupted. */
   #interruption: Interruption = {};
-  readonly #losses = new WeakMap<Task, { readonly since: number; readonly count: number; readonly outages: number }>();
+  readonly #losses = new WeakMap<Task, Losses>();
   readonly #driver: RequestDriver | undefined;
   readonly #work: SharedWork = {
     drive: (isDone) =>
@@ -227,12 +236,14 @@ export class SharedBackend extends SwitchingBackend {
     const isInDoubt = doubt !== undefined && number <= doubt.through;
     // A request that was still executing has no `giveUp`, and was in no group.
     const isWrite = kind === 'control' ? task.name === 'database.position' : error.mayHaveWritten && error.giveUp !== undefined;
-    const { since, count, outages: earlier } = this.#losses.get(task) ?? { since: elapsedMs(), count: 1, outages: 0 };
+    const { count = 1, outages: earlier = 0, lostSlots = 0, since = elapsedMs() } = this.#losses.get(task) ?? {};
     const outages = earlier + (isInDoubt && doubt.isOutage ? 1 : 0);
-    this.#losses.set(task, { since, count: count + 1, outages });
+    // A write that is waiting for space has not competed for a slot, however often the reclamation replaces its engine.
+    const contention = !isWrite && this.#rounds.store.space.isFull ? {} : { since, lostSlots: lostSlots + 1 };
+    this.#losses.set(task, { count: count + 1, outages, ...contention });
     if (isInDoubt && kind === 'control') pending.reject(doubt.error);
     else if ((isInDoubt && isWrite) || outages === FAILED_COMMITS_MAX) this.giveUp(task, error);
-    else if (!isWrite || count < CONTENTION_LOSSES || elapsedMs() - since < CONTENTION_MS) this.#enqueue(task);
+    else if (!isWrite || lostSlots + 1 < CONTENTION_LOSSES || elapsedMs() - since < CONTENTION_MS) this.#enqueue(task);
     else {
       const message = 'Rate of requests exceeds the allowed throughput: other instances keep writing to the shared storage';
       const throttled = this.serviceError('ThrottlingException', 400, message);
@@ -341,6 +352,7 @@ export class SharedBackend extends SwitchingBackend {
     if (!name.startsWith('database.')) return this.#withoutReads(() => super.control(name, args, run));
     if (name === 'database.position') return this.#position(args[0] as PositionCommand, run) as Result;
     if (name === 'database.version') return super.control(name, args, this.#confirmed(run)) as Result;
+    if (name === 'database.dropClosedStreams') return this.#dropClosedStreams() as Result;
     if (name !== 'database.compact' && !LONG_READS.includes(name)) return super.control(name, args, run);
     this.check();
     return (name === 'database.compact' ? this.compact() : this.#longRead(run)) as Result;
@@ -385,6 +397,15 @@ export class SharedBackend extends SwitchingBackend {
         await new Promise((resolve) => backgroundTimeout(() => resolve(undefined), POSITION_RETRY_MS));
       }
     }
+  }
+
+  async #dropClosedStreams(): Promise<void> {
+    this.check();
+    await this.#task(inOrder(this.#confirm));
+    await this.commit((engine) => engine.dropClosedStreams());
+    // The compaction that follows then ends with a refill.
+    const { space } = this.#rounds.store;
+    if (space.isFull) await this.#task(() => space.release());
   }
 
   async compact(): Promise<void> {

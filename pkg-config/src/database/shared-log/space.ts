@@ -30,6 +30,8 @@ export class Space {
   isReleased = false;
   /** Alternates while merges do not fit. Without cuts, one writes only the live rows. */
   skipsCuts = false;
+  /** Set from a step of a long reclamation until the next commit, so that neither starves the other. */
+  admitsDeletions = false;
   /** Set from a lack of space until this instance has refilled the reserve. There may be no room for a notice. */
   #isExhausted = false;
   #tightUntil = 0;
@@ -76,7 +78,7 @@ export class Space {
   }
 
   /** Passes the limits to an engine. In a full store, a write that needs space waits unless it `rejects` that. */
-  limit(loaded: LoadedEngine, isPaused = false, rejects = false): void {
+  limit(loaded: LoadedEngine, isRecovering = false, rejects = false): void {
     const { engine, catalogue } = loaded;
     // Changes that were admitted earlier may grow the data. Their commit fails in `cover`.
     loaded.isFull = this.isFull && (loaded.isFull || engine.isSaved());
@@ -84,10 +86,16 @@ export class Space {
     this.#firstCheckpoint = loaded.isFull ? this.#firstCheckpoint || (catalogue?.[0] ?? 0) + 1 : 0;
     const target = loaded.isFull ? this.#target(loaded) : 0;
     // Without any margin, the index for TTL would not be built.
-    const margin = Math.max(((this.#room ?? target) - target / 2) / 4, 1);
+    const margin = isRecovering && this.admitsDeletions ? 1 : Math.max(((this.#room ?? target) - target / 2) / 4, 1);
     const batchBytes = this.#isTight && !loaded.isFull ? TIGHT_BATCH_BYTES : this.batchBytes;
     // No segment precedes checkpoint 1, so none is cut.
-    engine.limitWrites(batchBytes, this.skipsCuts ? 1 : this.#firstCheckpoint, margin, isPaused, rejects);
+    engine.limitWrites(
+      batchBytes,
+      this.skipsCuts ? 1 : this.#firstCheckpoint,
+      margin,
+      isRecovering && !this.admitsDeletions,
+      rejects,
+    );
   }
 
   /** Before a batch of `bytes` bytes is committed: resizes the reserve for it. Returns false if the store is full. */

@@ -19,6 +19,8 @@ const PINNED_MERGE_STEPS = 8;
 const REFUSAL_MS = 1_000;
 /** Each commit to a full store adds a run, so they are merged after this many. */
 const UNMERGED_COMMITS = 8;
+/** In a larger database, deletions continue between the steps of a reclamation. */
+const UNINTERRUPTED_BYTES = 6 * 2 ** 20;
 /** The notice of an instance that reclaims space lasts for one to two of these periods. */
 const RECLAIMING_SECONDS = 30;
 /** How long writes wait for that instance. */
@@ -61,6 +63,8 @@ export class Upkeep {
   #isReported = false;
   /** The log position after the last recovery under a pin. It gets no notice, because the end of the pin frees more. */
   #pinnedPosition = 0;
+  /** Whether a deletion was committed during the last reclamation, which has then not freed its space. */
+  #hasUnreclaimed = false;
 
   constructor(
     private readonly store: SharedStore,
@@ -132,6 +136,8 @@ export class Upkeep {
   noteWrite(): void {
     const { log, space } = this.store;
     this.#coldUntil = 0;
+    this.#hasUnreclaimed ||= space.admitsDeletions;
+    space.admitsDeletions = false;
     if (!space.isFull) return;
     const tried = Math.max(log.notices?.get(Notice.Full) ?? 0, this.#refusal?.position ?? 0);
     if (log.position >= tried + UNMERGED_COMMITS) this.recover(false);
@@ -181,10 +187,12 @@ export class Upkeep {
     }
     if (await space.refill(this.host.loaded())) return;
     if (log.position <= (log.notices?.get(Notice.Full) ?? 0)) return;
+    this.#hasUnreclaimed = false;
     const pins = await livePins(this.store);
     // Two checkpoints free the log before the merges need its space.
     if (pins.length === 0) await this.#withoutReserve(new Compaction(['checkpoint', 'checkpoint', 'cleanup']));
     else if (!pins.some(pinsEverything) && log.position > this.#pinnedPosition) await this.#recoverUnderPin();
+    if (space.isFull && this.#hasUnreclaimed) await this.#recover();
   }
 
   /** Merges of pinned segments free nothing and would use up the reserve, so the space is measured after each step. */
@@ -196,7 +204,7 @@ export class Upkeep {
       await this.#withoutReserve(compaction);
       if (!compaction.isTruncated) break;
     }
-    this.#pinnedPosition = log.position;
+    if (!this.#hasUnreclaimed) this.#pinnedPosition = log.position;
   }
 
   async #withoutReserve(compaction: Compaction): Promise<void> {
@@ -204,6 +212,7 @@ export class Upkeep {
     await space.release();
     try {
       await Promise.allSettled([this.#reclaim(compaction)]);
+      space.admitsDeletions = false;
       await space.refill(this.host.loaded());
     } finally {
       this.#compaction = undefined;
@@ -218,19 +227,25 @@ export class Upkeep {
   }
 
   async #reclaim(compaction: Compaction): Promise<void> {
-    const { log } = this.store;
+    const { log, space } = this.store;
+    const isLong = this.host.loaded().engine.resources()[0]! > UNINTERRUPTED_BYTES;
     this.#compaction = compaction;
     while (!compaction.isDone) {
       await log.notices!.raise(Notice.Reclaiming, reclaimingUntil());
       await compaction.step(this.host.run);
+      space.admitsDeletions = isLong && !compaction.isDone;
     }
-    if (!compaction.isPinned) await log.notices!.raise(Notice.Full, log.position);
+    // A deletion may still be waiting for its commit.
+    this.#hasUnreclaimed ||= isLong && !this.host.loaded().engine.isSaved();
+    if (!compaction.isPinned && !this.#hasUnreclaimed) await log.notices!.raise(Notice.Full, log.position);
   }
 
   /** Takes back the space that this instance has released, and reclaims what its deletions have freed. */
   async restoreReserve(): Promise<void> {
     if (this.store.space.isReleased) this.recover(false);
-    if (this.isRecovering) await this.running;
+    if (!this.isRecovering) return;
+    await this.running;
+    if (!this.store.space.isFull) this.host.resume();
   }
 
   /** Whether {@link finish} has anything to do. */

@@ -4,6 +4,7 @@
 // |---|---|
 // | `manifest/{generation}` | the root of a checkpoint, or the manifest of a version 2 snapshot |
 // | `manifest/00000000-{epoch}-{first batch}-{last batch}` | a close marker: the batches that an owner had stored when it closed |
+// | `manifest/00000000-{epoch}-{generation}` | a root fence: this root takes precedence over the newer ones of earlier epochs |
 // | `segment/{checkpoint}-{epoch}-{number}` | a part of a sorted run, or a catalog |
 // | `page/{epoch}-{number}` | in formats 3 to 9: rows, stream records, or a catalog |
 // | `journal/{epoch}-{first batch}-{attempt}{predecessor}` | commit batches; the predecessor appears only if writer epochs were skipped |
@@ -125,6 +126,17 @@ export function closeMarker(key: string): CloseMarker | undefined {
   const [term, first, last] = found.slice(1).map((digits) => Number.parseInt(digits, 16));
   return { key, term: term!, first: first!, last: last! };
 }
+
+/** Generation 0 stands for the journal alone. Earlier releases ignore it, and delete it like an obsolete root. */
+export const rootFenceKey = (database: string, term: number, generation: number): string =>
+  `${database}/manifest/00000000-${hex(term, 8)}-${hex(generation, 16)}`;
+
+/** Its epoch and generation; undefined for other keys. */
+export const rootFence = (key: string): number[] | undefined =>
+  /\/manifest\/00000000-([0-9a-f]+)-([0-9a-f]+)$/
+    .exec(key)
+    ?.slice(1)
+    .map((digits) => Number.parseInt(digits, 16));
 
 /** Parses the writer epoch from a `term/` key. Returns 0 for unrelated keys. */
 export const termOf = (database: string, key: string): number =>

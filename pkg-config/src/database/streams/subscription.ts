@@ -442,7 +442,7 @@ export class StreamSubscription {
       // Nobody has read for a day: continue at the oldest record that is left.
       if (this.plan.position !== undefined) {
         console.warn(
-          `snowglobe: a subscription missed records of ${reading.feed.arn} that are older than the 24-hour retention period`,
+          `snowglobe: a subscription missed records of ${reading.feed.arn} that are older than the 24-hour retention period, or that compact() has dropped`,
         );
       }
       reading.next = shard.oldest;

@@ -109,6 +109,10 @@ impl ShardChain {
     pub fn set_log(&mut self, log: Log) {
         self.history.set_log(log);
     }
+    /// See [`History::drop_records`].
+    pub(in crate::cluster) fn drop_records(&mut self) -> bool {
+        self.history.drop_records()
+    }
     /// See [`History::set_back`].
     pub(in crate::cluster) fn set_back(&mut self, date: Time) {
         self.history.set_back(date);

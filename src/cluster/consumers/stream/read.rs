@@ -81,7 +81,7 @@ impl History {
         };
         self.check_trimmed(next, horizon)?;
         Ok(ShardPlace {
-            next,
+            next: if horizon && self.has_dropped() { self.next } else { next },
             horizon,
             issued_ms: Some(now.whole_ms()),
         })
@@ -121,7 +121,9 @@ impl History {
         {
             return Err(Error::ExpiredIteratorException);
         }
-        self.check_trimmed(from.next, from.horizon)
+        // A caller's TRIM_HORIZON iterator skips expired records, but reports dropped ones.
+        let reports_drop = from.issued_ms.is_some() && self.has_dropped();
+        self.check_trimmed(from.next, from.horizon && !reports_drop)
     }
 
     /// GetRecords.

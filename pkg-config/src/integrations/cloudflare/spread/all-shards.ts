@@ -1,7 +1,14 @@
 // The methods of `this.db` that would see only one shard. They fail, or reach every shard, from the start: code that works before the first
 // split must keep working after it.
 
-import { compact, type StorageProblem, type StorageStats, storageStats, verify } from '../../../api/maintenance.js';
+import {
+  compact,
+  dropClosedStreams,
+  type StorageProblem,
+  type StorageStats,
+  storageStats,
+  verify,
+} from '../../../api/maintenance.js';
 import { missingControls } from '../../../api/missing-controls.js';
 import type { AllShards } from '../../../api/open.js';
 import { type CapabilityName, missingCapabilities } from '../../../base/capabilities.js';
@@ -9,7 +16,7 @@ import type { Backend } from '../../../database/engine/backend.js';
 import { ClusterWatch } from '../../../emulator/cluster/watch.js';
 
 /** The methods that run on each shard. */
-export const maintenanceTasks = { verify, compact, storageStats };
+export const maintenanceTasks = { verify, compact, dropClosedStreams, storageStats };
 
 export type MaintenanceTask = keyof typeof maintenanceTasks;
 
@@ -55,6 +62,7 @@ export function allShards(shards: Maintainer, backend: Backend): AllShards {
       return isRolledBack ? problems : problems.concat(...(await shards.maintain('verify')));
     },
     compact: () => shards.maintain('compact'),
+    dropClosedStreams: () => shards.maintain('dropClosedStreams'),
     storageStats: async () => (await shards.maintain('storageStats')).reduce(sum),
   };
 }

@@ -1,0 +1,174 @@
+// The reclamation of a nearly full storage: what waits for it, and what a crash during it leaves.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { StorageError } from 'snowglobe';
+import { isFull, MB, openOn, QuotaStorage, range, releasedStorage } from '../support/quota-storage.mjs';
+
+/** Rewriting this much exceeds the limit of a delete's wait. */
+const QUOTA = Number(process.env.QUOTA_MB ?? 30) * MB;
+const KEYS_ONLY = { StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } };
+
+/** It has few values, and counts the bytes that are stored. */
+class MeteredStorage extends QuotaStorage {
+  maxValueBytes = 4 * MB;
+  written = 0;
+
+  async getRange(key, offset, length) {
+    return this.entries.get(key)?.subarray(offset, offset + length);
+  }
+
+  async batch(operations) {
+    await super.batch(operations);
+    for (const { value } of operations) this.written += value?.length ?? 0;
+  }
+}
+
+class SharedStorage extends MeteredStorage {
+  async create(key, value) {
+    return !this.entries.has(key) && this.put(key, value).then(() => true);
+  }
+}
+
+for (const [name, { itemBytes = 10_000, table, hasPuts, isShared }] of Object.entries({
+  'small items': {},
+  'large items': { itemBytes: 200_000 },
+  'with a stream': { table: KEYS_ONLY, itemBytes: 30_000 },
+  'behind puts': { hasPuts: true, itemBytes: 50_000 },
+  'in a shared store': { isShared: true, itemBytes: 50_000 },
+})) {
+  test(`${name}: a delete waits for at most 24 MB of writing`, async (t) => {
+    const storage = isShared ? new SharedStorage(QUOTA, false) : new MeteredStorage(QUOTA);
+    const { db, create, put, fill, remove } = await openOn(t, storage, { compression: false });
+    await create('Things', table);
+    await create('Others');
+    let count = 0;
+    for (; count * itemBytes < 0.6 * QUOTA; count += 8)
+      await Promise.all(range(8, count).map((id) => put('Things', id, itemBytes)));
+    count = await fill('Things', count, itemBytes);
+    const start = storage.written;
+    let [deleted, longest] = [0, 0];
+    for (; deleted < count / 10; deleted += 8) {
+      const before = storage.written;
+      const added = hasPuts && put('Others', deleted, 100).catch((error) => assert.ok(isFull(error), error));
+      await Promise.all([added, ...range(8, deleted).map((id) => remove('Things', id))]);
+      longest = Math.max(longest, storage.written - before);
+    }
+    await put('Things', count, itemBytes);
+    t.diagnostic(`${(longest / MB).toFixed(1)} of ${((storage.written - start) / MB).toFixed(1)} MB`);
+    assert.ok(longest <= 24_000_000, `${longest} bytes`);
+    await db.close();
+    assert.deepEqual(await (await openOn(t, storage)).ids('Things'), range(count + 1 - deleted, deleted));
+  });
+}
+
+test('the flush fits in the reserve if the storage rounds each value up to a block', async (t) => {
+  const blocks = ({ length }) => Math.ceil(length / 4096) * 4096;
+  for (const count of range(12, 44)) {
+    const storage = new MeteredStorage();
+    storage.bytes = () => [...storage.entries.values()].reduce((sum, value) => sum + blocks(value), 0);
+    const { db, create, put } = await openOn(t, storage);
+    await create('Things');
+    for (const id of range(count)) await put('Things', id, 8_192);
+    await db.flush();
+    // A directory also needs blocks for its folders.
+    storage.quota = storage.bytes() - 8_192;
+    const results = await Promise.allSettled(range(8, count).map((id) => put('Things', id, 8_192)));
+    for (const { reason } of results) assert.ok(reason === undefined || isFull(reason), reason);
+    assert.ok(
+      (await storage.list('')).some((key) => key.includes('/manifest/')),
+      `${count} items`,
+    );
+  }
+});
+
+test('a database stays ready if another process takes the space of its reserve', async (t) => {
+  const storage = new QuotaStorage();
+  const { db, create, put, remove, ids } = await openOn(t, storage);
+  const ready = async () => (await db.fetch(new Request('http://localhost/ready'))).status;
+  await create('Things');
+  for (const id of range(10)) await put('Things', id);
+  storage.quota = 0;
+  await assert.rejects(remove('Things', 0));
+  assert.deepEqual([await ready(), await ids('Things')], [200, range(10)]);
+  storage.onChange = () => {
+    throw new StorageError('failed', 'offline');
+  };
+  await assert.rejects(db.flush());
+  assert.equal(await ready(), 503);
+});
+
+/** A storage without a lock and without free space, whose journal has the last 20 of `count` items. */
+async function unflushed(t, count) {
+  const storage = new QuotaStorage(Number.POSITIVE_INFINITY, false);
+  const owner = await openOn(t, storage);
+  await owner.create('Things');
+  for (const id of range(count)) {
+    if (id > 0 && id === count - 20) await owner.db.compact();
+    await owner.put('Things', id, 10_000);
+  }
+  await owner.db.flush();
+  storage.quota = storage.bytes();
+  return { storage, owner };
+}
+
+for (const [name, count] of [
+  ['the first checkpoint', 20],
+  ['a later checkpoint', 22],
+]) {
+  test(`without a lock, deletes work after a crash at any step of ${name}`, async (t) => {
+    const { storage, owner } = await unflushed(t, count);
+    const crashes = [];
+    storage.onChange = () => crashes.push(storage.copy());
+    await owner.remove('Things', 0);
+    await owner.db.close();
+    assert.ok(crashes.length > 10);
+    for (const crash of crashes) {
+      const { db, ids, put, remove } = await openOn(t, crash);
+      for (const id of range(15)) await remove('Things', id);
+      await put('Things', count);
+      assert.deepEqual(await ids('Things'), range(count - 14, 15));
+      await db.close();
+    }
+  });
+
+  test(`the late root of ${name} is ignored once a successor has deleted its segments`, async (t) => {
+    const { storage, owner } = await unflushed(t, count);
+    const quota = storage.quota;
+    storage.quota *= 2;
+    // The former owner's catalog and root are still in flight when its successor opens.
+    let [crash, late, previous] = [];
+    storage.onChange = (operations) => {
+      if (late === undefined && operations[0].key.includes('/manifest/')) late = [...previous, ...operations];
+      else if (late === undefined) [crash, previous] = [storage.copy(), operations];
+    };
+    await owner.db.compact();
+    for (const key of await crash.list('')) if (key.includes('/reserve/')) await crash.delete(key);
+    crash.quota = quota;
+    const states = [];
+    const successor = await openOn(t, crash);
+    crash.onChange = () => states.push(crash.copy());
+    await successor.db.compact();
+    await successor.db.close();
+    assert.ok(states.some(hasFence) && !hasFence(crash));
+    for (const state of states) {
+      for (const { key, value } of late) state.entries.set(key, value);
+      const { db, ids } = await openOn(t, state);
+      assert.deepEqual([await ids('Things'), await db.verify()], [range(count), []]);
+    }
+  });
+}
+
+const hasFence = ({ entries }) => [...entries.keys()].some((key) => /\/manifest\/0{8}-\w+-\w+$/.test(key));
+
+test('a released root fence overrides a root whose segments are missing', async (t) => {
+  assert.deepEqual(await (await openOn(t, releasedStorage('root-fence'))).ids('Things'), [0, 1]);
+});
+
+test('a late root fence is ignored if its generation is gone', async (t) => {
+  const { storage, owner } = await unflushed(t, 22);
+  storage.quota *= 2;
+  const [root] = (await storage.list('')).filter((key) => /\/manifest\/\w+$/.test(key));
+  await owner.db.compact();
+  await storage.put(root.replace('/manifest/', '/manifest/00000000-00000002-'), Uint8Array.of(0));
+  assert.deepEqual(await (await openOn(t, storage)).ids('Things'), range(22));
+});
