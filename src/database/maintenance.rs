@@ -11,13 +11,15 @@ use super::protocol::{
     Action, Event, Failure, Id, JournalSize, Layout, Outcome, Ownership, Retained, RootId, StorageOptions, Violation,
 };
 use super::space::{Phase, Space};
+use crate::cluster::paging;
 use crate::features::Feature;
 use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Journal, Loss, Mode};
 use crate::region::Region;
 use crate::replica::{Canary, is_in};
-use crate::runs::{Location, SegmentName};
+use crate::runs::{Location, Reservation, SegmentName};
 use crate::store::records::Tally;
 use crate::store::{Corrupt, value};
+use std::rc::Rc;
 
 /// At this multiple of the limit, checkpoints have evidently failed to keep up, and writes wait for one.
 const OVERDUE_FACTOR: u64 = 2;
@@ -29,6 +31,10 @@ const SETTLING_TRIMS: u8 = 4;
 const PATIENCE_MS: u64 = 1_000;
 /// A full storage has a tree rewritten if this share of it is obsolete.
 const RECLAIMED_SHARE: i64 = 256;
+/// Flushes and merges hold their data as blocks, as a segment, and as the value to write.
+const MEMORY_FACTOR: u64 = 3;
+/// They work on one segment at a time.
+const MEMORY_BYTES_MAX: u64 = 10 << 20;
 /// The generations of one epoch.
 const ROOTS_PER_EPOCH: u64 = 1 << 20;
 
@@ -51,6 +57,8 @@ struct Running {
     replaced: JournalSize,
     /// The length of its last batch.
     batch_bytes: u64,
+    /// Whether it has reserved its memory.
+    is_admitted: bool,
     /// True from the end of its flush until it is sealed: see [`Maintenance::defers_root`].
     awaits_merges: bool,
     goal: Goal,
@@ -138,6 +146,8 @@ pub(super) struct Maintenance {
     /// The retained root before it. `Some(None)` stands for the journal alone, before the first one.
     spare: Option<Option<RootId>>,
     running: Option<Running>,
+    /// The memory of the last checkpoint, until its merges end.
+    reservation: Option<Rc<Reservation>>,
     is_checkpoint_requested: bool,
     compaction: Option<(Id, Compaction)>,
     /// The goal of the last one that was requested.
@@ -179,6 +189,7 @@ impl Maintenance {
             current: options.root,
             spare: None,
             running: None,
+            reservation: None,
             is_checkpoint_requested: false,
             compaction: None,
             cleanup: Cleanup::Idle,
@@ -208,6 +219,12 @@ impl Maintenance {
             .unwrap_or_default();
         let JournalSize { bytes, values } = self.buffer.size;
         self.buffer.load(bytes + replaced.bytes, values + replaced.values) >= OVERDUE_FACTOR
+    }
+
+    /// The size of the journal that a checkpoint in progress is flushing.
+    pub fn flushing_bytes(&self) -> Option<u64> {
+        let running = self.running.as_ref().filter(|running| !running.is_paused);
+        running.map(|running| running.replaced.bytes)
     }
 
     fn root_failures(&self) -> u64 {
@@ -427,6 +444,7 @@ impl Maintenance {
             purpose,
             replaced: std::mem::take(&mut self.buffer.size),
             batch_bytes,
+            is_admitted: false,
             awaits_merges: false,
             goal,
             ending,
@@ -497,7 +515,7 @@ impl Maintenance {
 
     /// See [`Space::publish`].
     pub fn publish_limits(&self, region: &mut Region, is_working: bool) -> bool {
-        (self.space).publish(region, is_working, self.is_busy())
+        (self.space).publish(region, is_working, self.is_busy(), self.is_compacting())
     }
 
     /// After [`Maintenance::start_commit`]: whether the commit is incomplete. A single owner's includes the deletion of earlier data,
@@ -589,6 +607,10 @@ impl Maintenance {
                 self.step = Some((out.send(action)?, step));
             }
         }
+        Reservation::renew(self.reservation.as_deref());
+        if !self.has_work() && !self.merger.is_active() {
+            self.reservation = None;
+        }
         Ok(())
     }
 
@@ -647,6 +669,16 @@ impl Maintenance {
         };
         let running = self.running.as_mut().ok_or(Violation("a step has work"))?;
         let (inventory, commits) = (&mut contents.journal.inventory, running.purpose == Purpose::Commit);
+        if let Some(pager) = paging::pager(contents.region.cluster()).filter(|_| !running.is_admitted) {
+            // Most routine checkpoints merge little.
+            let merged = inventory.listed_plain_bytes() / if running.goal.is_forced() { 1 } else { 8 };
+            // The previous reservation still counts, so a busy database gives way to those that wait.
+            self.reservation = pager.reserve(MEMORY_BYTES_MAX.min(MEMORY_FACTOR * (running.replaced.bytes + merged)));
+            running.is_admitted = self.reservation.is_some();
+            if !running.is_admitted {
+                return Ok(Some((Step::Flush, Action::Load { patience_ms: None })));
+            }
+        }
         let (RootId { generation, batch }, value) = match (running.checkpoint.step(inventory), &running.root) {
             (Ok(CheckpointStep::Write(location, value)), _) => {
                 return Ok(Some((Step::Flush, Action::WriteSegment { location, value })));
@@ -744,7 +776,10 @@ impl Maintenance {
             (Some(Step::ListGarbage), _) if self.is_shared() => self.end_cleanup(contents, out),
             (Some(Step::ListGarbage), _) => self.delete_segments(contents.journal),
             (Some(Step::DeleteGarbage), outcome) => {
-                if let (Cleanup::Delete(_, names), Outcome::Done) = (&mut self.cleanup, outcome) {
+                if let Cleanup::Delete(_, names) = &mut self.cleanup {
+                    if let Outcome::Pinned(last) = outcome {
+                        names.retain(|name| name.checkpoint > last);
+                    }
                     inventory.forget(names);
                 }
                 self.end_cleanup(contents, out);
@@ -773,15 +808,24 @@ impl Maintenance {
         self.buffer.resize(contents.region, contents.journal);
         self.space
             .note_root(contents, self.buffer.size.bytes, self.buffer.saved_bytes);
+        if ending.merged > 0 {
+            self.space.note_step(contents.region, ending.merged);
+        }
         self.spare = Some(self.current.replace(root)).filter(|_| keeps_previous);
         self.move_compaction(Compaction::Writing, Compaction::Deleting);
         (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Root(ending));
         Ok(())
     }
 
-    fn delete_segments(&mut self, journal: &Journal) {
+    fn delete_segments(&mut self, journal: &mut Journal) {
         // Until this owner has a root, a late one of an earlier owner may become current, and may list that owner's segments.
-        let deletes_all = self.options.ownership != Ownership::Fenced || self.current != self.options.root;
+        let mut deletes_all = self.options.ownership != Ownership::Fenced || self.current != self.options.root;
+        // Its own root may need their space. The host then fences late roots: see `Action::DeleteGarbage`.
+        if !deletes_all && self.needs_space() && self.options.layout == Layout::Segments && !self.options.has_newer_root
+        {
+            journal.inventory.release_doubtful();
+            deletes_all = true;
+        }
         let writing = self.merger.writing().filter(|_| !is_in(Canary::CollectMergeOutput));
         let garbage = journal.inventory.garbage().filter(|garbage| Some(*garbage) != writing);
         let segments: Vec<Location> = garbage
@@ -805,6 +849,7 @@ impl Maintenance {
             let inventory = &contents.journal.inventory;
             let is_pinned =
                 ending.merged > 0 && inventory.bytes() > inventory.listed_bytes() + self.space.merge_room / 2;
+            self.space.note_usage(inventory.bytes());
             self.space.note_round(ending.merged, is_unfinished && !is_pinned);
         }
         if job.is_some() {
@@ -838,8 +883,15 @@ impl Maintenance {
         fails_checkpoint
     }
 
+    /// Whether the running checkpoint began before the reserve was released, so that a new one would delete more garbage first.
+    pub fn predates_reclamation(&self) -> bool {
+        let is_earlier = |running: &Running| !running.ending.reclaims && running.root.is_none();
+        self.space.phase == Phase::Flushing && self.running.as_ref().is_some_and(is_earlier)
+    }
+
     /// Takes the failure of the action in flight. Returns whether that belonged to [`Maintenance::discard_output`].
-    pub fn fail(&mut self, out: &mut Outbox) -> bool {
+    /// If it `restarts`, the reclamation continues with a new checkpoint.
+    pub fn fail(&mut self, restarts: bool, out: &mut Outbox) -> bool {
         let retries_root = !self.is_shared();
         match self
             .running
@@ -854,10 +906,12 @@ impl Maintenance {
             }
         }
         (self.step, self.cleanup) = (None, Cleanup::Idle);
-        self.space.note_round(0, false);
+        if !restarts {
+            self.space.note_round(0, false);
+        }
         match &mut self.compaction {
             // It continues once space is reclaimed.
-            Some((_, stage)) if self.space.phase == Phase::Releasing => *stage = Compaction::Requested,
+            Some((_, stage)) if restarts || self.space.phase == Phase::Releasing => *stage = Compaction::Requested,
             _ => self.reject_compaction(out),
         }
         std::mem::replace(&mut self.occasion, Occasion::Preparation) == Occasion::Full

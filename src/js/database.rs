@@ -212,18 +212,20 @@ impl Engine {
     }
 
     pub fn poll(&mut self, decoder: &OutputDecoder) -> Result<JsValue, JsValue> {
+        self.memory.keep_room(0);
         let next = self.database.poll()?;
         Ok(next.map_or(JsValue::UNDEFINED, |next| output::to_js(&next, decoder)))
     }
 
-    /// `figures` has the epoch that was claimed, the size of the reserve, or the name and the number of parts of each leftover.
+    /// `figures` has the epoch that was claimed, the size of the reserve, the pinned checkpoint, or the name and the number of parts of
+    /// each leftover.
     pub fn complete(&mut self, action: f64, outcome: OutcomeKind, figures: Option<Vec<f64>>) -> Result<(), JsValue> {
         let outcome = match (outcome, figures.as_deref().unwrap_or_default()) {
             (OutcomeKind::Done, _) => Outcome::Done,
             (OutcomeKind::Appended, _) => Outcome::Appended,
             (OutcomeKind::Slow, _) => Outcome::Slow,
             (OutcomeKind::Partial, _) => Outcome::Partial,
-            (OutcomeKind::Pinned, _) => Outcome::Pinned,
+            (OutcomeKind::Pinned, figures) => Outcome::Pinned(figures.first().map_or(u64::MAX, |last| *last as u64)),
             (OutcomeKind::Claimed, [epoch]) => Outcome::Claimed(*epoch as u64),
             (OutcomeKind::Reserved, [bytes]) => Outcome::Reserved(*bytes as u64),
             (OutcomeKind::Leftovers, figures) => {
@@ -263,6 +265,13 @@ impl Engine {
                 &[job.done as f64, job.total as f64, job.failures.into()],
             );
         }
+    }
+
+    /// See [`Database::relieve`](database::Database::relieve).
+    pub fn relieve(&mut self, is_urgent: bool, may_write_unasked: bool) -> f64 {
+        let bytes = self.database.relieve(is_urgent, may_write_unasked);
+        self.set_flags();
+        bytes as f64
     }
 
     #[wasm_bindgen(js_name = hasBackpressure)]
@@ -329,6 +338,12 @@ impl Engine {
     #[wasm_bindgen(js_name = refuseWrites)]
     pub fn refuse_writes(&mut self, reason: String) {
         (self.database.fallback).set_failure(&mut self.database.region, Some(reason));
+    }
+
+    /// Drops the records of disabled streams and deleted tables.
+    #[wasm_bindgen(js_name = dropClosedStreams)]
+    pub fn drop_closed_streams(&mut self) {
+        self.database.region.executor.drop_closed_streams();
     }
 
     /// Rejects every request for good.

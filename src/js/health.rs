@@ -2,6 +2,7 @@
 
 use super::engine::Engine;
 use crate::executor::MemoryEstimate;
+use crate::persistence::largest_holder;
 use wasm_bindgen::prelude::*;
 
 /// Memory counts as full if a write that needs so much would be rejected. That is an item of the maximum size with its copies.
@@ -19,11 +20,23 @@ impl Engine {
             (!executor.memory().has_free(MemoryEstimate::Grow(WRITE_BYTES))).into(),
         ]
     }
+
+    /// See [`largest_holder`].
+    #[wasm_bindgen(js_name = largestHolder)]
+    pub fn largest_holder(&self) -> String {
+        largest_holder(&self.database.region)
+    }
 }
 
 #[cfg(feature = "metrics")]
 #[wasm_bindgen]
 impl Engine {
+    /// The total size of the allocations of all databases.
+    #[wasm_bindgen(js_name = liveBytes)]
+    pub fn live_bytes() -> f64 {
+        super::heap::live() as f64
+    }
+
     /// The time of the oldest record that a named subscription has not handled, then that subscription's source and name. It is empty if
     /// there is none or it cannot be read, and `undefined` after a cache miss.
     #[wasm_bindgen(js_name = oldestUnhandled)]

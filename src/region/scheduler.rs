@@ -27,6 +27,9 @@ const QUEUED_BYTES: u64 = 512;
 /// The memory that the queue leaves free.
 const EXECUTION_BYTES: u64 = 1 << 20;
 
+/// A request up to this size may only delete, so it is queued in a full memory too.
+const DELETE_BYTES_MAX: usize = 16 * 1024;
+
 /// The requests that have not started, in the order in which they will.
 #[derive(Debug, Default)]
 pub struct Scheduler {
@@ -153,10 +156,13 @@ impl Region {
         if queued > 0 && queued + request.tree.len() as u64 > share + u64::from(is_read) * share / 4 {
             return Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }));
         }
+        if queued < EXECUTION_BYTES && memory.may_overdraw(request.tree.len() as u64) {
+            return Ok(());
+        }
         // The writes ahead of it need memory to execute.
         memory.check(match request.tree.len() + queued.min(EXECUTION_BYTES) as usize {
             _ if is_read => MemoryEstimate::Read,
-            _ if queued == 0 => MemoryEstimate::Delete,
+            bytes if queued == 0 && (bytes <= DELETE_BYTES_MAX || request.is_sync_commit()) => MemoryEstimate::Delete,
             growth => MemoryEstimate::GrowWithBuffer { growth, buffer: growth },
         })
     }
@@ -315,6 +321,19 @@ impl Region {
         let Scheduler { writes, blocked, .. } = &self.scheduler;
         let first = writes.front().map(|write| &write.queued).or(blocked.front());
         first.is_some_and(|first| first.ticket == ticket || first.precedes(ticket))
+    }
+
+    /// Whether a request that only deletes is queued.
+    pub fn has_queued_deletion(&self) -> bool {
+        let is_deletion = |queued: &Queued| {
+            let Some(request) = &queued.request else { return false };
+            let planned = self
+                .executor
+                .plan_against(request.as_request(), self.executor.catalog());
+            planned.is_ok_and(|plan| MemoryEstimate::of(&plan.work, self.cluster()) == MemoryEstimate::Delete)
+        };
+        let Scheduler { writes, blocked, .. } = &self.scheduler;
+        writes.iter().any(|write| is_deletion(&write.queued)) || blocked.iter().any(is_deletion)
     }
 
     /// Fails a write that is still queued for its blocks, so that it delays no other request. Returns whether it was, in which case

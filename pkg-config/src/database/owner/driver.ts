@@ -32,7 +32,8 @@ export interface CommitLog {
   writeSegment(location: Location, value: Uint8Array): Promise<void>;
   commitRoot(action: ActionOf<'commitRoot'>): Promise<void>;
   listGarbage(retained: Retained | undefined): Promise<void>;
-  deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial' | 'pinned'>;
+  /** A number is the last checkpoint whose segments a pin has retained. */
+  deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial' | number>;
 }
 
 export interface DriverListener {
@@ -124,6 +125,12 @@ export class Driver {
     const kind = reason === 'full' || reason === 'emptied' || reason === 'taken' ? reason : 'failed';
     this.use((engine) => engine.reportFailure(action, kind, messageOf(error)));
     this.#poll();
+  }
+
+  /** Begins an outage, and rejects every job. The actions in flight keep their outcomes, so a late write counts as stored. */
+  timeOut(error: unknown): void {
+    this.fail(error);
+    for (const job of this.#jobs.keys()) this.#take(job)?.reject(error);
   }
 
   /** The engine retries a merge without an event, and frees space by itself. A failed merge retains obsolete data as a failed checkpoint does. */
@@ -261,6 +268,7 @@ type StorageAction = Exclude<Action, { kind: 'load' | 'yield' }>;
 type Result = Awaited<ReturnType<Required<CommitLog>[keyof CommitLog]>>;
 
 function outcomeOf({ kind }: Action, result: Result): [Outcome, Float64Array?] {
-  if (typeof result === 'number') return [kind === 'claim' ? 'claimed' : 'reserved', Float64Array.of(result)];
+  if (typeof result === 'number')
+    return [kind === 'claim' ? 'claimed' : kind === 'reserve' ? 'reserved' : 'pinned', Float64Array.of(result)];
   return Array.isArray(result) ? ['leftovers', Float64Array.from(result.flat())] : [result || 'done'];
 }

@@ -6,6 +6,14 @@ export const common = { without: ['observers', 'manyItems', 'checkpoints', 'leas
 const FAULTS = ['outages', 'fatalOutages', 'failures', 'stalls', 'commitFaults', 'singleOwner'];
 
 export default {
+  'a write that never settles times out': {
+    file: 'database/storage/write-deadline.js',
+    find: 'this.#timer.add(write); return promise;',
+    replace: 'if (!CANARY) $&',
+    with: ['lastingFaults'],
+    failsWith: 'a promise stays pending',
+    seed: 0,
+  },
   'a response waits for its commit': {
     file: 'database/shared-log/rounds.js',
     find: 'if (isStored && !needsCheck && this.#isCurrent)',
@@ -152,10 +160,10 @@ export default {
     seed: 4,
   },
   'a pin retains segments': {
-    file: 'database/shared-log/slot-log.js',
-    find: 'isLivePin(numbers)',
-    replace: '$& && !CANARY',
-    with: ['suspensions', 'smallCache'],
+    file: 'database/shared-log/pins.js',
+    find: 'pinned < generation',
+    replace: '!CANARY && $&',
+    with: ['slowSnapshots', 'smallCache'],
     without: FAULTS,
     seed: 1,
   },

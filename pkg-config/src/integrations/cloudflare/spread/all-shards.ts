@@ -1,7 +1,14 @@
 // The methods of `this.db` that would see only one shard. They fail, or reach every shard, from the start: code that works before the first
 // split must keep working after it.
 
-import { compact, type StorageProblem, type StorageStats, storageStats, verify } from '../../../api/maintenance.js';
+import {
+  compact,
+  dropClosedStreams,
+  type StorageProblem,
+  type StorageStats,
+  storageStats,
+  verify,
+} from '../../../api/maintenance.js';
 import { missingControls } from '../../../api/missing-controls.js';
 import type { AllShards } from '../../../api/open.js';
 import { type CapabilityName, missingCapabilities } from '../../../base/capabilities.js';
@@ -9,7 +16,7 @@ import type { Backend } from '../../../database/engine/backend.js';
 import { ClusterWatch } from '../../../emulator/cluster/watch.js';
 
 /** The methods that run on each shard. */
-export const maintenanceTasks = { verify, compact, storageStats };
+export const maintenanceTasks = { verify, compact, dropClosedStreams, storageStats };
 
 export type MaintenanceTask = keyof typeof maintenanceTasks;
 
@@ -55,6 +62,7 @@ export function allShards(shards: Maintainer, backend: Backend): AllShards {
       return isRolledBack ? problems : problems.concat(...(await shards.maintain('verify')));
     },
     compact: () => shards.maintain('compact'),
+    dropClosedStreams: () => shards.maintain('dropClosedStreams'),
     storageStats: async () => (await shards.maintain('storageStats')).reduce(sum),
   };
 }
@@ -63,6 +71,6 @@ function sum({ jobs: earlier = [], ...a }: StorageStats, b: StorageStats): Stora
   const jobs = earlier.concat(b.jobs ?? []);
   const names = Object.keys(a) as (keyof typeof a)[];
   const sums = Object.fromEntries(names.map((name) => [name, a[name] + b[name]])) as unknown as StorageStats;
-  // The shards in an isolate share one cache.
+  // The fullest cache is the one to compare with `cacheBytes`.
   return { ...sums, cachedBytes: Math.max(a.cachedBytes, b.cachedBytes), ...(jobs.length > 0 && { jobs }) };
 }

@@ -32,7 +32,7 @@ Serve a database and its console over HTTP.
   --archive-restart       upload a new archive, and make it the database's history
   --restore-if-empty      restore from --archive first if --data has no database
   --no-archive            do not warn that --data had an archive
-  --read-timeout-ms N     deadline of a read from the storage (default 30000)
+  --read-timeout-ms N     deadline of a storage read or write (default 30000)
   --memory                keep the database in memory (the default without --data)
   --region NAME           region in ARNs, for requests that specify none (default local-1)
   --account ID            account in ARNs, 12 digits
