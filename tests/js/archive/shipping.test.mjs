@@ -342,6 +342,24 @@ for (const kind of ['log', 'base'])
     await assertRestorable(site, [undone]);
   });
 
+test("a database with unshipped commits does not continue a copy's new chain", async (t) => {
+  const { site } = await withFirstUpload(t);
+  await site.db.close();
+  const original = site.volume.copy('/data');
+  await (await site.open({ archive: undefined })).write(10);
+  await site.db.compact();
+  await (await site.reopen()).db.close();
+  site.volume.remove('/data');
+  site.volume.restore(original);
+  site.bucket.before = down;
+  await site.open();
+  for (let n = 0; n < 20; n += 1) await site.write();
+  await site.crash();
+  site.bucket.before = undefined;
+  await assert.rejects((await site.open()).db.flushArchive(), { reason: 'taken' });
+  assert.equal(await site.restored(), 15);
+});
+
 for (const writes of [0, 5]) {
   test(`a copy with another data key and ${writes} more commits does not replace the archive's key`, async (t) => {
     const { site } = await withFirstUpload(t);

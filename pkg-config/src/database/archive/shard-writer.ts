@@ -19,6 +19,7 @@ import {
   segmentKey,
   segmentName,
 } from './layout.js';
+import type { PendingBase } from './shipping-state.js';
 import { Timeline } from './timeline.js';
 import type { Change, Progress, ShardId } from './types.js';
 import { ArchiveValue, encodeValue } from './value.js';
@@ -80,14 +81,20 @@ export class ShardWriter {
 
   /**
    * Archives the batches after `progress`, once {@link check} has returned true. If an earlier attempt has stored fewer or more of them, or
-   * has started a chain, `progress` continues from that.
+   * has started a chain at the checkpoint `root`, `progress` continues from that.
    */
-  async appendLog(body: Uint8Array, changes: readonly Change[]): Promise<void> {
+  async appendLog(body: Uint8Array, changes: readonly Change[], root?: PendingBase): Promise<void> {
     const [log, first] = [this.progress!.log + 1, this.progress!.group + 1];
     const header = nextHeader(this.#header, { log, first, changes, chain: this.#header!.chain, days: this.options.days });
     const other = await this.#create(logKey(this.id, log), header, body);
     if (other !== undefined) {
-      const isOwn = other.header.chain !== header.chain || haveSameStart(await this.#body(other), body);
+      const { chain } = other.header;
+      // Another chain may have the commits of a copy, unless it adds none.
+      const ownChain = root && baseName({ log, group: root.group }, checksumOf(Uint8Array.from(root.root)));
+      const isOwn =
+        chain === header.chain
+          ? haveSameStart(await this.#body(other), body)
+          : chain === ownChain || lastGroup(other.header) < first;
       const lastOwn = Math.max(this.options.storedGroup(), other.header.chain === header.chain ? lastGroup(header) : 0);
       if (!isOwn || lastGroup(other.header) > lastOwn) throw archiveConflict(other.key);
     }

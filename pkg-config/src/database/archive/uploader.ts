@@ -132,7 +132,7 @@ export class Uploader {
     const log = await primary.readLog(shipped + 1, (state.chains[0]?.group ?? stored + 1) - 1);
     if (log === undefined) return backlog.skip(shipped + 1);
     const changes = log.changes.map((change, at) => ({ ...change, reading: readingAfter(state, shipped + at) }));
-    await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes));
+    await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes, backlog.root));
     if (writer.progress!.group >= stored) backlog.advance(writer.progress!, bytes, readAt);
     else backlog.advance(writer.progress!, log.body.length);
     state.base!.logBytes += Math.max(log.body.length, LOG_WEIGHT_MIN);
