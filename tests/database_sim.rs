@@ -7,7 +7,9 @@
 )]
 
 use snowglobe::replica::{Canary, put_in};
-use snowglobe::sim::database::{Coverage, Finding, Scenario, Steps, run, run_call_order, run_quota, run_regions};
+use snowglobe::sim::database::{
+    Coverage, Finding, Scenario, Steps, run, run_call_order, run_damage, run_quota, run_regions,
+};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -164,6 +166,17 @@ fn a_quota_stops_only_growth() {
         "write that waits for the reserve",
     ];
     check_seeds(run_quota, 40, &hard_states);
+}
+
+#[test]
+fn damage_fails_only_the_requests_that_need_it() {
+    let hard_states = [
+        "damage passed in a full storage",
+        "salvage in place",
+        "transient damage",
+        "write to a damaged block",
+    ];
+    check_seeds(run_damage, 20, &hard_states);
 }
 
 #[test]

@@ -225,26 +225,34 @@ impl<R: Row> Tree<R> {
         }
     }
 
-    /// The sum of the weights of the rows below `key`. O(log n) levels, in each at most a node's entries are looked at.
+    /// The sum of the weights of the rows below `key`.
     pub fn weight_before(&self, key: &[u8]) -> u64 {
+        self.totals_before(key).1
+    }
+
+    /// The number and the weight of the rows below `key`. O(log n) levels, in each at most a node's entries are looked at.
+    pub fn totals_before(&self, key: &[u8]) -> (usize, u64) {
         let probe = Probe::new(key);
-        let (mut next, mut weight) = (self.root.as_ref(), 0);
+        let (mut next, mut count, mut weight) = (self.root.as_ref(), 0, 0);
         while let Some(node) = next {
             next = match node {
                 Node::Branch(branch) => {
                     let at = branch.search(probe);
-                    weight += branch.children().iter().take(at).map(Node::weight).sum::<u64>();
+                    for child in branch.children().iter().take(at) {
+                        (count, weight) = (count + child.row_count(), weight + child.weight());
+                    }
                     branch.children().get(at)
                 }
                 Node::Leaf(leaf) => {
                     let (Ok(below) | Err(below)) = leaf.search(probe);
                     let rows = leaf.rows().iter().take(below);
                     weight += rows.map(|row| row.weight() as u64).sum::<u64>();
+                    count += below;
                     None
                 }
             };
         }
-        weight
+        (count, weight)
     }
 
     /// The key at which [`Tree::cut`] gives two halves of (nearly) as many rows; `None` when there are fewer than two.

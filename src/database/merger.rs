@@ -124,6 +124,7 @@ impl Merger {
             self.segment_bytes = base.pager.cache.sizes.segment_bytes as u64;
             let mut debt = base.debt.get();
             overdue += debt.bytes;
+            debt.has_reread_damage &= tree.bytes == 0;
             debt.bytes += tree.bytes * DEBT_PER_BYTE;
             debt.bytes = match goal {
                 Goal::Deferred => 0,
@@ -183,6 +184,11 @@ impl Merger {
         let is_unfinished = self.has_debt || self.is_cut_short;
         if self.goal.is_forced() {
             self.is_compaction_unfinished = is_unfinished;
+            for base in self.trees.iter().filter_map(|tree| tree.base.upgrade()) {
+                let mut debt = base.debt.get();
+                debt.has_reread_damage &= is_unfinished || self.room.is_some();
+                base.debt.set(debt);
+            }
         }
         (std::mem::take(&mut self.uninstalled), is_unfinished)
     }
@@ -202,10 +208,11 @@ impl Merger {
     /// After forced merges: whether no tree has an entry that was obsolete when they began.
     pub fn has_erased(&self) -> bool {
         let is_thorough = matches!(self.goal, Goal::ERASE | Goal::Compact);
-        self.trees
-            .iter()
-            .filter_map(|tree| tree.base.upgrade())
-            .all(|base| is_thorough && base.debt.get().backoff.failures == 0 || !base.parts().0.is_obsolete(i64::MAX))
+        self.trees.iter().filter_map(|tree| tree.base.upgrade()).all(|base| {
+            let runs = base.parts().0;
+            !runs.has_retained()
+                && (is_thorough && base.debt.get().backoff.failures == 0 || !runs.is_obsolete(i64::MAX))
+        })
     }
 
     /// Drops the debt, and the progress that is not installed. The outcome of a read in flight is ignored.
@@ -353,6 +360,13 @@ impl Merger {
                 let is_first = runs.merge_progress() == (0, 0) && std::mem::take(&mut debt.needs_full_merge);
                 // Under steady writes there is always a new run. It justifies rewriting a large tree only once, to erase deleted data.
                 match self.goal {
+                    // Each of these reads the damage once more, in case it was transient.
+                    Goal::Compact | Goal::ERASE if runs.has_retained() => {
+                        let is_due = is_first && !debt.has_reread_damage;
+                        debt.has_reread_damage |= is_due && self.room.is_some();
+                        is_due
+                    }
+                    _ if runs.is_merged_around_damage() => false,
                     Goal::Obsolete(share) if all > CLEANED_SEGMENTS * self.segment_bytes || self.room.is_some() => {
                         is_first && runs.is_obsolete(share)
                     }
@@ -360,7 +374,7 @@ impl Merger {
                     _ => is_first && runs.is_obsolete(i64::MAX),
                 }
             };
-            // A damaged block must not delay the merges of newer runs.
+            // An unreadable block must not delay the merges of newer runs.
             let is_due =
                 |tier: &usize| self.goal.is_forced() || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
             let tier = runs
@@ -425,8 +439,10 @@ impl Merger {
     pub fn jobs(&self, jobs: &mut Vec<JobStatus>) {
         for tree in &self.trees {
             let Some(base) = tree.base.upgrade() else { continue };
-            let (mut done, mut total) = (0, 0);
+            let (mut done, mut total, mut failures) = (0, 0, base.debt.get().backoff.failures);
             base.edit_merged(&mut |runs| {
+                let has_met_damage = |merge: &Merge| merge.has_met_damage() && merge.tier_in(runs).is_some();
+                failures += u32::from(self.merge.as_ref().is_some_and(has_met_damage));
                 let (output, input) = runs.merge_progress();
                 (done, total) = (done + output, total + output + input);
             });
@@ -437,7 +453,7 @@ impl Merger {
                     index: tree.index.clone(),
                     done,
                     total,
-                    failures: base.debt.get().backoff.failures,
+                    failures,
                 });
             }
         }

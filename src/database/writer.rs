@@ -86,6 +86,8 @@ pub(super) struct Writer {
     urgent: Option<Id>,
     /// Set if the next commit has to be a checkpoint.
     rewrite: Option<Mode>,
+    /// The mode of the last one.
+    rewritten: Mode,
     /// Whether the first batch with changes becomes a checkpoint instead.
     converts: bool,
     unloads: Vec<(Id, Position)>,
@@ -118,6 +120,7 @@ impl Writer {
             next: None,
             urgent: None,
             rewrite: (is_foreign && !is_shared).then_some(Mode::Routine),
+            rewritten: Mode::Routine,
             converts: is_foreign && is_shared,
             unloads: Vec::new(),
             overtaking_reads: 0,
@@ -374,6 +377,10 @@ impl Writer {
                 }
             }
             Stage::Rewriting => {
+                // The region still has the damaged runs, so another checkpoint would bring them back.
+                if self.rewritten == Mode::Salvage {
+                    self.maintenance.halt();
+                }
                 self.mark_stored(contents, self.taken);
                 self.end_commit(contents);
             }
@@ -475,7 +482,7 @@ impl Writer {
         if self.maintenance.retry_root() {
             return Ok(Stage::RetryingRoot);
         }
-        (self.rewrite, self.converts) = (None, false);
+        (self.rewrite, self.rewritten, self.converts) = (None, mode, false);
         contents.region.global.track_changes(&mut contents.region.executor);
         if self.taken.revision != contents.revision {
             self.maintenance.space.note_rewrite(contents.region);
@@ -629,7 +636,7 @@ impl Writer {
         let was_discarding = self.maintenance.fail(restarts, &mut self.out);
         if matches!(self.stage(), Some(Stage::RetryingRoot | Stage::Rewriting)) {
             if !is_in(Canary::ForgetFailedRewrite) {
-                self.rewrite.get_or_insert_default();
+                self.rewrite.get_or_insert(self.rewritten);
             }
             if retries {
                 return self.set_stage(Stage::Ready);

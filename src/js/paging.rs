@@ -202,6 +202,20 @@ impl Engine {
         pins.run() != Err(Unread::Miss)
     }
 
+    /// The name of the table of each part with known damage, each followed by a space.
+    #[wasm_bindgen(js_name = damagedTables)]
+    pub fn damaged_tables(&self) -> String {
+        let mut names = String::new();
+        for part in stored_parts(&self.database.region)
+            .iter()
+            .filter(|part| part.has_known_damage())
+        {
+            names.push_str(&part.table);
+            names.push(' ');
+        }
+        names
+    }
+
     /// Begins to verify the stored data.
     #[wasm_bindgen(js_name = startVerification)]
     pub fn start_verification(&self) -> VerificationJob {

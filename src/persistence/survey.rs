@@ -34,6 +34,17 @@ pub struct StoredPart {
     tree: Option<(Rc<Base>, Option<Derivation>)>,
 }
 
+impl StoredPart {
+    /// Whether a merge, or a read of this process, has found damage in it.
+    pub fn has_known_damage(&self) -> bool {
+        self.segments.iter().any(|segment| segment.damaged_at.get().is_some())
+            || self
+                .tree
+                .as_ref()
+                .is_some_and(|(base, _)| base.parts().0.has_retained())
+    }
+}
+
 /// All stored trees and logs of a region.
 pub fn stored_parts(region: &Region) -> Vec<StoredPart> {
     let tree = |table: &dyn ToString, name: String, base: &Rc<Base>, derivation| {
@@ -270,7 +281,13 @@ impl Verification {
         // The original is held until its copy is read, because only the original keeps garbage collection from deleting it.
         while let Some(original) = part.segments.last() {
             self.segment = self.segment.take().or_else(|| original.uncached());
-            self.segment.as_ref().map(Segment::load).transpose()?;
+            if let Some(copy) = &self.segment {
+                let loaded = copy.load();
+                if loaded.is_ok() || copy.damaged_at.get().is_some() {
+                    original.damaged_at.set(copy.damaged_at.get());
+                }
+                loaded?;
+            }
             self.segment = None;
             part.segments.pop();
         }

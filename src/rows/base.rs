@@ -53,6 +53,8 @@ pub struct MergeDebt {
     pub failed_tier: usize,
     /// Whether a compaction has yet to begin the merge of all runs.
     pub needs_full_merge: bool,
+    /// Whether a reclamation has merged its retained runs for the current compaction, which would otherwise fill the storage again.
+    pub has_reread_damage: bool,
 }
 
 impl Base {

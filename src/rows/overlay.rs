@@ -6,7 +6,7 @@
 use super::{Base, Row};
 use crate::btree::{RowHint, Tree};
 use crate::bytes;
-use crate::runs::{Entry, Sums, Unread};
+use crate::runs::{Entry, Ranked, Sums, Unread};
 use crate::table::Counts;
 use crate::value::Item;
 use crate::value::key::{KeyRange, OrderedBytes, PartitionHash, hash_of};
@@ -21,8 +21,10 @@ pub type Hashes = RangeInclusive<u64>;
 pub const READ_AHEAD_BYTES: usize = 256 * 1024;
 /// The most that a request reads ahead.
 pub const READ_AHEAD_BYTES_MAX: usize = 2 << 20;
-/// A scan that begins with so many tombstones tries to skip the rest of them.
-const LEADING_TOMBSTONES: usize = 8;
+/// After so many adjacent deleted keys, a scan tries to skip the rest of them.
+const DELETED_KEYS: usize = 8;
+/// An attempt costs about as much as scanning so many entries. One that skips fewer makes the next wait four times as long.
+const SKIP_COST_ENTRIES: u64 = 128;
 /// A miss among deleted rows reads ahead this multiple of what the scan has passed since its last row.
 const READ_AHEAD_GROWTH: usize = 16;
 
@@ -518,6 +520,17 @@ pub(super) fn counts(sums: Sums) -> Counts {
     }
 }
 
+impl Ranked for Tree<Row> {
+    fn rank(&self, key: &[u8]) -> Result<i64, Unread> {
+        Ok(i64::try_from(self.len() - self.totals_before(key).0).unwrap_or(i64::MAX))
+    }
+
+    fn select(&self, rank: i64) -> Result<Option<OrderedBytes>, Unread> {
+        let position = usize::try_from(rank).ok().and_then(|rank| self.len().checked_sub(rank));
+        Ok(position.and_then(|at| Some(OrderedBytes::new(self.nth(at)?.key()))))
+    }
+}
+
 impl Stored {
     #[inline(never)]
     fn get(&self, key: &[u8]) -> Result<Option<Row>, Unread> {
@@ -551,24 +564,36 @@ impl Stored {
         let runs = self.base.runs().map_err(|cause| interrupted(cause, range, None))?;
         let (mut scan, mut rest) = (runs.scan(&own(range), is_forward, ahead_bytes), None);
         let later = if is_forward { Ordering::Greater } else { Ordering::Less };
-        let (mut added, mut leading) = (next_added(), Some(0));
+        let (mut added, mut deleted, mut deleted_max, mut is_leading) = (next_added(), 0, DELETED_KEYS, true);
         loop {
-            if leading.take_if(|count| *count == LEADING_TOMBSTONES).is_some() {
+            if deleted == deleted_max {
+                let mut unvisited = scan.last_key().into_iter().fold(range.clone(), start_after);
                 // The rest after a miss must not omit a row of the overlay.
-                let span = added.map(Row::key).into_iter().fold(own(range), end_before);
-                match runs.skip_deleted(&span, is_forward) {
-                    Ok(Some(KeyRange { from, to })) => {
-                        let rest = rest.insert(range.clone());
+                let span = added.map(Row::key).into_iter().fold(own(&unvisited), end_before);
+                (deleted, deleted_max) = (0, deleted_max.saturating_mul(4));
+                match runs.skip_deleted(&span, is_forward, &self.hidden) {
+                    Ok(Some((start, skipped))) => {
                         if is_forward {
-                            rest.from = from
+                            unvisited.from = start;
                         } else {
-                            rest.to = to
+                            unvisited.to = Some(start);
                         }
-                        scan = runs.scan(&own(rest), is_forward, ahead_bytes);
+                        if skipped >= SKIP_COST_ENTRIES {
+                            deleted_max = DELETED_KEYS;
+                        }
+                        scan = runs.scan(&own(rest.insert(unvisited)), is_forward, ahead_bytes);
                     }
-                    Err(Unread::Miss) => return Err(interrupted(Unread::Miss, range, None)),
+                    // The retry has to repeat the same search, whose blocks it then has.
+                    Err(Unread::Miss) => {
+                        return Err(interrupted(
+                            Unread::Miss,
+                            if is_leading { range } else { &unvisited },
+                            None,
+                        ));
+                    }
                     Ok(None) | Err(Unread::Failed) => {}
                 }
+                is_leading = false;
             }
             let entry = match scan.next_entry() {
                 Ok(entry) => entry,
@@ -580,7 +605,7 @@ impl Stored {
                 if visit(row).is_break() {
                     return Ok(true);
                 }
-                (added, leading) = (next_added(), None);
+                (added, deleted, is_leading) = (next_added(), 0, false);
             }
             let Some(Entry { key, value, .. }) = entry else {
                 return Ok(false);
@@ -590,9 +615,9 @@ impl Stored {
                 if visit(&row).is_break() {
                     return Ok(true);
                 }
-                (scan.ahead_bytes, leading) = (ahead_bytes, None);
+                (scan.ahead_bytes, deleted, is_leading) = (ahead_bytes, 0, false);
             } else {
-                leading = leading.map(|count| count + usize::from(value.is_none()));
+                deleted += 1;
                 scan.ahead_bytes = (scan.ahead_bytes + READ_AHEAD_GROWTH * scan.last_bytes()).min(READ_AHEAD_BYTES_MAX);
             }
         }

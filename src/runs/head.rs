@@ -13,7 +13,7 @@ use super::prefixes::Prefixes;
 use super::{Sums, Usage, filter};
 use crate::compression::{PLAIN_BYTES_MAX, decompress};
 use crate::fields::{self, Decoder, Encoder, FieldError, require};
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::ops::Range;
 use std::rc::Weak;
 
@@ -23,6 +23,8 @@ const HASH_FILTER: u64 = 2;
 const COMPRESSION: u64 = 3;
 const KEY_FILTER: u64 = 4;
 const LZ4: u8 = 1;
+/// Cumulative sums are kept for groups of so many blocks.
+const GROUP_BLOCKS: usize = 16;
 
 /// Keys of tables and indexes start with a partition hash of this length.
 pub const HASH_BYTES: usize = 8;
@@ -34,6 +36,8 @@ pub struct Head {
     prefixes: Prefixes,
     hash_filter: Range<usize>,
     key_filter: Range<usize>,
+    /// The sums of the last 0, 1, 2 and more groups. Few heads ever need them.
+    cumulative: OnceCell<Vec<Sums>>,
     pub usage: Usage,
 }
 
@@ -149,6 +153,7 @@ impl Head {
             prefixes: Prefixes::default(),
             hash_filter: 0..0,
             key_filter: 0..0,
+            cumulative: OnceCell::new(),
             usage: Usage::default(),
         };
         let mut input = Decoder(bytes.strip_prefix(HEADER).ok_or(FieldError::Malformed)?);
@@ -234,6 +239,25 @@ impl Head {
     pub fn sums(&self, block: &BlockHandle) -> Sums {
         let rest = self.slice(&(block.last.end as usize..self.bytes.len()));
         Sums::read(&mut Decoder(rest)).unwrap_or_default()
+    }
+
+    /// The sums of the blocks from this one on.
+    pub fn sums_from(&self, at: usize) -> Sums {
+        let cumulative = self.cumulative.get_or_init(|| {
+            let (mut cumulative, mut sums) = (Vec::new(), Sums::default());
+            for group in self.blocks.rchunks(GROUP_BLOCKS) {
+                cumulative.push(sums);
+                sums = self.add_sums(sums, group);
+            }
+            cumulative.push(sums);
+            cumulative
+        });
+        let (first, groups) = self.blocks.get(at..).unwrap_or_default().as_rchunks::<GROUP_BLOCKS>();
+        self.add_sums(cumulative.get(groups.len()).copied().unwrap_or_default(), first)
+    }
+
+    fn add_sums(&self, sums: Sums, blocks: &[BlockHandle]) -> Sums {
+        blocks.iter().fold(sums, |sums, block| sums + self.sums(block))
     }
 
     /// The number of leading blocks whose last keys satisfy `is_before`.

@@ -1,8 +1,8 @@
 //! Advances the merge of one tier by one segment.
 
 use super::tiers::{FANOUT, Tier};
-use super::{Entry, Pager, Run, RunWriter, Runs, Scan, Segment, Unread};
-use crate::value::key::KeyRange;
+use super::{Entry, Pager, Read, Run, RunWriter, Runs, Scan, Segment, Unread};
+use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
 
 /// With segments of 2 MB, a slice takes about a millisecond.
@@ -40,15 +40,24 @@ pub struct Merge {
     /// The input that it may still read; 0 once it is complete. Deletions produce no output, and would otherwise make a step unbounded.
     budget_bytes: usize,
     is_last: bool,
+    /// The end of the scan, if the merge continues after it.
+    limit: Option<OrderedBytes>,
     /// Set if the step only cuts the first segment of this input into smaller ones, with those that are complete.
     cut: Option<(usize, Run)>,
+    /// The reads that have returned wrong bytes, and those that have done so again. Only these count as damage.
+    suspected: Vec<Read>,
+    damaged: Vec<Read>,
+    /// Set while it works out how to pass the damage at which its scan has stopped.
+    is_blocked: bool,
+    /// Afterwards: the tiers that replace its own.
+    passed: Vec<Tier>,
 }
 
 impl Merge {
     /// Starts a step in the tier that [`Runs::plan_merge`] has returned.
     pub fn new(runs: &Runs, tier: usize, pager: &Rc<Pager>, has_filters: bool) -> Option<Merge> {
         let (tier, segment_bytes) = (runs.tiers.get(tier)?, pager.cache.sizes.segment_bytes);
-        let ahead_bytes = tier.inputs.len().min(FANOUT) * segment_bytes / 2;
+        let mut scan = Merge::scan_of(tier, pager);
         let mut writer = RunWriter::new(pager, has_filters);
         if tier.inputs.iter().chain([&tier.output]).map(Run::bytes).sum::<u64>()
             > LARGE_RUN_SEGMENTS * segment_bytes as u64
@@ -58,12 +67,27 @@ impl Merge {
         Some(Merge {
             output: None,
             tier: tier.clone(),
-            scan: Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, ahead_bytes),
+            limit: scan.end_at_bounds(),
+            scan,
             writer,
             budget_bytes: 8 * segment_bytes,
             is_last: false,
             cut: None,
+            suspected: Vec::new(),
+            damaged: Vec::new(),
+            is_blocked: false,
+            passed: Vec::new(),
         })
+    }
+
+    fn scan_of(tier: &Tier, pager: &Pager) -> Scan {
+        let ahead_bytes = tier.inputs.len().min(FANOUT) * pager.cache.sizes.segment_bytes / 2;
+        Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, ahead_bytes)
+    }
+
+    /// Whether one of its reads has returned wrong bytes.
+    pub fn has_met_damage(&self) -> bool {
+        !self.suspected.is_empty()
     }
 
     /// See [`RunWriter::keep_compression`].
@@ -76,7 +100,8 @@ impl Merge {
     /// An input segment is freed only once it is consumed, so a merge needs room for one of each input. If one `is_large`, this makes
     /// the step cut it into smaller ones instead, and returns its stored size.
     pub fn cut(&mut self, is_large: &dyn Fn(&Segment) -> bool) -> Option<u64> {
-        let mut inputs = self.tier.inputs.iter().enumerate();
+        let mut inputs = (self.tier.inputs.iter().enumerate())
+            .filter(|(_, run)| run.covers(self.tier.position.as_bytes()) && !run.is_remainder());
         let (input, segment) =
             inputs.find_map(|(at, run)| Some((at, run.segments().first().filter(|first| is_large(first))?)))?;
         let (mut run, mut range) = (Run::default(), KeyRange::all());
@@ -113,13 +138,64 @@ impl Merge {
     /// # Errors
     /// [`Unread`]. After a miss, the call can be repeated.
     pub fn run(&mut self, slice: &mut Slice) -> Result<bool, Unread> {
-        self.writer.pager.set_merging(true);
-        let result = self.copy(slice);
-        self.writer.pager.set_merging(false);
+        let pager = Rc::clone(&self.writer.pager);
+        let (latest, mut failed) = (std::mem::take(&mut pager.attempt.borrow_mut().failed), Vec::new());
+        for read in &latest {
+            let is_same = |other: &Read| (other.location, other.range.start) == (read.location, read.range.start);
+            let reads = match read.is_damaged {
+                false => &mut failed,
+                true if self.suspected.iter().any(is_same) => &mut self.damaged,
+                true => &mut self.suspected,
+            };
+            reads.push(read.clone());
+        }
+        let may_pass = failed.is_empty();
+        // Passing damage takes several rounds, and each knows only its own failures.
+        failed.extend_from_slice(&self.damaged);
+        pager.attempt.borrow_mut().failed = failed;
+        pager.set_merging(true);
+        let result = match self.copy(slice) {
+            Err(Unread::Failed) if may_pass => self.pass_damage(),
+            result => result,
+        };
+        pager.set_merging(false);
+        pager.attempt.borrow_mut().failed = latest;
         result
     }
 
+    /// Returns whether the step is complete.
+    #[cold]
+    fn pass_damage(&mut self) -> Result<bool, Unread> {
+        if !std::mem::replace(&mut self.is_blocked, true) {
+            self.output = self.writer.finish();
+        }
+        let mut tier = self.advanced();
+        self.passed = match self.cut {
+            Some((input, _)) => tier.pass_segment(input)?,
+            None => tier.pass_damage()?,
+        };
+        let was_cut = self.cut.take().is_some();
+        if !self.passed.is_empty() {
+            self.passed.push(tier);
+            self.budget_bytes = 0;
+        } else if was_cut {
+            self.scan = Merge::scan_of(&tier, &self.writer.pager);
+            self.limit = self.scan.end_at_bounds();
+        } else {
+            return Err(Unread::Failed);
+        }
+        self.is_blocked = false;
+        Ok(self.budget_bytes == 0)
+    }
+
     fn copy(&mut self, slice: &mut Slice) -> Result<bool, Unread> {
+        if self.is_blocked {
+            return Err(Unread::Failed);
+        }
+        if self.cut.is_some() {
+            // The pieces of a segment that turns out to be damaged would only take space.
+            self.scan.preload()?;
+        }
         while self.budget_bytes > 0 && !slice.is_over(&self.writer.pager) {
             if self.writer.accepts_block()
                 && let Some(block) = self.scan.next_block()?
@@ -152,31 +228,47 @@ impl Merge {
         })
     }
 
-    /// Adds the output of the complete step to that tier, and drops the segments that it has consumed.
-    pub fn apply(&self, runs: &mut Runs, tier: usize) {
-        let tiers = Rc::make_mut(&mut runs.tiers);
+    /// Its tier with the progress so far.
+    fn advanced(&self) -> Tier {
+        let mut tier = self.tier.clone();
         if let Some((input, pieces)) = &self.cut {
-            if let Some(input) = tiers.get_mut(tier).and_then(|tier| tier.inputs.get_mut(*input)) {
-                let whole = std::mem::replace(input, pieces.clone());
-                (whole.segments().iter().skip(1)).for_each(|segment| input.push(Rc::clone(segment)));
+            if let Some(input) = tier.inputs.get_mut(*input).filter(|_| self.is_last) {
+                *input = input.spliced(1, pieces.clone());
             }
-        } else if let Some(tier) = tiers.get_mut(tier) {
-            if let Some(segment) = &self.output {
-                tier.output.push(Rc::clone(segment));
-            }
-            match self.scan.last_key().filter(|_| !self.is_last) {
-                Some(last) => {
-                    tier.position = KeyRange::all().after(last).from;
-                    for input in &mut tier.inputs {
-                        *input = input.without(|key| key <= last);
-                    }
-                    tier.inputs.retain(|input| !input.is_empty());
-                }
-                None => tier.inputs.clear(),
-            }
-            if tier.inputs.is_empty() {
-                *tier = Tier::new(tier.output.clone());
-            }
+            return tier;
+        }
+        if let Some(segment) = &self.output {
+            tier.output.push(Rc::clone(segment));
+        }
+        match (self.is_last, &self.limit, self.scan.last_key()) {
+            (true, None, _) => tier.inputs.clear(),
+            (true, Some(limit), _) => tier.position.clone_from(limit),
+            (false, _, Some(last)) => tier.position = KeyRange::all().after(last).from,
+            (false, _, None) => {}
+        }
+        tier
+    }
+
+    /// Adds the output of the complete step to that tier, and drops the segments that it has consumed.
+    pub fn apply(&self, runs: &mut Runs, at: usize) {
+        let (tiers, mut results) = (Rc::make_mut(&mut runs.tiers), self.passed.clone());
+        if results.is_empty() {
+            results.push(self.advanced());
+        }
+        tiers.remove(at);
+        while let Some(mut tier) = results.pop() {
+            tier.inputs.retain_mut(|input| {
+                *input = input.without(|key| key < tier.position.as_bytes());
+                !input.is_empty() && !input.clip(KeyRange::starting_at(&tier.position)).is_empty()
+            });
+            tiers.insert(
+                at,
+                if tier.inputs.is_empty() {
+                    Tier::new(tier.output)
+                } else {
+                    tier
+                },
+            );
         }
         tiers.retain(|tier| !tier.output.is_empty() || !tier.inputs.is_empty());
     }

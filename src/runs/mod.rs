@@ -15,6 +15,7 @@
 
 mod block;
 mod cache;
+mod damage;
 mod entry;
 mod eras;
 mod filter;
@@ -29,6 +30,7 @@ mod round;
 mod run;
 mod scan;
 mod segment;
+mod skip;
 #[cfg(test)]
 #[cfg(not(target_arch = "wasm32"))]
 mod tests;
@@ -48,6 +50,7 @@ pub use round::{Read, Reader, Round, Scope};
 pub use run::Run;
 pub use scan::{Gap, Scan};
 pub use segment::{Loaded, Segment, SegmentPool};
+pub use skip::Ranked;
 pub use tiers::Runs;
 pub use writer::RunWriter;
 

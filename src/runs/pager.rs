@@ -251,6 +251,7 @@ impl Pager {
             range,
             plain_bytes,
             is_merge: self.is_merging.get(),
+            is_damaged: false,
         });
         Unread::Miss
     }

@@ -26,6 +26,8 @@ pub struct Read {
     pub(super) plain_bytes: u32,
     /// A merge reads past the cache.
     pub(super) is_merge: bool,
+    /// After a failure: whether the storage has returned wrong bytes, as opposed to none.
+    pub(super) is_damaged: bool,
 }
 
 /// The pager's record of the reader that is running.
@@ -153,7 +155,11 @@ impl Round {
         let install = |segment: Rc<Segment>| segment.supply(read, bytes, &mut self.pinned.borrow_mut());
         let damaged = read.segment.upgrade().map(install).unwrap_or_default();
         let is_intact = damaged.is_empty();
-        let failed = damaged.into_iter().map(|range| Read { range, ..read.clone() });
+        let failed = damaged.into_iter().map(|range| Read {
+            range,
+            is_damaged: !bytes.is_empty(),
+            ..read.clone()
+        });
         self.failed.borrow_mut().extend(failed);
         is_intact
     }

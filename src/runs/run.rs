@@ -3,12 +3,14 @@
 use super::prefixes::Prefixes;
 use super::{Segment, SegmentPool, Sums, Unread};
 use crate::fields::{Decoder, Encoder, FieldError, require};
-use crate::value::key::OrderedBytes;
+use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
 
 /// The field before a run with compressed segments, which has the length of each before compression. It is required, so that an earlier
 /// release rejects the catalog instead of reporting damaged blocks.
 pub(super) const PLAIN_LENGTHS: u64 = 7;
+/// The field after a run with [`Bounds`]. It is required, because the entries outside them are outdated.
+pub(super) const BOUNDS: u64 = 9;
 
 /// A sorted run. Clones share their segments.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +19,17 @@ pub struct Run {
     segments: Option<Rc<(Vec<Rc<Segment>>, Prefixes)>>,
     sums: Sums,
     bytes: u64,
+    pub(super) bounds: Option<Rc<Bounds>>,
+}
+
+/// Restricts a run to some entries of its segments. Only a merge that passes damage creates them.
+#[derive(Debug)]
+pub(super) struct Bounds {
+    pub range: KeyRange,
+    /// The sums of the entries after the range.
+    pub excess: Sums,
+    /// Whether the damage is within the range.
+    pub is_retained: bool,
 }
 
 impl FromIterator<Rc<Segment>> for Run {
@@ -48,6 +61,45 @@ impl Run {
         self.bytes
     }
 
+    /// Whether a merge has found it damaged.
+    pub(super) fn is_retained(&self) -> bool {
+        self.bounds.as_ref().is_some_and(|bounds| bounds.is_retained)
+    }
+
+    /// Whether `key` is within its bounds.
+    pub(super) fn covers(&self, key: &[u8]) -> bool {
+        self.bounds.as_ref().is_none_or(|bounds| bounds.range.contains(key))
+    }
+
+    /// The part of `range` within its bounds.
+    pub(super) fn clip(&self, range: KeyRange) -> KeyRange {
+        match &self.bounds {
+            Some(bounds) => range.intersection(bounds.range.clone()),
+            None => range,
+        }
+    }
+
+    /// Whether its first segment is shared with the range that a merge has split off before it.
+    pub(super) fn is_remainder(&self) -> bool {
+        self.bounds.as_ref().is_some_and(|bounds| bounds.range.to.is_none())
+    }
+
+    /// `sums` are those of the entries within the bounds.
+    pub(super) fn restrict(&mut self, bounds: Bounds, sums: Sums) {
+        (self.bounds, self.sums) = (Some(Rc::new(bounds)), sums);
+    }
+
+    /// The input of a merge, with `first` in place of its first `count` segments.
+    pub(super) fn spliced(&self, count: usize, mut first: Run) -> Run {
+        for segment in self.segments().iter().skip(count) {
+            first.push(Rc::clone(segment));
+        }
+        if self.bounds.is_some() && !self.is_remainder() {
+            (first.bounds, first.sums) = (self.bounds.clone(), self.sums);
+        }
+        first
+    }
+
     /// Appends a segment whose keys follow all others.
     pub fn push(&mut self, segment: Rc<Segment>) {
         self.sums = self.sums + segment.sums;
@@ -74,7 +126,7 @@ impl Run {
     pub(super) fn without(&self, is_before: impl Fn(&[u8]) -> bool) -> Run {
         match self.segments_before(is_before) {
             0 => self.clone(),
-            count => self.segments().iter().skip(count).cloned().collect(),
+            count => self.spliced(count, Run::default()),
         }
     }
 
@@ -89,23 +141,34 @@ impl Run {
         Ok(Some(OrderedBytes::new(block.key(at))))
     }
 
-    /// The sums of the entries from `key` on. It reads one block.
+    /// The sums of the entries from `key` on. It reads one block, unless `key` directly follows one.
     pub(super) fn sums_from(&self, key: &[u8]) -> Result<Sums, Unread> {
-        let Some([segment, later @ ..]) = self.segments().get(self.position(key)..) else {
-            return Ok(Sums::default());
+        let mut sums = Sums::default();
+        match &self.bounds {
+            None if key.is_empty() => return Ok(self.sums),
+            Some(bounds) if key <= bounds.range.from.as_bytes() => return Ok(self.sums),
+            Some(bounds) if bounds.range.contains(key) => sums = sums - bounds.excess,
+            Some(_) => return Ok(sums),
+            None => {}
+        }
+        let Some((earlier, [segment, later @ ..])) = self.segments().split_at_checked(self.position(key)) else {
+            return Ok(sums);
         };
+        sums = later.iter().fold(sums, |sums, segment| sums + segment.sums);
+        let follows = |last: &[u8]| key.split_last() == Some((&0, last));
+        if earlier.last().is_some_and(|previous| follows(previous.last.as_bytes())) {
+            return Ok(sums + segment.sums);
+        }
         let head = segment.head()?;
         let at = head.position(key);
+        sums = sums + head.sums_from(at);
+        if (head.blocks.get(at.wrapping_sub(1))).is_some_and(|previous| follows(head.last(previous))) {
+            return Ok(sums);
+        }
         let block = segment.block(&head, at)?;
         segment.note_read(&head, at, &block);
-        let entries = (block.position(key)..)
-            .map_while(|at| block.entry(at))
-            .map(|entry| entry.sums());
-        let blocks = head.blocks.iter().skip(at + 1).map(|block| head.sums(block));
-        Ok(entries
-            .chain(blocks)
-            .chain(later.iter().map(|segment| segment.sums))
-            .sum())
+        let before = (0..block.position(key)).map_while(|at| block.entry(at));
+        Ok(before.fold(sums, |sums, entry| sums - entry.sums()))
     }
 
     /// Appends it as a field with this tag.
@@ -117,6 +180,28 @@ impl Run {
             });
         }
         out.field(tag, |out| segments().for_each(|segment| segment.write(out)));
+        if let Some(bounds) = &self.bounds {
+            out.field(BOUNDS, |out| {
+                out.bytes(bounds.range.from.as_bytes());
+                out.bytes(bounds.range.to.as_ref().map_or(&[], OrderedBytes::as_bytes));
+                bounds.excess.write(out);
+                out.uint(bounds.is_retained.into());
+                self.sums.write(out);
+            });
+        }
+    }
+
+    /// Reads the content of [`BOUNDS`].
+    pub(super) fn read_bounds(&mut self, mut input: Decoder<'_>) -> Result<(), FieldError> {
+        let (from, to) = (OrderedBytes::new(input.bytes()?), input.bytes()?);
+        let to = (!to.is_empty()).then(|| OrderedBytes::new(to));
+        let bounds = Bounds {
+            range: KeyRange { from, to },
+            excess: Sums::read(&mut input)?,
+            is_retained: input.uint()? > 0,
+        };
+        self.restrict(bounds, Sums::read(&mut input)?);
+        Ok(())
     }
 
     /// `lengths` is the content of a preceding [`PLAIN_LENGTHS`].

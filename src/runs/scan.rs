@@ -27,6 +27,8 @@ pub struct Scan {
     last: Vec<u8>,
     /// Present if damaged blocks are skipped.
     gaps: Option<Vec<Gap>>,
+    /// What follows the cursors: see [`defer`].
+    deferred: Vec<(Run, KeyRange)>,
 }
 
 /// The keys of one run that could not be read.
@@ -34,7 +36,7 @@ pub struct Scan {
 pub struct Gap {
     /// Their range.
     pub range: KeyRange,
-    /// The number of entries in the damaged block or segment.
+    /// The number of entries in the damaged block or segment; 0 if that ends after the scan.
     pub entries: i64,
     /// The position of the run, newest first.
     age: usize,
@@ -63,15 +65,44 @@ struct Cursor {
 impl Scan {
     /// Scans runs, newest first, each within its own range.
     pub(super) fn new(runs: Vec<(Run, KeyRange)>, is_forward: bool, ahead_bytes: usize) -> Scan {
-        let cursors = (runs.into_iter().enumerate()).map(|(age, (run, range))| Cursor::new(run, age, range));
-        Scan {
-            unsorted: cursors.len(),
-            cursors: cursors.map(Box::new).collect(),
+        let mut scan = Scan {
+            unsorted: 0,
+            cursors: Vec::new(),
             is_forward,
             ahead_bytes,
             last: Vec::new(),
             gaps: None,
+            deferred: runs,
+        };
+        scan.open();
+        scan
+    }
+
+    #[inline(never)]
+    fn open(&mut self) {
+        let mut runs = std::mem::take(&mut self.deferred);
+        if runs.iter().any(|(run, _)| run.bounds.is_some()) {
+            self.deferred = defer(&mut runs, self.is_forward).unwrap_or_default();
         }
+        let cursors = (runs.into_iter().enumerate()).map(|(age, (run, range))| Cursor::new(run, age, range));
+        (self.unsorted, self.cursors) = (cursors.len(), cursors.map(Box::new).collect());
+    }
+
+    /// Makes a merge end where the next run with bounds starts, and returns that key.
+    pub(super) fn end_at_bounds(&mut self) -> Option<OrderedBytes> {
+        Some(std::mem::take(&mut self.deferred).pop()?.1.from)
+    }
+
+    /// Loads all of its blocks, so that it cannot fail later.
+    pub(super) fn preload(&mut self) -> Result<(), Unread> {
+        while let Some(cursor) = self.cursors.iter_mut().find(|cursor| !cursor.range.is_empty()) {
+            let taken = cursor.take_block(self.is_forward);
+            if taken == Err(Unread::Miss) {
+                self.read_ahead();
+            }
+            taken?;
+        }
+        Ok(())
     }
 
     /// Makes a forward scan continue after damaged blocks.
@@ -165,7 +196,13 @@ impl Scan {
     /// # Errors
     /// [`Unread`]. The call can be repeated.
     pub fn next_entry(&mut self) -> Result<Option<Entry<'_>>, Unread> {
-        self.fill()?;
+        loop {
+            self.fill()?;
+            if !self.cursors.is_empty() || self.deferred.is_empty() {
+                break;
+            }
+            self.open();
+        }
         let [first, others @ ..] = self.cursors.as_mut_slice() else {
             return Ok(None);
         };
@@ -232,16 +269,59 @@ impl Scan {
     }
 }
 
+/// Ends the ranges where the next run with bounds starts, and returns their rests. So a scan meets damage only if it gets that far.
+#[cold]
+fn defer(runs: &mut [(Run, KeyRange)], is_forward: bool) -> Option<Vec<(Run, KeyRange)>> {
+    let mut next: Option<KeyRange> = None;
+    for (run, range) in runs.iter().filter(|(run, _)| run.bounds.is_some()) {
+        let own = run.clip(range.clone());
+        if !own.is_empty()
+            && runs.iter().any(|(_, other)| starts_before(other, &own, is_forward))
+            && next.as_ref().is_none_or(|next| starts_before(&own, next, is_forward))
+        {
+            next = Some(own);
+        }
+    }
+    let (boundary, mut rests) = (if is_forward { next?.from } else { next?.to? }, Vec::new());
+    for (run, range) in runs {
+        let mut rest = range.clone().intersection(KeyRange::starting_at(&boundary));
+        *range = range.clone().before(boundary.as_bytes());
+        if !is_forward {
+            std::mem::swap(range, &mut rest);
+        }
+        rests.push((run.clone(), rest));
+    }
+    Some(rests)
+}
+
+/// The first key from `key` on that lies in no damaged block of a run.
+pub(super) fn readable_from(run: &Run, mut key: OrderedBytes) -> Result<OrderedBytes, Unread> {
+    let mut cursor = Cursor::new(run.clone(), 0, KeyRange::starting_at(&key));
+    while run.covers(key.as_bytes()) {
+        match cursor.take_block(true) {
+            Err(Unread::Failed) => {
+                key = cursor
+                    .skip_damage()
+                    .and_then(|gap| gap.range.to)
+                    .ok_or(Unread::Failed)?
+            }
+            Err(Unread::Miss) => return Err(Unread::Miss),
+            Ok(()) => break,
+        }
+    }
+    Ok(key)
+}
+
 /// Whether a scan in this direction reaches `a` first.
-pub(super) fn starts_before(a: &KeyRange, b: &KeyRange, is_forward: bool) -> bool {
+fn starts_before(a: &KeyRange, b: &KeyRange, is_forward: bool) -> bool {
     match is_forward {
         true => a.from < b.from,
         false => b.to.is_some() && (a.to.is_none() || a.to > b.to),
     }
 }
 
-/// If a run continues with tombstones: the rest of `range` after their last whole block, and after the last of them. It reads one block.
-pub(super) fn after_tombstones(run: &Run, range: &KeyRange, is_forward: bool) -> Result<[Option<KeyRange>; 2], Unread> {
+/// If a run continues with tombstones: the rest of `range` after the last of them. It reads one block.
+pub(super) fn after_tombstones(run: &Run, range: &KeyRange, is_forward: bool) -> Result<Option<KeyRange>, Unread> {
     let only_deletes = |sums: Sums| sums.count.saturating_neg() == sums.entries;
     let (mut cursor, mut rest, mut is_first) = (Cursor::new(run.clone(), 0, range.clone()), None, true);
     while let Some((position, segment)) = cursor.segment(is_forward) {
@@ -270,7 +350,7 @@ pub(super) fn after_tombstones(run: &Run, range: &KeyRange, is_forward: bool) ->
         cursor.is_consumed = true;
         cursor.advance(is_forward, None)?;
     }
-    Ok([rest, exact])
+    Ok(exact.or(rest))
 }
 
 /// Whether a key at or above `last` can be below `to`, apart from `last` itself.
@@ -290,9 +370,9 @@ type BlockVisitor<'v> = dyn FnMut(&Rc<Segment>, &Head, usize, &KeyRange) -> Resu
 impl Cursor {
     fn new(run: Run, age: usize, range: KeyRange) -> Cursor {
         Cursor {
+            range: run.clip(range),
             run,
             age,
-            range,
             blocks: VecDeque::new(),
             requested: 0,
             taken: 0,
@@ -440,8 +520,8 @@ impl Cursor {
         let rest = self.range.clone().after(last);
         let range = std::mem::replace(&mut self.range, rest).before(&[last, &[0]].concat());
         Some(Gap {
+            entries: if range.contains(last) { sums.entries } else { 0 },
             range,
-            entries: sums.entries,
             age: self.age,
             head,
         })

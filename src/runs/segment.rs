@@ -7,7 +7,7 @@ use super::{Location, Pager, Read, SegmentName, Sums, Unread, Value, read_all};
 use crate::checksum::crc32c;
 use crate::fields::{Decoder, Encoder, FieldError, require};
 use crate::ordered::OrderedMap;
-use crate::value::key::OrderedBytes;
+use crate::value::key::{KeyRange, OrderedBytes};
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
 use std::rc::{Rc, Weak};
@@ -35,6 +35,8 @@ pub struct Segment {
     pub head_bytes: u32,
     /// The checksum of its head.
     pub head_checksum: u32,
+    /// The offset of a head or block whose last read has returned wrong bytes.
+    pub damaged_at: Cell<Option<u32>>,
     location: Cell<Option<Location>>,
     head: RefCell<Weak<Head>>,
     /// Present until it is stored. Reads decode these bytes as if they came from the storage.
@@ -76,6 +78,7 @@ impl Segment {
             is_copying: Cell::new(false),
             encoded: RefCell::new(Some(encoded)),
             kept: RefCell::default(),
+            damaged_at: Cell::new(None),
         })
     }
 
@@ -91,6 +94,15 @@ impl Segment {
 
     fn request_all(self: &Rc<Self>) -> Unread {
         self.pager.request(self, 0..self.stored_bytes, self.bytes)
+    }
+
+    /// The first key after it.
+    pub(super) fn end(&self) -> OrderedBytes {
+        KeyRange::all().after(self.last.as_bytes()).from
+    }
+
+    fn note_intact(&self, offset: u32) {
+        self.damaged_at.update(|damaged| damaged.filter(|at| *at != offset));
     }
 
     /// Where it is stored; `None` until then.
@@ -192,6 +204,9 @@ impl Segment {
         };
         (self.pager).read_directly(location, &handle.range, handle.plain_bytes, &mut |stored, plain| {
             let is_intact = crc32c(&[stored]) == handle.checksum && handle.expand(stored, plain).is_ok();
+            if is_intact {
+                self.note_intact(handle.range.start);
+            }
             is_intact && block::find(plain, key).map(&mut *read).is_some()
                 || self
                     .install(handle.range.clone(), stored, false, &mut Vec::new())
@@ -269,6 +284,7 @@ impl Segment {
             encoded: RefCell::default(),
             is_copying: Cell::new(false),
             kept: RefCell::default(),
+            damaged_at: Cell::new(None),
             ..*self
         }))
     }
@@ -277,6 +293,9 @@ impl Segment {
     pub(super) fn supply(self: &Rc<Self>, read: &Read, bytes: &[u8], pinned: &mut Vec<Cached>) -> Vec<Range<u32>> {
         let range = read.range.clone();
         let damaged = self.install(range.clone(), bytes, read.is_merge, pinned);
+        if let Some(first) = damaged.first().filter(|_| !bytes.is_empty()) {
+            self.damaged_at.set(Some(first.start));
+        }
         if range == (0..self.stored_bytes) && self.is_copying.get() {
             // The cache may have hidden damage from that check.
             let is_intact = |copy: Rc<Segment>| copy.install(range.clone(), bytes, true, &mut Vec::new()).is_empty();
@@ -310,6 +329,7 @@ impl Segment {
                 let Some(head) = head.filter(|head| head.plain_bytes() == u64::from(self.bytes)) else {
                     return vec![range];
                 };
+                self.note_intact(0);
                 let head = Rc::new(head);
                 self.head.replace(Rc::downgrade(&head));
                 cache.insert(Rc::downgrade(self), Cached::Head(Rc::clone(&head)));
@@ -338,6 +358,7 @@ impl Segment {
                 damaged.push(handle.range.clone());
                 continue;
             };
+            self.note_intact(handle.range.start);
             block.is_compressed = handle.is_compressed();
             block.compressed = stored.filter(|_| is_merge && handle.is_compressed()).map(Box::from);
             let block = Rc::new(block);
@@ -381,6 +402,7 @@ impl SegmentPool {
             encoded: RefCell::default(),
             is_copying: Cell::new(false),
             kept: RefCell::default(),
+            damaged_at: Cell::new(None),
         };
         require((1..location.bytes).contains(&segment.head_bytes))?;
         require((location.bytes..=location.bytes.max(EXPANDED_BYTES_MAX)).contains(&segment.bytes))?;

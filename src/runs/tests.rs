@@ -20,6 +20,8 @@ type Model = BTreeMap<Vec<u8>, Vec<u8>>;
 struct Store {
     pager: Rc<Pager>,
     segments: BTreeMap<SegmentName, Vec<u8>>,
+    /// Merges cut the segments with lower numbers, as in a full storage.
+    cut_before: u64,
 }
 
 impl Store {
@@ -27,6 +29,7 @@ impl Store {
         Store {
             pager: Pager::new(Cache::new(cache_bytes, SIZES), Box::new(|_| true)),
             segments: BTreeMap::new(),
+            cut_before: 0,
         }
     }
 
@@ -92,14 +95,27 @@ impl Store {
         runs.push(segments.into_iter().collect());
     }
 
-    /// Advances the merges by one segment. Returns false if none is due.
+    /// Advances the merges by one segment. Returns false if none is due, or damage stops it.
     fn merge(&mut self, runs: &mut Runs, is_forced: bool) -> bool {
         let Some(tier) = runs.plan_merge(is_forced, SIZES.segment_bytes as u64) else {
             return false;
         };
         let mut merge = Merge::new(runs, tier, &self.pager, true).unwrap();
-        while !self.read(|| merge.run(&mut Slice::default())).unwrap() {}
-        merge.output.iter().for_each(|segment| self.put(segment));
+        merge.cut(&|segment| segment.location().unwrap().name.number < self.cut_before);
+        loop {
+            let Ok(is_complete) = self.read(|| merge.run(&mut Slice::default())) else {
+                assert!(merge.has_met_damage());
+                return false;
+            };
+            merge
+                .output
+                .iter()
+                .filter(|_| is_complete)
+                .for_each(|segment| self.put(segment));
+            if is_complete && !merge.continues() {
+                break;
+            }
+        }
         assert_eq!(merge.tier_in(runs), Some(tier));
         merge.apply(runs, tier);
         assert_eq!(merge.tier_in(runs), None);
@@ -240,7 +256,7 @@ fn skipping_deleted_keys_passes_no_value() {
         let (random, mut store) = (&mut Rand32::new(seed), Store::new(0));
         let (mut runs, mut model) = filled(&mut store, random);
         let (is_forward, from) = (seed % 2 == 0, OrderedBytes::new(&key(random)));
-        let range = KeyRange { from, to: None };
+        let range = KeyRange::starting_at(&from).before(&[0xff]);
         for _ in 0..3 {
             let mut keys: Vec<_> = model.keys().filter(|key| range.contains(key)).cloned().collect();
             if !is_forward {
@@ -251,7 +267,15 @@ fn skipping_deleted_keys_passes_no_value() {
             if seed % 3 == 0 {
                 store.merge(&mut runs, false);
             }
-            if let Some(rest) = store.read(|| runs.skip_deleted(&range, is_forward)).unwrap() {
+            if let Some((start, _)) = store
+                .read(|| runs.skip_deleted(&range, is_forward, &Run::default()))
+                .unwrap()
+            {
+                let rest = if is_forward {
+                    KeyRange::starting_at(&start)
+                } else {
+                    range.clone().before(start.as_bytes())
+                };
                 assert!(
                     model.keys().all(|key| rest.contains(key) == range.contains(key)),
                     "seed {seed}"
@@ -337,4 +361,64 @@ fn a_damaged_byte_fails_some_reads_and_changes_no_result() {
             );
         }
     }
+}
+
+/// The keys that fail to read. All others must have their values.
+fn unreadable(store: &Store, runs: &Runs, model: &Model) -> Vec<Vec<u8>> {
+    let (random, runs) = (&mut Rand32::new(0), store.reopen(runs));
+    let keys = (0..60).map(|_| key(random));
+    keys.filter(|key| {
+        store
+            .get(&runs, key)
+            .map(|found| assert_eq!(found.as_ref(), model.get(key)))
+            .is_err()
+    })
+    .collect()
+}
+
+#[test]
+fn merges_pass_damage_and_recover_every_entry_if_it_ends() {
+    let mut passed = 0;
+    for seed in 0..SEEDS {
+        let (random, mut store) = (&mut Rand32::new(seed), Store::new(0));
+        let (mut runs, mut model) = filled(&mut store, random);
+        let mut flipped = Vec::new();
+        let flip = |store: &mut Store, bytes: &[(SegmentName, usize)]| {
+            for (name, at) in bytes {
+                store.segments.get_mut(name).unwrap()[*at] ^= 1;
+            }
+        };
+        for round in 0..4 {
+            for _ in 0..random.rand_range(0..3) {
+                store.merge(&mut runs, true);
+            }
+            let segments: Vec<_> = runs.segments().map(|segment| segment.location().unwrap()).collect();
+            let victim = segments[random.rand_u32() as usize % segments.len()];
+            flipped.push((victim.name, random.rand_range(0..victim.bytes) as usize));
+            flip(&mut store, &flipped[round..]);
+            (runs, store.cut_before) = (store.reopen(&runs), seed % 2 * store.segments.len() as u64);
+
+            let (before, mut steps) = (unreadable(&store, &runs, &model), 0);
+            while store.merge(&mut runs, steps == 0) {
+                steps += 1;
+                assert!(steps < 1_000, "seed {seed}: the merges do not end");
+                if random.rand_range(0..8) == 0 {
+                    flip(&mut store, &flipped);
+                    check(&store, &store.reopen(&runs), &model, random);
+                    flip(&mut store, &flipped);
+                }
+            }
+            assert_eq!(runs.merge_progress(), (0, 0), "seed {seed}");
+            // An insert and its deletion cancel each other, and the key then reaches the damaged block.
+            let may_fail = |key: &Vec<u8>| before.contains(key) || !model.contains_key(key);
+            assert!(unreadable(&store, &runs, &model).iter().all(may_fail), "seed {seed}");
+            passed += u64::from(runs.has_retained());
+            store.flush(&mut runs, &mut model, random);
+        }
+        flip(&mut store, &flipped);
+        while store.merge(&mut runs, true) {}
+        check(&store, &runs, &model, random);
+        assert_eq!((runs.runs().count(), runs.sums().entries), (1, runs.sums().count));
+    }
+    assert!(passed > 3 * SEEDS, "{passed}");
 }

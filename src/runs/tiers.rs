@@ -4,8 +4,7 @@
 //! obsolete, which bounds the stored size. A merge is incremental, and its position is stored, so it survives a restart.
 
 use super::head::KeyHashes;
-use super::run::PLAIN_LENGTHS;
-use super::scan::{after_tombstones, starts_before};
+use super::run::{BOUNDS, PLAIN_LENGTHS};
 use super::{Run, Scan, Segment, SegmentPool, Sums, Unread, Value, read_all};
 use crate::bytes;
 use crate::fields::{self, Decoder, Encoder, FieldError};
@@ -66,7 +65,7 @@ impl Tier {
         })
     }
 
-    fn sums_from(&self, key: &[u8]) -> Result<Sums, Unread> {
+    pub fn sums_from(&self, key: &[u8]) -> Result<Sums, Unread> {
         let mut sums = Sums::default();
         if !self.inputs.is_empty() && key < self.position.as_bytes() {
             sums = self.sums - self.output.sums();
@@ -154,7 +153,7 @@ impl Runs {
     ) -> Result<Option<T>, Unread> {
         let (hashes, mut unread) = (KeyHashes::of(key), None);
         for run in self.tiers.iter().rev().flat_map(|tier| tier.runs_for(key).iter().rev()) {
-            let Some(segment) = run.segments().get(run.position(key)) else {
+            let Some(segment) = run.segments().get(run.position(key)).filter(|_| run.covers(key)) else {
                 continue;
             };
             // Older runs are probed too, so that their heads load concurrently.
@@ -202,45 +201,25 @@ impl Runs {
         Scan::new(runs.collect(), is_forward, ahead_bytes)
     }
 
-    /// A rest of `range` that has all of its values, but few of the deleted keys before them. Adjacent tombstones suggest where those end,
-    /// and equal counts prove that no value lies in between. So it reads a few blocks, however many keys it passes.
-    ///
-    /// # Errors
-    /// [`Unread`]
-    #[inline(never)]
-    pub fn skip_deleted(&self, range: &KeyRange, is_forward: bool) -> Result<Option<KeyRange>, Unread> {
-        let count = |range: &KeyRange| {
-            let start = if is_forward {
-                Some(&range.from)
-            } else {
-                range.to.as_ref()
-            };
-            start.map_or(Ok(0), |key| Ok(self.sums_from(key.as_bytes())?.count))
-        };
-        let mut best = None;
-        read_all(self.runs().map(|run| {
-            read_all(after_tombstones(run, range, is_forward)?.iter().flatten().map(|rest| {
-                let after = count(rest);
-                if count(range)? == after? && starts_before(best.as_ref().unwrap_or(range), rest, is_forward) {
-                    best = Some(rest.clone());
-                }
-                Ok(())
-            }))
-        }))?;
-        Ok(best)
-    }
-
     /// Whether more than one in `share` of its entries or bytes is obsolete.
     pub fn is_obsolete(&self, share: i64) -> bool {
-        let (sums, exceeds) = (self.sums(), |gross: i64, net| gross.saturating_sub(net) > gross / share);
-        exceeds(sums.entries, sums.count) || exceeds(sums.gross_bytes, sums.bytes)
+        self.is_obsolete_after(0, share)
+    }
+
+    /// The same, but counts only what the tiers from `first` on have replaced.
+    fn is_obsolete_after(&self, first: usize, share: i64) -> bool {
+        let (all, newer): (_, Sums) = (self.sums(), self.tiers.iter().skip(first).map(|tier| tier.sums).sum());
+        newer.entries.saturating_sub(newer.count) > all.entries / share
+            || newer.gross_bytes.saturating_sub(newer.bytes) > all.gross_bytes / share
     }
 
     /// Starts the merges that are due, or one of all runs if `is_forced`. Returns the tier whose merge should continue: the newest, which is
     /// the smallest.
     pub fn plan_merge(&mut self, is_forced: bool, unit_bytes: u64) -> Option<usize> {
         let merging = self.tiers.iter().rposition(|tier| !tier.inputs.is_empty());
-        let idle = merging.map_or(0, |at| at + 1);
+        // What a merge has left around damage must not start the next one.
+        let retained = self.retained_tiers();
+        let (idle, unsettled) = (merging.map_or(0, |at| at + 1).max(retained), retained + retained.min(1));
         let is_compressed = || {
             let saved = self
                 .segments()
@@ -248,9 +227,9 @@ impl Runs {
             saved.sum::<i64>() >= self.bytes().cast_signed() / COMPRESSED_OBSOLETE_SHARE
         };
         let is_due = is_forced
-            || self.is_obsolete(COMPRESSED_OBSOLETE_SHARE)
-            || self.is_obsolete(OBSOLETE_SHARE) && !is_compressed();
-        let start = if merging.is_none() && is_due && self.tiers.len() > 1 {
+            || self.is_obsolete_after(unsettled, COMPRESSED_OBSOLETE_SHARE)
+            || self.is_obsolete_after(unsettled, OBSOLETE_SHARE) && !is_compressed();
+        let start = if merging.is_none() && is_due && self.tiers.len() + retained > 1 {
             Some(0)
         } else {
             self.full_class(idle, unit_bytes)
@@ -323,11 +302,19 @@ impl Runs {
                 PLAIN_LENGTHS => lengths = Some(content),
                 RUN => tier = Tier::new(Run::read(content, lengths.take(), pool)?),
                 INPUT => tier.inputs.push(Run::read(content, lengths.take(), pool)?),
+                BOUNDS => tier
+                    .inputs
+                    .last_mut()
+                    .unwrap_or(&mut tier.output)
+                    .read_bounds(content)?,
                 POSITION => {
                     (tier.position, tier.sums) = (OrderedBytes::new(content.bytes()?), Sums::read(&mut content)?)
                 }
                 _ => fields::skip(tag)?,
             }
+        }
+        if tier.inputs.is_empty() {
+            tier.sums = tier.output.sums();
         }
         Rc::make_mut(&mut self.tiers).push(tier);
         Ok(())

@@ -106,13 +106,13 @@ export class Location {
     };
   }
 
-  get #open(): DatabaseHandle[] {
+  get handles(): DatabaseHandle[] {
     return [...this.#handles].flatMap((reference) => reference.deref() ?? []);
   }
 
   /** Runs a deletion. The databases that it closes notify their handlers and ports afterwards. */
   async deleting(work: () => Promise<unknown>): Promise<void> {
-    const signals = this.#open.map(({ versionChange }) => versionChange);
+    const signals = this.handles.map(({ versionChange }) => versionChange);
     for (const signal of signals) signal.hold();
     try {
       await work();
@@ -124,7 +124,9 @@ export class Location {
   /** Closes the databases that are older than `newVersion`, or all with null. It does not wait for those of other workers. */
   async closeOutdated(newVersion: number | null, user?: string): Promise<void> {
     // Only its user can upgrade a replica. The channel's message names none, so replicas rely on the protocol of tabs.
-    await Promise.all(this.#open.map((handle) => (newVersion === null || handle.user === user) && outdate(handle, newVersion)));
+    await Promise.all(
+      this.handles.map((handle) => (newVersion === null || handle.user === user) && outdate(handle, newVersion)),
+    );
     if (this.channelName === undefined || user) return;
     const channel = new BroadcastChannel(this.channelName);
     channel.postMessage(newVersion);

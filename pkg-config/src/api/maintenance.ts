@@ -1,5 +1,6 @@
 // Verification, compaction and statistics of a session's stored data.
 import type { Session } from '../database/engine/session.js';
+import { mergeFailure, type StorageJob, storageJobs } from '../database/engine/storage-jobs.js';
 import type { Loss } from '../database/engine/stored-format.js';
 
 /** A fault that `db.verify()` has found. */
@@ -22,24 +23,7 @@ export interface SalvageReport {
   readonly skipped: readonly { readonly key: string; readonly error: unknown }[];
 }
 
-/** An incomplete background job. */
-export interface StorageJob {
-  /** `'merge'` merges sorted runs, `'backfill'` builds an index or a restored table, and `'ttl'` deletes expired items. */
-  readonly kind: 'merge' | 'backfill' | 'ttl';
-  /** `'retrying'` after a failure, and `'failed'` after five in a row. Both are retried with exponential backoff. */
-  readonly state: 'running' | 'retrying' | 'failed';
-  readonly table: string;
-  readonly index?: string;
-  /** The work so far: bytes for a merge, and items otherwise. */
-  readonly done: number;
-  /** An estimate of all its work, or 0 if that is unknown. */
-  readonly total: number;
-  /** The number of consecutive failures. */
-  readonly failures: number;
-}
-
-const JOB_KINDS = ['merge', 'backfill', 'ttl'] as const;
-const JOB_STATES = ['running', 'retrying', 'failed'] as const;
+export type { StorageJob };
 
 /** The result of `db.storageStats()`. The counters start when the database is loaded. */
 export interface StorageStats {
@@ -86,6 +70,8 @@ export async function compact(session: Session): Promise<void> {
   session.inspect(() => {});
   await session.flush();
   await session.persistence?.compact();
+  const failure = session.isOpen && session.use(mergeFailure);
+  if (failure) throw failure;
 }
 
 export async function dropClosedStreams(session: Session): Promise<void> {
@@ -96,10 +82,6 @@ export async function dropClosedStreams(session: Session): Promise<void> {
 
 export const storageStats = (session: Session): StorageStats =>
   session.use((engine) => {
-    const jobs: StorageJob[] = [];
-    engine.listJobs({
-      add: (kind, state, table, index, [done = 0, total = 0, failures = 0]) =>
-        jobs.push({ kind: JOB_KINDS[kind]!, state: JOB_STATES[state]!, table, ...(index && { index }), done, total, failures }),
-    });
+    const jobs = storageJobs(engine);
     return { ...(engine.storageStats() as StorageStats), ...(jobs.length > 0 && { jobs }) };
   });

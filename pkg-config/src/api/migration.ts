@@ -8,6 +8,7 @@ import type { Backend } from '../database/engine/backend.js';
 import type { Engine } from '../database/engine/engine.js';
 import { restoredTables } from '../database/engine/restore-state.js';
 import { isIncomplete, newerVersionError, schemaState, setSchemaState } from '../database/engine/schema-version.js';
+import { backfillStall } from '../database/engine/storage-jobs.js';
 import type { StoredEngine } from '../database/engine/stored-format.js';
 import type { Settings } from '../database/options/options.js';
 import type { Lease } from '../database/shared-log/lease.js';
@@ -19,6 +20,7 @@ import { lintTemplate, warnOf } from '../database/template/lint.js';
 import { savedTables } from '../database/template/saved.js';
 import { upgradeTables } from '../database/template/upgrade.js';
 import { lazyModule } from './lazy-modules.js';
+import { storageStats } from './maintenance.js';
 import type { DatabaseHandle } from './open.js';
 import type { OpeningProgress } from './opening-progress.js';
 
@@ -60,7 +62,11 @@ export async function migrate(
       await progress?.pollBackfills(backend, call, tables);
       await wait();
     };
-    return upgradeTables({ call, restored, wait: poll }, tables)
+    const stallOf = async (table: string) => {
+      const { jobs = [] } = await backend.control('database.storageStats', [], storageStats);
+      return full ?? backfillStall(jobs, backend.session?.engine, table);
+    };
+    return upgradeTables({ call, restored, stallOf, wait: poll }, tables)
       .catch((cause: Error) => {
         throw isFull(cause) ? new StorageError('full', `the template cannot be applied: ${cause.message}`, { cause }) : cause;
       })
@@ -72,7 +78,7 @@ export async function migrate(
     for (const conflict of conflicts) console.warn(`snowglobe: a table differs from the template: ${conflict}`);
   };
   const whileOpening = <Result>(work: () => Promise<Result>) => shared?.whileOpening(work) ?? work();
-  if (version === undefined) return whileOpening(applyTemplate).catch(warnIfFull);
+  if (version === undefined) return whileOpening(applyTemplate).catch(warnIfStalled);
   // A follower only gets the version. Its tab has checked the target.
   const readVersion = async () =>
     backend.control('database.version', [], (session) => {
@@ -81,7 +87,7 @@ export async function migrate(
       return stored.version;
     });
   const storedVersion = await whileOpening(readVersion);
-  if (storedVersion === version) return whileOpening(applyTemplate).catch(warnIfFull);
+  if (storedVersion === version) return whileOpening(applyTemplate).catch(warnIfStalled);
   const upgradeFrom = async (fromVersion: number, lease?: Lease): Promise<void> => {
     if (fromVersion === version) return applyTemplate();
     if (upgrade !== undefined) {
@@ -103,9 +109,9 @@ export async function migrate(
 const isFull = (error: unknown): boolean =>
   error instanceof StorageError ? error.reason === 'full' : error instanceof Error && isFull(error.cause);
 
-/** Only an open database can be emptied. The next opening applies the template again. */
-function warnIfFull(error: Error): void {
-  if (!isFull(error)) throw error;
+/** Only an open database can be emptied, and damage must not take its other items offline. The next opening applies the template again. */
+function warnIfStalled(error: Error): void {
+  if (!isFull(error) && (error as StorageError).reason !== 'damaged') throw error;
   console.warn(`snowglobe: ${error.message}`);
 }
 

@@ -5,11 +5,12 @@ import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { preferWholeModule } from '../base/module-files.js';
 import { beforePageLeft, isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
-import { StorageError } from '../base/storage-error.js';
+import { isFull, StorageError } from '../base/storage-error.js';
 import type { ArchiveSource } from '../database/archive/local-restore.js';
 import { backfilled } from '../database/engine/backfilled.js';
 import { type Engine, type EngineModule, engineModule } from '../database/engine/engine.js';
 import { checkReplica } from '../database/engine/replica-hooks.js';
+import { backfillStall, storageJobs } from '../database/engine/storage-jobs.js';
 import type { StoredEngine, StoredFormat } from '../database/engine/stored-format.js';
 import { instantiate } from '../database/engine/wasm.js';
 import {
@@ -23,7 +24,7 @@ import { hasRivalClaim } from '../database/owner/claims.js';
 import type { LocalDatabase, StoredDatabase } from '../database/owner/local-database.js';
 import { rejectLostRoot } from '../database/owner/lost-root.js';
 import { abandonedStores, Persistence } from '../database/owner/persistence.js';
-import { type Found, recover, survey, warnOfFallback } from '../database/owner/recovery.js';
+import { type Found, isDamage, recover, survey, warnOfFallback } from '../database/owner/recovery.js';
 import { Reserve } from '../database/owner/reserve.js';
 import { borrow, isInUse, release, share, withShared } from '../database/owner/sharing.js';
 import { type StorageEvent, StorageEvents } from '../database/owner/storage-events.js';
@@ -56,10 +57,11 @@ import { Corrections } from './correction/corrections.js';
 import { engineJobs, sharedJobs } from './jobs.js';
 import { openJointly } from './joint-opening.js';
 import { lazyModule } from './lazy-modules.js';
-import { compact, type SalvageReport } from './maintenance.js';
+import { Location } from './locations.js';
+import { compact, type SalvageReport, verify } from './maintenance.js';
 import { inMemory, isInMemory, type OpenDatabase, openInMemory, rejectKey, withSession } from './open.js';
 import { openReadOnly } from './read-only.js';
-import { copySegments, recoverPrefix, SALVAGE_CACHE_BYTES } from './salvage.js';
+import { copySegments, correctedSegments, dropDamage, recoverPrefix, SALVAGE_CACHE_BYTES } from './salvage.js';
 import { readSnapshot, type SnapshotSource } from './snapshot-reader.js';
 import { type Format, Source } from './source.js';
 import { hasGlobalTables, isNamedAsRegion } from './stored-region.js';
@@ -339,7 +341,7 @@ async function withIndexes(opened: OpenDatabase, { clock }: Settings): Promise<O
   const isBackfilling = () =>
     session?.isOpen &&
     !session.isStorageFailing &&
-    session.inspect((engine) => (engine as Engine & StoredEngine).isBackfilling());
+    session.inspect((engine) => (engine as Engine & StoredEngine).isBackfilling() && !backfillStall(storageJobs(engine)));
   while (clock === 'real' && isBackfilling()) await session!.nextTick();
   return opened;
 }
@@ -410,17 +412,67 @@ export async function salvageDatabase(from: Settings, to: Settings): Promise<Sal
     // A resident database would load its segments in each trial recovery.
     const source = await Source.open(format, { ...from, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined }, corrections);
     const report = await storeReadable(format, source, to).finally(() => source.close());
-    // The damaged segments are garbage only for the next owner.
-    const copy = withSession(await openAlone({ ...to, mayBeReplica: true }), to);
-    try {
-      await withIndexes(copy, to);
-      await compact(copy.backend.session!);
-    } finally {
-      await copy.backend.drain(false);
-      await copy.close();
-    }
+    await finishSalvage(to);
     return { ...report, ...(corrections.repaired.size > 0 && { repaired: [...corrections.repaired] }) };
   });
+}
+
+async function withOwner<Result>(settings: Settings, use: (opened: OpenDatabase) => Promise<Result>): Promise<Result> {
+  const opened = withSession(await openAlone({ ...settings, mayBeReplica: true }), settings);
+  try {
+    return await use(opened);
+  } finally {
+    await opened.backend.drain(false);
+    await opened.close();
+  }
+}
+
+/** The damaged segments are garbage only for the next owner. */
+const finishSalvage = (settings: Settings): Promise<void> =>
+  withOwner(settings, async (opened) => compact((await withIndexes(opened, settings)).backend.session!));
+
+/** A single root replaces the damaged segments, so an interruption loses nothing else. */
+export async function salvageInPlace(given: Settings): Promise<SalvageReport> {
+  if (isCore) throw missingFeature('salvage');
+  const settings = { ...given, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined, mayBeReplica: true };
+  const salvage = async (): Promise<SalvageReport> => {
+    if ((await deploymentOf(settings, false)) === 'shared')
+      throw new TypeError('A database in a shared store cannot be salvaged in place: pass another name');
+    const repaired = await storeCorrections(settings);
+    const problems = await withOwner(settings, async ({ backend: { session } }) => {
+      // Afterwards, only the segments around the damage have to be rewritten.
+      await compact(session!).catch((error) => (isDamage(error) || isFull(error) ? undefined : Promise.reject(error)));
+      return verify(session!);
+    });
+    const report = { losses: [], skipped: [], ...(repaired.length > 0 && { repaired }) };
+    if (problems.length === 0) return report;
+    const losses = await dropDamage((await openAlone(settings)) as LocalDatabase & StoredDatabase);
+    // The losses are final by now, and have to be reported. The next opening continues the backfills.
+    await finishSalvage(settings).catch((error) => console.warn('snowglobe: call compact() to complete the salvage', error));
+    return { ...report, losses };
+  };
+  return Location.use(settings, true, async (location) => {
+    if (location?.handles.length)
+      throw new StorageError('busy', `close the database "${settings.name}" to salvage it in place`);
+    return withShared(settings.storage, salvage);
+  });
+}
+
+/** Overwrites the segments in which a flipped bit can be corrected. Returns their keys. */
+async function storeCorrections(settings: Settings): Promise<string[]> {
+  const { name } = settings;
+  const [format, corrections] = [formatOf(await engineModule()), new Corrections(name)];
+  const source = await Source.open(format, settings, corrections);
+  const corrected = await correctedSegments(source, corrections).finally(() => source.close());
+  let storage: StorageAdapter = withDeadline(await openStorage(settings), settings);
+  try {
+    if (settings.encryptionKey)
+      storage = await encrypted(name, masterKeys(settings), storage, await survey(format, storage, name));
+    for (const [key, value] of corrected) await storage.put(key, value);
+    return [...corrected.keys()];
+  } finally {
+    await release(storage);
+  }
 }
 
 async function storeReadable(format: Format, source: Source, to: Settings): Promise<SalvageReport> {

@@ -1,10 +1,15 @@
-// The reading half of `Snowglobe.salvage()`: recovers as much of a damaged journal as possible, and copies the segments.
+// The steps of `Snowglobe.salvage()`: recovers as much of a damaged journal as possible, and copies or replaces the segments.
+
+import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { StorageError } from '../base/storage-error.js';
+import { loaders } from '../database/engine/loader.js';
+import type { StoredDatabase } from '../database/owner/local-database.js';
 import { supersededError } from '../database/owner/read-only-persistence.js';
 import { isDamage } from '../database/owner/recovery.js';
 import type { StorageAdapter, StorageOperation } from '../database/storage/adapter.js';
 import { allSegmentsPrefix, closeMarker, closeMarkerKey, journalPrefix, journalValue } from '../database/storage/keys.js';
 import { deleteKeys, getValue, storedKeys } from '../database/storage/values.js';
+import type { Corrections } from './correction/corrections.js';
 import type { SalvageReport } from './maintenance.js';
 import { missingDatabase, type Recovered, type Source } from './source.js';
 
@@ -118,5 +123,45 @@ export async function copySegments(
   } catch (error) {
     await deleteKeys(target, copied).catch(() => {});
     throw error;
+  }
+}
+
+/** The values of segments in which a flipped bit was corrected. @throws if the database does not open */
+export async function correctedSegments(source: Source, { repaired }: Corrections): Promise<Map<string, Uint8Array>> {
+  const found = await source.recover();
+  if (found === undefined) throw missingDatabase(source.settings);
+  found.engine.free();
+  const { segments, settings } = source;
+  const corrected = new Map<string, Uint8Array>();
+  for (const key of await storedKeys(segments, settings.name, allSegmentsPrefix(settings.name))) {
+    const value = await getValue(segments, key).catch(ignoreDamage);
+    if (value !== undefined && repaired.has(key)) corrected.set(key, value);
+  }
+  return corrected;
+}
+
+/** Drops the damaged blocks of a database, and closes it. That is final, so it stops at a read that fails or is not repeatable. */
+export async function dropDamage({ engine, persistence }: StoredDatabase): Promise<SalvageReport['losses']> {
+  const loader = loaders.get(engine)!;
+  const read = loader.source.read.bind(loader.source);
+  loader.source.read = async (range) => {
+    try {
+      const [first, second] = [await read(range), await read(range)];
+      if (first.every((byte, at) => byte === second[at])) return first;
+      throw new StorageError('failed', 'the storage has returned different bytes for the same read');
+    } catch (error) {
+      loader.stop(error as Error);
+      throw error;
+    }
+  };
+  let hasTrapped = false;
+  try {
+    return await persistence.salvage();
+  } catch (error) {
+    hasTrapped = isTrap(error);
+    throw error;
+  } finally {
+    await persistence.abandon(new DatabaseClosedError());
+    if (!hasTrapped) engine.free();
   }
 }

@@ -320,23 +320,29 @@ export class Snowglobe {
 
   /**
    * Copies the readable data of a damaged database into a new one, and reports what is lost. The original is not changed. `source` has the
-   * options that open it, and `target` another `name`, another `storage` or both.
+   * options that open it, and `target` another `name`, another `storage` or both. With `inPlace` instead, the damaged blocks of a closed
+   * database are dropped for good, which needs no space for a copy.
    *
    * @throws TypeError for invalid options; StorageError `damaged` if no state can be recovered; Error if the target exists
    */
-  static async salvage(source: OpenOptions, target: Pick<OpenOptions, 'name' | 'storage'>): Promise<SalvageReport> {
+  static async salvage(
+    source: OpenOptions,
+    target: Pick<OpenOptions, 'name' | 'storage'> & { inPlace?: boolean },
+  ): Promise<SalvageReport> {
     if (isCore) throw missingFeature('Snowglobe.salvage()');
     // The copy has another history, so it starts its own archive when it is opened with the option.
     const from = { ...settingsOf(source, true), archive: undefined };
     expect(isRecord(target), 'target', target, 'an object with name or storage');
-    rejectUnknown('target option', target, ['name', 'storage']);
-    const { name = from.name, storage = from.storage } = target;
+    rejectUnknown('target option', target, target.inPlace ? ['inPlace'] : ['name', 'storage', 'inPlace']);
+    const { name = from.name, storage = from.storage, inPlace = false } = target;
+    expect(typeof inPlace === 'boolean', 'inPlace', inPlace, 'a boolean');
+    expect(!(inPlace && from.readOnly), 'readOnly', true, 'omitted with inPlace');
     const { archive: _, ...options } = source ?? {};
     const to = settingsOf({ ...options, name, storage, readOnly: false });
     if (isInMemory(from) || isInMemory(to))
       throw new TypeError('Snowglobe.salvage() cannot use a database in memory: set storage');
-    const { salvageDatabase } = await lazyModule('storing');
-    return salvageDatabase(from, to);
+    const { salvageDatabase, salvageInPlace } = await lazyModule('storing');
+    return inPlace ? salvageInPlace(to) : salvageDatabase(from, to);
   }
 
   /** Returns a document client that is also an `instanceof` the given class, such as `DynamoDBDocument` of lib-dynamodb. */

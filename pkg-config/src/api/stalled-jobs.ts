@@ -1,26 +1,25 @@
-// Reports the background jobs that damaged data has stopped. They have no caller that would see the error.
+// Reports the background jobs that have met damaged data. They have no caller that would see the error.
 
 import { StorageError } from '../base/storage-error.js';
 import type { Session } from '../database/engine/session.js';
+import { damagedTables, describeJob, storageJobs } from '../database/engine/storage-jobs.js';
 import type { StorageEvents } from '../database/owner/storage-events.js';
-import { storageStats } from './maintenance.js';
 
 /** Returns a function that watches a session. Each job gets one event, however often it is retried and in whichever session. */
 export function stalledJobWatcher(events: StorageEvents): (session: Session) => void {
-  let reported: string[] = [];
+  /** The table of each job that was reported. */
+  const reported = new Map<string, string>();
   return (session) => {
     if (session.loader === undefined) return;
     session.loader.onDamage = (cause) => {
       if (!session.isOpen) return;
-      const { jobs = [] } = storageStats(session);
-      const known = reported;
-      reported = [];
-      for (const { kind, table, index } of jobs.filter(({ failures }) => failures > 0)) {
-        const job = `the ${kind} job of ${table}${index ? `/${index}` : ''}`;
-        const isNew = !known.includes(job) && !reported.includes(job);
-        reported.push(job);
-        if (!isNew) continue;
-        const error = new StorageError('damaged', `${job} has failed: ${cause.message}`, { cause });
+      const damaged = session.use(damagedTables);
+      for (const [name, table] of reported) if (!damaged.includes(table)) reported.delete(name);
+      for (const job of session.use(storageJobs)) {
+        const name = describeJob(job);
+        if (job.reason === undefined || reported.has(name)) continue;
+        reported.set(name, job.table);
+        const error = new StorageError('damaged', `the ${name} has failed: ${cause.message}`, { cause });
         events.tell({ state: 'stalled', reason: 'damaged', error });
       }
     };

@@ -106,7 +106,10 @@ impl LogJob {
     pub fn work(&mut self, slice: &mut Slice) -> Result<Option<Option<Rc<Segment>>>, Unread> {
         self.append.copy_tail(&self.pager)?;
         let Some(entries) = &mut self.entries else {
-            return self.drop_damaged().map(|()| None);
+            if Feature::Transfers.is_built() {
+                self.drop_damaged()?;
+            }
+            return Ok(None);
         };
         let has_segment = loop {
             match entries.append_next(&mut self.append, slice) {

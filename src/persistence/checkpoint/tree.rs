@@ -1,6 +1,7 @@
 //! One tree's part in a checkpoint: its overlay becomes a run.
 
 use super::Loss;
+use crate::features::Feature;
 use crate::rows::{Base, BuildProgress, Row, TableSnapshot};
 use crate::runs::{Entry, Run, RunWriter, Scan, Segment, Slice, Unread};
 use crate::store::token::Tokens;
@@ -29,8 +30,17 @@ pub(super) struct TreeJob {
     successor: Option<Rc<Base>>,
 }
 
-/// The scan of the old runs, and the new run with its writer.
-type SalvageProgress = (Scan, RunWriter, Run);
+#[derive(Debug)]
+struct SalvageProgress {
+    /// The scan of the range that is being copied.
+    scan: Option<Scan>,
+    /// The start of the next range.
+    next: Option<OrderedBytes>,
+    writer: RunWriter,
+    run: Run,
+    /// The entries in the damaged blocks so far, if there were any.
+    unreadable: Option<i64>,
+}
 
 impl TreeJob {
     /// `None` for rows without a base.
@@ -54,7 +64,7 @@ impl TreeJob {
         })
     }
 
-    /// Makes it copy the readable rows to a new run. Without a table, they are idempotency tokens.
+    /// Makes it copy the readable rows to a new run, which reuses the segments that need no change. Without a table, they are idempotency tokens.
     pub fn salvage(&mut self, table: Option<&Rc<Table>>) {
         self.salvage = Some((table.cloned(), None));
     }
@@ -62,7 +72,8 @@ impl TreeJob {
     /// Produces at most one segment. Returns `None` when it is done.
     pub fn work(&mut self, slice: &mut Slice, losses: &mut Vec<Loss>) -> Result<Option<Option<Rc<Segment>>>, Unread> {
         let Some((writer, last)) = &mut self.flush else {
-            return self.salvage.is_some().then(|| self.copy_readable(losses)).transpose();
+            let salvages = Feature::Transfers.is_built() && self.salvage.is_some();
+            return salvages.then(|| self.copy_readable(losses)).transpose();
         };
         let mut segment = None;
         for change in self.image.overlay(last.take().as_ref()) {
@@ -88,21 +99,46 @@ impl TreeJob {
         };
         let mut runs = self.old.runs()?;
         runs.push(self.run.clone());
-        let (scan, writer, run) = copy.get_or_insert_with(|| {
-            let scan = runs.scan(&KeyRange::all(), true, self.old.pager.cache.sizes.segment_bytes / 2);
-            (
-                scan.skipping_damage(),
-                RunWriter::new(&self.old.pager, true),
-                Run::default(),
-            )
+        let pager = &self.old.pager;
+        let SalvageProgress {
+            scan: current,
+            next,
+            writer,
+            run,
+            unreadable,
+        } = copy.get_or_insert_with(|| SalvageProgress {
+            scan: None,
+            next: Some(KeyRange::all().from),
+            writer: RunWriter::new(pager, true),
+            run: Run::default(),
+            unreadable: None,
         });
+        if let (None, Some(from)) = (&current, &next) {
+            let (range, reusable) = runs.next_reusable(from)?;
+            next.clone_from(&range.to);
+            if let Some(reused) = reusable {
+                let segment = writer.finish();
+                segment
+                    .iter()
+                    .cloned()
+                    .chain([reused])
+                    .for_each(|segment| run.push(segment));
+                return Ok(segment);
+            }
+            *current = Some(
+                runs.scan(&range, true, pager.cache.sizes.segment_bytes / 2)
+                    .skipping_damage(),
+            );
+        }
         let name = || {
             table
                 .as_ref()
                 .map_or(Tokens::TABLE, |table| table.name.as_str())
                 .to_owned()
         };
-        while let Some(entry) = scan.next_entry()? {
+        while let Some(scan) = current
+            && let Some(entry) = scan.next_entry()?
+        {
             let Some(Ok(row)) = entry.value.map(|value| Row::decode(entry.key, value)) else {
                 continue;
             };
@@ -118,13 +154,19 @@ impl TreeJob {
                 return Ok(Some(segment));
             }
         }
+        for gap in current.take().iter().flat_map(Scan::gaps) {
+            *unreadable = Some(gap.entries.saturating_add(unreadable.unwrap_or(0)));
+        }
+        if next.is_some() {
+            return Ok(None);
+        }
         let segment = writer.finish();
         segment.iter().for_each(|segment| run.push(Rc::clone(segment)));
-        if !scan.gaps().is_empty() {
+        if let Some(unreadable) = *unreadable {
             losses.push(Loss::Items {
                 table: name(),
                 missing: (runs.sums() - run.sums()).count,
-                unreadable: scan.gaps().iter().map(|gap| gap.entries).fold(0, i64::saturating_add),
+                unreadable,
             });
         }
         self.run = std::mem::take(run);

@@ -2,6 +2,10 @@
 //!
 //! Bursts of writes fill the storage, and a crash can fall between any two storage actions.
 
+mod damage;
+
+pub use damage::run_damage;
+
 use super::client::{self, Response, Sent};
 use super::dice::Dice;
 use super::node::Node;

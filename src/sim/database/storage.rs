@@ -20,15 +20,34 @@ pub(in crate::sim) type ValueKey = (u64, u64);
 /// A root and its value.
 type StoredCheckpoint = (RootId, Vec<u8>);
 
-/// The stored segments. Clones share them, so that forks can read them.
+/// The stored segments, and the offsets of their flipped bits. Clones share them, so that forks can read them.
 #[derive(Clone, Debug, Default)]
-pub(in crate::sim) struct Disk(Rc<RefCell<BTreeMap<SegmentName, Vec<u8>>>>);
+pub(in crate::sim) struct Disk(
+    Rc<RefCell<BTreeMap<SegmentName, Vec<u8>>>>,
+    Rc<RefCell<Vec<(SegmentName, usize)>>>,
+);
 
 impl Disk {
     /// A copy of these segments.
     pub fn subset(&self, locations: impl Iterator<Item = Location>) -> Disk {
         let copy = |location: Location| (location.name, self.0.borrow()[&location.name].clone());
-        Disk(Rc::new(RefCell::new(locations.map(copy).collect())))
+        Disk(Rc::new(RefCell::new(locations.map(copy).collect())), Rc::default())
+    }
+
+    /// Flips a bit.
+    pub fn damage(&self, name: SegmentName, offset: usize) {
+        self.toggle_damage();
+        self.1.borrow_mut().push((name, offset));
+        self.toggle_damage();
+    }
+
+    /// Restores all flipped bits, or flips them again.
+    pub fn toggle_damage(&self) {
+        for (name, offset) in self.1.borrow().iter() {
+            if let Some(segment) = self.0.borrow_mut().get_mut(name) {
+                segment[*offset] ^= 1;
+            }
+        }
     }
 
     /// Serves every other segment by direct reads, so that requests mix them with rounds.
@@ -48,8 +67,9 @@ impl Disk {
             let segments = self.0.borrow();
             let range = read.range.start as usize..read.range.end as usize;
             let bytes = segments.get(&read.location.name).and_then(|bytes| bytes.get(range));
+            let is_damaged = bytes.is_some() && self.1.borrow().iter().any(|(name, _)| *name == read.location.name);
             assert!(
-                round.supply(read, bytes.unwrap_or_default(), false),
+                round.supply(read, bytes.unwrap_or_default(), false) || is_damaged,
                 "a segment that is read is stored"
             );
         }
@@ -148,7 +168,10 @@ impl Storage {
         Storage {
             recording: None,
             journal: self.journal.clone(),
-            disk: Disk(Rc::new(RefCell::clone(&self.disk.0))),
+            disk: Disk(
+                Rc::new(RefCell::clone(&self.disk.0)),
+                Rc::new(RefCell::clone(&self.disk.1)),
+            ),
             quota: self.quota,
             reserve: self.reserve,
             current: self.current.clone(),
@@ -308,7 +331,7 @@ impl Storage {
         for batch in batches {
             replay.batch(&batch)?;
         }
-        let mut preload = replay.preload(false);
+        let mut preload = replay.preload(true);
         self.disk.read(Some(replay.pager()), || preload.run())?;
         let (region, journal) = replay.finish()?;
         let has_read =

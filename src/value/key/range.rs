@@ -62,6 +62,14 @@ impl KeyRange {
         }
     }
 
+    /// The keys from `from` on.
+    pub fn starting_at(from: &OrderedBytes) -> Self {
+        KeyRange {
+            from: from.clone(),
+            to: None,
+        }
+    }
+
     /// Keys whose hash is from `first` to `last`, both included.
     pub fn hashes(first: PartitionHash, last: PartitionHash) -> Self {
         KeyRange {

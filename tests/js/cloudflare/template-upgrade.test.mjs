@@ -223,3 +223,24 @@ test('the wait for a backfill that cannot finish is bounded in time and in memor
   });
   assert.deepEqual(minutes, [...Array(27).fill(5), 0, 0, 0]);
 });
+
+for (const count of [2_000, 9_000]) {
+  test(`no request waits for a backfill of ${count} items that needs a damaged block`, async () => {
+    const shop = await filledShop(count, (id) => itemOf(id, { text: incompressibleString(40, id) }));
+    const disk = shop.root.bookmark();
+    const [name, value] = [...disk.values].find(([stored]) => /segment.*\.1$/.test(stored));
+    disk.values.set(
+      name,
+      new Uint8Array(value).map((byte, at) => byte ^ Number(at === 100)),
+    );
+    shop.root.restore(disk);
+    const start = time.now;
+    await shop.deploy({ template: UPGRADED });
+    await shop.wait(shop.doc.put({ TableName: 'More', Item: { id: 0 } }));
+    await assert.rejects(shop.wait(shop.doc.query(groupQuery('First'))));
+    assert.ok(time.now - start < 20_000);
+    await shop.root.advance(100_000);
+    await assert.rejects(shop.wait(shop.doc.query(groupQuery('First'))));
+    assert.ok(time.now - start < 140_000);
+  });
+}

@@ -8,6 +8,7 @@ import { countOvertaking, runSeed } from './run.mjs';
 import { checkCoverage, checkPart, checkSeeds, isQuick, name, runModel, seeds, selection } from './runner.mjs';
 
 const { MODEL_SEEDS, MODEL_BUILD } = process.env;
+const DAMAGE_SEEDS = 4;
 
 const canaryFile = new URL(`canaries/${name}.mjs`, import.meta.url);
 const { default: canaries = {}, common } = existsSync(canaryFile) ? await import(canaryFile) : {};
@@ -27,6 +28,11 @@ async function checkWorkloads() {
     const coverage = await checkPart([...seeds(Deployment.seeds), ...regressions], Deployment.scenarioCoverage);
     checkCoverage('seeds', coverage, Deployment.scenarioCoverage);
   }
+  if (selection.with?.includes('damage')) return;
+  if (!isQuick && !selection.with && !selection.without && Deployment.optInFeatures.includes('damage'))
+    checkCoverage('damage seeds', await checkSeeds(seeds(DAMAGE_SEEDS), { with: ['damage'] }, 'damage seeds'), [
+      'damaged blocks',
+    ]);
   if (isQuick || selection.without?.includes('callOrder') || Deployment.callOrderSeeds === 0) return;
   const features = { ...selection, with: [...new Set(selection.with).add('callOrder')] };
   const coverage = await checkSeeds(seeds(Deployment.callOrderSeeds), features, 'call order seeds');

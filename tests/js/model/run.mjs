@@ -2,6 +2,7 @@
 
 import { Administrator } from './administrator.mjs';
 import { audit } from './audit.mjs';
+import { Damage } from './damage.mjs';
 import { host } from './host.mjs';
 import { HotRows } from './hot-rows.mjs';
 import { checkLastingFault } from './lasting-faults.mjs';
@@ -77,6 +78,7 @@ export async function runSeed(Deployment, seed, { forced, canary }) {
 
 async function play(world) {
   const { has, random } = world;
+  if (has.damage) return new Damage(world).play();
   const hotRows = has.hotRows && new HotRows(world);
   await begin(world);
   if (hotRows) {

@@ -78,7 +78,7 @@ test('a merge whose reads fail backs off, is reported, and recovers', async () =
   const failures = [];
   for (let run = 0; run < 7; run += 1) failures.push((await state.flush().then(jobs))?.[0].failures ?? 0);
   assert.deepEqual(failures, [0, 0, 0, 1, 2, 2, 3]);
-  for (let attempt = 0; attempt < 2; attempt += 1) await state.db.compact();
+  for (let attempt = 0; attempt < 2; attempt += 1) await assert.rejects(state.db.compact(), { reason: 'failed' });
   const [{ total, ...job }] = await jobs();
   assert.deepEqual(job, { kind: 'merge', state: 'failed', table: TableName, done: 0, failures: 5 });
   assert.ok(total > 8 * 270_000);

@@ -230,7 +230,7 @@ describe('a damaged block', () => {
     }
     assert.deepEqual(await versions(db, { IndexName: 'byKind' }), all(0));
 
-    // The merges that would read it stop, but checkpoints continue.
+    // Merges pass it, and report that once.
     const intact = range(ITEMS).filter((n) => !lost.includes(n));
     const events = [];
     db.on('storage', ({ state }) => events.push(state));

@@ -3,6 +3,7 @@ import { isCore } from '../../base/edition.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import { isFull as isFullError } from '../../base/storage-error.js';
 import type { Session } from '../../database/engine/session.js';
+import { damagedTables, describeJob } from '../../database/engine/storage-jobs.js';
 import type { Settings } from '../../database/options/options.js';
 import { storageStats } from '../maintenance.js';
 import type { OpenDatabase } from '../open.js';
@@ -63,10 +64,15 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
     usesPreviousKey,
   });
   if (isMemoryFull) report.add('critical', 'memoryFull', 'The memory is full', 'Delete data, or raise memoryLimitBytes');
-  for (const { kind, table, index, failures } of jobs) {
-    if (failures === 0) continue;
-    report.add('warning', 'jobFailed', `The ${kind} job of ${table}${index ? `/${index}` : ''} has failed`, 'Call db.verify()');
-  }
+  for (const job of jobs)
+    if (job.failures > 0) report.add('warning', 'jobFailed', `The ${describeJob(job)} has failed`, 'Call db.verify()');
+  for (const table of session.use(damagedTables))
+    report.add(
+      'warning',
+      'dataDamaged',
+      `The table ${table} has a damaged block`,
+      'Call Snowglobe.salvage(), or restore a backup',
+    );
   if (!isCore) checkRestores(report, session);
   await Promise.all([
     !isCore && checkArchive(report, session, !source.isChild),

@@ -33,6 +33,7 @@ export interface StatusProblem {
     | 'spaceLow'
     | 'checkpointFailing'
     | 'jobFailed'
+    | 'dataDamaged'
     | 'streamLag'
     | 'indexLag'
     | 'oldLock'

@@ -110,6 +110,8 @@ export interface Engine {
   /** `run` returns the problems once it is done, and undefined if it needs blocks. */
   startVerification(): { run(): unknown; free(): void };
   storageStats(): unknown;
+  /** Names with spaces between them. */
+  damagedTables(): string;
   /** For `status()`: see src/js/health.rs. */
   resources(): Float64Array;
   /** The end of a message that names the largest holder of space; empty without segments. */

@@ -409,11 +409,13 @@ export class SharedBackend extends SwitchingBackend {
   }
 
   async compact(): Promise<void> {
-    for (const compaction = new Compaction(['compact']); !compaction.isDone; ) {
+    const compaction = new Compaction(['compact']);
+    while (!compaction.isDone) {
       this.check();
       await compaction.step((step) => this.#task(inOrder(() => this.#rounds.run(step))));
     }
     if (this.#rounds.store.space.isReleased) await this.#task(() => this.#rounds.upkeep.restoreReserve());
+    if (compaction.failure) throw compaction.failure;
   }
 
   /** Waits for the first step of a cleanup that is due at the opening. A host may freeze every instance after its first response. */

@@ -1,6 +1,7 @@
 // Commits the changes of an instance's current engine. It has what outlives an engine: requests for checkpoints, and the running one.
 import { deferred } from '../../base/deferred.js';
 import { isTrap } from '../../base/errors.js';
+import { mergeFailure } from '../engine/storage-jobs.js';
 import { Driver } from '../owner/driver.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
 import { CONFLICT, SlotLog } from './slot-log.js';
@@ -19,6 +20,7 @@ interface Progress {
   readonly isErased: boolean;
   readonly unmerged: string;
   readonly isPinned: boolean;
+  readonly failure: Error | undefined;
 }
 
 /** A step is `done` if it has needed no checkpoint, and `lost` if another checkpoint came first. */
@@ -169,7 +171,13 @@ export class Committer {
         if (event.kind === 'committed') this.#commits += 1;
         else if (event.kind === 'checkpointed') {
           const { engine } = loaded;
-          end?.({ ...event, isErased: engine.hasErased(), unmerged: engine.unmergedTrees(), isPinned: log.isPinned });
+          end?.({
+            ...event,
+            isErased: engine.hasErased(),
+            unmerged: engine.unmergedTrees(),
+            isPinned: log.isPinned,
+            failure: log.isThorough ? mergeFailure(engine) : undefined,
+          });
         } else if (event.kind === 'checkpointFailed') end?.(error === CONFLICT ? 'lost' : { error });
       },
       onFailure: (cause) => {

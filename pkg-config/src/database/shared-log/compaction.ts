@@ -9,6 +9,8 @@ const FULL_RETRIES = 2;
 export class Compaction {
   /** Whether a long read has kept garbage from being deleted. */
   isPinned = false;
+  /** The error of a merge that it could not complete. */
+  failure: Error | undefined;
   /** The checkpoints after which it leaves further merges to a later cleanup. */
   mergeSteps = Number.POSITIVE_INFINITY;
   #jobs: Step['job'][];
@@ -60,6 +62,7 @@ export class Compaction {
     } else {
       this.#unmerged = outcome.unmerged;
       this.#isErased &&= outcome.isErased;
+      this.failure = outcome.failure;
       if (!outcome.isUnfinished) this.#jobs.shift();
       else if (--this.mergeSteps <= 0) this.#jobs = this.#jobs.slice(1, -1);
     }

@@ -22,6 +22,8 @@ export interface Target {
   readonly call: Call;
   /** Lets a moment pass, in which a new table can become ready. */
   readonly wait: () => Promise<void>;
+  /** The error of a backfill of the table that has stalled. */
+  readonly stallOf?: (table: string) => Promise<Error | undefined>;
 }
 
 /** Creates a table, or compares it with the one of its name. */
@@ -58,11 +60,13 @@ export async function createTable(target: Target, definition: TableDefinition): 
 /** How often a table is looked at until it is ready. */
 const LOOKS_MAX = 1_200;
 
-/** Waits for a table and its indexes. */
-export async function untilActive({ call, wait }: Target, TableName: string, created?: unknown): Promise<void> {
+/** Waits for a table and its indexes. @throws the error of a stalled backfill */
+export async function untilActive({ call, wait, stallOf }: Target, TableName: string, created?: unknown): Promise<void> {
   let description = created;
   for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
     if (isRecord(description) && isActive(description)) return;
+    const stall = looks > 0 && (await stallOf?.(TableName));
+    if (stall) throw stall;
     if (description !== undefined) await wait();
     description = ((await call('DescribeTable', { TableName })) as Document)['Table'];
   }

@@ -1,5 +1,6 @@
 // Adds what a template has and a database lacks: tables, global and vector indexes, streams, TTL and PITR. It never removes or changes any.
 
+import type { StorageError } from '../../base/storage-error.js';
 import type { TableDescription } from '../../base/types/api.js';
 import type { OperationName } from '../client/operations.js';
 import { aspects, createTable, definitionAt, isActive, recoveryAt, type Target, untilActive } from './create.js';
@@ -27,12 +28,20 @@ type Update = readonly [operation: OperationName, input: object, addsIndex?: tru
 /** Other tabs may apply a template concurrently, so a table whose updates are rejected gets a second attempt. */
 export async function upgradeTables(target: UpgradeTarget, tables: readonly TableDefinition[]): Promise<Upgrade> {
   const results: Upgrade[] = [];
+  let damage: Error | undefined;
   for (const table of tables) {
-    const first = await upgradeTable(target, table).catch((error: Error) => {
-      if ((error.cause as Partial<Error> | undefined)?.name !== 'ResourceInUseException') throw error;
-    });
-    results.push(first?.rejections.length === 0 ? first : await upgradeTable(target, table));
+    try {
+      const first = await upgradeTable(target, table).catch((error: Error) => {
+        if ((error.cause as Partial<Error> | undefined)?.name !== 'ResourceInUseException') throw error;
+      });
+      results.push(first?.rejections.length === 0 ? first : await upgradeTable(target, table));
+    } catch (error) {
+      // The other tables do not depend on a damaged one.
+      if ((error as StorageError).reason !== 'damaged') throw error;
+      damage ??= error as StorageError;
+    }
   }
+  if (damage !== undefined) throw damage;
   return {
     rejections: results.flatMap(({ rejections }) => rejections),
     conflicts: results.flatMap(({ conflicts }) => conflicts),
@@ -77,8 +86,11 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
 
 async function stateAfterWait(target: UpgradeTarget, TableName: string): Promise<'active' | 'backfilling' | 'changing'> {
   const { Table } = (await target.call('DescribeTable', { TableName })) as { Table: TableDescription & Document };
-  if (target.waitsFor?.(Table) === false && !isActive(Table))
+  if (target.waitsFor?.(Table) === false && !isActive(Table)) {
+    const stall = await target.stallOf?.(TableName);
+    if (stall) throw stall;
     return Table.TableStatus === 'ACTIVE' ? 'backfilling' : 'changing';
+  }
   await untilActive(target, TableName, Table);
   return 'active';
 }

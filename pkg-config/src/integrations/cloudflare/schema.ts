@@ -6,6 +6,7 @@ import type { TableDescription } from '../../base/types/api.js';
 import { jsonCaller } from '../../database/client/caller.js';
 import { restoredTables } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
+import { backfillStall, storageJobs } from '../../database/engine/storage-jobs.js';
 import type { Settings } from '../../database/options/options.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import type { TableDefinition } from '../../database/template/definition.js';
@@ -104,7 +105,7 @@ export class Schema {
   /**
    * Does what needs no wait for the backfill of a large table. Returns false if it has to be called again.
    *
-   * @throws Error if the template is invalid or a table cannot be created; a server error if the storage or the memory is full
+   * @throws Error if the template is invalid or a table cannot be created; a server error if the storage or the memory is full, or a backfill has stalled
    */
   async apply(session: Session): Promise<boolean> {
     const tables = await this.read();
@@ -114,6 +115,7 @@ export class Schema {
     const target: UpgradeTarget = {
       call: (operation, input) => caller.call(caller.operation(operation), input),
       wait: () => session.sleepUntil(session.monotonicTime() + (session.use((engine) => engine.hasPostponed()) ? 0 : POLL_MS)),
+      stallOf: async (table) => session.use((engine) => backfillStall(storageJobs(engine), engine, table)),
       restored: session.use(restoredTables),
       // The alarm cannot advance a simulated clock.
       waitsFor: (table) => this.settings.clock !== 'real' || (isSmall(table) && !isSplit()),

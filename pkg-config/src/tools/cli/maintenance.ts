@@ -27,6 +27,7 @@ const salvageHelp = `Usage: snowglobe salvage --data DIR --to DIR [options]
 Copy the readable data of a damaged database into a new one, and list what is lost. The original is not changed.
 
   --to DIR          a new or empty directory for the copy
+  --in-place        instead of --to: drop the damaged blocks from the original, for good
   --no-compression  write uncompressed data
 ${commonHelp}`;
 
@@ -61,16 +62,26 @@ export async function verifyDatabase(args: string[]): Promise<void> {
 export async function salvageDatabase(args: string[]): Promise<void> {
   const { values } = parseArgs({
     args,
-    options: { ...commonOptions, to: { type: 'string' }, 'no-compression': { type: 'boolean' } },
+    options: {
+      ...commonOptions,
+      to: { type: 'string' },
+      'in-place': { type: 'boolean' },
+      'no-compression': { type: 'boolean' },
+    },
   });
   if (values.help) return void process.stdout.write(salvageHelp);
   const { to } = values;
+  const options = async () => ({ ...(await sourceOf(values)), compression: !values['no-compression'] });
+  if (values['in-place']) {
+    if (to !== undefined) throw new UsageError('--in-place cannot be combined with --to');
+    return report(await Snowglobe.salvage(await options(), { inPlace: true }), values.data!, 'Salvaged the database in');
+  }
   if (!to) throw new UsageError('--to is required');
   if (existsSync(to) && (await readdir(to)).length > 0) throw new Error(`${to} is not empty`);
-  const source = { ...(await sourceOf(values)), compression: !values['no-compression'] };
+  const source = await options();
   await mkdir(to, { recursive: true });
   try {
-    await report(await Snowglobe.salvage(source, { storage: { directory: to } }), to);
+    await report(await Snowglobe.salvage(source, { storage: { directory: to } }), to, 'Copied the database to');
   } catch (error) {
     // The directory was empty, and has to be for another attempt.
     for (const entry of await readdir(to).catch(() => [])) await rm(join(to, entry), { recursive: true });
@@ -81,6 +92,7 @@ export async function salvageDatabase(args: string[]): Promise<void> {
 async function report(
   { losses, damagedJournal: cut, skipped, repaired = [] }: SalvageReport,
   directory: string,
+  summary: string,
 ): Promise<void> {
   for (const { key, error } of skipped) console.error(`snowglobe: skipped ${key}: ${(error as Error).message}`);
   for (const key of repaired) console.log(`Corrected a flipped bit in ${key}`);
@@ -93,7 +105,7 @@ async function report(
     await writeFile(file, `${outdated.join('\n')}\n`);
     console.log(`${count(outdated.length)} may be outdated or deleted: see ${file}`);
   } else for (const text of outdated) console.log(text);
-  console.log(`Copied the database to ${directory}${losses.length === 0 && cut === undefined ? '. Nothing was lost' : ''}`);
+  console.log(`${summary} ${directory}${losses.length === 0 && cut === undefined ? '. Nothing was lost' : ''}`);
 }
 
 function describe(loss: SalvageLoss): string {

@@ -61,6 +61,8 @@ struct Sweep {
     rest: KeyRange,
     due: Vec<Row>,
     examined: usize,
+    /// The start of the first damaged range that it has skipped.
+    damaged: Option<OrderedBytes>,
 }
 
 /// A row with a TTL.
@@ -187,13 +189,14 @@ impl ExpiryQueue {
     pub fn due(&mut self, now: Time, rows_max: usize) -> Result<Vec<Due>, Unread> {
         let is_backfilling = self.rows.base().is_some_and(|base| base.is_backfilling());
         let skips_stored = is_backfilling || self.floor.is_none();
+        self.is_unreadable = false;
         let stored = match skips_stored {
             true => Err(Unread::Failed),
             false => self
                 .convert()
                 .and_then(|()| self.scan(self.rows.clone(), now, rows_max)),
         };
-        self.is_unreadable = !skips_stored && matches!(stored, Err(Unread::Failed));
+        self.is_unreadable |= !skips_stored && matches!(stored, Err(Unread::Failed));
         let due = match stored {
             Err(Unread::Miss) => return Err(Unread::Miss),
             Err(Unread::Failed) => self.scan(self.rows.added().clone().into(), now, rows_max)?.0,
@@ -225,6 +228,7 @@ impl ExpiryQueue {
                 .map_or_else(KeyRange::nothing, |from| KeyRange { from, to: None }),
             due: Vec::new(),
             examined: 0,
+            damaged: None,
         });
         let mut next = None;
         let scanned = rows.scan(
@@ -242,8 +246,22 @@ impl ExpiryQueue {
             },
         );
         match scanned {
-            Ok(_) => Ok((sweep.due, next)),
+            Ok(_) => {
+                // The next sweep tries that range again.
+                if let Some(damaged) = sweep.damaged {
+                    self.is_unreadable = true;
+                    self.overlooked = self.overlooked.take().into_iter().chain([damaged]).min();
+                }
+                Ok((sweep.due, next))
+            }
             Err(interrupted) => {
+                let failed = rows.base().filter(|_| interrupted.cause == Unread::Failed);
+                if let Some(end) = failed.and_then(|base| base.parts().0.end_of_damage(&interrupted.rest)) {
+                    sweep.damaged.get_or_insert(interrupted.rest.from);
+                    sweep.rest.from = end;
+                    self.sweep = Some(sweep);
+                    return self.scan(rows, now, rows_max);
+                }
                 sweep.rest = interrupted.rest;
                 self.sweep = (interrupted.cause == Unread::Miss).then_some(sweep);
                 Err(interrupted.cause)

@@ -150,6 +150,23 @@ export default {
       queueMicrotask(() => this.isOpen && this.runCopy(execution.operation, execution.bytes));`,
     seed: 0,
   },
+  'damage: a merge passes a damaged block': {
+    with: ['damage'],
+    file: 'database/engine/loader.js',
+    find: 'this.source.damage(read)',
+    // The engine then takes it for a read error, at which a merge stops.
+    replace: '(CANARY && round.supply(at, NO_BYTES, true), $&)',
+    failsWith: 'compact()',
+    seed: 0,
+  },
+  'damage: an opening does not wait for a stalled backfill': {
+    with: ['damage'],
+    file: 'database/template/create.js',
+    find: 'if (stall)',
+    replace: 'if (stall && !CANARY)',
+    failsWith: 'open()',
+    seed: 0,
+  },
   'a timer wakes a job that is due': {
     file: 'database/jobs/wakers.js',
     find: 'void job.runIfDue();',

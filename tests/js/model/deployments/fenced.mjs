@@ -5,7 +5,7 @@ import { DiskDeployment } from '../disk-deployment.mjs';
 export default class Fenced extends DiskDeployment {
   static seeds = 70;
   static features = { ...DiskDeployment.features, regions: 0.3, relaxed: 0.1, interruptions: 0.7 };
-  static optInFeatures = ['lateWrites'];
+  static optInFeatures = ['lateWrites', 'damage'];
   lacksLock = true;
 
   constructor(world) {

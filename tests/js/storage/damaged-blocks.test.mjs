@@ -1,0 +1,216 @@
+// A block that stays damaged fails only the requests that need it, and salvage in place removes it.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { beforeEach, test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { isKept, RETAINED, RETAINED_ITEMS } from '../../released/retained.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
+import { ID_TABLE, until } from '../../support/storage.mjs';
+import { Store } from '../shared/store.mjs';
+import {
+  ADD_INDEX,
+  fill,
+  flipBit,
+  ids,
+  keysIn,
+  LAYOUTS,
+  put,
+  range,
+  TableName,
+  textOf,
+  VARIANTS,
+  withDatabase,
+} from '../support/layouts.mjs';
+
+const INDEXED = { ...ID_TABLE, GlobalSecondaryIndexes: [ADD_INDEX.GlobalSecondaryIndexUpdates[0].Create] };
+const IN_PLACE = { inPlace: true };
+
+beforeEach((t) => {
+  for (const level of ['error', 'warn']) t.mock.method(console, level, () => {});
+});
+
+const get = async (db, id) => (await db.documentClient().get({ TableName, Key: { id } })).Item;
+const remove = (db, id) => db.documentClient().delete({ TableName, Key: { id } });
+const codes = async (db) => (await db.status()).problems.map(({ code }) => code);
+const middlePart = (store) => keysIn(store, 'segment').find((key) => key.endsWith('.2'));
+
+/** The ids for which `request` fails, which it may only for this reason. */
+async function failing(all, request, reason = 'damaged') {
+  const failed = [];
+  const attempt = (id) =>
+    request(id).catch((error) => (error.cause?.reason === reason ? failed.push(id) : Promise.reject(error)));
+  for (let at = 0; at < all.length; at += 100) await Promise.all(all.slice(at, at + 100).map(attempt));
+  return failed.sort((a, b) => a - b);
+}
+
+async function damagedStore(adapterOf, keys) {
+  const store = new Store();
+  const options = { storage: adapterOf(store), ...keys };
+  await fill(options, 600, 0);
+  const key = middlePart(store);
+  flipBit(store, key);
+  const lost = await withDatabase(options, (db) => failing(range(600), (id) => get(db, id)));
+  assert.ok(lost.length > 0 && lost.length < 70, `${lost}`);
+  return { store, options, key, lost };
+}
+
+for (const [title, adapterOf, keys] of VARIANTS.filter(([name]) => !/(fenced|shared), /.test(name))) {
+  test(`${title}: merges pass a damaged block, and recover it if the damage ends`, async () => {
+    const { store, options, key, lost } = await damagedStore(adapterOf, keys);
+    const kept = range(600).filter((id) => id >= 300 || lost.includes(id));
+    await withDatabase(options, async (db) => {
+      await failing(range(300), (id) => remove(db, id));
+      await db.compact();
+      assert.equal((await db.storageStats()).jobs, undefined);
+    });
+    await withDatabase(options, async (db) => {
+      assert.deepEqual(await codes(db), ['dataDamaged']);
+      assert.equal((await db.describeTable({ TableName })).Table.ItemCount, kept.length);
+      assert.equal((await db.scan({ TableName, Limit: 10 })).Count, 10);
+      const check = async (id) => assert.equal((await get(db, id))?.text, kept.includes(id) ? textOf(id) : undefined);
+      assert.deepEqual(await failing(range(600), check), lost);
+    });
+    flipBit(store, key);
+    await withDatabase(options, async (db) => {
+      assert.deepEqual(await ids(db), kept);
+      await db.compact();
+      assert.deepEqual([await codes(db), await db.verify(), store.values.has(key)], [[], [], false]);
+    });
+  });
+
+  test(`${title}: a template does not wait for a stalled backfill, which salvage completes`, async () => {
+    const { options, lost } = await damagedStore(adapterOf, keys);
+    const template = [INDEXED, { ...ID_TABLE, TableName: 'Later' }];
+    for (const id of [600, 601]) {
+      await withDatabase({ ...options, template }, async (db) => {
+        assert.deepEqual((await db.listTables()).TableNames, ['Later', TableName]);
+        await put(db, id);
+        await assert.rejects(ids(db, 'byId'));
+      });
+    }
+    if (title.startsWith('shared')) return assert.rejects(Snowglobe.salvage(options, IN_PLACE), /pass another name/);
+    const { losses } = await Snowglobe.salvage(options, IN_PLACE);
+    // A flipped bit in an encrypted value is corrected.
+    assert.deepEqual(
+      losses,
+      keys.encryptionKey ? [] : [{ kind: 'items', table: TableName, missing: lost.length, unreadable: lost.length }],
+    );
+    await withDatabase({ ...options, template }, async (db) => {
+      await Promise.all(lost.map((id) => put(db, id)));
+      assert.deepEqual([await ids(db, 'byId'), await codes(db), await db.verify()], [range(602), [], []]);
+    });
+  });
+}
+
+test('an upgrade to a new version fails with the error of its stalled backfill', async () => {
+  const { options } = await damagedStore(LAYOUTS.locked);
+  await assert.rejects(Snowglobe.open({ ...options, template: INDEXED, version: 1 }), { reason: 'damaged', message: /byId/ });
+});
+
+test('a full storage reclaims the space around a damaged block, and is salvaged within its quota', async () => {
+  const store = new Store();
+  const options = { storage: LAYOUTS.locked(store), template: ID_TABLE };
+  const add = (db, id) => put(db, id, { text: incompressibleString(700, id) });
+  store.quota = 12_000_000;
+  await withDatabase(options, async (db) => {
+    for (let first = 0; (await failing(range(100), (id) => add(db, first + id), 'full')).length === 0; ) first += 100;
+    await db.compact();
+  });
+  flipBit(store, keysIn(store, 'segment')[5]);
+  await withDatabase(options, async (db) => {
+    assert.ok((await failing(range(6_000), (id) => remove(db, id))).length < 8);
+    await db.compact();
+    assert.ok(store.bytes < 9_000_000, `${store.bytes}`);
+    await add(db, -1);
+  });
+  await withDatabase({ ...options, template: INDEXED }, async (db) => {
+    assert.deepEqual(await codes(db), ['jobFailed', 'dataDamaged']);
+    assert.equal((await db.describeTable({ TableName })).Table.GlobalSecondaryIndexes[0].IndexStatus, 'CREATING');
+    await db.updateTable({ TableName, GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: 'byId' } }] });
+    await assert.rejects(Snowglobe.salvage(options, IN_PLACE), { reason: 'busy' });
+    await db.compact();
+  });
+  store.quota = store.bytes + 500_000;
+  assert.ok((await Snowglobe.salvage(options, IN_PLACE)).losses[0].missing < 8);
+  await withDatabase(options, async (db) => assert.deepEqual([await db.verify(), await codes(db)], [[], []]));
+});
+
+for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
+  test(`${layout}: compact() rejects if a read fails, and repeats one that returns wrong bytes`, async () => {
+    const store = new Store();
+    const storage = adapterOf(store);
+    await fill({ storage }, 600, 1);
+    const [key, cause] = [middlePart(store), new Error('I/O error')];
+    await withDatabase({ storage, cacheBytes: 0 }, async (db) => {
+      storage.before = (name, read) => name === 'get' && read === key && Promise.reject(cause);
+      await assert.rejects(db.compact(), { reason: 'failed', cause });
+      let reads = 0;
+      storage.before = (name, read) => name === 'get' && read === key && reads++ < 2 && flipBit(store, key);
+      await db.compact();
+      assert.deepEqual([(await db.storageStats()).runs, await ids(db)], [1, range(601)]);
+    });
+  });
+}
+
+test('salvage in place loses nothing to a read that fails or is wrong once', async () => {
+  const { store: original, key, lost } = await damagedStore(LAYOUTS.locked);
+  for (const isWrong of [false, true]) {
+    for (let faulty = 0, reads = 1; faulty < reads; faulty += 3) {
+      const store = new Store(new Map(original.values));
+      const storage = LAYOUTS.locked(store);
+      const read = storage.get;
+      reads = 0;
+      storage.get = async (name) => {
+        if (name === key || !name.endsWith('.4') || reads++ !== faulty) return read(name);
+        return isWrong ? undefined : Promise.reject(new Error('I/O error'));
+      };
+      await Snowglobe.salvage({ storage }, IN_PLACE).catch(() => Snowglobe.salvage({ storage }, IN_PLACE));
+      assert.equal((await withDatabase({ storage: LAYOUTS.locked(store) }, ids)).length, 600 - lost.length);
+    }
+  }
+});
+
+test('salvage in place corrects a flipped bit in the head of a segment', async () => {
+  const store = new Store();
+  const options = { storage: LAYOUTS.locked(store) };
+  await fill(options, 300, 0);
+  const key = middlePart(store).slice(0, -2);
+  flipBit(store, key, 100);
+  assert.deepEqual(await Snowglobe.salvage(options, IN_PLACE), { losses: [], skipped: [], repaired: [key] });
+  assert.deepEqual(await withDatabase(options, ids), range(300));
+});
+
+test('TTL continues after a damaged block of its index, and returns to it', async () => {
+  const [store, clock] = [new Store(), { now: Date.UTC(2030, 0) }];
+  const options = { storage: LAYOUTS.locked(store), clock: () => clock.now, template: ID_TABLE };
+  await withDatabase(options, async (db) => {
+    await db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expiry' } });
+    await Promise.all(range(1_500).map((id) => put(db, id, { text: 'a row', expiry: clock.now / 1000 + 600 + id })));
+    await db.compact();
+  });
+  const isIndex = (value) => value.length > 5_000 && !Buffer.from(value).includes('a row');
+  const key = keysIn(store, 'segment').find((name) => isIndex(store.values.get(name)));
+  clock.now += 3_600_000;
+  for (const leftMax of [250, 0]) {
+    flipBit(store, key);
+    await withDatabase(options, async (db) => {
+      await until(async () => {
+        clock.now += 5_000;
+        return (await ids(db)).length <= leftMax;
+      });
+      await db.compact();
+      assert.deepEqual(await codes(db), leftMax > 0 ? ['jobFailed', 'dataDamaged'] : []);
+    });
+  }
+});
+
+test('the released form of a retained run opens', async () => {
+  const values = JSON.parse(readFileSync(RETAINED)).map(({ key, value }) => [key, Buffer.from(value, 'base64')]);
+  await withDatabase({ storage: LAYOUTS.locked(new Store(new Map(values))) }, async (db) => {
+    const state = async () => [await codes(db), await ids(db), await db.verify()];
+    assert.deepEqual(await state(), [['dataDamaged'], range(RETAINED_ITEMS).filter(isKept), []]);
+    await db.compact();
+    assert.deepEqual(await state(), [[], range(RETAINED_ITEMS).filter(isKept), []]);
+  });
+});
