@@ -34,6 +34,7 @@ export interface StatusProblem {
     | 'spaceLow'
     | 'checkpointFailing'
     | 'jobFailed'
+    | 'dataDamaged'
     | 'streamLag'
     | 'indexLag'
     | 'oldLock'
