@@ -34,7 +34,7 @@ for (const [name, { itemBytes = 10_000, table, hasPuts, isShared }] of Object.en
   'large items': { itemBytes: 200_000 },
   'with a stream': { table: KEYS_ONLY, itemBytes: 30_000 },
   'behind puts': { hasPuts: true, itemBytes: 50_000 },
-  'in a shared store': { isShared: true, itemBytes: 50_000 },
+  'in a shared store': { isShared: true, itemBytes: 20_000 },
 })) {
   test(`${name}: a delete waits for at most 24 MB of writing`, async (t) => {
     const storage = isShared ? new SharedStorage(QUOTA, false) : new MeteredStorage(QUOTA);
