@@ -11,6 +11,7 @@ import { withStatusRoute } from '../database/client/status-route.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
 import type { StreamSubscription } from '../database/streams/subscription.js';
 import type { Port } from '../hosts/remote/transport.js';
+import { lazyModule } from './lazy-modules.js';
 import { type ControlObjects, missingControls } from './missing-controls.js';
 import type { OpenOptions, Snowglobe } from './snowglobe.js';
 
@@ -51,6 +52,13 @@ export class LazyDatabase extends Handle<Snowglobe> {
     for (const group of ['cluster', 'faults', 'metrics'] as const)
       Object.defineProperty(this, group, { get: () => (channel.opened?.db ?? controls)[group] });
     Object.assign(this, queuedMethods(channel, ['at', 'autoscale', 'createFrom', 'flushArchive', 'fork']));
+    const status = async () => {
+      const queued = channel.invoke((db) => db.status());
+      if (channel.opened !== undefined) return queued;
+      queued.catch(() => {});
+      return (await lazyModule('storing')).openingStatus(queued, options?.name ?? 'snowglobe');
+    };
+    Object.assign(this, { status });
     this.streams = {
       ...queuedMethods(channel, ['listSubscriptions', 'removeSubscription'], (db) => db.streams),
       subscribe: (...args: [never, never]) => this.subscription((db) => db.streams.subscribe(...args)),
@@ -67,7 +75,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
           ? channel.invoke((db) => db.httpEndpoint().exchange(request)).catch(() => readinessResponse(false))
           : endpoint.exchange(request, signal),
     };
-    if (!isCore) this.endpoint = withStatusRoute(this.endpoint, { status: () => channel.invoke((db) => db.status()) });
+    if (!isCore) this.endpoint = withStatusRoute(this.endpoint, { status });
   }
 
   /** For the methods that have a synchronous result. */

@@ -70,7 +70,7 @@ export { connect } from '../hosts/remote/connection.js';
 // For the entry for browsers. An export of the index would be public.
 export { provideLazyModules } from './lazy-modules.js';
 export { deleteDatabase, openMigrated, register } from './life-cycle.js';
-export { databaseStatus, inspect } from './status/status.js';
+export { databaseStatus, inspect, openingStatus } from './status/status.js';
 export const Folder = (isPageBuild ? undefined : FolderStorage) as typeof FolderStorage;
 export const openInWorker = (isPageBuild ? undefined : openJointly) as typeof openJointly;
 export const importArchive = isCore ? (undefined as never) : () => import('./archive-module.js');

@@ -183,7 +183,7 @@ describe('Snowglobe.lazy()', () => {
         ([name, { value }]) => value && db[name] === value && !operationNames.includes(name[0].toUpperCase() + name.slice(1)),
       )
       .map(([name]) => name);
-    const privateMethods = ['config', 'forkForTests', 'openCopy', 'run', 'served', 'shutDown'];
+    const privateMethods = ['config', 'dropClosedStreams', 'forkForTests', 'openCopy', 'run', 'served', 'shutDown'];
     assert.deepEqual(inherited.sort(), privateMethods);
   });
 

@@ -5,6 +5,7 @@ import { isFull as isFullError } from '../../base/storage-error.js';
 import type { Session } from '../../database/engine/session.js';
 import { damagedTables, describeJob } from '../../database/engine/storage-jobs.js';
 import type { Settings } from '../../database/options/options.js';
+import { reasonOf } from '../../database/owner/driver.js';
 import { storageStats } from '../maintenance.js';
 import type { OpenDatabase } from '../open.js';
 import { checkArchive, checkRestores } from './archive.js';
@@ -49,6 +50,14 @@ export async function databaseStatus(source: StatusSource): Promise<DatabaseStat
   }
 }
 
+/** For a handle, whose calls wait for its opening. An `upgrade` can delay that without bound. */
+export function openingStatus(status: Promise<DatabaseStatus>, name: string): Promise<DatabaseStatus> {
+  return withTimeout(SHARD_TIMEOUT_MS, Promise.allSettled([status])).then(
+    () => status,
+    () => unreachable(name, 'The database is still opening', 'Wait, or check the upgrade'),
+  );
+}
+
 /** The engine is read before the first `await`, because it may be evicted or replaced afterwards. */
 export async function inspect(source: StatusSource, session: Session): Promise<Report> {
   const report = new Report(source.settings.name);
@@ -87,9 +96,13 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
 async function checkStorage(report: Report, { opened, settings }: StatusSource, session: Session): Promise<void> {
   const { backend, events } = opened;
   const holder = session.use((engine) => engine.largestHolder());
-  const [host, probeError, isFull] = await Promise.all([
+  const probed = withTimeout(CHECK_TIMEOUT_MS, backend.probeStorage());
+  // The probe may find that a failure is limited to one block.
+  const probeBlocks = () => session.persistence!.probeBlocks();
+  const [host, probeError, blockError, isFull] = await Promise.all([
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
-    withTimeout(CHECK_TIMEOUT_MS, backend.probeStorage()).catch(describeError),
+    probed.catch(describeError),
+    withTimeout(CHECK_TIMEOUT_MS, probed.then(probeBlocks)).catch(describeError),
     report.shard.space!.isFull && isStillFull(opened, session),
   ]);
   report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
@@ -98,10 +111,12 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
   const failure =
     fault ?? readError ?? (writingMs >= SHARD_TIMEOUT_MS ? `No response within ${seconds(writingMs)}` : probeError);
   const space = Object.assign(report.shard.space!, host) as Draft<ResourceUsage>;
+  const isLost = isTaken || reasonOf(error) === 'emptied';
   const isOverflow = isFullError(error);
   space.isFull = isFull || isOverflow;
   if (failure !== undefined && !isOverflow)
-    report.add('critical', 'storageFailing', describeError(failure), isTaken ? 'Open the database again' : 'Check the storage');
+    report.add('critical', 'storageFailing', describeError(failure), isLost ? 'Open the database again' : 'Check the storage');
+  else if (blockError !== undefined) report.add('warning', 'blockUnreadable', blockError, 'Check the storage');
   if (events.growth) report.add('warning', 'checkpointFailing', describeError(events.growth), 'Check the storage');
   if (space.isFull) report.add('critical', 'storageFull', `The storage is full${holder}`, FREE_SPACE);
   else if (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))

@@ -30,6 +30,7 @@ export interface StatusProblem {
     | 'rolledBack'
     | 'archiveStopped'
     | 'restoreFailed'
+    | 'blockUnreadable'
     | 'spaceLow'
     | 'checkpointFailing'
     | 'jobFailed'

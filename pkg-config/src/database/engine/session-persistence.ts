@@ -36,6 +36,8 @@ export interface SessionPersistence {
   state(): StorageState;
   /** Checks the storage, so that {@link state} is current. */
   probe(): Promise<void>;
+  /** Rejects if a single block still cannot be read, although the storage works. */
+  probeBlocks(): Promise<void>;
   /** Checks whether a full storage has space again, unless that was done recently. It never rejects. */
   probeSpace(): Promise<void> | undefined;
   /** Why newer checkpoints than the one that was opened could not be read. */

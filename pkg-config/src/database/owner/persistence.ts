@@ -310,6 +310,10 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     ]);
   }
 
+  probeBlocks(): Promise<void> {
+    return this.#health.retryBadBlocks();
+  }
+
   probeSpace(): Promise<void> | undefined {
     return this.#spaceProbe.runIfDue();
   }

@@ -96,6 +96,10 @@ export class ReadOnlyPersistence implements SessionPersistence {
     return this.#health.probe();
   }
 
+  probeBlocks(): Promise<void> {
+    return this.#health.retryBadBlocks();
+  }
+
   compact(): Promise<void> {
     return Promise.reject(readOnlyError(this.database, 'compact it'));
   }

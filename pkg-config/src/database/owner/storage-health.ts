@@ -35,7 +35,7 @@ export class StorageHealth {
   /** The latest failure of each kind that has not recovered. */
   readonly #failures = new Map<ReadKind, Failure>();
   /** Their failures are no outage, or one of them would take every instance out of service. */
-  readonly #badBlocks = new Set<string | undefined>();
+  readonly #badBlocks = new Map<string | undefined, WatchedRead>();
   #failingSince = 0;
   #reported: StorageEvent['state'] = 'saved';
   readonly #job: Job;
@@ -123,14 +123,23 @@ export class StorageHealth {
     if (!(await succeeds(read.retry()))) {
       if (!isWorking) return;
       if (this.#badBlocks.size === BAD_BLOCKS_MAX) this.#badBlocks.clear();
-      this.#badBlocks.add(read.id);
+      this.#badBlocks.set(read.id, read);
     }
     if (this.#failures.get(read.kind)?.read.id === read.id) this.#recovered(read.kind);
+  }
+
+  /** Forgets the bad blocks that can be read again, or are deleted. @throws the error of the first other one */
+  async retryBadBlocks(): Promise<void> {
+    for (const [id, read] of this.#badBlocks) {
+      await read.retry();
+      this.#badBlocks.delete(id);
+    }
   }
 
   close(): void {
     this.#isClosed = true;
     this.#failures.clear();
+    this.#badBlocks.clear();
     this.#job.close();
   }
 }

@@ -217,6 +217,7 @@ export class Rounds {
       cleanUp: () => this.wake(),
       whenReserved: () => undefined,
       probe: () => this.probeWrites(),
+      probeBlocks: () => this.store.health.retryBadBlocks(),
       probeSpace: () => this.upkeep.probeSpace(),
       whenStored: (kind, order) => this.#whenStored(kind, order),
       // A failed commit replaces the engine, so a session never serves an outage.

@@ -68,6 +68,10 @@ class FencedPersistence implements SessionPersistence {
     return this.local.persistence.probe();
   }
 
+  probeBlocks(): Promise<void> {
+    return this.local.persistence.probeBlocks();
+  }
+
   probeSpace(): Promise<void> | undefined {
     return this.local.persistence.probeSpace();
   }

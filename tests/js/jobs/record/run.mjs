@@ -37,7 +37,7 @@ export class Run {
   #scenario;
   #world;
   #instance;
-  #bucket = new Map();
+  bucket = new Map();
   #alarmRuns = new Map();
   #watched = new WeakSet();
 
@@ -78,6 +78,10 @@ export class Run {
     return this.recorder.lines;
   }
 
+  get instance() {
+    return this.#instance;
+  }
+
   get #objects() {
     return this.deployment.namespace?.objects ?? [];
   }
@@ -109,7 +113,7 @@ export class Run {
   }
 
   #archive(instance) {
-    const values = this.#bucket;
+    const values = this.bucket;
     const methods = {
       get: (key) => values.get(key)?.slice(),
       list: (prefix) => [...values.keys()].filter((key) => key.startsWith(prefix)).sort(),

@@ -27,9 +27,12 @@ export default class Core extends DiskDeployment {
     world.has.salvage = false;
   }
 
-  /** The bundle is not patched, so its read faults are in the adapter. */
+  /** The bundle is not patched, so its storage faults are in the adapter. */
   adapterOf({ adapter }) {
     const get = (key) => switches.read(key, () => adapter.get(key));
-    return super.adapterOf({ adapter: { ...adapter, get } });
+    const faulty = { ...adapter, get };
+    for (const method of ['put', 'append', 'delete', 'batch'].filter((name) => name in adapter))
+      faulty[method] = (target, value) => switches.write(target[0]?.key ?? target, () => adapter[method](target, value));
+    return super.adapterOf({ adapter: faulty });
   }
 }

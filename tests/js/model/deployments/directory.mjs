@@ -168,10 +168,14 @@ export default class Directory extends Deployment {
     this.#processes.get(instance).suspend();
   }
 
+  removeLockFile() {
+    if (this.#volume.find(`${ROOT}/LOCK`)) this.#volume.remove(`${ROOT}/LOCK`);
+  }
+
   async #deleteLock(owner) {
     const { world } = this;
     this.#dispossess();
-    if (this.#volume.find(`${ROOT}/LOCK`)) this.#volume.remove(`${ROOT}/LOCK`);
+    this.removeLockFile();
     if (world.instances.length > 1) world.crash(world.instances[0]);
     await this.#send(await world.open(), 'put');
     await this.#send(owner, world.random.pick(['get', 'put']));

@@ -1,0 +1,58 @@
+// `node main.mjs DEPLOYMENT [PATTERN]` checks the degraded states of one deployment against the manual.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { Run } from '../../jobs/record/run.mjs';
+import { host } from '../../model/host.mjs';
+import { imports, installPatches, switches } from '../../model/patches.mjs';
+import { prepare, put, STATES, TIMEOUT_MS } from './table.mjs';
+
+const RECOVERY_MS = 6_000;
+const [name, pattern = ''] = process.argv.slice(2);
+
+const manual = readFileSync(new URL('../../../../docs/degraded-states.md', import.meta.url), 'utf8');
+const documented = new Map(
+  [...manual.matchAll(/^\| \[(.+?)\].*\| `(\w+)` \| .+ \|$/gm)].map(([, title, code]) => [title, code]),
+);
+assert.deepEqual([...documented.keys()], Object.keys(STATES));
+
+installPatches({});
+const { default: Deployment } = await import(`../../model/deployments/${name}.mjs`);
+await host.until(Deployment.load());
+for (const module of imports) await module;
+
+async function play(run, code, { enter, request = put('probe'), recoveryMs = RECOVERY_MS, attempts = 1 }) {
+  const codes = async () => (await run.send((db) => db.status())).problems.map((problem) => problem.code);
+  await prepare(run);
+  assert.deepEqual(await codes(), []);
+  const leave = await enter(run, name);
+  let reported = [];
+  for (let attempt = 0; attempt < attempts && reported.length === 0; attempt += 1) {
+    await assert.rejects(run.send(request), ({ name }) => !/^(Type|Reference|Assertion)Error$/.test(name));
+    await host.sleep(2_000);
+    reported = await codes();
+  }
+  assert.ok(reported.includes(code), `status() has [${reported}] instead of ${code}`);
+  await leave();
+  await host.sleep(recoveryMs);
+  await run.send(request);
+  await host.sleep(2_000);
+  assert.deepEqual(await codes(), []);
+}
+
+for (const [title, state] of Object.entries(STATES)) {
+  // An open handle is the deployment `locked`.
+  const hasState = state.deployments?.includes(name) ?? (name !== 'lazy' && !state.except?.includes(name));
+  if (!hasState || !title.match(pattern)) continue;
+  switches.readFaults = switches.writeFaults = undefined;
+  const options = { readTimeoutMs: TIMEOUT_MS, cacheBytes: 0, ...state.options };
+  const run = new Run(Deployment, {
+    ...state,
+    options,
+    play: () => play(run, state.codes?.[name] ?? documented.get(title), state),
+  });
+  await run.record().catch((error) => {
+    process.stderr.write(`${name}: ${title}: ${error.stack}\n`);
+    process.exitCode = 1;
+  });
+}
