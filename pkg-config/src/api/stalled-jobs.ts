@@ -16,10 +16,11 @@ export function stalledJobWatcher(events: StorageEvents): (session: Session) => 
       const damaged = session.use(damagedTables);
       for (const [name, table] of reported) if (!damaged.includes(table)) reported.delete(name);
       for (const job of session.use(storageJobs)) {
-        const name = describeJob(job);
+        // The trees of a table take turns within a round, so each of their merges may see the same failed read.
+        const name = job.kind === 'merge' ? job.table : describeJob(job);
         if (job.reason === undefined || reported.has(name)) continue;
         reported.set(name, job.table);
-        const error = new StorageError('damaged', `the ${name} has failed: ${cause.message}`, { cause });
+        const error = new StorageError('damaged', `the ${describeJob(job)} has failed: ${cause.message}`, { cause });
         events.tell({ state: 'stalled', reason: 'damaged', error });
       }
     };
