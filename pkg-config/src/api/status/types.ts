@@ -31,6 +31,7 @@ export interface StatusProblem {
     | 'archiveStopped'
     | 'archiveConflict'
     | 'restoreFailed'
+    | 'blockUnreadable'
     | 'spaceLow'
     | 'checkpointFailing'
     | 'jobFailed'
