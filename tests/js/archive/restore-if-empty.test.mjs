@@ -212,6 +212,28 @@ test('a wrong key or an unreachable bucket leaves the directory empty, and does 
   assert.deepEqual(await using(optionsOf(down, { storage: options.storage, encryptionKey: KEY }), scanAll), items);
 });
 
+test('a lower version, or a bucket whose reads hang, fails before anything is written', async () => {
+  const { bucket } = await archived({ version: 3 });
+  const [keys, options] = [await bucket.list(''), optionsOf(bucket, { version: 2 })];
+  await assert.rejects(Snowglobe.open(options), { reason: 'newer' });
+  bucket.get = bucket.getRange = () => new Promise(() => {});
+  await assert.rejects(Snowglobe.open({ ...options, readTimeoutMs: 100 }), /did not respond/);
+  assert.deepEqual([await bucket.list(''), readdirSync(options.storage.directory)], [keys, []]);
+});
+
+test('restores take turns, also after one has failed', async () => {
+  const { inTurn } = await load('api/disposable/turns.js');
+  let [running, peak] = [0, 0];
+  const restore = async () => {
+    peak = Math.max(peak, ++running);
+    await new Promise(setImmediate);
+    running -= 1;
+    throw new Error('failed');
+  };
+  await Promise.allSettled(Array.from({ length: 10 }, () => inTurn(restore)));
+  assert.deepEqual([running, peak], [0, 3]);
+});
+
 test('an empty or destroyed archive gives a new database, and a table without items is restored', async () => {
   const bucket = { directory: join(newDirectory().directory, 'archive') };
   const tables = async (db) => (await db.listTables()).TableNames;

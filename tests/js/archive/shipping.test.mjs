@@ -162,6 +162,7 @@ describe('uploads', () => {
     await site.reopen();
     await assert.rejects(site.db.flushArchive(), { reason: 'damaged' });
     assert.deepEqual(site.store.keys('segment'), []);
+    assert.ok((await site.db.status()).problems.some(({ code }) => code === 'dataDamaged'));
     await site.folder.put(key, value);
     await assertRestorable(site);
   });

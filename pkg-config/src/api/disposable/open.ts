@@ -2,13 +2,16 @@
 
 import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
+import { CutReader } from '../../database/archive/cut-reader.js';
 import { findContinuation, type RestorePoint } from '../../database/archive/discovery.js';
 import { listArchives } from '../../database/archive/histories.js';
 import { runJob } from '../../database/archive/local-restore.js';
 import { isContinuation, isTransient, type Job, Restores, withRetries } from '../../database/archive/restores.js';
 import { isRestoring, serverState, setServerState } from '../../database/archive/server-state.js';
 import type { Shipper } from '../../database/archive/shipper.js';
+import { engineModule } from '../../database/engine/engine.js';
 import { blockingJob } from '../../database/engine/restore-state.js';
+import { newerVersionError } from '../../database/engine/schema-version.js';
 import type { Session } from '../../database/engine/session.js';
 import { masterKeys, type Settings, type StorageOption } from '../../database/options/options.js';
 import type { LocalDatabase } from '../../database/owner/local-database.js';
@@ -21,6 +24,7 @@ import { openBucket } from '../archive-bucket.js';
 import { type OpenDatabase, withSession } from '../open.js';
 import { RestoreReporter } from './reporter.js';
 import { invalidateCursors, markCleanClose, revokeCleanClose, tableNames } from './sync-reload.js';
+import { inTurn } from './turns.js';
 
 /** The parts of `open-persistent.ts`, which imports this module. */
 export interface DirectoryAccess {
@@ -70,23 +74,40 @@ async function lookUp(settings: Settings): Promise<Lookup> {
   let failure = new StorageError('failed', `the archive did not respond within ${readTimeoutMs} ms`);
   let hasTimedOut = false;
   // With its usual deadline and retries, a bucket that hangs would delay the error by a quarter of an hour.
-  const cancel = deadlineTimer(() => {
+  const expire = (): void => {
     hasTimedOut = true;
     bucket.close(failure);
-  }, readTimeoutMs);
+  };
+  let cancel = (): void => {};
+  bucket.pace = () => {
+    cancel();
+    cancel = deadlineTimer(expire, readTimeoutMs);
+    return undefined;
+  };
   const mayRetry = (error: unknown): boolean => {
     failure = error as StorageError;
     return !hasTimedOut && isTransient(error);
   };
   try {
-    await withRetries(() => listArchives(bucket, name), mayRetry).finally(cancel);
-    return await withRetries(async () => {
+    const lookup = await withRetries(async (): Promise<Lookup> => {
       const point = await findContinuation(bucket, name, masterKeys(settings));
       return point ? { point } : { ids: (await listArchives(bucket)).map(({ source }) => source) };
-    });
+    }, mayRetry).finally(() => cancel());
+    bucket.pace = undefined;
+    if (lookup.point !== undefined) await checkVersion(lookup.point, settings);
+    return lookup;
   } catch (error) {
     throw withContext(`the database "${name}" cannot be restored from its archive`, error);
   }
+}
+
+/** The opening would reject it too, but only after it has uploaded a full copy. */
+async function checkVersion({ archive, cut }: RestorePoint, { name, version }: Settings): Promise<void> {
+  if (version === undefined) return;
+  const module = await engineModule();
+  const reader = await inTurn(() => withRetries(() => CutReader.open(module, archive, cut)));
+  reader.close();
+  if (reader.schema.target > version) throw newerVersionError(name, reader.schema, version);
 }
 
 /** An error of the bucket would otherwise read like one of the directory. */
@@ -122,7 +143,8 @@ async function prepare(
     }
     const restores = new Restores(session, { ...settings, openBucket });
     reporter.restoring(found.point);
-    await runJob(session, restores, await restores.continueFrom(found.point), (progress) => reporter.advance(progress));
+    const report = (progress: number): void => reporter.advance(progress);
+    await inTurn(async () => runJob(session, restores, await restores.continueFrom(found.point), report));
   }
   if (session.use(serverState) === 'restoring') await invalidateCursors(session);
   // Later writes are restorable only once the restored rows are.

@@ -48,6 +48,10 @@ export async function checkArchive(report: Report, session: Session, settings: S
     const message = `The database was lost or runs twice: its archive has another history with items (${rivals.join(', ')})`;
     report.add('critical', 'archiveConflict', message, CHOOSE_HISTORY);
   }
+  if (status.hasFoundDamage) {
+    const action = 'Call db.verify(), and salvage or restore the database';
+    report.add('warning', 'dataDamaged', 'A checkpoint is damaged, so the archive has no recent base', action);
+  }
   checkUploads(report, status, verdict);
   checkGaps(report, status, verdict, now);
   if (window === undefined || incarnation === undefined || (error ?? verdict.error) !== undefined) return;

@@ -414,6 +414,7 @@ export class Shipper implements LogObserver {
       ...(error !== undefined && { error }),
       ...(state.conflict !== undefined && { isStopped: true }),
       ...(this.#uploader.isKeyPending && { isKeyPending: true }),
+      ...(this.#uploader.hasFoundDamage && { hasFoundDamage: true }),
       ...(state.gap && { gap: state.gap }),
     };
   }

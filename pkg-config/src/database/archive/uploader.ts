@@ -27,6 +27,8 @@ const REREAD_MS = 600_000;
 const STEP_SEGMENTS = 4;
 
 export class Uploader {
+  /** Whether the last base was given up, because the database's own storage is damaged. */
+  hasFoundDamage = false;
   #writer: ShardWriter | undefined;
   /** When the writer last read the header that the next log continues. */
   #resumedAt = Number.NaN;
@@ -167,7 +169,11 @@ export class Uploader {
     const base = await this.#putSegments(writer, pending);
     if (base === 'partial' || (base === 'lost' && state.chains[0] !== pending)) return;
     if (base === 'lost') {
-      if (pending.generation > 0 && pending.generation === backlog.root?.generation) throw this.#damage();
+      if (pending.generation > 0 && pending.generation === backlog.root?.generation) {
+        // A later commit may have deleted the damaged table.
+        if (backlog.stored > pending.group) this.primary.database.persistence.touch(true);
+        throw this.#damage();
+      }
       return backlog.restart(Math.max(pending.group, 1), 'a checkpoint was deleted or damaged before its upload');
     }
     await this.#attempt(base.group, writer.startChain(base, state.firstTime, setBackTo(state, base.group)));
@@ -190,6 +196,7 @@ export class Uploader {
   }
 
   #damage(): Error {
+    this.hasFoundDamage = true;
     const message = `a checkpoint of the database "${this.primary.name}" cannot be read for the archive. Run snowglobe verify`;
     return new StorageError('damaged', message);
   }
@@ -214,6 +221,7 @@ export class Uploader {
     const isLost = found.includes(false);
     if (!isLost && missing.length > 0) return 'partial';
     this.#base = undefined;
+    this.hasFoundDamage &&= isLost;
     return isLost ? 'lost' : stored;
   }
 

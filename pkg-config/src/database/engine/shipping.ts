@@ -6,6 +6,7 @@ export interface ShippingStatus {
   /** Set after a conflict. */
   readonly isStopped?: true;
   readonly isKeyPending?: true;
+  readonly hasFoundDamage?: true;
   /** The latest one. It has no end until a new base is uploaded. */
   readonly gap?: { readonly from: number; readonly to?: number };
 }
