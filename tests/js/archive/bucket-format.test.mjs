@@ -156,7 +156,7 @@ function expectedCut(shards, at) {
 
 test('cuts are the latest consistent ones, and retention keeps them and the backups', async () => {
   let [retreats, deleted] = [0, 0];
-  for (let seed = 1; seed <= 25; seed += 1) {
+  for (let seed = 1; seed <= 32; seed += 1) {
     const { below, pick } = generator(seed);
     const { bucket } = memoryBucket();
     const shards = [await rootOf(bucket, 0)];
