@@ -30,9 +30,9 @@ async function setUp(t, storage) {
   t.after(() => (Date.now = realNow));
   for (const level of ['log', 'warn', 'error']) t.mock.method(console, level, (line) => logged.push(line));
   const archive = { storage: storage ?? { directory: bucket }, intervalMs: DAY_MS };
-  const optionsOf = (name, { days, ...options } = {}) => ({
+  const optionsOf = (name, { days, restoreIfEmpty, ...options } = {}) => ({
     storage: { directory: join(root, name) },
-    archive: { ...archive, days },
+    archive: { ...archive, days, restoreIfEmpty },
     template: ID_TABLE,
     ...options,
   });
@@ -179,6 +179,28 @@ describe('a restored database', () => {
     await site.lose(key);
     await next.flushArchive();
     assert.deepEqual([await codes(next), await backupsOf(next)], [['archiveGap'], 0]);
+  });
+
+  test('that was deleted does not expire a source from which another is restored later', async (t) => {
+    const site = await setUp(t);
+    await site.closed('source', 2);
+    await site.write(await site.restore('first', {}, { days: 1 }));
+    await site.delete('first');
+    await site.pruneAfter(2);
+    await (await site.restore('second')).close();
+    await site.pruneAfter(36);
+    assert.deepEqual(await site.states(), ['replaced ok', 'live ok']);
+  });
+
+  test('by restoreIfEmpty does not expire a source that keeps running without writes', async (t) => {
+    const site = await setUp(t);
+    const source = await site.open('source');
+    await site.write(source);
+    await site.closed('next', 1, { restoreIfEmpty: true });
+    site.pass(DAY_MS);
+    assert.deepEqual(await codes(source), ['archiveConflict']);
+    await site.pruneAfter(36);
+    assert.deepEqual(await site.states(), ['replaced ok', 'live ok']);
   });
 
   test('needs the previous key for the backups of its source', async (t) => {

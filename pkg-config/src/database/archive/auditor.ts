@@ -6,7 +6,7 @@ import type { Backlog } from './backlog.js';
 import { mapConcurrently } from './bucket.js';
 import { floorOf } from './cut.js';
 import { archiveConflict, ignoreDamage } from './errors.js';
-import { type History, historiesOf, listArchives, readHistories, revive, rivalsOf, SHARDS_MAX } from './histories.js';
+import { type History, historiesOf, listArchives, preserve, readHistories, revive, rivalsOf, SHARDS_MAX } from './histories.js';
 import { logKey, markerKeys, PAGE_LOGS } from './layout.js';
 import type { OriginWriter } from './origin-writer.js';
 import type { Primary } from './primary.js';
@@ -21,6 +21,9 @@ import { encodeValue } from './value.js';
 const QUICK_MAX = 16;
 /** Each flush adds one, and retention may be a day away. */
 const HEADS_MAX = 64;
+
+/** A server that still runs this long after another has continued from it is not about to stop. */
+const HANDOVER_MS = 600_000;
 
 /** One check. It runs beside uploads, and judges what was uploaded before it began. */
 export class Auditor {
@@ -110,6 +113,8 @@ export class Auditor {
     // This database exists, so only a copy was destroyed. But it must not undo the choice of another history.
     if (own.ending?.kind === 'destroyed' || (rivals.length === 0 && (own.ending !== undefined || isHidden(own, others))))
       await revive(own);
+    else if (own.ending?.kind === 'continued' && this.primary.now > own.ending.time + HANDOVER_MS)
+      await preserve(own, own.ending.time);
     const names = rivals.slice(-QUICK_MAX).map(({ incarnation }) => incarnation);
     if (names.some((name) => !this.#previous?.rivals.includes(name)) && !this.primary.isRestoring) {
       const subject = `the archive of "${own.archive.id.source}" has another history with items (${names.join(', ')})`;

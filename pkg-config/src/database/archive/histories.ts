@@ -140,7 +140,10 @@ export async function readHistories(
   const decide = async ({ history, endings }: { history: History; endings: Ending[] }): Promise<void> => {
     const noted = (await history.notes.read('end'))?.header;
     for (const heir of noted?.heirs ?? []) if (claims.has(heir)) history.heirs.add(claims.get(heir)!.history);
-    const claimed = [...endings, noted, await destructionOf(history, shardsMax)].filter((ending) => ending !== undefined);
+    // A noted destruction was inherited, so the heirs that it has now decide again.
+    const own: Ending | undefined =
+      noted?.kind === 'destroyed' && history.heirs.size > 0 ? { ...noted, kind: 'replaced' } : noted;
+    const claimed = [...endings, own, await destructionOf(history, shardsMax)].filter((ending) => ending !== undefined);
     const extent = claimed.length === 0 ? {} : await history.extent(shardsMax);
     const valid = claimed.filter((ending) => !hasGrown(extent, ending.extent));
     history.ending = valid.sort((a, b) => PRECEDENCE.indexOf(b.kind) - PRECEDENCE.indexOf(a.kind) || a.time - b.time)[0];
@@ -192,6 +195,13 @@ export async function revive({ archive, notes, ending, isErasing }: History): Pr
   await notes.add('live', {});
   // Earlier releases know only the marker. A protected bucket keeps it, which matters only for an erasure.
   if (ending?.kind === 'destroyed') await archive.unmarkDestroyed().catch((error) => isErasing && Promise.reject(error));
+}
+
+/** Cancels only its expiry. It stays ended, so its successor gets no alarm. */
+export async function preserve(history: History, time: number): Promise<void> {
+  const extent = { ...(await history.extent()), live: history.notes.lastNumber('live') + 1 };
+  await recordEnding(history, { kind: 'replaced', time, extent }, history.heirs);
+  await revive(history);
 }
 
 /** Stores an ending in the incarnation itself. */

@@ -48,7 +48,8 @@ export async function surveyLog(
     isLost ||= missing <= last.log;
     const intact = missing > last.log ? { ...point, ...last } : await timeline.lastReadable(base.log, missing - 1);
     if (intact !== undefined) {
-      if (isLost) losses.unshift({ from: timeAt(intact.header, intact.group) + 1, to: resumesAt });
+      // A lost commit may have the same millisecond.
+      if (isLost) losses.unshift({ from: timeAt(intact.header, intact.group), to: resumesAt });
       [resumesAt, isLost] = [timeAt(first!.header, base.group), false];
     }
     high = first && base.group > first.header.first ? { log: base.log, group: base.group - 1 } : endOf(base.log - 1);
@@ -58,7 +59,7 @@ export async function surveyLog(
   const from = Math.min(begun === OPEN ? Date.now() : begun, ...(steps ?? []).map(({ to }) => to));
   if (isLost && from < resumesAt) losses.unshift({ from, to: resumesAt });
   // A loss may span a backward step of the clock.
-  const ordered = losses.map((gap) => (gap.from > gap.to + 1 ? { from: gap.to, to: gap.from } : gap));
+  const ordered = losses.map((gap) => (gap.from > gap.to ? { from: gap.to, to: gap.from } : gap));
   const gaps = ordered.map((gap) => ({ ...gap, from: Math.max(gap.from, from) })).filter((gap) => gap.from < gap.to);
   const merged = gaps.sort((a, b) => a.from - b.from).splice(0, gaps.length - GAPS_MAX);
   if (merged.length > 0) gaps.unshift({ from: merged[0]!.from, to: Math.max(...merged.map(({ to }) => to)) });

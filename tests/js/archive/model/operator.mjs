@@ -169,7 +169,8 @@ const STARTS = {
       if (live.length === 0 && hasReplaced && error?.reason === 'taken') return;
       const items = error ?? (await itemsOf(server.db));
       checkItems({ items, error }, [live[0] ?? { items: {} }], 'restorable: restoreIfEmpty');
-      if (live.length === 0) return fill(world, server);
+      // An upload that has met the fault is reported until its retry.
+      if (live.length === 0) return host.sleep(60_000).then(() => fill(world, server));
       live[0].end('continued', began);
       addSite(world, server, items, live[0]);
     },
