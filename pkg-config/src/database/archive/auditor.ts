@@ -113,7 +113,7 @@ export class Auditor {
     // This database exists, so only a copy was destroyed. But it must not undo the choice of another history.
     if (own.ending?.kind === 'destroyed' || (rivals.length === 0 && (own.ending !== undefined || isHidden(own, others))))
       await revive(own);
-    else if (own.ending?.kind === 'continued' && this.primary.now > own.ending.time + HANDOVER_MS)
+    else if (own.ending?.kind === 'continued' && this.primary.date > own.ending.time + HANDOVER_MS)
       await preserve(own, own.ending.time);
     const names = rivals.slice(-QUICK_MAX).map(({ incarnation }) => incarnation);
     if (names.some((name) => !this.#previous?.rivals.includes(name)) && !this.primary.isRestoring) {
@@ -151,7 +151,7 @@ export class Auditor {
   async #foundedAt(timeline: Timeline): Promise<number> {
     const first = timeline.id.shard === ROOT_SHARD ? await timeline.end(0).catch(ignoreDamage) : undefined;
     if (!first?.header.needs.length) return 0;
-    return (await this.archive.window().catch(ignoreDamage))?.earliest ?? this.primary.now;
+    return (await this.archive.window().catch(ignoreDamage))?.earliest ?? this.primary.date;
   }
 
   async #checkBackups(
@@ -162,7 +162,7 @@ export class Auditor {
     const lost = this.#skips(names.length > QUICK_MAX)
       ? []
       : await lostBackups(archive, names, timelineOf, archive !== this.archive);
-    for (const name of lost) await archive.markLost(name, this.primary.now);
+    for (const name of lost) await archive.markLost(name, this.primary.date);
     return lost.length;
   }
 

@@ -60,6 +60,7 @@ export class Primary {
   /** Whether the load has skipped the start of the journal. */
   hasUnlistedKeys = false;
   readonly #openedAt: number;
+  readonly #hasRealClock: boolean;
   readonly #previousKeys: number;
   readonly #format: ShippingFormat;
   /** It decrypts. */
@@ -78,6 +79,7 @@ export class Primary {
     this.log = database.persistence.observedLog();
     for (const key of openedKeys) if (key.startsWith(journalPrefix(name))) this.log.addJournalKey(key);
     this.name = name;
+    this.#hasRealClock = clock === 'real';
     this.#previousKeys = previousKeys.length;
     this.#openedAt = clockStart(clock).startMs;
     this.#format = database.module.archive as ShippingFormat;
@@ -93,6 +95,11 @@ export class Primary {
   /** On the database's clock, which the engine learns only with its first call. */
   get now(): number {
     return Math.floor(this.use((engine) => engine.now() >= this.#openedAt && engine.date()) || this.#openedAt);
+  }
+
+  /** The same, but it also advances while the engine is idle. */
+  get date(): number {
+    return this.#hasRealClock ? Date.now() : this.now;
   }
 
   get isRestoring(): boolean {

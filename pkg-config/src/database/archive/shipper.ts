@@ -284,7 +284,7 @@ export class Shipper implements LogObserver {
 
   #allowPruning(): void {
     this.#mayPrune =
-      this.settings.archiveHost === undefined && timeUntil(this.backlog.state.pruneAt, DAY_MS, this.primary.now) <= 0;
+      this.settings.archiveHost === undefined && timeUntil(this.backlog.state.pruneAt, DAY_MS, this.primary.date) <= 0;
     this.#retention.update();
   }
 
@@ -292,7 +292,7 @@ export class Shipper implements LogObserver {
   async #prune(): Promise<void> {
     const [{ source, incarnation }, { state }] = [await this.identity(), this.backlog];
     const own = { incarnation, days: this.#options.days };
-    const { now } = this.primary;
+    const now = this.primary.date;
     try {
       if (!(await prune(this.#bucket, source, { now, own, deletesMax: PRUNE_DELETES })).isDone) return;
     } catch (error) {
