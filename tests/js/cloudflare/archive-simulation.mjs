@@ -81,6 +81,12 @@ export class History {
       await this.#day();
       await shop.root.advance(2 * DAY_MS);
     }
+    // This run of retention deletes what the second day's has moved out of the window.
+    await shop.wait(shop.db.flushArchive());
+    await shop.untilAsleep();
+    this.#sample(time.now, undefined, true);
+    await shop.wait(this.#check(this.#samples.pop()));
+    this.#inspectBucket();
     for (const backup of this.#backups.slice(0, 1)) await this.#checkBackup(backup);
     await shop.root.advance(35 * DAY_MS);
     assert.deepEqual(

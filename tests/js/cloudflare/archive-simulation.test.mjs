@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 import { History } from './archive-simulation.mjs';
+import { running } from './simulated-isolate.mjs';
 
 const { Timeline } = await load('database/archive/timeline.js');
 
@@ -32,6 +33,8 @@ if (SEED === undefined) {
     // Any revision satisfies these dependencies, so they only name the shards.
     t.mock.method(Timeline.prototype, 'end', async function (log) {
       const point = await end.call(this, log);
+      // A shard would take the changed header for that of a copy.
+      if (running.getStore() !== undefined) return point;
       return { ...point, header: { ...point.header, needs: point.header.needs.map(([group, shard]) => [group, shard, 0]) } };
     });
     let failure = '';
