@@ -6,8 +6,18 @@ import type { Backlog } from './backlog.js';
 import { mapConcurrently } from './bucket.js';
 import { floorOf } from './cut.js';
 import { archiveConflict, ignoreDamage } from './errors.js';
-import { type History, historiesOf, listArchives, preserve, readHistories, revive, rivalsOf, SHARDS_MAX } from './histories.js';
-import { logKey, markerKeys, PAGE_LOGS } from './layout.js';
+import {
+  ERASING,
+  type History,
+  historiesOf,
+  listArchives,
+  preserve,
+  readHistories,
+  revive,
+  rivalsOf,
+  SHARDS_MAX,
+} from './histories.js';
+import { logKey, lostKey, markerKeys, PAGE_LOGS } from './layout.js';
 import type { OriginWriter } from './origin-writer.js';
 import type { Primary } from './primary.js';
 import { hasKey } from './shard-writer.js';
@@ -162,8 +172,14 @@ export class Auditor {
     const lost = this.#skips(names.length > QUICK_MAX)
       ? []
       : await lostBackups(archive, names, timelineOf, archive !== this.archive);
+    if (lost.length === 0) return 0;
     for (const name of lost) await archive.markLost(name, this.primary.date);
-    return lost.length;
+    // Retention may have deleted them meanwhile, which is no loss.
+    const isErasing = (await archive.destruction().catch(ignoreDamage))?.time === ERASING;
+    const left = isErasing ? [] : await archive.backupNames();
+    const deleted = lost.filter((name) => !left.includes(name));
+    await archive.bucket.remove(deleted.map((name) => lostKey(archive.id, name))).catch(() => {});
+    return lost.length - deleted.length;
   }
 
   /** Only the current incarnation follows a rotation. Without backups, a key that was dropped counts as given up. */

@@ -76,6 +76,8 @@ async function observe(world, site) {
   }
   // Only a copy was destroyed.
   if (history.fate === 'destroyed' && history.heirs.length === 0 && !wasStopped) history.revive();
+  // The shards that a rollback has not changed upload later writes, as docs/recovery.md says.
+  if (site.isStopped && site.status.shards.length > 1 && !history.states.includes(states.at(-1))) history.isDamaged = true;
   if (site.isStopped) return;
   const continues = history.states.every((state, at) => state === states[at]);
   check(continues || history.isDamaged, 'conflict: a database that has diverged from its archive is not stopped');
