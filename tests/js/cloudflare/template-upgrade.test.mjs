@@ -242,5 +242,6 @@ for (const count of [2_000, 9_000]) {
     await shop.root.advance(100_000);
     await assert.rejects(shop.wait(shop.doc.query(groupQuery('First'))));
     assert.ok(time.now - start < 140_000);
+    assert.ok(shop.root.alarmRuns < 100, `${shop.root.alarmRuns} alarms`);
   });
 }

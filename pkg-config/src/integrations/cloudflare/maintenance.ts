@@ -58,6 +58,8 @@ export class Maintenance implements ContinuousWork {
   #deadline = NEVER;
   #notBefore = 0;
   #isRunning = false;
+  /** The sessions that an alarm has run. If a backfill still waits after that, it has stalled. */
+  readonly #resumed = new WeakSet<Session>();
 
   constructor(waker: AlarmWaker, isVirtual: boolean) {
     this.#alarm = waker.alarm;
@@ -96,7 +98,8 @@ export class Maintenance implements ContinuousWork {
     // After a load, backfills resume with a delay. The object may be evicted before the next alarm, and would never get past it.
     const [next, now] = [session.use((engine) => engine.nextDeadline()), session.clock.now()];
     // A sweep that waits for the backfill of its TTL index is always due, which hides that delay.
-    const resumeAt = next <= now && isBackfillWaiting(session) ? now + RESUME_MS : next;
+    const resumeAt = next <= now && !this.#resumed.has(session) && isBackfillWaiting(session) ? now + RESUME_MS : next;
+    this.#resumed.add(session);
     if (!this.#isVirtual && resumeAt > now && resumeAt <= now + RESUME_MS) await session.sleepUntil(resumeAt);
     await this.#slice(session, { expiry: STEPS_MAX, backfill: STEPS_MAX });
   }
