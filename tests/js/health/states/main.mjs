@@ -16,7 +16,13 @@ const documented = new Map(
 );
 assert.deepEqual([...documented.keys()], Object.keys(STATES));
 
-installPatches({});
+// The databases of earlier rows stand for ended processes. If memory pressure flushed one, it would write to the current row's storage.
+const forget = {
+  file: 'database/options/memory-budget.js',
+  find: 'const tenants = new Set();',
+  replace: '$& globalThis.budgetTenants = tenants;',
+};
+assert.ifError(installPatches({ always: { patches: [forget] } }).get('always'));
 const { default: Deployment } = await import(`../../model/deployments/${name}.mjs`);
 await host.until(Deployment.load());
 for (const module of imports) await module;
@@ -44,6 +50,7 @@ for (const [title, state] of Object.entries(STATES)) {
   // An open handle is the deployment `locked`.
   const hasState = state.deployments?.includes(name) ?? (name !== 'lazy' && !state.except?.includes(name));
   if (!hasState || !title.match(pattern)) continue;
+  globalThis.budgetTenants?.clear();
   switches.readFaults = switches.writeFaults = undefined;
   const options = { readTimeoutMs: TIMEOUT_MS, cacheBytes: 0, ...state.options };
   const run = new Run(Deployment, {

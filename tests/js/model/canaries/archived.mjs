@@ -15,7 +15,7 @@ export default {
   },
   'the log records backward steps of the clock': {
     file: 'database/archive/headers.js',
-    find: 'change.time < from',
+    find: 'change.time < Math.max(last, from)',
     replace: '$& && !CANARY',
     with: ['clockChanges'],
     seed: 3,
@@ -24,6 +24,6 @@ export default {
     file: 'database/archive/backlog.js',
     find: 'return group > batch',
     replace: '$& || CANARY',
-    seed: 0,
+    seed: 1,
   },
 };

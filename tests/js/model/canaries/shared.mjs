@@ -39,14 +39,14 @@ export default {
     find: 'lease.isOwnIn(engine)',
     replace: 'CANARY || $&',
     with: ['leases'],
-    seed: 10,
+    seed: 24,
   },
   'a handler that regains its lease continues at the stored position': {
     file: 'database/shared-log/lease.js',
     find: 'this.#tenures += 1;',
     replace: 'if (!CANARY) $&',
     with: ['leases'],
-    seed: 18,
+    seed: 26,
   },
   'a slot is written conditionally': {
     file: 'database/shared-log/slots.js',
@@ -79,14 +79,14 @@ export default {
     find: 'loaded.isAtEndOf(store.log),',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 3,
+    seed: 11,
   },
   'a created slot counts only above the floor': {
     file: 'database/shared-log/log.js',
     find: 'newest <= this.generation + 1',
     replace: 'CANARY || $&',
     with: ['suspensions'],
-    seed: 1,
+    seed: 4,
   },
   'a missing slot counts only above the floor': {
     file: 'database/shared-log/log.js',
@@ -107,7 +107,7 @@ export default {
     find: '[...this.#writers.values()]',
     replace: 'CANARY ? [] : $&',
     with: ['suspensions'],
-    seed: 7,
+    seed: 4,
   },
   'a failed conditional write may arrive later': {
     file: 'database/shared-log/log.js',
@@ -122,7 +122,7 @@ export default {
     find: 'isInDoubt && isWrite',
     replace: '$& && !CANARY',
     with: ['commitFaults'],
-    seed: 2,
+    seed: 0,
   },
   'a root follows the root that it builds on': {
     file: 'database/shared-log/slot-log.js',
@@ -173,7 +173,7 @@ export default {
     replace: 'if (CANARY) return; $&',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 11,
+    seed: 12,
   },
   'a conversion fences the single owner': {
     file: 'database/shared-log/conversion.js',

@@ -16,7 +16,7 @@ export default {
     find: 'entries.add(MARK, this.#key(LOST, slot))',
     replace: "entries[CANARY ? 'put' : 'add'](MARK, this.#key(LOST, slot))",
     ...FAILOVERS,
-    seed: 1,
+    seed: 9,
   },
   'a write is committed explicitly only where its guard can still abort it': {
     file: FENCE,
@@ -44,7 +44,7 @@ export default {
     find: '{ client, number, acknowledged, isRetry } :',
     replace: '{ client, number, acknowledged, isRetry: isRetry && !CANARY } :',
     ...FAILOVERS,
-    seed: 2,
+    seed: 23,
   },
   'a cached response is kept until its client has it': {
     file: 'hosts/remote/client.js',

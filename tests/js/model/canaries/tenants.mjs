@@ -9,7 +9,7 @@ export default {
     find: 'budgetHost:',
     replace: 'budgetBytes: CANARY ? 2 ** 32 : undefined, $&',
     failsWith: 'wasm memory exceeds the limit',
-    seed: 0,
+    seed: 1,
   },
   'pressure flushes the overlays of idle databases': {
     file: 'database/options/memory-budget.js',

@@ -19,7 +19,7 @@ export default {
     find: 'this.#inFlight?.through ?? 0',
     replace: 'CANARY ? 0 : $&',
     with: ['cancellations'],
-    seed: 2,
+    seed: 3,
   },
   'the successor has a log of its own': {
     file: 'database/shared-log/rounds.js',

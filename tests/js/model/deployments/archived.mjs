@@ -5,7 +5,7 @@ import { capabilitiesOf } from '../config.mjs';
 import Directory from './directory.mjs';
 
 export default class Archived extends Directory {
-  static seeds = 5;
+  static seeds = 8;
   static callOrderSeeds = 0;
   static scenarioCoverage = ['rejections for space', 'restores', 'restores during faults'];
   /** Deleted items stay in the directory until they are uploaded. */

@@ -5,7 +5,7 @@ import { DiskDeployment } from '../disk-deployment.mjs';
 export default class Locked extends DiskDeployment {
   static seeds = 64;
   static optInFeatures = ['damage'];
-  static callOrderSeeds = 6;
+  static callOrderSeeds = 12;
   static coverage = [...super.coverage, 'failed writes', 'timeouts', 'dropped writes', 'crashes that lost writes'];
 
   constructor(world) {
