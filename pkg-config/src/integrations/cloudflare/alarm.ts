@@ -229,7 +229,8 @@ export class SharedAlarm {
     const failures = ((await this.#storage.get(FAILURES_KEY)) as number | undefined) ?? 0;
     try {
       await this.#work.run(until, interrupted);
-      if (failures > 0) await this.#storage.delete(FAILURES_KEY);
+      // Counting a failure of this would store the key again, even in a destroyed object.
+      if (failures > 0) await this.#storage.delete(FAILURES_KEY).catch(() => {});
       return undefined;
     } catch (error) {
       console.error('snowglobe: background work failed, and will be retried', error);

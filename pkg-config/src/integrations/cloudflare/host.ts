@@ -448,9 +448,11 @@ export class ObjectHost {
   }
 
   #eraseAll(): Promise<void> {
+    const { storage } = this.#ctx;
     return this.#archive.erase(
       (remove) => this.#erase(remove),
-      () => Promise.all([this.alarm.clear(), this.#ctx.storage.deleteAll()]),
+      // A shard's alarm must outlast its data, because it completes the deletion after a crash. The last call removes the alarm's metadata.
+      () => Promise.all([this.spread && storage.deleteAll(), this.alarm.clear(), storage.deleteAll()]),
     );
   }
 
