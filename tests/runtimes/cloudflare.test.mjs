@@ -826,7 +826,8 @@ Resources:
     });
 
     test('an engine that gives way to others still delivers its changes and expires its items', async (t) => {
-      const isolate = await ownIsolate(t, { config: PLAIN });
+      // This cache size makes the others resident. Smaller caches would shrink before an engine is unloaded.
+      const isolate = await ownIsolate(t, { config: { ...PLAIN, options: { cacheBytes: 2 ** 32 } } });
       const shop = await tenant(t, { ...STREAMING, isHeld: true }, isolate);
       await put(shop, 1);
       await put(shop, 2, { ttl: inSeconds(10) });
