@@ -1,4 +1,4 @@
-//! What the count of live bytes cannot show: the end of the host's memory, and fragmentation. Trial allocations detect both.
+//! Detects the host's memory limit and fragmentation by trial allocations. The count of live bytes shows neither.
 //!
 //! Wasm memory never shrinks, and the allocator grows it only if no free block is large enough.
 
@@ -6,7 +6,7 @@ use core::arch::wasm32::memory_size;
 use std::cell::Cell;
 
 const PAGE_BYTES: u64 = 64 * 1024;
-/// What 32 bits can address.
+/// The size of the 32-bit address space.
 pub const BYTES_MAX: u64 = 1 << 32;
 /// The largest item, which is the largest allocation that a write retains.
 const ITEM_BYTES: u64 = 400 * 1024;

@@ -27,7 +27,7 @@ pub struct Scan {
     last: Vec<u8>,
     /// Present if damaged blocks are skipped.
     gaps: Option<Vec<Gap>>,
-    /// What follows the cursors: see [`defer`].
+    /// The key ranges after the cursors: see [`defer`].
     deferred: Vec<(Run, KeyRange)>,
 }
 

@@ -217,7 +217,7 @@ impl Runs {
     /// the smallest.
     pub fn plan_merge(&mut self, is_forced: bool, unit_bytes: u64) -> Option<usize> {
         let merging = self.tiers.iter().rposition(|tier| !tier.inputs.is_empty());
-        // What a merge has left around damage must not start the next one.
+        // Runs that a merge has retained for damaged blocks must not trigger the next merge.
         let retained = self.retained_tiers();
         let (idle, unsettled) = (merging.map_or(0, |at| at + 1).max(retained), retained + retained.min(1));
         let is_compressed = || {

@@ -19,7 +19,7 @@ export interface ArchiveVerdict {
   /** The other live incarnations with items. */
   readonly rivals: readonly string[];
   readonly needsPreviousKey: boolean;
-  /** What the bucket has recently lost. There is no `to` while that includes the latest state. */
+  /** The period and the backups that missing objects affect. There is no `to` while that includes the latest state. */
   readonly loss: { readonly from: number | undefined; readonly to: number | undefined; readonly backups: number } | undefined;
   /** Set if the bucket lacks the shard's commits from this time on. */
   readonly incompleteFrom: number | undefined;
