@@ -26,7 +26,6 @@ import { buildCorePackage } from './setup/core-package.mjs';
 import { nodeTool } from './setup/npm.mjs';
 import { buildWasm, wasmFile } from './setup/rust-build.mjs';
 import { buildScripts } from './setup/script-build.mjs';
-import { partFiles } from './setup/split-build.mjs';
 
 const PAPERS = ['README.md', 'LICENSE-MIT', 'LICENSE-APACHE', 'CHANGELOG.md', 'docs'];
 const dist = join(pkg, 'dist');
@@ -54,13 +53,10 @@ export async function buildPackage() {
     'package-lock.json',
     'scripts/setup/core-package.mjs',
     'scripts/setup/script-build.mjs',
-    'scripts/setup/split-build.mjs',
-    'scripts/split',
     ...PAPERS,
   ];
   const print = fingerprint([...inputs, 'target/glue', 'target/glue-core']);
-  const modules = [wasmFile, ...Object.values(partFiles)].map((file) => basename(file));
-  const promised = ['index.js', 'index.d.ts', ...modules].map((name) => join(dist, name));
+  const promised = ['index.js', 'index.d.ts', basename(wasmFile)].map((name) => join(dist, name));
   const outputs = [...promised, join(pkg, 'package.json'), join(compiled, 'index.js')];
   await unlessDone({ name: 'package', print, outputs }, async () => {
     await buildScripts(dist);
@@ -166,8 +162,6 @@ async function reportSizes() {
       moduleSize.map((bytes, n) => bytes + scriptSize[n]),
     );
   }
-  // These are read from disk, not downloaded.
-  for (const file of Object.values(partFiles)) row(basename(file), [statSync(file).size, '', '']);
   const scripts = readdirSync(dist, { recursive: true }).filter((name) => name.endsWith('.js'));
   row('All JavaScript in the package', [scripts.reduce((sum, name) => sum + statSync(join(dist, name)).size, 0), '', '']);
   console.log();

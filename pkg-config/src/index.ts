@@ -13,7 +13,7 @@ installEngine(async () => {
     operations: () => glue.operations().split(' '),
     isRead: glue.isRead,
     memory: glue.linearMemory() as WebAssembly.Memory,
-    stored: { ...glue, whole: () => instance.prefetched },
+    stored: glue,
     archive: glue,
     requestLog: glue,
     traps: instance,

@@ -1,14 +1,13 @@
 // `snowglobe/core`: bundles the same compiled sources as the full package, with the constants of base/edition.ts set, so that the code
 // of the missing features is removed. It goes to pkg/dist/core, beside its own wasm module.
 
-import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compiled, coreGlue, glue } from '../lib/paths.mjs';
 import { StepFailed, step } from '../lib/terminal.mjs';
 import { glueFile, wasmFile } from './rust-build.mjs';
 import { bundleOptions, exportsOf, folderInStorageChunk, glueFactory, indexExports } from './script-build.mjs';
-import { buildParts, partFiles } from './split-build.mjs';
 
 /** The exports of `snowglobe` that core lacks. It keeps their types, so that both entries have the same `Snowglobe` type. */
 const FULL_ONLY = ['Cluster', 'Faults', 'Metrics', 'Regions'];
@@ -91,13 +90,10 @@ export async function buildCorePackage(dist) {
   const hasModule = existsSync(coreGlue);
   const read = (file) =>
     hasModule ? withShortHashes(readFileSync(join(coreGlue, basename(file)))) : readFileSync(join(glue, basename(file)));
-  const target = (file) => join(folder, coreName(basename(file)));
   const all = Object.keys(await import(pathToFileURL(join(compiled, 'index.js'))));
   const names = all.filter((name) => !FULL_ONLY.includes(name)).sort();
   const glueCode = await glueFactory(read(glueFile).toString());
   await step('package: bundle core', () => bundle(folder, edition(glueCode, names)));
   writeEntries(folder, names);
-  writeFileSync(target(wasmFile), read(wasmFile));
-  if (hasModule) await buildParts({ module: target(wasmFile), index: join(folder, 'index.js'), target });
-  else for (const file of Object.values(partFiles)) copyFileSync(file, target(file));
+  writeFileSync(join(folder, coreName(basename(wasmFile))), read(wasmFile));
 }

@@ -16,8 +16,8 @@ import { basename, join } from 'node:path';
 import { cargoTargets, coreGlue, glue, inRoot } from '../lib/paths.mjs';
 import { ask, run, sideBySide } from '../lib/run.mjs';
 import { fingerprint, isDone, unlessDone } from '../lib/stamp.mjs';
-import { reordered } from '../split/reorder.mjs';
 import { ensureGlueWriter, ensureToolchain } from '../toolchain.mjs';
+import { reordered } from '../wasm/reorder.mjs';
 import { isKept, keepBuilt, takeBuilt } from './built-modules.mjs';
 import { coldCodeFlags } from './cold-code.mjs';
 import { ensureNpm, nodeTool } from './npm.mjs';
@@ -70,7 +70,7 @@ const INPUTS = [
     .map((name) => `src/${name}`),
   ...['Cargo.toml', 'Cargo.lock', '.cargo', 'allocator'],
   ...['rust-build.mjs', 'cold-code.mjs', 'glue'].map((name) => `scripts/setup/${name}`),
-  ...['binary', 'calls', 'frame-pointer', 'instructions', 'prune', 'reorder'].map((name) => `scripts/split/${name}.mjs`),
+  ...['binary', 'calls', 'frame-pointer', 'instructions', 'prune', 'reorder'].map((name) => `scripts/wasm/${name}.mjs`),
 ];
 
 /**

@@ -10,7 +10,6 @@ import { filesUnder } from '../lib/stamp.mjs';
 import { StepFailed, step } from '../lib/terminal.mjs';
 import { nodeTool } from './npm.mjs';
 import { glueFile, wasmFile } from './rust-build.mjs';
-import { buildParts, partFiles } from './split-build.mjs';
 
 /** Entries of the hosts. They stay files of their own: bundlers know `new URL(..., import.meta.url)` and `.wasm` where they see them. */
 const ENTRIES = [
@@ -235,20 +234,15 @@ function copyInto(folder, name, from = join(compiled, name)) {
   copyFileSync(from, join(folder, name));
 }
 
-/**
- * Compiles, and fills `dist` with what is published: bundles, entries, the module whole and in parts, and the declarations as they were
- * compiled.
- */
+/** Compiles, and fills `dist` with the published files: bundles, entries, the module and the declarations. */
 export async function buildScripts(dist) {
   await compile();
   rmSync(dist, { recursive: true, force: true });
   const publicNames = Object.keys(await import(pathToFileURL(join(compiled, 'index.js')))).sort();
   await step('package: bundle', () => bundle(dist, publicNames));
-  await buildParts();
   const declarations = filesUnder(relative(inRoot(), compiled)).filter((file) => file.endsWith('.d.ts'));
-  const modules = [wasmFile, ...Object.values(partFiles)].map((file) => basename(file));
   writeEntries(dist, publicNames);
-  for (const file of modules) copyInto(dist, file);
+  copyInto(dist, basename(wasmFile));
   for (const file of declarations) copyInto(dist, relative(compiled, file), file);
   for (const name of DECLARED) writeFileSync(join(dist, name.replace(/js$/, 'd.ts')), `export * from './${BUNDLES[name]}';\n`);
 }

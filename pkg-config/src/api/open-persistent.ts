@@ -3,7 +3,6 @@
 import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError, isTrap } from '../base/errors.js';
 import { missingFeature } from '../base/missing-feature.js';
-import { preferWholeModule } from '../base/module-files.js';
 import { beforePageLeft, isPage, onPageLeft, onPageRestored } from '../base/page-lifecycle.js';
 import { isFull, StorageError } from '../base/storage-error.js';
 import type { ArchiveSource } from '../database/archive/local-restore.js';
@@ -205,7 +204,6 @@ export function objectDatabase(
 /** Opens a database with one engine for its lifetime. */
 export async function openAlone(settings: Settings): Promise<LocalDatabase> {
   if (isInMemory(settings)) return openInMemory(settings);
-  preferWholeModule();
   const events = new StorageEvents();
   const open = (module: EngineModule, storage: StorageAdapter) =>
     reopen(module, settings, storage, (event) => events.tell(event));
@@ -415,7 +413,6 @@ async function intoStorage(
 /** The copy is committed like a restore, by a single root. */
 export async function salvageDatabase(from: Settings, to: Settings): Promise<SalvageReport> {
   if (isCore) throw missingFeature('salvage');
-  preferWholeModule();
   return withShared(to.storage, async () => {
     const format = formatOf(await engineModule());
     const corrections = new Corrections(from.name);

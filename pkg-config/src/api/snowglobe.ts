@@ -5,7 +5,6 @@ import { type Clock, idleClock, isVirtual } from '../base/clock.js';
 import { binaryBytes } from '../base/codec/binary.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
-import { preferWholeModule } from '../base/module-files.js';
 import { CWD, workingDirectory } from '../base/paths.js';
 import { occurrenceOf, type TimeOptions } from '../base/restore-point.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../base/types/api.js';
@@ -244,7 +243,6 @@ export class Snowglobe {
     open: (settings: Settings) => Promise<Snowglobe>,
     isRestore: boolean,
   ): Promise<Snowglobe> {
-    if (!isInMemory(settings)) preferWholeModule();
     // The module loads concurrently. If that fails, `open` reports it.
     engineModule().catch(() => {});
     const { openMigrated } = await lazyModule('storing');

@@ -4,7 +4,7 @@
 
 import { isCore, isPageBuild } from './edition.js';
 import { ModuleLoadError } from './errors.js';
-import { provideModule, SplitModule } from './module-source.js';
+import { provideModule } from './module-source.js';
 import { isNode, nodeModule } from './node-modules.js';
 
 type Address = URL | string;
@@ -15,7 +15,7 @@ type Address = URL | string;
  */
 export interface ModuleAddresses {
   readonly whole: () => Address;
-  /** The split module, for Node and Bun, which can read a file synchronously during a call. Browsers ignore it. */
+  /** @deprecated Ignored: the module is a single file. */
   readonly parts?: Parts;
   /** The URL of the entry point itself. */
   readonly code: () => Address;
@@ -24,7 +24,6 @@ export interface ModuleAddresses {
 interface Parts {
   readonly primary: () => Address;
   readonly secondary: () => Address;
-  /** The remainder of the primary part, if that contains only the code to open a database and put the first items. */
   readonly rest?: () => Address;
 }
 
@@ -35,42 +34,28 @@ const PUBLISHED = `snowglobe/${FILE}`;
 /** The directory of a CommonJS bundle. */
 declare const __dirname: string | undefined;
 
-let prefersWhole = false;
-
-/**
- * Selects the whole module instead of its parts, unless those are loaded already. A persistent database runs code of all parts in each
- * request, and calls between them are slow.
- */
-export function preferWholeModule(): void {
-  if (!isPageBuild) prefersWhole = true;
-}
-
 /** Provides the module from its files. For entry points; applications call `provideModule`. */
 export function provideFiles(addresses: ModuleAddresses): void {
-  const { parts, whole, code } = addresses;
+  const { whole, code } = addresses;
   const beside = () => new URL(FILE, code());
   provideModule(async () => {
     if (!isNode()) return firstFound([whole, beside]);
-    const read = parts && ((prefersWhole && tryReadSync(whole)) || readParts(parts));
-    return read ?? firstFound([whole, beside, besideBundle, () => installed(code)]);
+    if (isPageBuild) return firstFound([whole, beside, besideBundle, () => installed(code)]);
+    return tryReadSync(whole) ?? firstFound([whole, beside, besideBundle, besideExecutable, () => installed(code)]);
   });
 }
 
 /** Needs Node 20.16. Compiling also blocks, and takes longer. Importing `node:fs` would load Node's streams, which costs 2 ms. */
-const readSync = (address: () => Address): ArrayBufferView => process.getBuiltinModule!('node:fs').readFileSync(address());
-
 function tryReadSync(address: () => Address): ArrayBufferView | undefined {
   try {
-    return readSync(address);
+    return process.getBuiltinModule!('node:fs').readFileSync(address());
   } catch {
     return undefined;
   }
 }
 
-function readParts({ primary, secondary, rest }: Parts): SplitModule | undefined {
-  const first = tryReadSync(primary);
-  return first && new SplitModule(rest ? new SplitModule(first, () => readSync(rest)) : first, () => readSync(secondary));
-}
+/** The code of a single executable, such as that of `bun build --compile`, is in a virtual file system. */
+const besideExecutable = (): string => process.execPath.replace(/[^\\/]*$/, FILE);
 
 function besideBundle(): string {
   if (typeof __dirname !== 'string') throw new Error('not running as CommonJS');
@@ -129,8 +114,12 @@ async function readFile(place: string): Promise<ArrayBufferView> {
 }
 
 function notFound(reason: string, cause: unknown): ModuleLoadError {
+  const advice =
+    !isPageBuild && isNode()
+      ? "Keep the package out of the server's bundle: set serverExternalPackages: ['snowglobe'] in Next.js, or list it in dependencies instead of devDependencies in SvelteKit"
+      : "After a network or server failure, open the database again. A Content-Security-Policy must allow the request: connect-src 'self'";
   return new ModuleLoadError(
-    `The wasm module of snowglobe was not found: ${reason}. After a network or server failure, open the database again. A Content-Security-Policy must allow the request: connect-src 'self'. Otherwise copy the package's ${PUBLISHED} next to the bundle, or call provideModule(() => '/path/to/module.wasm') before opening the first database`,
+    `The wasm module of snowglobe was not found: ${reason}. ${advice}. Otherwise copy the package's ${PUBLISHED} next to the bundle, or call provideModule(() => '/path/to/module.wasm') before opening the first database`,
     cause,
   );
 }

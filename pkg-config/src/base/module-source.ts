@@ -9,15 +9,15 @@ export type CompiledModule = object;
 export type ModuleSource = CompiledModule | ArrayBuffer | ArrayBufferView | URL | string | Response | SplitModule;
 
 /**
- * The module in two parts. Opening a database and common item operations need only the primary part, which is half the size of
- * the whole.
+ * A wrapper of the module's bytes.
+ *
+ * @deprecated The module is a single file. Return it from the function that you pass to {@link provideModule}.
  */
 export class SplitModule {
   /**
-   * @param primary the primary part: its bytes, a response that delivers them, or a further split module
-   * @param secondary returns the secondary part's bytes when one of its functions is first called. If it throws, that database
-   * fails
-   * @param ahead prefetches the secondary part, so that no call waits for it
+   * @param primary the whole module: its bytes, a response that delivers them, or another wrapper
+   * @param secondary is never called
+   * @param ahead is never called
    */
   constructor(
     readonly primary: ArrayBufferView | Response | SplitModule,
@@ -44,7 +44,8 @@ export async function providedModule(): Promise<ModuleSource> {
   if (provider === undefined) {
     throw new Error('no wasm module was provided: import "snowglobe" by its package name, or call provideModule() first');
   }
-  const source = await provider();
+  let source = await provider();
+  while (source instanceof SplitModule) source = source.primary;
   if (typeof source === 'string' || (typeof source === 'object' && source !== null)) return source;
   throw new TypeError(
     `The function passed to provideModule() returned ${source}: expected a WebAssembly.Module, bytes or a URL`,

@@ -1,8 +1,8 @@
 // Counts the instructions that the wasm module executes, and the calls into it.
 
-import { constant, joined, KIND, MUTABLE, number, OPCODE, parsed, SECTION, written } from '../../../scripts/split/binary.mjs';
-import { atCode } from '../../../scripts/split/calls.mjs';
-import { skipImmediates } from '../../../scripts/split/instructions.mjs';
+import { constant, joined, KIND, MUTABLE, number, OPCODE, parsed, SECTION, written } from '../../../scripts/wasm/binary.mjs';
+import { atCode } from '../../../scripts/wasm/calls.mjs';
+import { skipImmediates } from '../../../scripts/wasm/instructions.mjs';
 
 const [I64, I64_CONST, I64_ADD] = [0x7e, 0x42, 0x7c];
 /** A basic block ends with loop, if, else, end, br, br_if, br_table or return. */

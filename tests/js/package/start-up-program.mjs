@@ -1,6 +1,6 @@
-// `node start-up-program.mjs ENTRY [stored]` prints what a process loads from the import to its first put, as JSON.
+// `node start-up-program.mjs ENTRY` prints what a process loads from the import to its first put, as JSON.
 
-const [entry, isStored] = process.argv.slice(2);
+const [entry] = process.argv.slice(2);
 const TableName = 'Orders';
 
 const modules = [];
@@ -14,8 +14,8 @@ WebAssembly.Module = new Proxy(WebAssembly.Module, {
 // The package needs these, and Node's versions differ in what they load for them.
 void [performance, import.meta.url, TextDecoder, TextEncoder];
 const builtInsBefore = process.moduleLoadList.length;
-const { MemoryStorage, Snowglobe } = await import(entry);
-const db = await Snowglobe.open({ storage: isStored ? new MemoryStorage() : 'memory', seed: 1 });
+const { Snowglobe } = await import(entry);
+const db = await Snowglobe.open({ storage: 'memory', seed: 1 });
 await db.createTable({
   TableName,
   BillingMode: 'PAY_PER_REQUEST',

@@ -176,8 +176,6 @@ export interface SnapshotJob<Engine> {
 
 /** The wasm module's readers and key helpers for the storage formats. */
 export interface StoredFormat<Engine> {
-  /** Resolves when all parts of the module are loaded. Recovery needs most of its code. */
-  whole?(): Promise<void>;
   manifestPrefix(database: string): string;
   chunkPrefix(database: string): string;
   generationOf(database: string, key: string): number | undefined;

@@ -6,28 +6,21 @@
 import { ModuleLoadError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { moduleAt } from '../../base/module-files.js';
-import { type ModuleSource, providedModule, SplitModule } from '../../base/module-source.js';
+import { type ModuleSource, providedModule } from '../../base/module-source.js';
 import { createGlue } from './glue.js';
 
 /** The functions and classes that the wasm module exports. */
 export type Glue = ReturnType<typeof createGlue>;
-
-/** The import module through which the parts of a split module link to each other. See scripts/split/split.mjs, which generates the imports. */
-const PARTS = 'snowglobe:parts';
 
 /** One instance of the module, with its own memory. */
 export class WasmInstance {
   private readonly stackTop: number;
   private isDamaged = false;
 
-  /**
-   * @param moveStack adds to the stack pointer in the instance's memory, and returns the result
-   * @param prefetched resolves when the prefetched parts have arrived
-   */
+  /** @param moveStack adds to the stack pointer in the instance's memory, and returns the result */
   constructor(
     readonly glue: Glue,
     private readonly moveStack: (bytes: number) => number,
-    readonly prefetched: Promise<void>,
   ) {
     this.stackTop = moveStack(0);
   }
@@ -50,31 +43,19 @@ export class WasmInstance {
   }
 }
 
-/** The compiled module or its first part, and the source of the other parts. */
-let compiled: { readonly module: WebAssembly.Module; readonly split: SplitModule | undefined } | undefined;
+let compiled: WebAssembly.Module | undefined;
 
 /** Returns a new instance. A failure is not cached: the next call fetches the module again. @throws ModuleLoadError */
 export async function instantiate(): Promise<WasmInstance> {
-  const source = compiled === undefined ? await moduleSource() : (compiled.split ?? compiled.module);
-  const split = source instanceof SplitModule ? source : undefined;
-  const inner = split?.primary instanceof SplitModule ? split.primary : undefined;
-  const first = (inner ?? split)?.primary ?? source;
-  if (first instanceof SplitModule) throw new TypeError('A module has at most three parts');
-
+  const source = compiled ?? (await moduleSource());
   const glue = createGlue();
-  // The first part calls these loaders when it first needs a function of another part.
-  const loaders: WebAssembly.ModuleImports = {};
-  const imports = { ...glue.__wbg_get_imports(), [PARTS]: loaders };
-  if (split !== undefined) loaders.load = () => load(split, linked());
-  if (inner !== undefined) loaders.loadRest = () => load(inner, linked());
-  const { instance, module } = await instantiated(compiled?.module ?? first, imports).catch((cause: unknown) => {
+  const { instance, module } = await instantiated(source, glue.__wbg_get_imports()).catch((cause: unknown) => {
     throw loadError(cause);
   });
-  const linked = () => ({ ...imports, [PARTS]: { ...loaders, ...instance.exports } });
   glue.__wbg_finalize_init(instance, module);
-  compiled = { module, split };
+  compiled = module;
   const moveStack = instance.exports['__wbindgen_add_to_stack_pointer'] as (bytes: number) => number;
-  return new WasmInstance(glue, moveStack, prefetch([inner, split], linked));
+  return new WasmInstance(glue, moveStack);
 }
 
 async function moduleSource(): Promise<ModuleSource> {
@@ -91,27 +72,6 @@ function loadError(cause: unknown): Error {
     });
   }
   return new ModuleLoadError(`The wasm module of snowglobe could not be loaded: ${reason}`, cause);
-}
-
-/** Instantiates the parts that the application prefetches. If that fails, `load` reads the part on demand and reports any error. */
-async function prefetch(parts: readonly (SplitModule | undefined)[], imports: () => WebAssembly.Imports): Promise<void> {
-  for (const part of parts) {
-    try {
-      if (part?.ahead !== undefined) await instantiated(await part.ahead(), imports());
-    } catch {}
-  }
-}
-
-/** Instantiates another part synchronously, during the call that needs it. */
-function load({ secondary }: SplitModule, imports: WebAssembly.Imports): void {
-  try {
-    new WebAssembly.Instance(new WebAssembly.Module(secondary() as BufferSource), imports);
-  } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new Error(`the second part of the wasm module cannot be loaded, or belongs to another first part: ${reason}`, {
-      cause,
-    });
-  }
 }
 
 /** Instantiates a module or its bytes synchronously. A response is streamed if its content type allows it. */

@@ -193,7 +193,6 @@ async function recoverFrom<Engine>(
   options: () => unknown,
   reading: Reading,
 ): Promise<Found<Engine>> {
-  if (keys.length > 0) await format.whole?.();
   const terms = storage.isExclusive === true ? [] : await storedKeys(storage, database, termPrefix(database));
   const allRoots = keys.flatMap((key) => {
     const generation = format.generationOf(database, key);

@@ -174,7 +174,6 @@ export class EngineFactory {
     const [groups, last] = [[...log.groups], log.group];
     let loaded: LoadedEngine | undefined;
     const source = this.#source(log, () => loaded ?? { generation, isValid: true, isReleased: false, origin: undefined });
-    await format.whole?.();
     const job = checked(database, () => new format.ReplayJob(value, generation, this.#options()));
     const place = locationAt(job.cataloguePlace);
     try {

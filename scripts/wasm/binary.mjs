@@ -1,5 +1,5 @@
 // Reads and writes the sections of a wasm module (WebAssembly Core Specification, "Binary Format"). It understands only those
-// that a split needs, and copies the others.
+// that reordering and metering need, and copies the others.
 
 import { skipImmediates } from './instructions.mjs';
 
@@ -23,24 +23,17 @@ export const SECTION = {
 export const KIND = { function: 0, table: 1, memory: 2, global: 3 };
 
 export const OPCODE = {
-  unreachable: 0x00,
-  if: 0x04,
   end: 0x0b,
   call: 0x10,
-  callIndirect: 0x11,
   returnCall: 0x12,
-  localGet: 0x20,
   globalGet: 0x23,
   globalSet: 0x24,
   i32Const: 0x41,
-  i32Eqz: 0x45,
   refFunc: 0xd2,
 };
 
 export const I32 = 0x7f;
 export const MUTABLE = 1;
-/** The type of a block without results. */
-export const EMPTY_BLOCK = 0x40;
 
 const PREAMBLE = 8;
 const FUNCTION_TYPE = 0x60;
@@ -151,8 +144,8 @@ function limits(reader) {
 const writtenLimits = ({ minimum, maximum }) =>
   maximum === undefined ? [0, ...number(minimum)] : [1, ...number(minimum), ...number(maximum)];
 
-/** What stands for a table, a memory or a global where it is defined and where it is imported. */
-export const described = {
+/** The encoded type of a table, a memory or a global. */
+const described = {
   table: ({ element, ...rest }) => [element, ...writtenLimits(rest)],
   memory: writtenLimits,
   global: ({ type, mutable }) => [type, mutable],
@@ -208,12 +201,7 @@ const WRITERS = {
       ...results,
     ]),
   [SECTION.import]: (imports) =>
-    imports.map(({ module, name: field, kind = KIND.function, type, description = number(type) }) => [
-      ...name(module),
-      ...name(field),
-      kind,
-      ...description,
-    ]),
+    imports.map(({ module, name: field, type }) => [...name(module), ...name(field), KIND.function, ...number(type)]),
   [SECTION.function]: (types) => types.map(number),
   [SECTION.table]: (tables) => tables.map(described.table),
   [SECTION.memory]: (memories) => memories.map(described.memory),

@@ -1,5 +1,4 @@
-// Removes the unreachable functions and imports of a part, and renumbers the rest. A runtime decodes, validates and allocates for each
-// function, however short. Parts link to each other by table slots, so the function indices of a part are its own.
+// Removes the unreachable functions and imports of a module, and renumbers the rest.
 
 import { KIND, number, Reader, SECTION } from './binary.mjs';
 import { calls, reachedFromOutside, renumbered } from './calls.mjs';
