@@ -119,7 +119,7 @@ export function storageManager(tab) {
         if (create && !browser.files.has(name)) browser.files.set(name, new File());
         find(name);
         return {
-          getFile: () => call(() => find(name)),
+          getFile: () => call(() => ({ size: find(name).size })),
           createSyncAccessHandle: () => call(() => new FileSystemSyncAccessHandle(find(name), tab)),
         };
       }),

@@ -575,6 +575,40 @@ describe('on OPFS', () => {
     assert.equal(await browser.until(add('n')), 2);
   });
 
+  /** Returns when a new tab has created the file again, after the site's data was cleared. It gets no access handle until `release()`. */
+  async function reopenCleared() {
+    const { browser, pages } = await openAll(1, 1, OPFS);
+    const [[former], events, blocker] = [pages, [], browser.tab('blocker')];
+    former.db.on('storage', () => {});
+    former.db.on('versionchange', ({ newVersion }) => events.push(newVersion));
+    await browser.until(former.add('n'));
+    await browser.pass(100);
+    former.tab.freeze();
+    browser.files.clearSiteData();
+    const tab = Object.assign(browser.tab('next'), { lockPrefix: 'next ' });
+    const opening = open(tab, { ...OPFS, template: TABLE });
+    while (browser.files.size === 0) await browser.step();
+    browser.files.get('shop').owner = blocker;
+    former.tab.thaw();
+    return { browser, former, events, tab, opening, release: () => blocker.kill() };
+  }
+
+  test('a tab that is creating a cleared database again does not follow the former leader', async () => {
+    const { browser, events, opening, release } = await reopenCleared();
+    const added = opening.then(({ add }) => add('n'));
+    await browser.pass(500);
+    release();
+    assert.deepEqual([await browser.until(added), events], [1, [null]]);
+  });
+
+  test('a leader acknowledges no write to a cleared file whose successor was never opened', async () => {
+    const { browser, former, events, tab } = await reopenCleared();
+    tab.kill();
+    await browser.pass(100);
+    await assert.rejects(browser.until(former.add('n')));
+    assert.deepEqual(events, [null]);
+  });
+
   test('a deletion is committed before any handler runs', async () => {
     const { browser, pages } = await openAll(1, 2, OPFS);
     for (const { db } of pages) db.on('versionchange', () => pages.map(({ tab }) => tab.kill()));

@@ -61,8 +61,11 @@ const fileOf = async (name: string, create: boolean) =>
   (await (await directoryOf(create)).getFileHandle(nameOf(name), { create })) as SyncFileHandle;
 const isNotFound = (error: unknown): boolean => (error as Error).name === 'NotFoundError';
 
-/** False if the storage fails. */
-export const isFileMissing = (name: string): Promise<boolean> => fileOf(name, false).then(() => false, isNotFound);
+/** An empty file has no data either: an opening, even the caller's own, may have just created it again. False if the storage fails. */
+export const isDataMissing = (name: string): Promise<boolean> =>
+  fileOf(name, false)
+    .then((file) => file.getFile())
+    .then(({ size }) => size === 0, isNotFound);
 
 /** Deletes a database's file, which a page can do too. Returns undefined if it is in use. @throws StorageError */
 export function tryRemoveFile(name: string): Promise<true | undefined> {

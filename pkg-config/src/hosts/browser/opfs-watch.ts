@@ -14,6 +14,8 @@ export const opfsName = (database: string): string => `snowglobe-opfs:${database
 
 export class OpfsWatch implements SiteData {
   isEmptied = false;
+  /** While this is set, an empty file at the same path is a new one, whose opening has not been announced. */
+  hasData = false;
   readonly #emptied = deferred();
   readonly emptied = this.#emptied.promise;
   #checkedAt = elapsedMs();
@@ -51,9 +53,10 @@ export class OpfsWatch implements SiteData {
   }
 
   #check(): Promise<void> {
-    const started = elapsedMs();
+    const [started, hadData] = [elapsedMs(), this.hasData];
     this.#checking ??= this.file
       .getFile()
+      .then(({ size }) => size === 0 && hadData && this.hasData && this.#noteEmptied())
       .catch(({ name }: Error) => name === 'NotFoundError' && this.#noteEmptied())
       .then(() => {
         this.#checkedAt = started;

@@ -84,6 +84,7 @@ export class OpfsStorage implements StorageAdapter {
         await this.put(INSTANCE_KEY, randomInstance()).catch(ignoreFull);
       this.instance = (await this.get(INSTANCE_KEY))?.join();
       if (expected !== undefined && this.instance !== expected) throw emptiedError(this.#name);
+      this.siteData.hasData = this.instance !== undefined;
       return this;
     } catch (error) {
       await this.close();
@@ -95,6 +96,7 @@ export class OpfsStorage implements StorageAdapter {
   async erase(): Promise<void> {
     await this.siteData.whenIntact();
     const { handle } = this.#file;
+    this.siteData.hasData = false;
     this.#use(() => handle.truncate(0));
     this.#isErased = true;
     handle.flush();

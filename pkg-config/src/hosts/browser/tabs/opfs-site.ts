@@ -5,7 +5,7 @@ import { engineModule } from '../../../database/engine/engine.js';
 import { instantiate } from '../../../database/engine/wasm.js';
 import { type HeldLock, holdLock, hostLocks } from '../../remote/web-lock.js';
 import { OpfsStorage } from '../opfs.js';
-import { busyError, checkOpfs, isFileMissing, LOCK_POLL_MS, OpfsFile, tryRemoveFile, whenUnlocked } from '../opfs-file.js';
+import { busyError, checkOpfs, isDataMissing, LOCK_POLL_MS, OpfsFile, tryRemoveFile, whenUnlocked } from '../opfs-file.js';
 import type { Site } from './site.js';
 
 /** The opening reports an error of the file. */
@@ -69,7 +69,7 @@ export function opfsSite(database: string): Site {
         throw error;
       }
     },
-    isDeleted: () => isFileMissing(database),
+    isDeleted: () => isDataMissing(database),
     exclusive: {
       tryLock,
       busyError: () =>
