@@ -148,6 +148,13 @@ inEachBrowser('a worker in each tab', (browser) => {
   if (browser.name === 'Firefox') {
     browser.test('indexeddb: a leader that blocks while it writes a segment is replaced', async (t) => {
       const { tabs, openGate } = await siteOf(t, 2, {});
+      // These may start a checkpoint before the last one is committed, and a failover could leave its outcome unknown.
+      await tabs[0].evaluate(async () => {
+        const item = (id) => ({ id: `${id}`, bytes: crypto.getRandomValues(new Uint8Array(20_000)) });
+        globalThis.put = (id) => db.documentClient().put({ TableName: 'Notes', Item: item(id) });
+        await Promise.all(Array.from({ length: 40 }, (_, id) => put(id)));
+        await db.compact();
+      });
       await inWorker(tabs[0], () => {
         const { put } = IDBObjectStore.prototype;
         IDBObjectStore.prototype.put = function (value, key) {
@@ -155,10 +162,9 @@ inEachBrowser('a worker in each tab', (browser) => {
           return put.call(this, value, key);
         };
       });
-      await tabs[0].evaluate(() => {
-        const item = (id) => ({ id: `${id}`, bytes: crypto.getRandomValues(new Uint8Array(20_000)) });
-        const puts = Array.from({ length: 40 }, (_, id) => db.documentClient().put({ TableName: 'Notes', Item: item(id) }));
-        globalThis.work = Promise.all(puts).then(() => db.compact());
+      await tabs[0].evaluate(async () => {
+        await put(0);
+        globalThis.work = db.compact();
       });
       await until(tabs[0], 'blocked');
       assert.equal(await add(tabs[1]), 1);

@@ -57,3 +57,15 @@ for (const keys of [['segment/1-1-1', 'segment/1-1-1.1'], [1, 2].map((batch) => 
     assert.equal((await open(other)).instance, former.instance);
   });
 }
+
+test('a stored segment leaves no request in doubt, but a journal value does', async () => {
+  const browser = browserOf(1);
+  const tab = browser.tab('tab');
+  const run = (work) => browser.until(tab.run(work));
+  const storage = await run(() => IndexedDbStorage.open('shop', { release() {} }));
+  const { writes } = storage.ownership;
+  await run(() => storage.put('shop/segment/1-1-1', Uint8Array.of(1)));
+  assert.equal(storage.ownership.storedNothingAfter(writes), true);
+  await run(() => storage.put('shop/journal/00000001-000000000001-0001', Uint8Array.of(1)));
+  assert.equal(storage.ownership.storedNothingAfter(writes), false);
+});

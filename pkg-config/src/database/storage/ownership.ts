@@ -8,7 +8,7 @@ export interface Ownership {
   readonly isUnfenced?: boolean;
   /** Counts the writes that were started. */
   readonly writes: number;
-  /** Whether it is certain that no write after the first `count` has stored a value. */
+  /** Whether it is certain that no write after the first `count` has stored a value other than a segment. */
   storedNothingAfter(count: number): boolean;
   /** Undefined if the ownership was confirmed recently. Otherwise it is checked: the promise rejects with `taken`, or resolves. */
   whenConfirmed(): Promise<void> | undefined;

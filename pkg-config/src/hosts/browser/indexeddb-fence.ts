@@ -343,15 +343,19 @@ export class Fence implements Ownership, SiteData {
     return this.#rule === 'last' && !this.#isPageHidden;
   }
 
-  /** Applies all operations or, if it is atomic, none. `add` fails if there is a value already. @throws StorageError */
-  async write(operations: readonly StorageOperation[], way: 'put' | 'add', isAtomic = true): Promise<void> {
+  /**
+   * Applies all operations or none. `add` fails if there is a value already. A segment has no effect until a root refers to it, so it needs
+   * no rollback, and leaves no request in doubt. @throws StorageError
+   */
+  async write(operations: readonly StorageOperation[], way: 'put' | 'add', isSegment = false): Promise<void> {
     const write = ++this.writes;
     this.reclaimer.noteWrite(operations);
     const hasValue = operations.some(({ value }) => value !== undefined);
+    const hasEffect = hasValue && !isSegment;
     const onStored = (): void => {
-      if (hasValue) this.#lastStored = Math.max(this.#lastStored, write);
+      if (hasEffect) this.#lastStored = Math.max(this.#lastStored, write);
     };
-    if (hasValue) this.#inProgress.add(write);
+    if (hasEffect) this.#inProgress.add(write);
     try {
       const apply = async (): Promise<void> => {
         if (this.#provisional !== undefined) {
@@ -363,7 +367,7 @@ export class Fence implements Ownership, SiteData {
           operations,
           way,
           durability: 'strict',
-          needsRollback: isAtomic && hasValue && operations.length > 1,
+          needsRollback: hasEffect && operations.length > 1,
           onStored,
         });
       };

@@ -185,10 +185,11 @@ export class IndexedDbStorage implements JournalStorage {
   async batch(operations: readonly StorageOperation[]): Promise<void> {
     for (const { key } of operations) this.#growing.forget(key);
     const [fence, { name }] = [this.#fence, this.#connection];
-    // A journal is valid after each of its values, and nothing refers to a segment until all its parts are stored.
+    const isSegment = operations.every(({ key }) => segmentName(name, key));
+    // A journal is valid after each of its values.
     if (fence.blocksOnRollback && operations.every(({ key, value }) => value && journalValue(name, key))) {
       for (const operation of operations) await fence.write([operation], 'put');
-    } else await fence.write(operations, 'put', !operations.every(({ key }) => segmentName(name, key)));
+    } else await fence.write(operations, 'put', isSegment);
   }
 
   async close(): Promise<void> {
