@@ -56,7 +56,7 @@ async function deleteUntilReloaded(tab, storage) {
     // The driver needs its response before the page is gone.
     setTimeout(() => Snowglobe.delete({ name: 'movies', storage }), 100);
   }, storage);
-  await tab.waitFor(() => globalThis.db === undefined && document.readyState === 'complete');
+  await tab.waitFor(() => globalThis.db === undefined);
 }
 
 inEachBrowser('signing out', (browser) => {

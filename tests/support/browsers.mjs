@@ -68,7 +68,7 @@ class Browser {
     this.#driver ??= this.#launch();
     const tab = new Tab(await (await this.#driver).newPage(url));
     this.#tabs.push(tab);
-    await tab.waitFor(() => location.href !== 'about:blank' && document.readyState === 'complete');
+    await tab.waitFor(() => true);
     return tab;
   }
 

@@ -5,6 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const WAIT_MS = 120_000;
 const POLL_MS = 50;
+/** When a navigation changes the process, Firefox first shows a complete about:blank. */
+const IS_LOADED = "location.href !== 'about:blank' && document.readyState === 'complete'";
 
 /** Runs in the page. Drivers differ in how they serialize values and errors, so both travel as JSON. */
 async function outcomeOf(run, args) {
@@ -31,13 +33,13 @@ export class Tab {
     return value;
   }
 
-  /** Polls a function in the page, also across navigations, and returns its first truthy result. */
+  /** Polls a function in the loaded page, also across navigations, and returns its first truthy result. */
   async waitFor(condition, ...args) {
     const deadline = Date.now() + WAIT_MS;
     let cause;
     while (Date.now() < deadline && !this.#isClosed) {
       try {
-        const value = await this.evaluate(condition, ...args);
+        const value = await this.evaluate(`(...args) => ${IS_LOADED} && (${condition})(...args)`, ...args);
         if (value) return value;
       } catch (error) {
         cause = error;
@@ -64,7 +66,7 @@ export class Tab {
   async #navigate(run, start, url) {
     const mark = Math.random();
     await run(`(globalThis.navigationMark = ${mark}, setTimeout(${start}, 0, ${JSON.stringify(url)}), '')`);
-    await this.waitFor((left) => globalThis.navigationMark !== left && document.readyState === 'complete', mark);
+    await this.waitFor((left) => globalThis.navigationMark !== left, mark);
   }
 
   /** `'frozen'` or `'active'`. Only Chromium supports it. */
