@@ -40,7 +40,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           cache: ${{ matrix.name }}
-      # Provides actionlint, cargo-deny and SeaweedFS.
+      # Provides actionlint, cargo-deny, SeaweedFS and a Node LTS.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -87,8 +87,6 @@ jobs:
           - { os: windows-latest, node: '22' }
           - { os: ubuntu-latest, node: '24' }
     steps:
-      # The tests compare files byte for byte.
-      - run: git config --global core.autocrlf false
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
         with:
