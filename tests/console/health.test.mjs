@@ -20,6 +20,7 @@ test("it shows a server's status, and no stale verdict after a failed check", as
   assert.match(await card(page, 'Space left').innerText(), /B of [\d.]+ [MGT]B used/);
   await page.getByRole('row', { name: /00000000–ffffffff \(100 %/ }).waitFor();
   await page.getByText('This database has no archive.').waitFor();
+  assert.match(await card(page, 'Lag').innerText(), /Stream handlers\s+Up to date/);
   await shot(page, 'health-one');
 
   await page.route(STATUS, (route) => route.fulfill({ status: 503, json: { message: '<b>down</b>' } }));

@@ -27,7 +27,10 @@ test('it needs the key, and fails once the server needs action', async (t) => {
   const server = await startServer('--data', data, ...KEY);
   t.after(() => server.stop());
   assert.match(await status(server), /^1 .*requires a valid access key/);
-  assert.match(await status(server, ...KEY), /^0 State +ok\n.*\nSpace +[\d.]+ .B of .*\nMemory +[\d.]+ MB of 4 GB\n/s);
+  assert.match(
+    await status(server, ...KEY),
+    /^0 State +ok\n.*\nSpace +[\d.]+ (?:bytes|.B) of .*\nMemory +[\d.]+ MB of 4\.3 GB\n/s,
+  );
   assert.deepEqual(codesOf(JSON.parse((await status(server, ...KEY, '--json')).replace(/^0 /, ''))), []);
   await rm(data, { recursive: true });
   await until(async () => /^1 State +critical\n.*critical \(storageFailing\)/s.test(await status(server, ...KEY)));

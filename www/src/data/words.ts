@@ -1,5 +1,7 @@
 // How numbers, amounts and times are written.
 
+export { sizeOf } from '../../../pkg-config/src/base/formats/sizes.js';
+
 // Making a format takes much longer than using it.
 const NUMBERS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const PARTS = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
@@ -47,12 +49,4 @@ export function untilOf(ms: number): string {
 export function durationOf(ms: number): string {
   const unit = UNITS.slice(2).find(([, seconds]) => ms >= seconds * 1_000);
   return unit === undefined ? `${count(ms)} ms` : amount(ms / 1_000 / unit[1], unit[0]);
-}
-
-/** So many bytes, in a unit that fits. */
-export function sizeOf(bytes: number): string {
-  if (bytes < 1_000) return amount(bytes, 'byte');
-  if (bytes >= 1e12) return `${(bytes / 1e12).toFixed(1)} TB`;
-  if (bytes >= 1e9) return `${(bytes / 1e9).toFixed(1)} GB`;
-  return bytes < 1_000_000 ? `${Math.round(bytes / 1_000)} KB` : `${(bytes / 1_000_000).toFixed(1)} MB`;
 }

@@ -1,6 +1,7 @@
 // `snowglobe status`: the health of a running server.
 import { parseArgs } from 'node:util';
 import type { DatabaseStatus, ResourceUsage, ShardStatus } from '../../api/status/types.js';
+import { sizeOf } from '../../base/formats/sizes.js';
 import { EndpointClient, endpointFromEnvironment, parseBody, reasonOf, responseError } from './client.js';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
@@ -50,13 +51,8 @@ async function fetchStatus(client: EndpointClient): Promise<DatabaseStatus> {
   throw new Error(`${origin} reports no status. Is it a current Snowglobe endpoint? ${message}`);
 }
 
-function size(bytes: number): string {
-  const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), 4);
-  return `${Number((bytes / 1024 ** power).toFixed(1))} ${['B', 'KB', 'MB', 'GB', 'TB'][power]}`;
-}
-
 const usage = ({ usedBytes, limitBytes, isFull }: ResourceUsage): string =>
-  `${size(usedBytes)}${limitBytes === undefined ? '' : ` of ${size(limitBytes)}`}${isFull ? ' (full)' : ''}`;
+  `${sizeOf(usedBytes)}${limitBytes === undefined ? '' : ` of ${sizeOf(limitBytes)}`}${isFull ? ' (full)' : ''}`;
 
 const age = (ms: number): string => `${Number((ms / 1000).toFixed(1))} s`;
 
@@ -69,11 +65,11 @@ type Row = readonly [label: string, value: string | undefined];
 function shardRows({ name, storedBytes, space, memory, oldestMs, archive, jobs = [] }: ShardStatus): Row[] {
   return [
     ['Database', name],
-    ['Stored', storedBytes === undefined ? undefined : size(storedBytes)],
+    ['Stored', storedBytes === undefined ? undefined : sizeOf(storedBytes)],
     ['Space', space?.limitBytes === undefined ? undefined : usage(space)],
     ['Memory', memory && usage(memory)],
     ['Stream lag', oldestMs && age(oldestMs.streamRecord)],
-    ['Archive lag', archive && `${age(oldestMs!.unshippedCommit)}, ${size(archive.unshippedBytes)}`],
+    ['Archive lag', archive && `${age(oldestMs!.unshippedCommit)}, ${sizeOf(archive.unshippedBytes)}`],
     ...jobs.map(({ kind, table, index, state }): Row => ['Job', `${kind} of ${table}${index ? `/${index}` : ''}: ${state}`]),
   ];
 }

@@ -87,12 +87,13 @@ export function Lags({ shards, problems }: Pick<DatabaseStatus, 'shards' | 'prob
         {lags.map(([label, kind, code, applies]) => {
           const shard = worst(shards, ({ oldestMs }) => oldestMs?.[kind]);
           const ms = shard?.oldestMs?.[kind];
+          const idle = kind === 'lock' ? 'None' : 'Up to date';
           const isLate = problems.some((problem) => problem.code === code);
           return applies || ms ? (
             <div key={kind}>
               <dt>{label}</dt>
               <dd class="number" data-tone={isLate ? 'lamp' : undefined} title={ms ? shard?.name : undefined}>
-                {ms === undefined ? 'Unknown' : ms === 0 ? 'None' : durationOf(ms)}
+                {ms === undefined ? 'Unknown' : ms === 0 ? idle : durationOf(ms)}
               </dd>
             </div>
           ) : null;
