@@ -63,10 +63,19 @@ async function compile() {
   }
 }
 
-/** The glue calls this export in hundreds of places. The minifier can shorten a function's name, but not a property's. */
-function withStackHelper(source) {
-  const call = 'wasm.__wbindgen_add_to_stack_pointer(';
-  return `${source.replaceAll(call, 'moveStackPointer(')}\nconst moveStackPointer = (bytes) => ${call}bytes);`;
+/** The glue repeats these calls in hundreds of places. The minifier can shorten a function's name, but not a property's. */
+function withHelpers(source) {
+  const shortened = source
+    .replaceAll('wasm.__wbindgen_add_to_stack_pointer(', 'moveStackPointer(')
+    .replace(/getDataViewMemory0\(\)\.getInt32\((retptr \+ 4 \* \d+), true\)/g, 'readInt32($1)')
+    .replaceAll('retptr + 4 * 0', 'retptr')
+    .replace(/passStringToWasm0\((\w+), wasm\.__wbindgen_malloc, wasm\.__wbindgen_realloc\)/g, 'passString($1)')
+    .replaceAll('wasm.__wbindgen_free(', 'freeBytes(');
+  return `${shortened}
+    const moveStackPointer = (bytes) => wasm.__wbindgen_add_to_stack_pointer(bytes);
+    const readInt32 = (address) => getDataViewMemory0().getInt32(address, true);
+    const passString = (text) => passStringToWasm0(text, wasm.__wbindgen_malloc, wasm.__wbindgen_realloc);
+    const freeBytes = (address, length, alignment) => wasm.__wbindgen_free(address, length, alignment);`;
 }
 
 /**
@@ -75,7 +84,7 @@ function withStackHelper(source) {
  */
 export async function glueFactory(source) {
   const names = [...source.matchAll(/^export (?:class|function) (\w+)/gm)].map(([, name]) => name);
-  const body = withStackHelper(source)
+  const body = withHelpers(source)
     .replace(/^export \{.*$/gm, '')
     .replace(/^export /gm, '');
   const factory = `export const createGlue = (function () {\n${body}\nreturn { ${names.join(', ')}, __wbg_get_imports, __wbg_finalize_init };\n});`;
