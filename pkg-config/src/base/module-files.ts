@@ -41,7 +41,10 @@ export function provideFiles(addresses: ModuleAddresses): void {
   provideModule(async () => {
     if (!isNode()) return firstFound([whole, beside]);
     if (isPageBuild) return firstFound([whole, beside, besideBundle, () => installed(code)]);
-    return tryReadSync(whole) ?? firstFound([whole, beside, besideBundle, besideExecutable, () => installed(code)]);
+    const inNextOutput = ['server/assets', 'static/media'].map((folder) => () => nextAsset(whole(), folder));
+    return (
+      tryReadSync(whole) ?? firstFound([whole, beside, ...inNextOutput, besideBundle, besideExecutable, () => installed(code)])
+    );
   });
 }
 
@@ -52,6 +55,13 @@ function tryReadSync(address: () => Address): ArrayBufferView | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** In the server code of a page, Next.js replaces the file's URL with that for browsers. Its servers run in the directory above `.next`. */
+function nextAsset(address: Address, folder: string): string {
+  const [, file] = /\/_next\/static\/media\/([^?]+)/.exec(String(address)) ?? [];
+  if (file === undefined) throw new Error('not bundled by Next.js');
+  return `.next/${folder}/${file}`;
 }
 
 /** The code of a single executable, such as that of `bun build --compile`, is in a virtual file system. */

@@ -25,10 +25,33 @@ const DEFINITION = `{
   KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
 }`;
 
+function temporaryProject(t) {
+  const project = mkdtempSync(join(tmpdir(), 'snowglobe-loading-'));
+  t.after(() => rmSync(project, { recursive: true }));
+  return project;
+}
+
+for (const folder of ['server/assets', 'static/media']) {
+  test(`a page that Next.js has bundled finds the module in .next/${folder}, or names the setting`, (t) => {
+    const program = `
+      import { cpSync } from 'node:fs';
+      import { provideFiles, Snowglobe } from 'snowglobe';
+      const module = new URL(import.meta.resolve('snowglobe/snowglobe_wasm_bg.wasm'));
+      process.chdir(${JSON.stringify(temporaryProject(t))});
+      provideFiles({ whole: () => '/shop/_next/static/media/snowglobe_wasm_bg.0f9io.wasm?dpl=1', code: () => 'page.js' });
+      const { message } = await Snowglobe.open().catch((error) => error);
+      cpSync(module, '.next/${folder}/snowglobe_wasm_bg.0f9io.wasm');
+      console.log(JSON.stringify([message, (await Snowglobe.lazy().listTables({})).TableNames]));`;
+    const [message, tables] = inNode(program);
+    assert.match(message, /serverExternalPackages.*devDependencies/);
+    assert.doesNotMatch(message, /Content-Security-Policy/);
+    assert.deepEqual(tables, []);
+  });
+}
+
 for (const entry of ['snowglobe', 'snowglobe/core']) {
   test(`${entry}: an in-memory database outlives the package's files`, (t) => {
-    const project = mkdtempSync(join(tmpdir(), 'snowglobe-loading-'));
-    t.after(() => rmSync(project, { recursive: true }));
+    const project = temporaryProject(t);
     for (const name of ['dist', 'package.json'])
       cpSync(join(packageRoot, name), join(project, 'node_modules', 'snowglobe', name), { recursive: true });
     const program = `
