@@ -29,7 +29,7 @@ export async function openJointly(
   const key = JSON.stringify([place, name]);
   const known = openings.get(client) ?? new Map<string, JointOpening>();
   // Each request has closures of its own, and only one upgrade to a version runs anyway.
-  const options = { ...given, storage: undefined, upgrade: typeof settings.upgrade };
+  const options = { ...given, storage: undefined, onRequest: undefined, upgrade: typeof settings.upgrade };
   const current = known.get(key);
   const opening: JointOpening =
     current !== undefined && isEqual(current.options, options)

@@ -6,6 +6,7 @@ import { DatabaseClosedError } from '../base/errors.js';
 import { deadlineTimer } from '../base/host-timers.js';
 import { CWD, workingDirectory } from '../base/paths.js';
 import { Handle, queuedMethods, withOwnBytes } from '../database/client/handle.js';
+import { observerOf } from '../database/client/observer.js';
 import { isReadinessCheck, readinessResponse } from '../database/client/readiness.js';
 import { withStatusRoute } from '../database/client/status-route.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
@@ -37,6 +38,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
         return { db, backend: db['backend'], events: db['opened'].events };
       },
       () => options,
+      (channel) => observerOf(channel, options?.name ?? 'snowglobe', options?.onRequest),
     );
     if (options?.encryptionKey) options.encryptionKey = withOwnBytes(options.encryptionKey);
     if (typeof options?.upgrade === 'function') options.upgrade = this.guarded(options.upgrade);

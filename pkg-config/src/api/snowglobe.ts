@@ -22,6 +22,7 @@ import {
   type LiveItems,
   openLive,
 } from '../database/client/live-query.js';
+import { type Observer, observerOf } from '../database/client/observer.js';
 import { defineOperations, type Operations } from '../database/client/operations.js';
 import { type SdkClientConfig, sdkClientConfig } from '../database/client/sdk-config.js';
 import { withStatusRoute } from '../database/client/status-route.js';
@@ -134,6 +135,7 @@ export class Snowglobe {
   private readonly backend: Backend;
   private readonly endpoint: HttpEndpoint;
   private readonly json: Caller;
+  private readonly observer: Observer | undefined;
   private readonly positions: Positions;
   private readonly servers = new Set<DatabaseServer>();
   private readonly handle: DatabaseHandle;
@@ -156,10 +158,12 @@ export class Snowglobe {
           metrics: new Metrics(backend),
         });
     ({ cluster: this.cluster, faults: this.faults, metrics: this.metrics } = controls);
-    this.endpoint = new HttpEndpoint(backend, settings);
-    this.json = jsonCaller(backend);
+    this.observer = observerOf(backend, settings.name, settings.onRequest);
+    this.endpoint = new HttpEndpoint(backend, settings, this.observer);
+    this.json = jsonCaller(backend, this.observer);
     this.positions = new Positions(backend);
-    this.streams = new Streams(backend, this.json, this.positions, shards?.checkMethod, opened.mutex);
+    const unobserved = this.observer === undefined ? this.json : jsonCaller(backend);
+    this.streams = new Streams(backend, unobserved, this.positions, shards?.checkMethod, opened.mutex);
     const watchJobs = stalledJobWatcher(opened.events);
     const attachReplica = settings.replica?.extend(this);
     backend.onSession((session) => {
@@ -359,7 +363,7 @@ export class Snowglobe {
   /** Returns a document client, which takes and returns plain JavaScript values. */
   documentClient(options?: DocumentClientOptions): DocumentClient;
   documentClient(options?: DocumentClientOptions): object {
-    return new DocumentClient(this.backend, this.config(), options);
+    return new DocumentClient(this.backend, this.config(), options, this.observer);
   }
 
   private config(): ClientConfig {
@@ -463,6 +467,7 @@ export class Snowglobe {
       encryptionKey: undefined,
       version: undefined,
       replica: undefined,
+      onRequest: undefined,
     };
     if ('local' in copy) return new Snowglobe(withSession(copy.local, settings, copy.clock), settings);
     const now = isCore || this.backend.hasCoreOwner ? this.backend.time() : this.cluster.describe().now;
@@ -505,7 +510,13 @@ export class Snowglobe {
     const engine = around(session.use(forkEngine));
     shareStorage(session, engine);
     engine.setNetwork({});
-    const settings: Settings = { ...this.settings, storage: 'memory', archive: undefined, clock: 'virtual' };
+    const settings: Settings = {
+      ...this.settings,
+      storage: 'memory',
+      archive: undefined,
+      onRequest: undefined,
+      clock: 'virtual',
+    };
     const clock = jointClock ?? idleClock(Math.max(session.clock.now(), engine.now()));
     return new Snowglobe(withSession(inMemory(session.module, engine), settings, clock), settings);
   }

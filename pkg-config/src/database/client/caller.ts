@@ -11,6 +11,7 @@ import { AbortError, DynamoDBServiceException, type ErrorMetadata, serviceExcept
 import { hostMicrotask } from '../../base/host-timers.js';
 import type { EncodedResponse, RequestChannel } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
+import type { Observer } from './observer.js';
 import { DynamoRequest, deferred } from './request.js';
 
 /** An operation as a caller knows it. */
@@ -40,6 +41,7 @@ export class Caller {
     private readonly backend: RequestChannel,
     private readonly encoder: DocumentEncoder,
     private readonly decoder: Decoder,
+    private readonly observer?: Observer,
   ) {}
 
   /** The operation of that name. */
@@ -61,7 +63,9 @@ export class Caller {
         backend.busy = false;
         return this.afterBlobs(operation, request);
       }
-      const result = backend.call(operation, length, this) as Output | Pending<Output>;
+      const result = (this.observer?.(operation.name, request, length, this) ?? backend.call(operation, length, this)) as
+        | Output
+        | Pending<Output>;
       backend.busy = false;
       return result instanceof Pending ? this.pending(operation, result) : DynamoRequest.done(result);
     } catch (error) {
@@ -183,8 +187,8 @@ export class Caller {
 }
 
 /** A caller that takes and returns DynamoDB JSON. */
-export const jsonCaller = (channel: RequestChannel): Caller =>
-  new Caller(channel, new JsonEncoder(channel.window, channel), new Decoder(channel.window, 'json'));
+export const jsonCaller = (channel: RequestChannel, observer?: Observer): Caller =>
+  new Caller(channel, new JsonEncoder(channel.window, channel), new Decoder(channel.window, 'json'), observer);
 
 /** AWS sends no message with this error. In the process, callers are told what is missing. */
 function unknownOperation({ name }: Operation, metadata: ErrorMetadata): DynamoDBServiceException {

@@ -12,6 +12,7 @@ import { checkClientOptions, type DocumentClientOptions } from './client-options
 import { type CommandLike, parseCommand } from './commands.js';
 import { type LiveErrorHandler, type LiveHandler, type LiveItem, type LiveItems, openLive } from './live-query.js';
 import { MiddlewareStack } from './middleware.js';
+import type { Observer } from './observer.js';
 import { type Callback, DynamoRequest, deferred } from './request.js';
 
 /** The arguments after a method's input: options, a callback, or both. */
@@ -76,7 +77,7 @@ export class DocumentClient<Bound extends string = never> {
   private readonly json: Caller;
   private readonly operations: Record<Names | Statements, Operation>;
 
-  constructor(backend: RequestChannel, config: ClientConfig, options: DocumentClientOptions = {}) {
+  constructor(backend: RequestChannel, config: ClientConfig, options: DocumentClientOptions = {}, observer?: Observer) {
     // In version 2 of the SDK this is how one is made.
     if ((backend as RequestChannel | undefined)?.window === undefined) {
       throw new TypeError('Create a document client with `db.documentClient()`');
@@ -91,8 +92,9 @@ export class DocumentClient<Bound extends string = never> {
       backend,
       new DocumentEncoder(window, backend, marshallOptions),
       new Decoder(window, 'native', unmarshallOptions),
+      observer,
     );
-    this.json = jsonCaller(backend);
+    this.json = jsonCaller(backend, observer);
     const names = Object.entries(operationNames).map(([method, name]) => [method, this.native.operation(name)]);
     this.operations = Object.fromEntries(names) as Record<Names | Statements, Operation>;
     if (options.instanceOf !== undefined) Object.setPrototypeOf(this, prototypeUnder(options.instanceOf.prototype));

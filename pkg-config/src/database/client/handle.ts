@@ -11,6 +11,7 @@ import { DocumentClient } from './document-client.js';
 import { answerFetch, HttpChannel, type SdkRequestHandler, sdkRequestHandler } from './http.js';
 import { LazyChannel, type Opened, type Opener } from './lazy-channel.js';
 import { type LiveErrorHandler, type LiveHandler, openLive } from './live-query.js';
+import type { Observer } from './observer.js';
 import { type SdkClientConfig, sdkClientConfig } from './sdk-config.js';
 
 export interface HandleTarget {
@@ -52,6 +53,7 @@ export class Handle<Database extends HandleTarget> {
   protected readonly channel: LazyChannel<Database>;
   protected endpoint: Pick<HttpChannel, 'exchange'>;
   protected readonly json: Caller;
+  private readonly observer: Observer | undefined;
   /** The registrations of event handlers that wait for the database. */
   private readonly registrations = new Set<(opened: Opened<Database>) => void>();
   private db: Database | undefined;
@@ -60,6 +62,7 @@ export class Handle<Database extends HandleTarget> {
   constructor(
     open: Opener<Database>,
     private readonly identity: () => Pick<DatabaseOptions, 'region' | 'credentials'>,
+    observe?: (channel: LazyChannel<Database>) => Observer | undefined,
   ) {
     const channel = new LazyChannel(async (signal) => {
       const opened = await open(signal).catch((error) => {
@@ -72,8 +75,9 @@ export class Handle<Database extends HandleTarget> {
       return opened;
     });
     this.channel = channel;
-    this.json = jsonCaller(channel);
-    this.endpoint = new HttpChannel(channel, () => channel.opened!.backend.clock.callersNow());
+    this.observer = observe?.(channel);
+    this.json = jsonCaller(channel, this.observer);
+    this.endpoint = new HttpChannel(channel, () => channel.opened!.backend.clock.callersNow(), this.observer);
     Object.assign(this, queuedMethods(channel, handleMethods));
   }
 
@@ -92,7 +96,7 @@ export class Handle<Database extends HandleTarget> {
 
   documentClient(options?: DocumentClientOptions): DocumentClient {
     const config = { region: async () => this.clientConfig().region, requestHandler: this.requestHandler() };
-    return new DocumentClient(this.channel, config, options);
+    return new DocumentClient(this.channel, config, options, this.observer);
   }
 
   requestHandler(): SdkRequestHandler {

@@ -12,6 +12,7 @@ import type { Backend, EncodedResponse, RequestChannel, ResponseReader } from '.
 import { Pending } from '../engine/pending.js';
 import type { Settings } from '../options/options.js';
 import { type AbortSignalLike, onAbort } from './caller.js';
+import type { Observer } from './observer.js';
 import { isReadinessCheck, isReady, readinessResponse } from './readiness.js';
 
 /** A parsed HTTP request. Header names are lowercase. */
@@ -126,6 +127,7 @@ export class HttpChannel {
   constructor(
     private readonly backend: RequestChannel,
     private readonly callersNow: () => number,
+    private readonly observer?: Observer,
   ) {
     this.writer = new ExchangeWriter(backend.window, backend);
     this.decoder = new Decoder(backend.window, 'json');
@@ -140,7 +142,9 @@ export class HttpChannel {
     // Access checks and health checks show no data, and must work while the storage fails.
     const reader =
       request.check === undefined && request.method === 'POST' ? this.reader : { ...this.reader, skipsStorage: true };
-    const result = this.backend.exchange(this.writer.encode(request), reader);
+    const length = this.writer.encode(request);
+    const observer = reader.skipsStorage ? undefined : this.observer;
+    const result = observer?.(undefined, request, length, reader) ?? this.backend.exchange(length, reader);
     if (!(result instanceof Pending)) return result;
     const response = result.promise();
     if (signal !== undefined) onAbort(signal, response, () => result.cancel(new AbortError(signal.reason)));
@@ -172,8 +176,9 @@ export class HttpEndpoint {
   constructor(
     private readonly backend: Backend,
     private readonly settings: Settings,
+    observer?: Observer,
   ) {
-    this.channel = new HttpChannel(backend, () => backend.clock.callersNow());
+    this.channel = new HttpChannel(backend, () => backend.clock.callersNow(), observer);
   }
 
   /** The current state of the cluster. */

@@ -7,7 +7,7 @@ import { delay, isFake } from '../../base/host-timers.js';
 import { responseMetadata } from '../../base/metadata.js';
 import { nextTurn } from '../../base/next-turn.js';
 import { isTransient } from '../../base/transient.js';
-import type { Backend, RequestChannel, ResponseReader, Subscriber } from '../engine/backend.js';
+import type { Backend, EncodedRequest, RequestChannel, ResponseReader, Subscriber } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
 import type { StorageEvents } from '../owner/storage-events.js';
 
@@ -92,8 +92,11 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
   }
 
   call<Result>({ name }: { readonly name?: string }, length: number, reader: ResponseReader<Result>): Result | Pending<Result> {
-    const request = { operation: name, bytes: this.copyRequest(length) };
-    return this.#run(({ backend }) => backend.execute(request, reader), CALL_BYTES + length);
+    return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
+  }
+
+  execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>): Result | Pending<Result> {
+    return this.#run(({ backend }) => backend.execute(request, reader), CALL_BYTES + request.bytes.length);
   }
 
   exchange<Result>(length: number, reader: ResponseReader<Result>): Result | Pending<Result> {

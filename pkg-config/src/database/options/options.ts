@@ -7,6 +7,7 @@ import { binaryBytes } from '../../base/codec/binary.js';
 import { isCore, isPageBuild } from '../../base/edition.js';
 import { missingFeature } from '../../base/missing-feature.js';
 import { absolutePath, CWD, workingDirectory } from '../../base/paths.js';
+import type { RequestEventHandler } from '../../base/request-event.js';
 import { isStorageAdapter, type StorageAdapter } from '../storage/adapter.js';
 import { type BucketsOption, isBucket } from '../storage/bucket.js';
 import type { EncryptionKey, MasterKey } from '../storage/encryption/encrypted-storage.js';
@@ -187,6 +188,8 @@ export interface DatabaseOptions {
   readTimeoutMs?: number;
   /** Called while a persistent database loads, and while the new indexes of `template` are backfilled. */
   onProgress?: ProgressHandler;
+  /** Called after each request of this handle's clients, for metrics and traces. It is not awaited, and its errors are only logged. */
+  onRequest?: RequestEventHandler | undefined;
   /** Options of the simulated cluster. */
   cluster?: ClusterOptions;
 }
@@ -247,6 +250,7 @@ export interface Settings {
   /** Set by maintenance that writes no items, and so may open a replica without its outbox. */
   readonly mayBeReplica?: boolean;
   readonly onProgress: ProgressHandler | undefined;
+  readonly onRequest: RequestEventHandler | undefined;
   readonly cluster: ClusterOptions;
   readonly persistentStorage: boolean;
   readonly template: string | URL | object | undefined;
@@ -286,6 +290,7 @@ const OPTION_NAMES = [
   'staleMs',
   'readTimeoutMs',
   'onProgress',
+  'onRequest',
   'cluster',
   'persistentStorage',
   'template',
@@ -327,13 +332,14 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
   const isLimit =
     memoryLimitBytes === undefined || (memoryLimitBytes >= MEMORY_BYTES_MIN && memoryLimitBytes <= MEMORY_BYTES_MAX);
   expect(isLimit, 'memoryLimitBytes', memoryLimitBytes, `a number of bytes from ${MEMORY_BYTES_MIN} to ${MEMORY_BYTES_MAX}`);
-  const { cacheBytes, staleMs = 1_000, readTimeoutMs = 30_000, onProgress } = options;
+  const { cacheBytes, staleMs = 1_000, readTimeoutMs = 30_000, onProgress, onRequest } = options;
   const isSize = cacheBytes === undefined || (typeof cacheBytes === 'number' && cacheBytes >= 0);
   expect(isSize, 'cacheBytes', cacheBytes, 'a number of bytes, or Infinity');
   expect(typeof staleMs === 'number' && staleMs >= 0, 'staleMs', staleMs, 'a number of milliseconds, or Infinity');
   const isTimeout = typeof readTimeoutMs === 'number' && readTimeoutMs > 0;
   expect(isTimeout, 'readTimeoutMs', readTimeoutMs, 'a positive number of milliseconds, or Infinity');
   expect(onProgress === undefined || typeof onProgress === 'function', 'onProgress', onProgress, 'a function');
+  expect(onRequest === undefined || typeof onRequest === 'function', 'onRequest', onRequest, 'a function');
   checkCluster(cluster);
   const missing = isCore && unsupportedOption('core', options);
   if (missing) throw missingFeature(`the option ${missing}`);
@@ -370,6 +376,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     staleMs,
     readTimeoutMs,
     onProgress,
+    onRequest,
     cluster,
     persistentStorage,
     replica,

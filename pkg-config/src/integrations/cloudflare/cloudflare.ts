@@ -1,11 +1,11 @@
 // The bundle behind both entries of `snowglobe/cloudflare`.
 
 export type * from '../../api/status/types.js';
+export type { RequestEvent, RequestEventHandler } from '../../base/request-event.js';
 export type { DestroyOptions } from './archive/object-archive.js';
 export { type ConnectionOptions, connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
 export { ObjectHost, type ObjectOptions } from './host.js';
 export type { SyncOptions } from './object-sync.js';
 export { watchRemovals } from './removals.js';
-export type { RequestEvent, RequestEventHandler } from './request-event.js';
 export { rootIdOf } from './spread/begin.js';
 export type { SpreadOptions } from './spread/options.js';

@@ -3,6 +3,7 @@
 import type { DatabaseStatus } from '../../api/status/types.js';
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { DynamoDBServiceException, ResourceNotFoundException } from '../../base/errors.js';
+import type { RequestEventHandler } from '../../base/request-event.js';
 import { RESTORE_POINT_OPTIONS, type RestorePointOptions, restorePointOf } from '../../base/restore-point.js';
 import { type AbortSignalLike, type Caller, jsonCaller } from '../../database/client/caller.js';
 import type { DocumentClientOptions } from '../../database/client/client-options.js';
@@ -34,7 +35,6 @@ import {
   STORED_BYTES,
   WITH_STORED_BYTES,
 } from './protocol.js';
-import type { RequestEventHandler } from './request-event.js';
 import { Router } from './router.js';
 import { FIRST_HASH, LAST_HASH, SHARD_PREFIX } from './shard-map.js';
 import { connectionStatus } from './status-client.js';

@@ -2,6 +2,7 @@
 import { isRecord } from '../../base/checks.js';
 import { Tag } from '../../base/codec/layout.js';
 import { shortText } from '../../base/codec/short-text.js';
+import { JSON_BYTES_MAX } from '../../base/request-event.js';
 import { type KeyValue, numberBytes } from './partition-hash.js';
 
 /** A value in a request. Each method returns undefined if the value has another type, or lacks that part. */
@@ -163,9 +164,6 @@ export class JsonView implements RequestView {
 
 /** An ARN ends in `table/NAME`, and names have no slashes. */
 export const tableNameOf = (nameOrArn: string): string => nameOrArn.slice(nameOrArn.indexOf('/') + 1);
-
-/** A larger body is not parsed, which bounds the memory that a stranger's JSON can take. */
-const JSON_BYTES_MAX = 2 ** 20;
 
 /** @param operation empty for an HTTP exchange */
 export const operationOf = (operation: string, request: FlatView): string =>

@@ -1,0 +1,54 @@
+// The event of the option `onRequest`. The client of an endpoint may send any text, which must not reach the operator's metrics.
+import { isCore } from './edition.js';
+import { sourceOf, tokensOf } from './statement-tokens.js';
+
+/** A completed request. It has no keys and no attribute values. */
+export interface RequestEvent {
+  /** Such as `'PutItem'`. */
+  readonly operation: string;
+  /** The first table that the request names. */
+  readonly table: string | undefined;
+  /** The database's name. With Cloudflare's `connect()`, that of the object that owns the first key, or else of the one that was called. */
+  readonly shard: string;
+  /** The name of its error, such as `'ConditionalCheckFailedException'`. */
+  readonly error: string | undefined;
+  /** The consumed capacity units, including those of indexes. Undefined if the engine has reported none. */
+  readonly units: number | undefined;
+  /** In milliseconds, including the wait for the storage and a connection's retries. */
+  readonly duration: number;
+}
+
+/** Receives an event for each request. */
+export type RequestEventHandler = (event: RequestEvent) => unknown;
+
+/** A larger body is not parsed, which bounds the memory that a stranger's JSON can take. */
+export const JSON_BYTES_MAX = 2 ** 20;
+
+/** Returns the string at a path in a request, or the first name of the map there. */
+export type FieldReader = (...path: (string | number)[]) => string | undefined;
+
+/** The first table that a request names. */
+export function firstTable(read: FieldReader): string | undefined {
+  const names = [
+    ...['TableName', 'TableArn', 'ResourceArn', 'RequestItems'].map((name) => read(name)),
+    ...['Get', 'Put', 'Update', 'Delete', 'ConditionCheck'].map((name) => read('TransactItems', 0, name, 'TableName')),
+  ];
+  const name = names.find(Boolean) ?? (isCore ? '' : tableOfStatement(read));
+  // An ARN has `table/NAME`, and names have no slashes.
+  return /^[\w.-]{1,255}(?=\/|$)/.exec(name.slice(name.indexOf('/') + 1))?.[0];
+}
+
+function tableOfStatement(read: FieldReader): string {
+  const text = read('Statements', 0, 'Statement') ?? read('TransactStatements', 0, 'Statement') ?? read('Statement');
+  return sourceOf(tokensOf(text))[0] ?? '';
+}
+
+/** Calls `handler` synchronously, and only logs its failure. */
+export async function reportRequest(handler: RequestEventHandler, event: RequestEvent): Promise<void> {
+  try {
+    // Health checks and preflights name no operation.
+    if (/^\w{1,64}$/.test(event.operation)) await handler(event);
+  } catch (error) {
+    console.error('snowglobe: onRequest() failed', error);
+  }
+}
