@@ -14,7 +14,7 @@ import { glueFile, wasmFile } from './rust-build.mjs';
 /** Entries of the hosts. They stay files of their own: bundlers know `new URL(..., import.meta.url)` and `.wasm` where they see them. */
 const ENTRIES = [
   ...['node.js', 'browser.js', 'bundler.jsx', 'workerd.js', 'deno.js', 'deno-module.js', 'testing.js'],
-  ...['cloudflare.js', 'cloudflare-client.js'],
+  ...['cloudflare.js', 'cloudflare-client.js', 'kv.js', 'kv-bundler.js', 'kv-workerd.js', 'kv-client.js'],
 ].map((file) => `entries/${file}`);
 /** The published bundles, each with the module that it starts from. */
 const BUNDLES = {
@@ -26,6 +26,7 @@ const BUNDLES = {
   'console.js': 'tools/console/console.js',
   'testing.js': 'tools/testing/testing.js',
   'react.js': 'integrations/react/react.js',
+  'kv.js': 'integrations/kv/kv.js',
   'live.js': 'database/live/live.js',
   'cloudflare.js': 'integrations/cloudflare/cloudflare.js',
   'sync-server.js': 'entries/sync-server.js',
@@ -124,7 +125,7 @@ function bundleLinks(name) {
  */
 function sharedWithIndex(publicNames) {
   const isOwn = (id) =>
-    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live|jobs|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|base64-json|host-buffers)\.js$/.test(
+    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live|jobs|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|kv[\\/]table|base64-json|host-buffers)\.js$/.test(
       id,
     );
   const reexports = [];
@@ -225,6 +226,8 @@ function writeEntries(dist, names) {
     mkdirSync(dirname(join(dist, file)), { recursive: true });
     writeFileSync(join(dist, file), indexExports(text, names));
   }
+  const kv = readFileSync(join(dist, 'entries/kv-bundler.js'), 'utf8');
+  writeFileSync(join(dist, 'entries/kv-browser.js'), kv.replace("'snowglobe/core'", "'../core/entries/browser.js'"));
 }
 
 /** The licences of the libraries in a file ask to be in every copy. */

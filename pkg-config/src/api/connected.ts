@@ -1,7 +1,8 @@
 // `connect()` of `snowglobe/connect`: a handle on a database in another thread. It imports nothing of the engine.
 import { isWebKit } from '../base/page-lifecycle.js';
+import { REPLICA_PROBE } from '../base/replica-probe.js';
 import { Handle, type HandleTarget, handleMethods } from '../database/client/handle.js';
-import type { Opened } from '../database/client/lazy-channel.js';
+import type { Opened, Opener } from '../database/client/lazy-channel.js';
 import { defineOperations, type Operations } from '../database/client/operations.js';
 import { SYNC_STATUS } from '../database/engine/replica-hooks.js';
 import { type ConnectOptions, connect as openConnection } from '../hosts/remote/connection.js';
@@ -31,6 +32,11 @@ class ConnectionHandle extends Handle<Target> {
   readonly sync = Object.fromEntries(
     syncMethods.map((name) => [name, (argument: unknown) => this.channel.invoke((db) => db.sync(name, argument))]),
   );
+
+  constructor(open: Opener<Target>, identity: () => object) {
+    super(open, identity);
+    Object.assign(this.channel, { [REPLICA_PROBE]: this.sync.status });
+  }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();

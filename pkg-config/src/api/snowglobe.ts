@@ -6,6 +6,7 @@ import { binaryBytes } from '../base/codec/binary.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { CWD, workingDirectory } from '../base/paths.js';
+import { REPLICA_PROBE } from '../base/replica-probe.js';
 import { occurrenceOf, type TimeOptions } from '../base/restore-point.js';
 import type { AttributeValue, GetItemInput, QueryInput, ScanInput } from '../base/types/api.js';
 import { isWorkerd } from '../base/workerd.js';
@@ -441,6 +442,8 @@ export class Snowglobe {
   static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
     const { connect } = await lazyModule('storing');
     const connection = await connect(port, settingsOf({ storage: 'memory' }), options);
+    const { backend } = connection;
+    Object.assign(backend, { [REPLICA_PROBE]: async () => backend.control('database.sync', ['status'], () => {}) });
     return new Snowglobe(connection, settingsOf(inheritedOptions(connection.options))) as ConnectedSnowglobe;
   }
 

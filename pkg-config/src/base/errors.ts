@@ -4,6 +4,7 @@
 import type { AttributeValue, CancellationReason, ThrottlingReason } from './types/api.js';
 import type { ErrorMetadata } from './types/document.js';
 
+export { DatabaseClosedError } from './closed-error.js';
 export type { ErrorMetadata };
 
 /** The engine's description of a failed request. */
@@ -265,16 +266,6 @@ const coralServiceNames = new Set([
 function typeName(name: string): string {
   if (name === 'ValidationException') return `com.amazon.coral.validate#${name}`;
   return `${coralServiceNames.has(name) ? 'com.amazon.coral.service' : 'com.amazonaws.dynamodb.v20120810'}#${name}`;
-}
-
-/** The database is closed. */
-export class DatabaseClosedError extends Error {
-  override readonly name = 'DatabaseClosedError';
-  readonly code = 'DatabaseClosedError';
-
-  constructor() {
-    super('The database is closed: open it again');
-  }
 }
 
 /** The engine detected a broken invariant. It rejects all further calls, because its responses could be wrong. */

@@ -7,6 +7,7 @@ import type { DocumentClient } from '../database/client/document-client.js';
 import type { HandlerAnswer, SubscribeOptions } from '../database/streams/streams.js';
 import {
   type DestroyOptions,
+  kvTable,
   ObjectHost,
   type ObjectOptions,
   rootIdOf,
@@ -239,4 +240,10 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   webSocketError(socket: WebSocket, _error?: unknown): void | Promise<void> {
     this.#host.instance.sockets.close(socket as unknown as HibernatingSocket, 1011);
   }
+}
+
+/** A {@link SnowglobeObject} with the table of `snowglobe/kv`. Export it from the Worker, and pass its binding to `openKv()`. */
+// biome-ignore lint/suspicious/noExplicitAny: a class without a type argument can use any binding.
+export class KvObject<Env = any> extends SnowglobeObject<Env> {
+  static override template: string | object | undefined = kvTable;
 }

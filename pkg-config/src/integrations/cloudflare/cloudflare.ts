@@ -2,6 +2,7 @@
 
 export type * from '../../api/status/types.js';
 export type { RequestEvent, RequestEventHandler } from '../../base/request-event.js';
+export { kvTable } from '../kv/table.js';
 export type { DestroyOptions } from './archive/object-archive.js';
 export { type ConnectionOptions, connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
 export { ObjectHost, type ObjectOptions } from './host.js';

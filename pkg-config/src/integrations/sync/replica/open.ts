@@ -1,6 +1,7 @@
 // `snowglobe/sync`: opens a `snowglobe/core` database as a replica.
 import { type OpenOptions, Snowglobe } from 'snowglobe/core';
 import { expect, isRecord } from '../../../base/checks.js';
+import { REPLICA_PROBE } from '../../../base/replica-probe.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { ReplicaSettings } from '../../../database/options/options.js';
 import { randomId } from '../keys.js';
@@ -76,7 +77,7 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
     user,
     optionNames: ['user', 'url', 'headers', 'transport', 'auto', 'pollMs'],
     extend(db: Snowglobe) {
-      const backend = db['backend'];
+      const backend = Object.assign(db['backend'], { [REPLICA_PROBE]: async () => {} });
       const on = db.on.bind(db) as (event: string, handler: unknown) => () => void;
       Object.assign(db, {
         sync: syncOf(

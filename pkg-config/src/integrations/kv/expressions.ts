@@ -1,0 +1,55 @@
+// The conditions and updates of writes. TTL deletes late, so each treats an expired item as absent.
+import { expiryAttributes, UNVERSIONED } from './items.js';
+
+const EXPIRED = 'expiresMs <= :now';
+const MISSING = 'attribute_not_exists(pk)';
+
+/** @param own the version that a put writes. If the AWS SDK resends that put, it succeeds again. */
+export function versionCondition(expected: string | null | undefined, own?: string): object | undefined {
+  if (expected === undefined) return undefined;
+  const isUnversioned = expected === UNVERSIONED;
+  // Every non-empty string is at least '\0', and a comparison with another type is false.
+  const matches = isUnversioned ? `NOT ${MISSING} AND NOT version >= :expected` : 'version = :expected';
+  const condition = expected === null ? `${MISSING} OR ${EXPIRED}` : `${matches} AND NOT ${EXPIRED}`;
+  return {
+    ConditionExpression: own ? `${condition} OR version = :own` : condition,
+    ExpressionAttributeValues: {
+      ':now': Date.now(),
+      ...(expected && { ':expected': isUnversioned ? '\0' : expected }),
+      ...(own && { ':own': own }),
+    },
+  };
+}
+
+/**
+ * Adds to a live counter, unless it would overflow or already has the version `own`.
+ *
+ * @param expiresMs the expiry of a new counter. The update fails on a counter without an expiry, which must not get one.
+ */
+export function addition(by: number, own: string, mayCreate: boolean, expiresMs?: number): object {
+  const expiry = expiresMs !== undefined && expiryAttributes(expiresMs);
+  const setExpiry = ', expiresMs = if_not_exists(expiresMs, :expiresMs), expires = if_not_exists(expires, :expires)';
+  // With only `expiresMs`, a hand-written item would get an unrelated `expires`.
+  const isLive = expiry ? 'expiresMs > :now AND attribute_exists(expires)' : `NOT ${EXPIRED}`;
+  const isRunning = `val BETWEEN :min AND :max AND NOT version = :own AND ${isLive}`;
+  return {
+    UpdateExpression: `ADD val :by SET version = :own${expiry ? setExpiry : ''}`,
+    ConditionExpression: mayCreate ? `${MISSING} OR ${isRunning}` : isRunning,
+    ExpressionAttributeValues: {
+      ':now': Date.now(),
+      ':by': by,
+      ':own': own,
+      ':min': -Number.MAX_SAFE_INTEGER - Math.min(by, 0),
+      ':max': Number.MAX_SAFE_INTEGER - Math.max(by, 0),
+      ...(expiry && { ':expiresMs': expiry.expiresMs, ':expires': expiry.expires }),
+    },
+    ReturnValues: 'ALL_NEW',
+  };
+}
+
+/** Reverts an addition, unless another write followed it. */
+export const subtraction = (by: number, own: string): object => ({
+  UpdateExpression: 'SET val = val - :by',
+  ConditionExpression: 'version = :own',
+  ExpressionAttributeValues: { ':by': by, ':own': own },
+});

@@ -1,0 +1,80 @@
+// Converts between entries and items. The layout is permanent: see docs/kv.md.
+import { expect } from './expect.js';
+import { checkValueSize, parse, stringify, typeName, VALUE_BYTES_MAX } from './tagged-json.js';
+import type { KvEntry } from './types.js';
+
+export type ItemKey = { pk: string; sk: string };
+/** Anybody can write to the table, so only the key has a known type. */
+export type Item = ItemKey & Partial<Record<'val' | 'doc' | 'version' | 'expiresMs', unknown>>;
+
+const KEY_BYTES_MAX = 1_024;
+/** The version of an item that was written without one. */
+export const UNVERSIONED = 'unversioned';
+
+export const isWellFormed = (text: unknown): text is string => typeof text === 'string' && !/\p{Cs}/u.test(text);
+export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && !Object.is(value, -0);
+
+/** The UTF-8 size, or 0 if the text is too short to exceed `limit`. */
+const sizeNear = (text: string, limit: number) => (text.length * 3 > limit ? new Blob([text]).size : 0);
+
+export function checkPrefix(prefix: string, name = 'prefix'): void {
+  expect(isWellFormed(prefix), name, 'a well-formed string');
+  if (sizeNear(prefix, KEY_BYTES_MAX) > KEY_BYTES_MAX) throw new RangeError(`The ${name} exceeds 1,024 bytes`);
+}
+
+/** Paths and URLs have no group, or all of them would share one partition. */
+export function groupOf(key: string): string | undefined {
+  const slash = key.indexOf('/');
+  return slash > 0 && key[slash - 1] !== ':' ? key.slice(0, slash + 1) : undefined;
+}
+
+export function itemKey(key: string): ItemKey {
+  expect(key !== '', 'key', 'a non-empty string');
+  checkPrefix(key, 'key');
+  return { pk: groupOf(key) ?? key, sk: key };
+}
+
+/** `randomUUID()` is missing in insecure contexts. */
+export const newVersion = (): string =>
+  Array.from(crypto.getRandomValues(new Uint32Array(3)), (word) => word.toString(36)).join('-');
+
+export const expiryAttributes = (expiresMs: number) => ({ expiresMs, expires: Math.ceil(expiresMs / 1_000) });
+
+/** A copy of the value, if it can be stored in `val`. Empty values cannot, because `convertEmptyValues` would replace them. */
+function scalarOf(value: unknown): string | number | Uint8Array | undefined {
+  if (isCount(value) || (isWellFormed(value) && value !== '')) return value;
+  const bytes = value as Uint8Array;
+  return typeName(bytes) === 'Uint8Array' && bytes.length > 0 ? new Uint8Array(bytes) : undefined;
+}
+
+export function valueAttribute(value: unknown): object {
+  expect(value !== undefined, 'value', 'defined');
+  const val = scalarOf(value);
+  const stored = val ?? stringify(value);
+  if (typeof stored !== 'number')
+    checkValueSize(typeof stored === 'string' ? sizeNear(stored, VALUE_BYTES_MAX) : stored.length);
+  return val === undefined ? { doc: stored } : { val };
+}
+
+/** A client returns a number attribute as a number, a bigint or a `NumberValue`. */
+function numberOf(attribute: unknown): number | undefined {
+  const isWrapped = typeof (attribute as { toAttributeValue?: unknown })?.toAttributeValue === 'function';
+  return isWrapped || typeof attribute === 'number' || typeof attribute === 'bigint' ? Number(`${attribute}`) : undefined;
+}
+
+export const isLive = (item: Item | undefined): item is Item =>
+  item !== undefined && (item.expiresMs === undefined || Date.now() < (numberOf(item.expiresMs) ?? Infinity));
+
+/** @throws TypeError that names the key, if the item has no valid value */
+export function entryOf<Value>({ sk: key, val, doc, version, expiresMs }: Item): KvEntry<Value> {
+  try {
+    const value = (val === undefined && typeof doc === 'string' ? parse(doc) : scalarOf(numberOf(val) ?? val)) as Value;
+    if (value === undefined) throw new TypeError('it has no valid val or doc');
+    return { key, value, version: (typeof version === 'string' && version) || UNVERSIONED, expiresMs: numberOf(expiresMs) };
+  } catch (error) {
+    throw new TypeError(`Cannot read the key '${key}': ${(error as Error).message}`);
+  }
+}
+
+export const liveEntry = <Value>(item: Item | undefined): KvEntry<Value> | undefined =>
+  isLive(item) ? entryOf(item) : undefined;

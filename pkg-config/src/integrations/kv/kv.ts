@@ -1,0 +1,8 @@
+// The bundle behind all entries of `snowglobe/kv`. It has no engine.
+
+export { DatabaseClosedError } from '../../base/closed-error.js';
+export { borrow } from './connection.js';
+export { betterAuthStorage, keyvStore, unstorageDriver } from './drivers.js';
+export { hostOpener } from './sources.js';
+export { KvConflictError, openStore } from './store.js';
+export { kvTable } from './table.js';

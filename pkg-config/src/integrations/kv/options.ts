@@ -1,0 +1,35 @@
+// Validates the options of the store and its drivers.
+
+import { expect } from './expect.js';
+import { isCount, isWellFormed } from './items.js';
+import { typeName } from './tagged-json.js';
+
+export const TTL_MS_MAX = 1e15;
+
+const RULES = {
+  ttlMs: [(ms) => typeof ms === 'number' && ms > 0 && ms <= TTL_MS_MAX, 'a positive number up to 1e15'],
+  ifVersion: [(version) => version === null || (isWellFormed(version) && version !== ''), 'a version or null'],
+  by: [isCount, 'a safe integer'],
+  limit: [(limit) => isCount(limit) && limit > 0, 'a positive integer'],
+  reverse: [(reverse) => typeof reverse === 'boolean', 'true or false'],
+  after: [isWellFormed, 'a well-formed string'],
+  prefix: [isWellFormed, 'a well-formed string'],
+  table: [(table) => isWellFormed(table) && table !== '', 'a non-empty string'],
+} satisfies Record<string, [isValid: (value: unknown) => boolean, expected: string]>;
+
+/** @throws TypeError that names an unknown or invalid option */
+export function checked<Options extends object>(
+  options: Options | undefined,
+  ...names: (keyof Options & keyof typeof RULES)[]
+): Partial<Options> {
+  if (options === undefined) return {};
+  expect(typeName(options) === 'Object', 'options', 'an object');
+  for (const name in options) expect(names.includes(name as never), `The option '${name}'`, names.join(' or '));
+  for (const name of names) {
+    const value = options[name];
+    // `ifVersion: entry?.version` must not turn into an unconditional write.
+    const isGiven = name === 'ifVersion' ? name in options : value !== undefined;
+    if (isGiven) expect(RULES[name][0](value), name, RULES[name][1]);
+  }
+  return options;
+}

@@ -1,0 +1,193 @@
+// The parts of `snowglobe/kv` that its model does not cover: arguments, request counts, retries, watchers and sources.
+
+import assert from 'node:assert/strict';
+import { EventEmitter, on } from 'node:events';
+import { test } from 'node:test';
+import { brotliCompressSync } from 'node:zlib';
+import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { DynamoDBDocument, DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
+import { build } from 'esbuild';
+import { DatabaseClosedError, Snowglobe } from 'snowglobe';
+import { connect } from 'snowglobe/connect';
+import * as full from 'snowglobe/kv';
+import * as client from 'snowglobe/kv/client';
+import { openReplica } from 'snowglobe/sync';
+import { keysOf, memoryKv, TableName, temporaryDirectory } from './support.mjs';
+
+const { KvConflictError, kvTable, openKv } = full;
+const firstValue = (kv) => new Promise((resolve, reject) => kv.watch('a', resolve, reject));
+
+test('invalid arguments send nothing', async (t) => {
+  const { kv, db, sent } = await memoryKv(t);
+  for (const key of ['', '\ud800', 1, ['a'], undefined]) await assert.rejects(kv.get(key), /^TypeError: key/);
+  await assert.rejects(kv.get('é'.repeat(513)), RangeError);
+  for (const ttlMs of [0, -1, NaN, 1e15 + 1, '1', null]) await assert.rejects(kv.set('a', 1, { ttlMs }), /^TypeError: ttlMs/);
+  for (const ifVersion of [undefined, '', 1]) await assert.rejects(kv.delete('a', { ifVersion }), /^TypeError: ifVersion/);
+  for (const by of [0.5, -0, 2 ** 53, 1n]) await assert.rejects(kv.increment('a', { by }), /^TypeError: by/);
+  for (const options of [5, null, { ttl: 1 }]) await assert.rejects(kv.set('a', 1, options), TypeError);
+  for (const prefix of ['', 'a:', '/a/', 'https://a/']) await assert.rejects(keysOf(kv.list(prefix)), /^TypeError.*scan/);
+  for (const options of [{ after: 'b/' }, { limit: 0 }, { reverse: 1 }])
+    await assert.rejects(keysOf(kv.list('a/', options)), TypeError);
+  await assert.rejects(keysOf(kv.scan('', { limit: 1 })), TypeError);
+  await assert.rejects(kv.update('a', 1), TypeError);
+  assert.throws(() => kv.watch('a'), TypeError);
+  assert.throws(() => openKv(db, { name: 'a' }), TypeError);
+  assert.throws(() => full.keyvStore(db), TypeError);
+  assert.deepEqual(sent, []);
+});
+
+test('common calls take one request', async (t) => {
+  const { kv, sent } = await memoryKv(t);
+  for (const _ of [1, 2]) await Promise.all([kv.increment('g/a'), kv.increment('g/b', { ttlMs: 1e9 })]);
+  assert.deepEqual(sent.splice(0), Array(4).fill('UpdateItem'));
+  await Promise.all([kv.set('a', 1), kv.get('a'), kv.take('a'), kv.delete('a'), keysOf(kv.list('g/', { limit: 1 }))]);
+  assert.deepEqual(sent, ['PutItem', 'GetItem', 'DeleteItem', 'DeleteItem', 'Query']);
+});
+
+test('listings continue over pages and expired items', async (t) => {
+  const { kv, plant, sent } = await memoryKv(t);
+  const keys = [...'abcde'].map((name) => `g/${name}`);
+  for (let n = 0; n < 50; n++) await plant(`g/${n}`, { pk: 'g/', val: 1, expiresMs: 1 });
+  for (const key of keys) await kv.set(key, 'x'.repeat(400_000));
+  assert.deepEqual(await keysOf(kv.list('g/', { limit: 2 ** 40 })), keys);
+  assert.deepEqual(await keysOf(kv.scan('g')), keys);
+  const longest = 'g/'.padEnd(1_024, 'z');
+  for (const reverse of [false, true]) assert.deepEqual(await keysOf(kv.list(longest, { after: longest, reverse })), []);
+  sent.length = 0;
+  assert.deepEqual([await keysOf(kv.list('g/', { limit: 1 })), sent.length], [['g/a'], 2]);
+});
+
+test('update passes errors through, and gives up after 50 attempts', async (t) => {
+  const { kv } = await memoryKv(t);
+  const error = Object.assign(new Error(), { name: 'ConditionalCheckFailedException' });
+  await assert.rejects(
+    kv.update('a', () => Promise.reject(error)),
+    error,
+  );
+  t.mock.method(Math, 'random', () => 0);
+  await assert.rejects(
+    kv.update('a', () => kv.increment('a').then(String)),
+    KvConflictError,
+  );
+  assert.equal(await kv.get('a'), 50);
+});
+
+test('a write that the AWS SDK resends applies once', async (t) => {
+  const { db, plant } = await memoryKv(t);
+  const config = db.clientConfig();
+  const once = (request) => config.requestHandler.handle(request);
+  const requestHandler = { handle: (request) => once(request).then(() => once(request)) };
+  const kv = openKv(DynamoDBDocument.from(new DynamoDBClient({ ...config, requestHandler })));
+  await plant('expired', { val: 9, expiresMs: 1 });
+  for (const key of ['a', 'expired'])
+    assert.deepEqual([await kv.increment(key), await kv.increment(key, { ttlMs: 1 })], [1, 2]);
+  assert.equal(await kv.update('a', (count) => count + 1), 3);
+  assert.equal(await kv.set('b', Buffer.of(1), { ifVersion: null }), (await kv.entry('b')).version);
+  assert.deepEqual(await kv.get('b'), Uint8Array.of(1));
+  assert.equal(await kv.take('b'), undefined);
+  await assert.rejects(firstValue(kv), /live queries/);
+});
+
+test('the store does not resend after a database error', async (t) => {
+  const doc = (await memoryKv(t)).doc;
+  const update = t.mock.method(doc, 'update', () => Promise.reject(new Error('unknown outcome')));
+  await assert.rejects(openKv(doc).increment('a'), /unknown outcome/);
+  assert.equal(update.mock.callCount(), 1);
+});
+
+test('a watcher gets changes, one absence at the expiry, and the error that ends it', async (t) => {
+  const { kv, db } = await memoryKv(t);
+  t.mock.timers.enable({ apis: ['Date', 'setTimeout'] });
+  const events = new EventEmitter();
+  const values = on(events, 'value');
+  const next = async () => (await values.next()).value[0];
+  const emit = (value) => events.emit('value', value);
+  kv.watch('a', assert.fail, assert.fail)();
+  kv.watch('a', emit, emit);
+  assert.equal(await next(), undefined);
+  await kv.set('a', 1, { ttlMs: 5_000 });
+  assert.equal(await next(), 1);
+  t.mock.timers.tick(4_999);
+  await kv.increment('a');
+  assert.equal(await next(), 2);
+  t.mock.timers.tick(1);
+  assert.deepEqual([await next(), await kv.get('a'), await kv.delete('a')], [undefined, undefined, false]);
+  await kv.set('a', 3);
+  assert.equal(await next(), 3);
+  await db.deleteTable({ TableName });
+  assert.equal((await next()).name, 'ResourceNotFoundException');
+});
+
+test('a directory keeps the writes that precede close()', async () => {
+  const storage = { directory: temporaryDirectory() };
+  for (const [count, durability] of ['strict', 'relaxed'].entries()) {
+    const kv = openKv({ storage, durability }, { table: 'Counts' });
+    assert.deepEqual(await Promise.all([kv.increment('a'), kv.close()]), [count + 1, undefined]);
+    for (const call of [() => kv.get('a'), () => keysOf(kv.scan()), () => firstValue(kv)])
+      await assert.rejects(call, DatabaseClosedError);
+  }
+  const reader = openKv({ storage, readOnly: true }, { table: 'Counts' });
+  assert.equal(await reader.get('a'), 2);
+  await reader.close();
+  const db = await Snowglobe.open({ storage });
+  assert.equal((await db.describeTimeToLive({ TableName: 'Counts' })).TimeToLiveDescription.AttributeName, 'expires');
+  await db.close();
+});
+
+test("the caller's database needs the table, and stays open", async () => {
+  const db = Snowglobe.lazy();
+  const kv = client.openKv(db);
+  await assert.rejects(kv.get('a'), /^ResourceNotFoundException.*kvTable/);
+  await db.createFrom(kvTable);
+  await kv.set('a', 1);
+  await kv.close();
+  await assert.rejects(kv.get('a'), { name: 'DatabaseClosedError' });
+  assert.equal(await openKv(db).get('a'), 1);
+  await db.close();
+});
+
+test('opening errors reject the calls', async (t) => {
+  const { db } = await memoryKv(t);
+  for (const [kv, message] of [
+    [openKv(), /storage/],
+    [openKv({ storage: 'auto' }), /storage/],
+    [openKv({ storage: 'memory', template: kvTable }), /template/],
+    [openKv({ storage: 'memory', ttl: 1 }), /ttl/],
+    [openKv('./data'), /expects/],
+    [openKv(Promise.resolve(db)), /expects/],
+    [openKv(DynamoDBDocumentClient.from(new DynamoDBClient(db.clientConfig()))), /DynamoDBDocument/],
+    [client.openKv({ storage: 'memory' }), /expects/],
+  ]) {
+    await assert.rejects(kv.get('a'), { name: 'TypeError', message });
+    await assert.rejects(firstValue(kv), { name: 'TypeError', message });
+    await kv.close();
+  }
+});
+
+test('a replica is rejected, also through a document client or a port', async (t) => {
+  const sourcesOf = async (db) => {
+    const port = () => {
+      const { port1, port2 } = new MessageChannel();
+      db.serve(port1);
+      t.after(() => port1.close());
+      return port2;
+    };
+    return [db, connect(port()), await Snowglobe.connect(port())].flatMap((each) => [each, each.documentClient()]);
+  };
+  const replica = await openReplica({ user: 'a', template: [kvTable], auto: false, transport: { send: assert.fail } });
+  t.after(() => replica.close());
+  for (const source of await sourcesOf(replica)) await assert.rejects(openKv(source).take('a'), /^TypeError.*replica/);
+  for (const source of await sourcesOf((await memoryKv(t)).db)) {
+    const kv = openKv(source);
+    assert.equal((await Promise.all([kv.set('a', 1), kv.take('a')]))[1], 1);
+  }
+});
+
+test('the client entry has the same exports in at most 5,000 bytes with Brotli', async (t) => {
+  assert.deepEqual({ ...client, openKv }, { ...full });
+  const stdin = { contents: "export * from 'snowglobe/kv/client'", resolveDir: import.meta.dirname };
+  const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false, tsconfigRaw: {} });
+  const bytes = brotliCompressSync(outputFiles[0].text).length;
+  t.diagnostic(`${bytes} bytes`);
+  assert.ok(bytes <= 5_000, `${bytes} bytes`);
+});
