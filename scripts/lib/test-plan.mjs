@@ -45,6 +45,7 @@ export const QUICK_NODE = {
   formats: { only: ['csv-changes', 'csv-types', 'other-formats'] },
   health: { only: ['status'] },
   jobs: { only: ['jobs'] },
+  kv: { only: ['items', 'methods'] },
   live: {},
   metrics: { only: ['metrics'] },
   options: {},

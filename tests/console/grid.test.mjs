@@ -1,7 +1,8 @@
 // The grid of a table's items.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ListBackupsCommand } from '@aws-sdk/client-dynamodb';
+import { CreateTableCommand, ListBackupsCommand } from '@aws-sdk/client-dynamodb';
+import { kvTable, openKv } from 'snowglobe/kv/client';
 import { documents, filmOf, open, shot } from './support/console.mjs';
 import { ask, column, found, grid, line, rows, said, setOption, withTable } from './support/items.mjs';
 import { asks, holdEffects } from './support/late.mjs';
@@ -357,4 +358,20 @@ test('emptying a table needs its name, creates the chosen backup, and deletes th
   assert.equal(await remaining(), 0);
   const [backup] = (await documents.send(new ListBackupsCommand({ TableName }))).BackupSummaries;
   assert.ok(backup.BackupName === 'before-empty-table' && backup.BackupSizeBytes > 1_030);
+});
+
+test('shows the keys and values of snowglobe/kv as text', async (t) => {
+  await documents.send(new CreateTableCommand(kvTable));
+  const kv = openKv(documents);
+  await kv.set('session:7', { user: 'ada', since: new Date(0) }, { ttlMs: 3_600_000 });
+  await kv.set('settings/theme', 'dark');
+  await kv.increment('visits', { by: 42 });
+  const page = await open(`/table/${kvTable.TableName}/items?sort=sk`);
+  t.after(() => page.close());
+  await said(page, /3 items/);
+  await rows(page).nth(2).waitFor();
+  await shot(page, 'kv');
+  assert.deepEqual(await column(page, 'sk'), ['session:7', 'settings/theme', 'visits']);
+  assert.deepEqual((await column(page, 'val')).slice(1), ['dark', '42']);
+  assert.equal((await column(page, 'doc'))[0], '{"user":"ada","since":{"$date":"1970-01-01T00:00:00.000Z"}}');
 });

@@ -96,7 +96,7 @@ async function* iterate<Result>(client: TableClient, prefix: string, convert: (i
       : { FilterExpression: hasPrefix }),
     ExpressionAttributeValues: { ':prefix': prefix, ...(group && { ':group': group }) },
   };
-  let ExclusiveStartKey = after && itemKey(after);
+  let ExclusiveStartKey = after ? itemKey(after) : undefined;
   let Limit = remaining;
   do {
     // No key precedes the prefix, and DynamoDB rejects a start key that leaves an empty range.

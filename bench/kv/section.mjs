@@ -1,0 +1,92 @@
+// `snowglobe/kv` in a directory, beside the document client, `@keyv/sqlite` and Deno KV. All of them flush every write.
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Snowglobe } from 'snowglobe';
+import { kvTable, openKv } from 'snowglobe/kv';
+import { printComparison, printTarget, ratio } from '../report.mjs';
+import { collect, KEYS, measureStores, OPERATIONS } from './workload.mjs';
+
+const here = (path) => fileURLToPath(new URL(path, import.meta.url));
+const WRITE_TARGET = { subject: 'snowglobe/kv', limit: 1.3 };
+
+function kvStore(directory) {
+  const kv = openKv({ storage: { directory } });
+  return {
+    get: (id) => kv.get(`users/${id}`),
+    set: (id, value) => kv.set(`users/${id}`, value),
+    increment: () => kv.increment('count'),
+    list: () => collect(kv.list('users/')),
+    close: kv.close,
+  };
+}
+
+async function documentStore(directory) {
+  const db = await Snowglobe.open({ storage: { directory }, template: kvTable });
+  const doc = db.documentClient();
+  const { TableName } = kvTable;
+  const pk = 'users/';
+  const add = { UpdateExpression: 'ADD val :one', ExpressionAttributeValues: { ':one': 1 }, ReturnValues: 'UPDATED_NEW' };
+  const query = {
+    TableName,
+    KeyConditionExpression: 'pk = :pk',
+    ExpressionAttributeValues: { ':pk': pk },
+    ConsistentRead: true,
+  };
+  return {
+    get: async (sk) => (await doc.get({ TableName, Key: { pk, sk }, ConsistentRead: true })).Item.val,
+    set: (sk, val) => doc.put({ TableName, Item: { pk, sk, val } }),
+    increment: () => doc.update({ TableName, Key: { pk: 'count', sk: 'count' }, ...add }),
+    list: async () => (await doc.query(query)).Items,
+    close: () => db.close(),
+  };
+}
+
+async function sqliteStore(path) {
+  const [{ Keyv }, { KeyvSqlite }] = await Promise.all([import('keyv'), import('@keyv/sqlite')]);
+  const store = new KeyvSqlite({ uri: `sqlite://${path}`, driver: 'better-sqlite3', wal: true, iterationLimit: KEYS + 1 });
+  // In WAL mode, better-sqlite3 does not flush commits by default.
+  await store.query('PRAGMA synchronous = FULL');
+  const keyv = new Keyv({ store });
+  return {
+    get: (id) => keyv.get(id),
+    set: (id, value) => keyv.set(id, value),
+    list: () => collect(keyv.iterator()),
+    close: () => keyv.disconnect(),
+  };
+}
+
+async function measureDeno(folder, rounds) {
+  const deno = here('../../tests/runtimes/node_modules/.bin/deno');
+  const flags = ['--no-config', '--no-prompt', '--unstable-kv', `--allow-read=${folder}`, `--allow-write=${folder}`];
+  const env = { ...process.env, DENO_DIR: join(folder, 'deno'), DENO_NO_UPDATE_CHECK: '1', DENO_NO_PACKAGE_JSON: '1' };
+  return JSON.parse(execFileSync(deno, ['run', ...flags, here('deno.mjs'), join(folder, 'deno.kv'), `${rounds}`], { env }));
+}
+
+const skip = (name) => (error) => console.log(`  skipped ${name}: ${error.message.split('\n')[0]}`);
+
+export async function measureKv({ rounds }) {
+  const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
+  const sqlite = await sqliteStore(join(folder, 'keyv.sqlite')).catch(skip('@keyv/sqlite'));
+  const stores = {
+    'document client': await documentStore(join(folder, 'documents')),
+    'snowglobe/kv': kvStore(join(folder, 'kv')),
+    ...(sqlite && { '@keyv/sqlite': sqlite }),
+  };
+  try {
+    const results = { ...(await measureStores(stores, rounds)), ...(await measureDeno(folder, rounds).catch(skip('Deno KV'))) };
+    printComparison('Key-value store', results, OPERATIONS, 'document client', { set: WRITE_TARGET, increment: WRITE_TARGET });
+    for (const peer of ['@keyv/sqlite', 'Deno KV'].filter((name) => name in results)) {
+      for (const operation of ['get', 'list 100']) {
+        const times = results['snowglobe/kv'][operation].median / results[peer][operation].median;
+        printTarget(times < 1, `${operation}: ${ratio(times)} ${peer}, target below 1×`);
+      }
+    }
+  } finally {
+    for (const store of Object.values(stores)) await store.close();
+    rmSync(folder, { recursive: true });
+  }
+}

@@ -1,0 +1,31 @@
+// The workload of the section `kv`, for Node and Deno: 100 objects of about 200 bytes under one prefix.
+
+import assert from 'node:assert/strict';
+import { measure } from '../rounds.mjs';
+
+export const KEYS = 100;
+const BURST = { get: 400, set: 40, increment: 40, 'list 100': 20 };
+export const OPERATIONS = Object.keys(BURST);
+
+const idOf = (n) => String(n % KEYS).padStart(3, '0');
+const user = (n) => ({ n, name: `User ${n}`, roles: ['reader', 'writer'], isActive: true, note: 'x'.repeat(120) });
+
+export async function collect(entries) {
+  const all = [];
+  for await (const entry of entries) all.push(entry);
+  return all;
+}
+
+/** @param stores `{ get(id), set(id, value), increment(), list() }` by name */
+export async function measureStores(stores, rounds) {
+  const subjects = [];
+  for (const [name, { get, set, increment, list }] of Object.entries(stores)) {
+    for (let n = 0; n < KEYS; n++) await set(idOf(n), user(n));
+    assert.deepEqual([await get(idOf(7)), (await list()).length], [user(7), KEYS], name);
+    subjects.push({
+      name,
+      operations: { get: (n) => get(idOf(n)), set: (n) => set(idOf(n), user(n)), increment, 'list 100': list },
+    });
+  }
+  return measure(subjects, OPERATIONS, { rounds, warmUp: rounds / 4, burst: BURST });
+}

@@ -1,0 +1,119 @@
+// The drivers of `snowglobe/kv`, through their libraries.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { betterAuth } from 'better-auth';
+import { memoryAdapter } from 'better-auth/adapters/memory';
+import Keyv5 from 'keyv';
+import Keyv6 from 'keyv-6';
+import { betterAuthStorage, keyvStore, openKv, unstorageDriver } from 'snowglobe/kv';
+import { createStorage } from 'unstorage';
+import { collect, keysOf, memoryKv, temporaryDirectory } from '../js/kv/support.mjs';
+
+for (const [prefix, listing] of [
+  [undefined, 'Scan'],
+  ['cache/', 'Query'],
+]) {
+  test(`unstorage, listed by a ${listing}`, async (t) => {
+    const { kv, sent } = await memoryKv(t);
+    t.mock.timers.enable({ apis: ['Date'] });
+    const storage = createStorage().mount('data', unstorageDriver(kv, { prefix }));
+    await kv.set('other', 1);
+    await storage.setItem('data/a/100%', { n: 1 });
+    await storage.setItem('data:a:brief', '', { ttl: 2 });
+    await storage.setItemRaw('data:raw', Buffer.of(1));
+    await storage.setMeta('data:raw', { type: 'image' });
+    assert.deepEqual(await storage.getItem('data:a:100%'), { n: 1 });
+    assert.deepEqual(await storage.getItemRaw('data:raw'), Uint8Array.of(1));
+    assert.equal((await storage.getMeta('data:raw')).type, 'image');
+    t.mock.timers.tick(1_999);
+    assert.deepEqual([await storage.hasItem('data:a:brief'), await storage.getItem('data:a:brief')], [true, '']);
+    t.mock.timers.tick(1);
+    assert.deepEqual([await storage.hasItem('data:a:brief'), await storage.getItem('data:a:brief')], [false, null]);
+    assert.deepEqual([await storage.getKeys('data:a'), sent.at(-1)], [['data:a:100%'], listing]);
+    await storage.removeItem('data:a:100%');
+    assert.deepEqual(await storage.getKeys(), ['data:raw']);
+    await storage.setItems(Array.from({ length: 250 }, (_, value) => ({ key: `data:${value}`, value })));
+    await storage.clear();
+    await storage.dispose();
+    assert.deepEqual(await keysOf(kv.scan()), ['other']);
+  });
+}
+
+for (const [version, Keyv, base] of [
+  [5, Keyv5, 'keyv:a:'],
+  [6, Keyv6, 'keyv:a::'],
+]) {
+  test(`Keyv ${version}`, async (t) => {
+    const { kv, plant } = await memoryKv(t);
+    t.mock.timers.enable({ apis: ['Date'] });
+    const [a, ab, all] = ['a', 'ab', undefined].map((namespace) => new Keyv(keyvStore(kv), { namespace }));
+    await Promise.all([kv.set('other', 1), a.set('x/y', Buffer.of(1)), ab.set('x/y', false), a.set('brief', 1, 50)]);
+    assert.equal((await kv.entry(`${base}brief`)).expiresMs, 50);
+    assert.deepEqual(await a.get(['x/y', 'brief', 'none']), [Buffer.of(1), 1, undefined]);
+    t.mock.timers.tick(50);
+    assert.deepEqual([await a.has('brief'), await a.has('x/y')], [false, true]);
+    assert.deepEqual(await keysOf(kv.scan(base)), [`${base}x%2Fy`]);
+    if (version === 6) assert.deepEqual(await collect(a.iterator()), [['x/y', Buffer.of(1)]]);
+    assert.deepEqual([await a.delete('x/y'), await a.delete('x/y')], [true, false]);
+    await plant(`${base}unreadable`, {});
+    await a.clear();
+    assert.deepEqual([await keysOf(kv.scan(base)), await ab.get('x/y')], [[], false]);
+    await all.clear();
+    await all.disconnect();
+    assert.deepEqual(await keysOf(kv.scan()), ['other']);
+  });
+}
+
+/** Returns a function that calls the handler in process. Each instance has an empty primary database. */
+function authOn(kv) {
+  const baseURL = 'http://localhost';
+  const auth = betterAuth({
+    baseURL,
+    secret: 'a secret of this test: 9f2c7e1b5d8a4036',
+    database: memoryAdapter({ user: [], account: [], session: [], verification: [] }),
+    secondaryStorage: betterAuthStorage(kv),
+    emailAndPassword: { enabled: true, password: { hash: async (password) => password } },
+    rateLimit: { enabled: true, storage: 'secondary-storage', window: 3_600, max: 10 },
+    telemetry: { enabled: false },
+  });
+  return (path, { cookie = '', body } = {}) => {
+    const headers = { cookie, origin: baseURL, 'content-type': 'application/json', 'x-forwarded-for': '192.0.2.1' };
+    return auth.handler(
+      new Request(`${baseURL}/api/auth/${path}`, { method: body ? 'POST' : 'GET', headers, body: JSON.stringify(body) }),
+    );
+  };
+}
+
+test('Better Auth admits 10 of 50 concurrent requests in each window, over two instances', async (t) => {
+  const { db } = await memoryKv(t);
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() });
+  const instances = [authOn(openKv(db)), authOn(openKv(db))];
+  for (const admitted of [10, 0, 10]) {
+    const responses = await Promise.all(Array.from({ length: 50 }, (_, n) => instances[n % 2]('ok')));
+    assert.deepEqual(responses.map(({ status }) => status).sort(), Array(50).fill(429).fill(200, 0, admitted));
+    t.mock.timers.tick(1_800_000);
+  }
+});
+
+test('a session of Better Auth survives a restart, until the user signs out', async (t) => {
+  const storage = { directory: temporaryDirectory() };
+  const first = openKv({ storage });
+  const { headers } = await authOn(first)('sign-up/email', {
+    body: { name: 'Ada', email: 'ada@example.com', password: 'a long password' },
+  });
+  await first.close();
+  const second = openKv({ storage });
+  t.after(second.close);
+  const [send, cookie] = [authOn(second), headers.get('set-cookie').split(';')[0]];
+  const session = async () => (await send('get-session', { cookie })).json();
+  assert.equal((await session()).user.name, 'Ada');
+  await send('sign-out', { cookie, body: {} });
+  assert.equal(await session(), null);
+});
+
+test("Better Auth's storage hands out a token once, and stores none that has expired", async (t) => {
+  const { set, get, getAndDelete } = betterAuthStorage((await memoryKv(t)).kv);
+  await Promise.all([set('token', 'a', 0), set('late', 'b'), set('late', 'c', -1)]);
+  assert.deepEqual(await Promise.all([getAndDelete('token'), getAndDelete('token'), get('late')]), ['a', null, null]);
+});

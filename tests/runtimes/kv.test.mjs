@@ -1,0 +1,104 @@
+// `snowglobe/kv` and its model in workerd and in Chromium.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { after, before, describe, test } from 'node:test';
+import { openKv } from 'snowglobe/kv';
+import { runModel } from '../js/kv/model.mjs';
+import { serveSite } from '../support/browsers.mjs';
+import { launchChromium } from '../support/chromium.mjs';
+import { filesOf, page } from '../support/manual.mjs';
+import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
+
+const SPREAD = `
+  import { KvObject } from 'snowglobe/cloudflare';
+  import { observed, presplit } from './shards.mjs';
+  export class Spread extends observed(KvObject) {
+    static spread = { binding: 'SPREAD', splitBytes: 16_384 };
+  }
+  export default { fetch: (_, env) => presplit(env.SPREAD, 'snowglobe', 3).then(() => Response.json(null)) };`;
+
+const bundleText = (contents) => bundle({ stdin: { contents, resolveDir: here('.') } });
+
+describe('workerd', () => {
+  let workerd;
+  const send = (url, call) => json(workerd.dispatchFetch(`http://${url}`, { method: 'POST', body: JSON.stringify(call) }));
+  const run = (source, rounds) =>
+    runModel(
+      ['a', 'b'].map((name) => (call) => send(`${name}/${source}`, call)),
+      rounds,
+    );
+
+  // The callers move their clocks, so the objects are in other isolates.
+  before(async () => {
+    const guide = filesOf(await page('kv'));
+    const [binding] = JSON.parse(guide['wrangler.json']).durable_objects.bindings;
+    const object = { className: binding.class_name, useSQLite: true };
+    const modules = await bundle({ entryPoints: [here('../workerd/kv-worker.mjs')] });
+    const durableObjects = {
+      KV: { ...object, scriptName: 'guide' },
+      SPREAD: { className: 'Spread', scriptName: 'spread', useSQLite: true },
+    };
+    const workers = [
+      worker(await bundleText(guide['worker.mjs']), [], { name: 'guide', durableObjects: { [binding.name]: object } }),
+      worker(await bundleText(SPREAD), ['Spread'], { name: 'spread' }),
+      ...['a', 'b'].map((name) => worker(modules, [], { name, durableObjects, r2Buckets: ['R2'] })),
+    ];
+    workerd = startWorkerd({ workers: workers.map((options) => ({ ...options, routes: [`${options.name}/*`] })) });
+  });
+  after(() => workerd?.dispose());
+
+  test('the model passes on a Durable Object', () => run('KV', 60));
+
+  test('the model passes on a spread database', async () => {
+    await send('spread/');
+    await run('SPREAD', 60);
+  });
+
+  test('the model passes on R2', () => run('R2', 30));
+
+  test("the manual's Worker counts, and Node reads the count through the binding", async () => {
+    assert.deepEqual([await send('guide/path'), await send('guide/path')], [1, 2]);
+    assert.equal(await openKv(await workerd.getDurableObjectNamespace('KV')).take('/path'), 2);
+  });
+
+  test('a watcher and a missing binding are errors', async () => {
+    assert.match(await send('a/KV', { method: 'watch' }), /^TypeError.*live query/);
+    assert.match(await send('a/MISSING', { method: 'watch' }), /^TypeError.*binding/);
+  });
+
+  test('a Worker that only calls an object has no wasm module', async () => {
+    assert.equal((await bundleText("export * from 'snowglobe/kv'")).length, 1);
+  });
+});
+
+test('Chromium: tabs pass the model on core, watch each other, and keep their values', async (t) => {
+  const body = readFileSync(new URL('../js/kv/perform.mjs', import.meta.url));
+  const site = await serveSite(t, { '/perform.mjs': { body, headers: { 'content-type': 'text/javascript' } } });
+  const modules = new Set();
+  site.server.on('request', ({ url }) => url.endsWith('.wasm') && modules.add(url));
+  const browser = await launchChromium();
+  t.after(() => browser.close());
+  const open = async () => {
+    const tab = await browser.context.newPage();
+    await tab.goto(site.address);
+    await tab.evaluate(async () => {
+      globalThis.kv = (await import('/dist/entries/kv-browser.js')).openKv();
+      globalThis.perform = (await import('/perform.mjs')).perform;
+    });
+    return tab;
+  };
+  const tabs = [await open(), await open()];
+  await runModel(
+    tabs.map((tab) => (call) => tab.evaluate((call) => perform(kv, call), call)),
+    60,
+  );
+  const watched = tabs[0].evaluate(
+    () => new Promise((resolve, reject) => kv.watch('a', (date) => date && resolve(date), reject)),
+  );
+  await tabs[1].evaluate(() => kv.set('a', new Date(7)));
+  assert.deepEqual(await watched, new Date(7));
+  for (const tab of tabs) await tab.close();
+  assert.deepEqual(await (await open()).evaluate(() => kv.get('a')), new Date(7));
+  assert.deepEqual([...modules], ['/dist/core/snowglobe_core_bg.wasm']);
+});
