@@ -106,6 +106,19 @@ export const folderInStorageChunk = {
   resolveDynamicImport: (source) => (source === './folder.js' ? join(compiled, CHUNKS['open-persistent.js']) : null),
 };
 
+/**
+ * `followers.js` is a chunk that only the entries for servers import. Bundlers follow every `import()`, even an unused one, so the one that
+ * makes it a chunk is removed from the output.
+ */
+export const followersChunk = {
+  name: 'followers-chunk',
+  transform(code, id) {
+    if (id === join(compiled, 'index.js')) return `${code}\nexport { provideFollowers } from './api/lazy-modules.js';`;
+    return id === join(compiled, CHUNKS['open-persistent.js']) ? `${code}\nglobalThis.CHUNK = import('./followers.js');` : null;
+  },
+  renderChunk: (code) => code.replace(/^globalThis\.CHUNK = .*\n/m, ''),
+};
+
 /** Points the imports of one bundle that lead into another at the published file. */
 function bundleLinks(name) {
   const links = new Map(LAZY.filter((lazy) => lazy !== name).map((lazy) => [join(compiled, BUNDLES[lazy]), `./${lazy}`]));
@@ -192,7 +205,7 @@ async function bundle(dist, publicNames) {
   const shared = sharedWithIndex(publicNames);
   const options = (name) => ({
     ...bundleOptions(BUNDLES[name], dist, name),
-    plugins: [shared[name], bundleLinks(name), folderInStorageChunk],
+    plugins: [shared[name], bundleLinks(name), folderInStorageChunk, name === 'index.js' && followersChunk],
     ...(name === 'index.js' && {
       preserveEntrySignatures: 'allow-extension',
       // Otherwise the modules that several chunks share may get a file of their own, which every import would read.
@@ -214,7 +227,11 @@ async function bundle(dist, publicNames) {
 export const exportsOf = (names, source) => `export {\n  ${names.join(',\n  ')},\n} from '${source}';`;
 
 /** An entry takes everything that the sources' index exports, but nothing that the bundled one exports for its own parts. */
-export const indexExports = (entry, names) => entry.replace("export * from '../index.js';", exportsOf(names, '../index.js'));
+export const indexExports = (entry, names) =>
+  entry
+    .replace("export * from '../index.js';", exportsOf(names, '../index.js'))
+    .replace('../api/lazy-modules.js', '../index.js')
+    .replace('../api/followers.js', '../followers.js');
 
 function writeEntries(dist, names) {
   for (const file of ENTRIES) {

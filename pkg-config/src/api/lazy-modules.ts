@@ -3,6 +3,7 @@
 
 import { isCore, isPageBuild } from '../base/edition.js';
 import type * as archive from './archive-module.js';
+import type * as followers from './followers.js';
 
 type ArchiveModule = typeof archive;
 
@@ -30,4 +31,11 @@ export function provideLazyModules(modules: Partial<LazyModules>): void {
 
 export function lazyModule<Name extends keyof LazyModules>(name: Name): Promise<LazyModules[Name]> {
   return Promise.resolve(provided[name] ?? importers[name]()) as Promise<LazyModules[Name]>;
+}
+
+/** Undefined in browsers and Workers. Only the other entries import the module, so no bundler adds it there. */
+export let importFollowers: (() => Promise<typeof followers>) | undefined;
+
+export function provideFollowers(importer: typeof importFollowers): void {
+  importFollowers = importer;
 }

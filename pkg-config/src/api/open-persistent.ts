@@ -41,7 +41,7 @@ import { emptiedError, noIndexedDb, refusalOf } from '../hosts/browser/indexeddb
 import { OpfsStorage } from '../hosts/browser/opfs.js';
 import { SitePersistence } from '../hosts/browser/site-persistence.js';
 import { opfsSite } from '../hosts/browser/tabs/opfs-site.js';
-import { sharedOptions } from '../hosts/browser/tabs/options.js';
+import { missingKeyError, sharedOptions } from '../hosts/browser/tabs/options.js';
 import { indexedDbSite, type LeaderStorage, type Site } from '../hosts/browser/tabs/site.js';
 import { type Keys, type LockedDatabase, type OpenLocal, Tab } from '../hosts/browser/tabs/tab.js';
 import { DirectoryStorage } from '../hosts/directory/directory.js';
@@ -56,7 +56,7 @@ import { type HeldLock, hostLocks } from '../hosts/remote/web-lock.js';
 import { Corrections } from './correction/corrections.js';
 import { engineJobs, sharedJobs } from './jobs.js';
 import { openJointly } from './joint-opening.js';
-import { lazyModule } from './lazy-modules.js';
+import { importFollowers, lazyModule } from './lazy-modules.js';
 import { Location } from './locations.js';
 import { compact, type SalvageReport, verify } from './maintenance.js';
 import { inMemory, isInMemory, type OpenDatabase, openInMemory, rejectKey, withSession } from './open.js';
@@ -76,8 +76,8 @@ export const Folder = (isPageBuild ? undefined : FolderStorage) as typeof Folder
 export const openInWorker = (isPageBuild ? undefined : openJointly) as typeof openJointly;
 export const importArchive = isCore ? (undefined as never) : () => import('./archive-module.js');
 
-/** The writers of a database: one engine in memory, the leader among tabs, a Durable Object, any number of instances, or one owner. */
-type DeploymentKind = 'memory' | 'tabs' | 'object' | 'shared' | 'single';
+/** The writers of a database: one engine in memory, the leader among tabs, the owner among followers, a Durable Object, any number of instances, or one owner. */
+type DeploymentKind = 'memory' | 'tabs' | 'followers' | 'object' | 'shared' | 'single';
 
 const isDirectory = (storage: StorageAdapter): boolean =>
   storage instanceof DirectoryStorage || storage instanceof FolderStorage;
@@ -85,6 +85,7 @@ const isDirectory = (storage: StorageAdapter): boolean =>
 async function deploymentOf(settings: Settings, isRestore: boolean): Promise<DeploymentKind> {
   const { storage } = settings;
   if (isInMemory(settings)) return 'memory';
+  if (!isPageBuild && settings.followers) return 'followers';
   if (storage === 'indexeddb' || storage === 'auto')
     return 'indexedDB' in globalThis && 'BroadcastChannel' in globalThis ? 'tabs' : 'single';
   if (storage === 'opfs' && hostLocks() !== undefined && 'BroadcastChannel' in globalThis) return 'tabs';
@@ -144,21 +145,40 @@ export async function openStored(settings: Settings, seed: number | undefined): 
   }
   const deployment = await deploymentOf(settings, false);
   if (deployment === 'tabs') return openTab(settings, seed);
+  if (!isPageBuild && deployment === 'followers') {
+    if (importFollowers === undefined) throw new TypeError('followers requires the entry for Node, Bun or Deno');
+    return (await importFollowers()).openWithFollowers(settings, seed, { fromStorage, isEmpty, unwrapKey });
+  }
   if (!isPageBuild && deployment === 'object')
     return ObjectDatabase.open(settings.storage as DurableObjectStorage, settings, reopen, reopen);
   if (!isPageBuild && deployment === 'shared') return openWithManyWriters(settings);
   if (!isCore && !isPageBuild && settings.archive?.restoreIfEmpty) {
-    const isEmpty = async (storage: StorageAdapter) =>
-      (await survey(formatOf(await engineModule()), withDeadline(storage, settings), settings.name)).liveKeys.length === 0;
-    return (await importArchive()).openOrRestore(settings, { openStorage, isEmpty, openAlone });
+    return (await importArchive()).openOrRestore(settings, {
+      openStorage,
+      isEmpty: (storage) => isEmpty(storage, settings),
+      openAlone,
+    });
   }
   return withSession(await openAlone(settings), settings);
+}
+
+const isEmpty = async (storage: StorageAdapter, settings: Settings): Promise<boolean> =>
+  (await survey(formatOf(await engineModule()), withDeadline(storage, settings), settings.name)).liveKeys.length === 0;
+
+/** The parts of this module that `followers.ts` needs. */
+export interface OpeningSteps {
+  readonly fromStorage: typeof fromStorage;
+  readonly isEmpty: typeof isEmpty;
+  readonly unwrapKey: typeof unwrapKey;
 }
 
 const siteOf = ({ storage, name }: Settings): Site => (storage === 'opfs' ? opfsSite : indexedDbSite)(name);
 
 async function openTab(settings: Settings, seed: number | undefined): Promise<Tab> {
-  const keys: Keys = { encryptionKey: settings.encryptionKey };
+  const keys: Keys = {
+    encryptionKey: settings.encryptionKey,
+    verify: async (leader) => leader['encryptionKey'] && unwrapKey(settings, leader['wrappedKey'] as Uint8Array | undefined),
+  };
   const openLocal: OpenLocal = (...args) => openInTab(settings, keys, ...args);
   try {
     const tab = await Tab.open(settings, siteOf(settings), sharedOptions(settings, seed), openLocal, keys);
@@ -213,6 +233,17 @@ export async function openAlone(settings: Settings): Promise<LocalDatabase> {
   return { ...(await open(module, await openStorage(settings))), events };
 }
 
+/** Only the leader can read an OPFS file, so it sends `wrappedKey`. So does the owner of a directory. @throws StorageError `key` */
+async function unwrapKey(settings: Settings, wrappedKey: Uint8Array | undefined) {
+  const { name, storage, encryptionKey } = settings;
+  if (encryptionKey === undefined) throw missingKeyError();
+  const { databaseKey } = await lazyModule('encryption');
+  const unwrap = (reader: Pick<StorageAdapter, 'get'>) => databaseKey(reader, name, masterKeys(settings));
+  const read = () =>
+    storage === 'opfs' || settings.followers ? unwrap({ get: async () => wrappedKey }) : IndexedDbStorage.look(name, unwrap);
+  return new ReadDeadline(settings).run(cipherKey(name), read);
+}
+
 /**
  * The leader does not check a follower's key. If the key changes from now on, this tab is notified. A rotation goes through the leader,
  * which passes the current key to the tabs that have only a previous one.
@@ -221,12 +252,8 @@ async function checkKey(settings: Settings, tab: Tab): Promise<void> {
   const { name, encryptionKey } = settings;
   if (encryptionKey === undefined) return;
   try {
-    const { databaseKey, warnOfPreviousKey } = await lazyModule('encryption');
-    const unwrap = (storage: Pick<StorageAdapter, 'get'>) => databaseKey(storage, name, masterKeys(settings));
-    // Only the leader can read an OPFS file.
-    const read = () =>
-      settings.storage === 'opfs' ? unwrap({ get: async () => tab.wrappedKey }) : IndexedDbStorage.look(name, unwrap);
-    const stored = tab.backend.local?.encryption ?? (await new ReadDeadline(settings).run(cipherKey(name), read));
+    const { warnOfPreviousKey } = await lazyModule('encryption');
+    const stored = tab.backend.local?.encryption ?? (await unwrapKey(settings, tab.wrappedKey));
     if (stored === undefined || stored.masterKey === encryptionKey || !settings.previousKeys.includes(stored.masterKey)) return;
     const rotate = async () => tab.backend.control('database.changeKey', [encryptionKey], () => tab.changeKey(encryptionKey));
     await rotate().catch((error) => warnOfPreviousKey(name, error));
@@ -270,13 +297,15 @@ export async function restoreDatabase(
   const deployment = await deploymentOf(settings, true);
   if (deployment === 'memory') return restored(deployment, settings, seed, source);
   const restore = async () => withIndexes(await restored(deployment, settings, seed, source), settings);
-  if (isPageBuild || deployment !== 'shared') return restore();
+  if (isPageBuild || (deployment !== 'shared' && deployment !== 'followers')) return restore();
   // A restore has a single writer. The first shared write converts its result.
-  await borrow(settings.storage as StorageAdapter, async () => {
+  const store = async (): Promise<void> => {
     const { backend, close } = await restore();
     await backend.drain(false);
     await close();
-  });
+  };
+  if (deployment === 'followers') return store().then(() => openStored(settings, seed));
+  await borrow(settings.storage as StorageAdapter, store);
   return openWithManyWriters(settings);
 }
 
@@ -565,7 +594,7 @@ async function fromStorage(
       !settings.isArchiveOff &&
       (isDirectory(adapter) || adapter instanceof GuardedStorage)
     )
-      unarchived.set(persistence, given);
+      unarchived.set(persistence.hooks, given);
     // Even a stale read must not show a batch that the rival's first one would void.
     if (await hasRivalClaim(storage, found)) await persistence.confirmOwnership();
     // Tabs rotate in `checkKey`.

@@ -1,6 +1,7 @@
 // Deno: a source phase import gives the compiled module and needs no --allow-read. It stands in a file of its own, since Deno
 // before 2.6 takes it for a syntax error; there the file is read.
 
+import { provideFollowers } from '../api/lazy-modules.js';
 import { provideModule } from '../index.js';
 
 provideModule(async () => {
@@ -20,5 +21,7 @@ function read() {
     throw new Error(message, { cause });
   }
 }
+
+provideFollowers(() => import('../api/followers.js'));
 
 export * from '../index.js';

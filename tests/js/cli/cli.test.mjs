@@ -107,7 +107,7 @@ describe('the command', () => {
       assert.deepEqual((await client(second).scan({ TableName: 'Kept' })).Items, [{ id: { S: 'a' } }]);
       const { code, stderr } = await run('serve', '--port', '0', '--data', data);
       assert.equal(code, 1);
-      assert.match(stderr, /^snowglobe: the database directory .* is in use by process \d+\n$/);
+      assert.match(stderr, /^snowglobe: the database directory .* is in use by process \d+\. To share it, .*\n$/);
       await second.stop(signal);
     });
   }

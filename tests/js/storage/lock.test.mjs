@@ -134,7 +134,9 @@ test('on Linux, a blocked owner of either release keeps its lock against its own
       const owner = a.spawn();
       await hold(owner);
       owner.suspend();
-      await assert.rejects(take(a.spawn()), { message: 'the database directory /data is in use by process 1' });
+      await assert.rejects(take(a.spawn()), {
+        message: /^the database directory \/data is in use by process 1\. .*followers: true/,
+      });
     });
   }
 });

@@ -22,7 +22,7 @@ const CHOOSE_HISTORY =
   'Stop any other writer. Then restore the other history by its incarnation, or keep this one with flushArchive({ restart: true }) or --archive-restart: see docs/recovery.md#two-histories';
 
 /** The storages of the databases that could have an archive, and were opened without the option. */
-export const unarchived = /* @__PURE__ */ new WeakMap<SessionPersistence, StorageAdapter>();
+export const unarchived = /* @__PURE__ */ new WeakMap<SessionPersistence['hooks'], StorageAdapter>();
 
 const iso = (time: number): string => new Date(time).toISOString();
 
@@ -30,7 +30,7 @@ export async function checkArchive(report: Report, session: Session, settings: S
   const { persistence } = session;
   const shipper = persistence?.shipper;
   if (shipper === undefined)
-    return checkDropped(report, isRoot ? persistence && unarchived.get(persistence) : undefined, settings);
+    return checkDropped(report, isRoot ? persistence && unarchived.get(persistence.hooks) : undefined, settings);
   const [now, isRestoring] = [session.time(), session.use(blockingJob) !== undefined];
   await withTimeout(CHECK_TIMEOUT_MS, session.track(shipper.refreshVerdict())).catch(() => {});
   const [status, verdict] = [shipper.status(), shipper.verdict()];

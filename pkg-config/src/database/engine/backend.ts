@@ -37,6 +37,8 @@ export interface RequestId {
   readonly acknowledged: number;
   /** Whether an earlier owner may have executed it. */
   readonly isRetry: boolean;
+  /** The lowest `writers` of the owners that it was sent to: see hosts/remote/retry-guard.ts. */
+  readonly writers?: number | undefined;
 }
 
 /** The location of a response. It is valid only until the function that receives it returns. */

@@ -68,8 +68,17 @@ export interface KeySecret {
 /** Secrets by access key id. */
 export type Credentials = Record<string, string | KeySecret>;
 
-/** Where a database is stored: IndexedDB, OPFS (in a dedicated worker), memory, a directory or a {@link StorageAdapter}. */
-export type StorageOption = 'auto' | 'memory' | 'indexeddb' | 'opfs' | { directory: string } | StorageAdapter;
+/**
+ * Where a database is stored: IndexedDB, OPFS (in a dedicated worker), memory, a directory or a {@link StorageAdapter}. With `followers`,
+ * any number of modules, threads and processes share the directory's database.
+ */
+export type StorageOption =
+  | 'auto'
+  | 'memory'
+  | 'indexeddb'
+  | 'opfs'
+  | { directory: string; followers?: boolean }
+  | StorageAdapter;
 
 /** Continuous backup of all tables to a bucket. */
 export interface ArchiveOptions {
@@ -220,6 +229,8 @@ export interface Settings {
   /** The working directory at the opening. `storage` and `archive` are already resolved against it. */
   readonly cwd: string;
   readonly storage: StorageOption;
+  /** Set by `storage.followers`. A tool of the command line never becomes the owner, and adopts its options. */
+  readonly followers?: true | 'tool';
   readonly durability: 'strict' | 'relaxed';
   readonly readOnly: boolean;
   readonly region: string;
@@ -357,6 +368,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     cwd,
     name,
     storage,
+    ...(!isPageBuild && followersOf(options)),
     durability,
     readOnly,
     region,
@@ -445,7 +457,24 @@ function expandSecrets(credentials: Credentials): Credentials {
   );
 }
 
+const hasFollowersField = (storage: unknown): storage is { directory: string; followers?: boolean } =>
+  isRecord(storage) && 'followers' in storage && !isStorageAdapter(storage);
+
+function followersOf(options: DatabaseOptions): Pick<Settings, 'followers'> {
+  const { storage, readOnly, durability } = options;
+  const { followers = false } = hasFollowersField(storage) ? storage : {};
+  expect(typeof followers === 'boolean', 'storage.followers', followers, 'true or false');
+  if (!followers || readOnly) return {};
+  // One process's exit would lose the acknowledged writes of another.
+  expect(durability !== 'relaxed', 'durability', durability, "'strict' with followers");
+  return { followers: Symbol.for('snowglobe.tool') in options ? 'tool' : true };
+}
+
 function storageOf(storage: StorageOption = 'auto'): StorageOption {
+  if (!isPageBuild && hasFollowersField(storage)) {
+    const { followers: _, ...folder } = storage;
+    if (isFolder(folder)) return folder;
+  }
   const isName = storage === 'auto' || storage === 'memory' || storage === 'indexeddb' || storage === 'opfs';
   const isStore = isName || isFolder(storage) || isStorageAdapter(storage);
   expect(

@@ -6,6 +6,8 @@ export interface Ownership {
   onLost: () => void;
   /** Set if there is no fence. A failed write then has an unknown outcome, and counts as lost. */
   readonly isUnfenced?: boolean;
+  /** Set for a directory. Its owner deduplicates its own writes, and may write without a request. */
+  readonly isDirectory?: boolean;
   /** Counts the writes that were started. */
   readonly writes: number;
   /** Whether it is certain that no write after the first `count` has stored a value other than a segment. */

@@ -51,6 +51,7 @@ export async function openRegions<Database extends Closable>(
   expect(areDifferent, 'regions', regions, "an array of distinct region names, such as ['eu-west-1', 'us-east-1']");
   if (options?.archive !== undefined) throw new TypeError('Snowglobe.openRegions() does not support the option archive');
   const given = settingsOf(options);
+  if (given.followers) throw new TypeError('Snowglobe.openRegions() does not support followers');
   rejectSchema(given, 'Snowglobe.openRegions()', 'call createFrom() on a region');
   const clock = new JointClock(makeClock(given.clock, 0), given.clock !== 'real' && typeof given.clock !== 'function');
   const members: Member<Database>[] = [];

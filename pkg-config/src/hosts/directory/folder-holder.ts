@@ -13,6 +13,8 @@ export interface Holder extends ProcessIdentity {
   readonly fd?: number;
   /** Unique to each acquisition. */
   readonly token?: string;
+  /** Set if the holder accepts followers: its protocol and database. */
+  readonly followers?: string;
 }
 
 /** A lock file at one instant. */
@@ -25,7 +27,7 @@ export interface LockState {
 }
 
 /** A lock without a heartbeat for this long is stale. */
-const SILENCE_MS = 6_000;
+export const SILENCE_MS = 6_000;
 /** The time that the creator of a lock file has to write it. */
 const WRITING_MS = 500;
 const POLL_MS = 250;
@@ -75,7 +77,7 @@ export async function whyHeld(host: FolderHost, path: string, state: LockState):
 }
 
 /** Whether the holder is alive; undefined if only its heartbeat can tell. A process id that is in use proves nothing: ids are reused. */
-async function askSystem(host: FolderHost, path: string, holder: Holder, ino: number): Promise<boolean | undefined> {
+export async function askSystem(host: FolderHost, path: string, holder: Holder, ino: number): Promise<boolean | undefined> {
   const { deno, identity: own } = host;
   if (deno !== undefined && holder.isSystemLocked === true) {
     if (await isLockedBySystem(deno, path)) return true;
@@ -86,6 +88,8 @@ async function askSystem(host: FolderHost, path: string, holder: Holder, ino: nu
   if (holder.pid === own.pid) {
     if (holder.fd === undefined && holder.started !== own.started) return false;
     if (holder.thread === own.thread) return holder.fd === undefined || inodeOf(host, holder.fd) === ino;
+    // Threads share their descriptors, and those of a terminated one are usually closed.
+    if (deno === undefined && holder.fd !== undefined && inodeOf(host, holder.fd) !== ino) return false;
   }
   if (!host.mayBeRunning(holder.pid)) return false;
   // The descriptors of a worker thread may outlive it.

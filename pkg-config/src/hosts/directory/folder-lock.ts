@@ -59,11 +59,24 @@ async function removeLock(host: FolderHost, path: string): Promise<void> {
   );
 }
 
+/** The acquisition of a lock by a handle with `followers`, which watches the liveness of its peers itself. */
+export interface Claim {
+  /** It names the socket, which is listening already. */
+  readonly token: string;
+  readonly followers: string;
+  /** The version of a lock file that may be replaced. */
+  readonly stale: string | undefined;
+  readonly mustExist: boolean;
+}
+
+const SHARING_ADVICE =
+  'To share it, all handles need storage: { directory, followers: true }, one name and compatible releases';
+
 /** The lock interface of an open directory. */
 export type DirectoryLock = Omit<FolderLock, 'outlastLease'>;
 
 export class FolderLock extends LosableLock implements RevocableLock {
-  readonly token = newToken();
+  readonly token: string;
   /** The lock file and the folder of entries stay open, so that no copy of them can get their inode numbers. */
   readonly #descriptors: number[] = [];
   #file!: Stats;
@@ -91,28 +104,37 @@ export class FolderLock extends LosableLock implements RevocableLock {
     private readonly host: FolderHost,
     private readonly root: string,
     private readonly path: string,
+    private readonly claim: Claim | undefined,
   ) {
     super();
+    this.token = claim?.token ?? newToken();
     this.#entriesPath = host.paths.join(root, ENTRIES);
   }
 
   /** @throws StorageError `busy`, which says who has the directory open */
-  static async take(host: FolderHost, root: string, path = host.paths.join(root, LOCK)): Promise<FolderLock> {
+  static async take(host: FolderHost, root: string, path = host.paths.join(root, LOCK), claim?: Claim): Promise<FolderLock> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-      const lock = await retryLocked(host, { path, mode: 'write' }, () => FolderLock.#create(host, root, path));
+      const lock = await retryLocked(host, { path, mode: 'write' }, () => FolderLock.#create(host, root, path, claim));
       if (lock !== undefined) return lock;
       const state = await readLock(host, path).catch(async (error) => {
         // Earlier releases in Deno keep a mandatory lock.
         throw host.deno !== undefined && (await isLockedBySystem(host.deno, path)) ? busyError(root) : error;
       });
       if (state === undefined) continue;
-      const reason = await whyHeld(host, path, state);
-      if (reason !== undefined) throw busyError(root, reason);
+      if (state.version !== claim?.stale) {
+        if (claim !== undefined && state.holder?.followers === claim.followers) throw busyError(root);
+        const reason = await whyHeld(host, path, state);
+        if (reason !== undefined)
+          throw busyError(root, state.holder && !state.holder.beats ? reason : `${reason}. ${SHARING_ADVICE}`);
+      }
       // Only one of the processes that find a stale lock may remove it. A second one would remove the new lock of the first.
       const { holder } = state;
       const removalPath = `${path}.${holder ? `${holder.pid}-${holder.started}` : 'unread'}`;
       // On a full disk that race is accepted: it only fences the first process.
-      const removal = await FolderLock.take(host, root, removalPath).catch(ignoreFull);
+      // `isContended` tells a handle with `followers` that the winner may be one too.
+      const removal = await FolderLock.take(host, root, removalPath).catch((error) =>
+        ignoreFull(claim ? Object.assign(error, { isContended: true }) : error),
+      );
       try {
         await retryLocked(host, { path, mode: 'unlink' }, async () => {
           if ((await readLock(host, path))?.version === state.version) await removeLock(host, path).catch(ignoreAbsent);
@@ -125,7 +147,7 @@ export class FolderLock extends LosableLock implements RevocableLock {
   }
 
   /** Undefined if another process has the file. */
-  static async #create(host: FolderHost, root: string, path: string): Promise<FolderLock | undefined> {
+  static async #create(host: FolderHost, root: string, path: string, claim?: Claim): Promise<FolderLock | undefined> {
     let fd: number;
     try {
       fd = host.syncFiles.openSync(path, 'wx');
@@ -133,7 +155,7 @@ export class FolderLock extends LosableLock implements RevocableLock {
       if (codeOf(error) === 'EEXIST') return undefined;
       throw error;
     }
-    const lock = new FolderLock(host, root, path);
+    const lock = new FolderLock(host, root, path, claim);
     try {
       await lock.#initialize(fd);
       return lock;
@@ -152,7 +174,7 @@ export class FolderLock extends LosableLock implements RevocableLock {
       const bytes = this.#content(0);
       syncFiles.writeSync(fd, bytes, 0, bytes.length, 0);
     };
-    const holder = { ...identity, beats: true, fd, token: this.token };
+    const holder = { ...identity, beats: true, fd, token: this.token, ...(this.claim && { followers: this.claim.followers }) };
     this.#descriptors.push(fd);
     write(holder);
     this.#file = syncFiles.fstatSync(fd);

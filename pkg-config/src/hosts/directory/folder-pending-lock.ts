@@ -8,7 +8,7 @@ import { entryPath, listEntries } from './folder-entries.js';
 import { deleteFile, openToRead } from './folder-files.js';
 import { readLock } from './folder-holder.js';
 import { type FolderHost, ignoreAbsent, isAbsent } from './folder-host.js';
-import { busyError, type DirectoryLock, FolderLock, LOCK, named, newToken, takenError } from './folder-lock.js';
+import { busyError, type Claim, type DirectoryLock, FolderLock, LOCK, named, newToken, takenError } from './folder-lock.js';
 import { LosableLock } from './folder-loss.js';
 
 const CHANGED = 'another process has changed it while the disk had no room for a lock';
@@ -17,9 +17,9 @@ const allKeys = (host: FolderHost, root: string): Promise<string[]> =>
   listEntries(host, '', (key) => entryPath(host, root, key));
 
 /** Takes the lock, if necessary in the space of a database's reserve. @throws StorageError `busy` */
-export async function takeOrDefer(host: FolderHost, root: string): Promise<FolderLock | PendingLock> {
-  const take = () => FolderLock.take(host, root).catch(ignoreFull);
-  return (await take()) ?? (await shrinkReserve(host, root).then(take)) ?? new PendingLock(host, root);
+export async function takeOrDefer(host: FolderHost, root: string, claim?: Claim): Promise<FolderLock | PendingLock> {
+  const take = () => FolderLock.take(host, root, undefined, claim).catch(ignoreFull);
+  return (await take()) ?? (await shrinkReserve(host, root).then(take)) ?? new PendingLock(host, root, claim);
 }
 
 /** Deletes the marker and the first piece of one reserve. Its database rebuilds a reserve that has no marker. */
@@ -47,6 +47,7 @@ export class PendingLock extends LosableLock implements DirectoryLock {
   constructor(
     private readonly host: FolderHost,
     private readonly root: string,
+    private readonly claim?: Claim,
   ) {
     super();
   }
@@ -76,7 +77,7 @@ export class PendingLock extends LosableLock implements DirectoryLock {
   async #acquire(recover: () => Promise<void>): Promise<void> {
     if (this.ended !== undefined) throw this.ended;
     if (this.#lock === undefined) {
-      this.#lock = await FolderLock.take(this.host, this.root);
+      this.#lock = await FolderLock.take(this.host, this.root, undefined, this.claim);
       this.#lock.onLost((error) => this.end(error));
     }
     try {

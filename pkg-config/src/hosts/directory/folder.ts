@@ -20,7 +20,7 @@ import {
   writeFile,
 } from './folder-files.js';
 import { type FolderHost, hostOf, ignoreAbsent, isAbsent, realHost } from './folder-host.js';
-import { type DirectoryLock, named } from './folder-lock.js';
+import { type Claim, type DirectoryLock, named } from './folder-lock.js';
 import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
 import { OpenFiles } from './open-files.js';
@@ -77,19 +77,20 @@ export class Folder implements StorageAdapter {
    *
    * @throws TypeError for anything but a path; StorageError if the folder cannot be used, or somebody has it open
    */
-  static async open(directory: string, preallocates = true, simulated?: FolderHost): Promise<Folder> {
+  static async open(directory: string, preallocates = true, simulated?: FolderHost, claim?: Claim): Promise<Folder> {
     if (typeof directory !== 'string' || directory === '') {
       throw new TypeError('DirectoryStorage.open() expects a directory path');
     }
     let host = simulated ?? (await realHost());
     const { paths } = host;
     const root = paths.resolve(directory);
-    await makeFolder(host, paths.join(root, ENTRIES)).catch((cause: Error) => {
-      const { reason } = storageError(root, cause);
-      throw new StorageError(reason, `the database directory ${root} cannot be created: ${cause.message}`, { cause });
-    });
+    if (!claim?.mustExist)
+      await makeFolder(host, paths.join(root, ENTRIES)).catch((cause: Error) => {
+        const { reason } = storageError(root, cause);
+        throw new StorageError(reason, `the database directory ${root} cannot be created: ${cause.message}`, { cause });
+      });
     if (simulated === undefined) host = hostOf(host, [root, paths.join(root, ENTRIES)]);
-    const lock = await fromStore(named(root), takeOrDefer(host, root));
+    const lock = await fromStore(named(root), takeOrDefer(host, root, claim));
     const storage = new Folder(host, root, lock);
     storage.#preallocates = preallocates;
     storage.#simulated = simulated;

@@ -2,6 +2,7 @@
 // owner takes over. The owner's deduplication cache keeps a write from being executed twice.
 import { isRecord } from '../../base/checks.js';
 import { responseWindow } from '../../base/codec/host-buffers.js';
+import { hasEngine } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { deserializeError } from '../../base/serialized-error.js';
@@ -174,6 +175,10 @@ export class RemoteBackend extends SwitchingBackend {
     const { operation, bytes } = task.request;
     const [oldest] = this.#sortedTasks().keys();
     const id = { client: this.hello.from, number, acknowledged: oldest! - 1, isRetry: task.request.id !== undefined };
+    if (hasEngine) {
+      const [sent, known] = [task.request.id?.writers, this.detachedState.status.writers];
+      Object.assign(id, { writers: known! < sent! ? known : (sent ?? known) });
+    }
     this.transport?.batch({ kind: 'request', operation, bytes, ...id, to: this.#owner });
     task.request = { operation, bytes, id: { ...id, isRetry: true } };
   }

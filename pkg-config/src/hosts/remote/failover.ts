@@ -1,6 +1,7 @@
 // The backend of a tab. It is a remote backend while another tab is the leader, and runs a session of its own while this one is.
 
 import { withCause } from '../../base/cause.js';
+import { isCore, isPageBuild } from '../../base/edition.js';
 import { delay } from '../../base/host-timers.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
 import type { EncodedRequest, StorageState } from '../../database/engine/backend.js';
@@ -12,6 +13,7 @@ import type { StoredDatabase } from '../../database/owner/local-database.js';
 import type { Ownership } from '../../database/storage/ownership.js';
 import type { ReadDeadline } from '../../database/storage/read-deadline.js';
 import { mayWrite, RemoteBackend } from './client.js';
+import { type RetryGuard, retryGuard } from './retry-guard.js';
 import { statusOf } from './status.js';
 
 /** A database in a storage that fences former owners. */
@@ -30,8 +32,8 @@ class FencedPersistence implements SessionPersistence {
   readonly hooks: SessionHooks;
   readonly jobs: Jobs;
   readonly damagedCheckpoints: readonly Error[];
-  readonly mayWriteUnasked = false;
-  readonly shipper = undefined;
+  readonly mayWriteUnasked: boolean;
+  readonly shipper: SessionPersistence['shipper'];
   /** The count of storage writes before the last change. None of them contains it. */
   #writesBefore = 0;
   /** That count for the last write that was acknowledged before it was stored, with `'relaxed'`. */
@@ -45,6 +47,8 @@ class FencedPersistence implements SessionPersistence {
     this.hooks = local.persistence.hooks;
     this.jobs = local.persistence.jobs;
     this.damagedCheckpoints = local.persistence.damagedCheckpoints;
+    this.mayWriteUnasked = !isPageBuild && local.ownership.isDirectory === true && local.persistence.mayWriteUnasked;
+    if (!isCore) this.shipper = local.persistence.shipper;
   }
 
   touch(needsCheckpoint: boolean): void {
@@ -146,6 +150,8 @@ export class FailoverBackend extends RemoteBackend {
   protected override readonly hasFailover = true;
   /** Whether a live query was opened since the leader's last response. */
   isSubscribing = false;
+  /** That of the last term. */
+  retries: RetryGuard | undefined;
   #persistence: FencedPersistence | undefined;
   #retrying: Promise<void> | undefined;
   /** Resolves when the storage of the last term is closed, and the outcome of each of its writes is known. */
@@ -164,6 +170,7 @@ export class FailoverBackend extends RemoteBackend {
     this.endOutage();
     this.#persistence = new FencedPersistence(local, deadline);
     const session = this.attach(local.engine, local.module, this.#persistence);
+    this.retries = retryGuard(local, session);
     for (const query of this.liveQueries.values()) this.subscribeOn(session, query);
     for (const task of tasks) this.dispatch(task);
     session.tickInBackground();
@@ -239,14 +246,18 @@ export class FailoverBackend extends RemoteBackend {
     }
     const { ownership } = local!;
     let writesBefore = ownership.writes;
-    // The leader's own requests are not in the deduplication cache. If no storage write that began after one has succeeded, it had no effect.
+    // A leading tab's own requests are not in the deduplication cache. If no storage write that began after one has succeeded, it had no effect.
     const interrupted = async (error: SupersededError): Promise<void> => {
       await this.#retired;
-      if (!error.mayHaveWritten || ownership.storedNothingAfter(writesBefore)) this.redispatch(task);
+      if (!error.mayHaveWritten || (!isPageBuild && ownership.isDirectory) || ownership.storedNothingAfter(writesBefore))
+        this.redispatch(task);
       else this.giveUp(task, error);
     };
     // It may have to wait for a time slice.
-    this.runTask(session, task, interrupted, () => (writesBefore = ownership.writes));
+    this.runTask(session, task, interrupted, () => {
+      writesBefore = ownership.writes;
+      if (task.kind === 'request') this.retries!.check(task.request);
+    });
   }
 
   protected override openLiveQuery(query: LiveQuery): void {

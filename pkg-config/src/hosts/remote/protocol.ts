@@ -63,6 +63,8 @@ export interface Status {
   readonly isCore?: true;
   /** Whether terminating the worker would lose acknowledged writes. Set only with {@link Welcome.stored}. */
   readonly isUnsaved?: boolean;
+  /** Set with failover: see retry-guard.ts. */
+  readonly writers?: number | undefined;
   readonly feeds?: readonly Feed[];
   /** The events since the previous status. */
   readonly events?: EventLog;

@@ -3,12 +3,13 @@
 import { isRecord } from '../../base/checks.js';
 import { isCore } from '../../base/edition.js';
 import { DynamoDBServiceException } from '../../base/errors.js';
-import { clearHostTimeout, hostMicrotask, hostTimeout } from '../../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, hostMicrotask } from '../../base/host-timers.js';
 import { failureOf, summaryOf } from '../../base/serialized-error.js';
 import { hasSlices } from '../../base/time-slice.js';
 import { type Backend, copyOf } from '../../database/engine/backend.js';
 import { type Controls, invokeControl } from '../../database/engine/control.js';
 import { Pending } from '../../database/engine/pending.js';
+import type { Session } from '../../database/engine/session.js';
 import type { StorageEvents } from '../../database/owner/storage-events.js';
 import type { VersionChangeEvent } from '../../database/owner/version-change.js';
 import type { ClusterWatch } from '../../emulator/cluster/watch.js';
@@ -24,6 +25,7 @@ import {
   type Status,
   type StoredIdentity,
 } from './protocol.js';
+import type { RetryGuard } from './retry-guard.js';
 import { SlicedTransport } from './sliced-transport.js';
 import { isCurrent, statusOf } from './status.js';
 import { type Port, PortTransport } from './transport.js';
@@ -50,6 +52,8 @@ export interface ServerOptions {
   readonly options: SharedOptions;
   /** Whether another owner can take over. Responses to writes are then stored, and a closed database leaves its errors to the successor. */
   readonly hasFailover: boolean;
+  /** Set with `hasFailover`, where `backend` is a session. */
+  readonly retries?: RetryGuard | undefined;
   /** Whether the database has begun to close. `backend` may stay open for its last requests. */
   isClosing?(): boolean;
   /** Called before each message is handled. It returns what the message has to wait for, and may end the server. */
@@ -83,7 +87,7 @@ export class DatabaseServer {
   #status: Status | undefined;
   #isStatusDue = false;
   #isEnded = false;
-  #describeTimer: ReturnType<typeof hostTimeout> | undefined;
+  #describeTimer: ReturnType<typeof backgroundTimeout> | undefined;
   /** The functions that close the client's live queries, by number, and that remove this server's listeners. */
   readonly #cleanups = new Map<number | 'change' | 'storage' | 'view', () => void>();
   readonly #requests = new Map<number, Pick<Pending<unknown>, 'cancel'>>();
@@ -106,14 +110,19 @@ export class DatabaseServer {
   welcome(): void {
     const { backend, events, views } = this.#served;
     if (!this.#isOpen) return;
-    const { owner, options, setFrozen, restartable } = this.#options;
+    const { owner, options, setFrozen, restartable, retries } = this.#options;
     const stored = restartable?.identity;
     // A full storage still commits deletes, so its state may have no error.
     const full = events.latest.reason === 'full' ? events.latest.error : undefined;
     const { error = full, readError } = backend.storageState() ?? {};
     const [state, cause] = [error === undefined ? 'unreadable' : 'failing', error ?? readError] as const;
     const failure = cause !== undefined && { storage: { state, ...storageFailureOf(cause) } };
-    const status = { ...statusOf(backend), ...(!isCore && { network: views.network() }), ...failure };
+    const status = {
+      ...statusOf(backend),
+      ...(!isCore && { network: views.network() }),
+      ...failure,
+      writers: retries?.writers,
+    };
     const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
     this.#transport.send({ kind: 'welcome', ...handshake, options, status, stored, ...(setFrozen && { needsFreeze: true }) });
     void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));
@@ -216,12 +225,15 @@ export class DatabaseServer {
     }
   }
 
-  async #execute({ operation, bytes, client, number, acknowledged, isRetry }: Message<'request'>): Promise<void> {
+  async #execute({ operation, bytes, client, number, acknowledged, isRetry, writers }: Message<'request'>): Promise<void> {
     const { backend } = this.#served;
     // A port of the application's own may deliver a message while a request is being encoded.
     while (backend.busy) await undefined;
-    const id = this.#options.hasFailover ? { client, number, acknowledged, isRetry } : undefined;
-    const result = backend.execute({ operation, bytes, id }, { read: copyOf });
+    const id = this.#options.hasFailover ? { writers, client, number, acknowledged, isRetry } : undefined;
+    const request = { operation, bytes, id };
+    const result = (backend as Session).execute(request, { read: copyOf }, undefined, () =>
+      this.#options.retries?.check(request),
+    );
     if (result instanceof Pending) this.#requests.set(number, result);
     let value: Uint8Array;
     try {
@@ -279,7 +291,7 @@ export class DatabaseServer {
   }
 
   #changed(): void {
-    this.#describeTimer ??= hostTimeout(() => {
+    this.#describeTimer ??= backgroundTimeout(() => {
       this.#describeTimer = undefined;
       this.#sendStatus(() => this.#description(true));
     }, DESCRIBE_MS);
@@ -304,8 +316,10 @@ export class DatabaseServer {
     let status: Status;
     try {
       const [last, isUnsaved] = [this.#status, this.#options.restartable?.isUnsaved()];
-      if (extra === undefined && last !== undefined && last.isUnsaved === isUnsaved && isCurrent(last, backend)) return;
-      status = { ...statusOf(backend, last), ...extra?.(), ...(isUnsaved !== undefined && { isUnsaved }) };
+      const writers = this.#options.retries?.writers;
+      const isSame = last !== undefined && last.isUnsaved === isUnsaved && last.writers === writers;
+      if (extra === undefined && isSame && isCurrent(last, backend)) return;
+      status = { ...statusOf(backend, last), ...extra?.(), ...(isUnsaved !== undefined && { isUnsaved }), writers };
     } catch {
       // The database is closed or has failed, or its clock function throws. Requests report that.
       return;

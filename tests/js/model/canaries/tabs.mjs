@@ -41,8 +41,8 @@ export default {
   },
   'a resent request is looked up in the deduplication cache': {
     file: 'hosts/remote/server.js',
-    find: '{ client, number, acknowledged, isRetry } :',
-    replace: '{ client, number, acknowledged, isRetry: isRetry && !CANARY } :',
+    find: 'client, number, acknowledged, isRetry } :',
+    replace: 'client, number, acknowledged, isRetry: isRetry && !CANARY } :',
     ...FAILOVERS,
     seed: 23,
   },

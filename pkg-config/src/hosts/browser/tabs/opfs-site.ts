@@ -6,7 +6,7 @@ import { instantiate } from '../../../database/engine/wasm.js';
 import { type HeldLock, holdLock, hostLocks } from '../../remote/web-lock.js';
 import { OpfsStorage } from '../opfs.js';
 import { busyError, checkOpfs, isDataMissing, LOCK_POLL_MS, OpfsFile, tryRemoveFile, whenUnlocked } from '../opfs-file.js';
-import type { Site } from './site.js';
+import { browserSite, type Site } from './site.js';
 
 /** The opening reports an error of the file. */
 type Attempt = OpfsFile | Error;
@@ -39,7 +39,7 @@ export function opfsSite(database: string): Site {
     );
   };
   return {
-    name,
+    ...browserSite(name),
     async lock(signal, mustExist) {
       for (;;) {
         const lock = await holdLock(locks, name, { signal });

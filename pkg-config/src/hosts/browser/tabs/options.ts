@@ -33,11 +33,11 @@ export function inheritedOptions({ region, account, history, cluster, clock }: S
   return { storage: 'memory', region, account, ...(!isCore && { history, cluster }), clock: ownClock } as DatabaseOptions;
 }
 
+export const missingKeyError = () => new StorageError('key', 'the database is encrypted: open it with its encryptionKey');
+
 /** The error for the first option that differs from the leader's; undefined if none does. */
 export function optionMismatch(own: SharedOptions, leader: SharedOptions): Error | undefined {
-  if (leader['encryptionKey'] !== undefined && own['encryptionKey'] === undefined) {
-    return new StorageError('key', 'the database is encrypted: open it with its encryptionKey');
-  }
+  if (leader['encryptionKey'] !== undefined && own['encryptionKey'] === undefined) return missingKeyError();
   if (leader['replica'] !== own['replica']) return replicaMismatch(leader['replica'], own['replica']);
   const name = Object.keys(own).find((option) => shown(own[option]) !== shown(leader[option]));
   if (name === undefined) return undefined;

@@ -1,10 +1,11 @@
 // Leader election among the tabs of a site. The tab that holds the database's Web Lock is the leader: it has the engine, and serves the
 // followers. When it closes or crashes, the next tab in the queue gets the lock. A leader that is silent for some seconds is frozen, and
 // loses the lock, except on OPFS. A page that enters the back/forward cache leaves, and rejoins when it is restored. A tab whose database is upgraded or
-// deleted is disconnected for good, so that none of its requests reaches the new one.
+// deleted is disconnected for good, so that none of its requests reaches the new one. The handles of a directory with
+// `followers` are tabs too.
 
 import { isRecord } from '../../../base/checks.js';
-import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../../base/host-timers.js';
 import { isPage, isWebKit, onPageFrozen, onPageLeft, onPageRestored } from '../../../base/page-lifecycle.js';
 import { StorageError } from '../../../base/storage-error.js';
 import { INCOMPLETE, newerVersionError, schemaState } from '../../../database/engine/schema-version.js';
@@ -26,13 +27,10 @@ import {
 } from '../../remote/protocol.js';
 import { DatabaseServer, type Restartable, type Served } from '../../remote/server.js';
 import { PortTransport } from '../../remote/transport.js';
-import { type HeldLock, holdLock, hostLocks, isHeld } from '../../remote/web-lock.js';
+import { type HeldLock, holdLock, isHeld } from '../../remote/web-lock.js';
 import { IndexedDbStorage } from '../indexeddb.js';
-import { emptiedError } from '../indexeddb-connection.js';
 import { type Identity, identityOf, identityOptions, isReplaced, isUpgraded } from './identity.js';
-import { tabMutex } from './mutex.js';
-import { optionMismatch } from './options.js';
-import type { LeaderStorage, Site } from './site.js';
+import type { Channel, LeaderStorage, Site } from './site.js';
 
 /** A database that this tab has opened as the leader. */
 export interface LockedDatabase extends FencedDatabase {
@@ -52,6 +50,8 @@ export interface Keys {
   encryptionKey: MasterKey | undefined;
   /** The previous key. If the leader ends during a change, either one may be in effect. */
   formerKey?: MasterKey | undefined;
+  /** Set until the key is known to open the database. It gets the options of a leader, and rejects if the key does not. */
+  verify?: ((leader: SharedOptions) => Promise<unknown>) | undefined;
 }
 
 /** How often a follower that needs the leader checks on it. */
@@ -94,7 +94,7 @@ export class Tab {
   readonly versionChange = new VersionChangeSignal();
   /** Whether another tab has taken over while this one was upgrading the database. */
   isUpgradeInterrupted = false;
-  readonly mutex = (name: string) => tabMutex(`${name}/${this.#name}`);
+  readonly mutex = (name: string) => this.#site.mutex(name);
   readonly setFrozen: ((isFrozen: boolean) => void) | undefined;
   /** The data key of an encrypted database, as the last leader has stored it. */
   wrappedKey: Uint8Array | undefined;
@@ -120,7 +120,7 @@ export class Tab {
   readonly #options: SharedOptions;
   readonly #openLocal: OpenLocal;
   readonly #keys: Keys;
-  readonly #locks = hostLocks();
+  readonly #locks: Site['locks'];
   /** Aborts this tab's request for the lock. */
   #lockRequest = new AbortController();
   /** Whether that request was granted; settled when it has left the queue. */
@@ -128,7 +128,7 @@ export class Tab {
   /** Held as long as this tab uses the database. It shows other tabs that this one exists, and that it serves followers. */
   #presenceLock: HeldLock | undefined;
   readonly #broadcast: PortTransport<Announcement>;
-  readonly #channels: BroadcastChannel[] = [];
+  readonly #channels: Channel[] = [];
   readonly #followers = new Map<number, DatabaseServer>();
   /** The followers whose presence lock was found free in this term. */
   readonly #dropped = new Set<number>();
@@ -166,7 +166,7 @@ export class Tab {
   #opening: { resolve(): void; reject(error: unknown): void } | undefined;
 
   private constructor(settings: Settings, site: Site, options: SharedOptions, openLocal: OpenLocal, keys: Keys) {
-    const backend = new FailoverBackend(settings);
+    const backend = site.backend ?? new FailoverBackend(settings);
     this.backend = backend;
     this.events = backend.events;
     this.#options = options;
@@ -176,11 +176,12 @@ export class Tab {
     this.#version = settings.version;
     this.#name = site.name;
     this.#site = site;
+    this.#locks = site.locks;
     this.#isRelaxed = settings.durability === 'relaxed';
     this.setFrozen = site.exclusive && ((isFrozen) => void (isFrozen ? this.#freeze() : this.#thaw()));
     this.#openLocal = openLocal;
-    this.#broadcast = new PortTransport(this.#channel(this.#name), (message) => this.#onAnnouncement(message));
-    backend.transport = new PortTransport(this.#channel(`${this.#name}:${this.#id}`), (message) => this.#receive(message));
+    this.#broadcast = new PortTransport(this.#channel(), (message) => this.#onAnnouncement(message));
+    backend.transport = new PortTransport(this.#channel(this.#id), (message) => this.#receive(message));
     backend.onMessage = (message) => this.#onLeaderMessage(message);
     this.#watchLeaving();
   }
@@ -295,9 +296,8 @@ export class Tab {
     return this.#term === undefined && !this.#isHidden && !this.#isClosed && !this.#isDisconnected;
   }
 
-  /** Older tabs close when they receive it. */
-  #sayHello(): void {
-    const version = this.#identity === undefined ? this.#version : undefined;
+  /** Older tabs close when they receive a `version`, so a tab with a wrong key must not send one. */
+  #sayHello(version = this.#identity || this.#keys.verify ? undefined : this.#version): void {
     this.#broadcast.send({
       ...this.backend.hello,
       latest: this.backend.latestOwner,
@@ -322,6 +322,7 @@ export class Tab {
   #admitLocal({ engine, storage: { instance } }: LockedDatabase): boolean {
     const schema = schemaState(engine);
     this.#isUpgrading = this.#served === undefined && schema.version < (this.#version ?? 0);
+    if (this.#isUpgrading && this.#keys.verify) this.#sayHello(this.#version);
     return this.#admit({ ...schema, instance });
   }
 
@@ -339,7 +340,13 @@ export class Tab {
   #mayJoin({ version, instance }: Identity, options: SharedOptions | undefined): boolean {
     // An older leader is about to close, or has been fenced. One that cannot tell its version loses the lock.
     const isOutdated = version < (this.#version ?? 0) || version === INCOMPLETE;
-    if (isOutdated && options?.['replica'] === this.#options['replica']) return false;
+    if (isOutdated && options?.['replica'] === this.#options['replica']) {
+      this.#keys.verify?.(options ?? {}).then(() => {
+        this.#keys.verify = undefined;
+        this.#sayHello();
+      }, this.#opening?.reject);
+      return false;
+    }
     if (instance === undefined || instance === this.#verifiedInstance) return true;
     // The leader responds from memory, and may not know yet that the site's data was cleared.
     this.#missedHeartbeats = 0;
@@ -357,7 +364,7 @@ export class Tab {
   /** Closes the database here, because the browser has removed its data. */
   #closeCleared(): void {
     if (this.#isDisconnected) return;
-    this.events.tell({ state: 'failing', reason: 'emptied', error: emptiedError(this.#database) }, false);
+    this.events.tell({ state: 'failing', reason: 'emptied', error: this.#site.emptiedError(this.#database) }, false);
     this.#outdate(null);
   }
 
@@ -369,7 +376,8 @@ export class Tab {
       // If this fails, the removal of the file commits the deletion.
       await storage.erase?.().catch(() => {});
       this.#broadcast.send({ kind: 'delete' });
-    } else if (newVersion <= this.#identity!.version) return;
+      // The sender has not proved its key. If it can, it says hello with that version.
+    } else if (newVersion <= this.#identity!.version || this.#keys.encryptionKey) return;
     this.#outdate(newVersion);
   }
 
@@ -396,8 +404,8 @@ export class Tab {
     void this.backend.close();
   }
 
-  #channel(name: string): BroadcastChannel {
-    const channel = new BroadcastChannel(name);
+  #channel(client?: number): Channel {
+    const channel = this.#site.channel(client);
     this.#channels.push(channel);
     return channel;
   }
@@ -412,7 +420,7 @@ export class Tab {
     if (signal.aborted) return;
     this.#sayHello();
     this.#scheduleHeartbeat();
-    if (this.#locks === undefined) this.#electWithoutLocks();
+    if (this.#locks === undefined && !this.#site.exclusive) this.#electWithoutLocks();
     else await this.#queue(signal);
   }
 
@@ -486,7 +494,7 @@ export class Tab {
       await local.persistence.close().finally(() => local.engine.free());
     } catch (error) {
       const { reason } = error as Partial<StorageError>;
-      this.#wasFenced = reason === 'taken';
+      this.#wasFenced = reason === 'taken' && !this.#site.exclusive;
       if (reason === 'emptied' && this.#identity !== undefined) this.#closeCleared();
       else if (!term.isOver && reason !== 'taken' && reason !== 'emptied') {
         this.#endTerm();
@@ -505,7 +513,7 @@ export class Tab {
     if (this.#hasFailedToOpen)
       this.backend.setUnavailable(`The database cannot be opened after its tab was closed: ${message}`);
     this.#hasFailedToOpen = true;
-    hostTimeout(() => this.#isFollower && this.#join(), REOPEN_MS);
+    backgroundTimeout(() => this.#isFollower && this.#join(), REOPEN_MS);
   }
 
   async #holdPresenceLock(): Promise<void> {
@@ -677,9 +685,9 @@ export class Tab {
       known.welcome();
       return;
     }
-    const channel = new BroadcastChannel(`${this.#name}:${from}`);
+    const channel = this.#site.channel(from);
     // A channel that is closed immediately may lose its last message.
-    const closeChannel = (): unknown => hostTimeout(() => channel.close(), HEARTBEAT_MS);
+    const closeChannel = (): unknown => backgroundTimeout(() => channel.close(), HEARTBEAT_MS);
     const { session } = this.backend;
     if (this.#served === undefined || session === undefined) {
       new PortTransport<OwnerMessage>(channel, () => {}).send({ kind: 'opening' });
@@ -701,6 +709,7 @@ export class Tab {
       owner: this.#owner,
       options: { ...this.#options, ...identityOptions(this.#identity!), wrappedKey: this.encryption?.wrappedKey },
       hasFailover: true,
+      retries: this.backend.retries,
       isClosing: () => !this.backend.isOpen,
       whenReady: (request) => {
         hasSent = true;
@@ -746,7 +755,7 @@ export class Tab {
     this.#hasHeardLeader = true;
     if (message.kind !== 'status') this.backend.isSubscribing = false;
     if (message.kind === 'leave' && this.#site.exclusive && this.#isFollower) this.#sayHello();
-    if (message.kind === 'leave' && this.#locks === undefined) this.#electWithoutLocks();
+    if (message.kind === 'leave' && this.#locks === undefined && !this.#site.exclusive) this.#electWithoutLocks();
     // A leader of an earlier release resigns in favour of this tab.
     if (message.kind !== 'welcome' || message.protocol < PROTOCOL) return;
     if (message.protocol > PROTOCOL) {
@@ -755,7 +764,7 @@ export class Tab {
       this.#opening?.reject(new StorageError('newer', reason));
       return;
     }
-    const mismatch = this.#opening && optionMismatch(this.#options, message.options);
+    const mismatch = this.#opening && this.#site.mismatch(this.#options, message.options);
     if (mismatch === undefined) this.#finishOpening();
     else this.#opening?.reject(mismatch);
   }
@@ -763,7 +772,7 @@ export class Tab {
   /** Checks once a second that a leader which is needed still responds. */
   #scheduleHeartbeat(): void {
     clearHostTimeout(this.#heartbeat);
-    this.#heartbeat = hostTimeout(() => {
+    this.#heartbeat = backgroundTimeout(() => {
       if (this.#isClosed) return;
       this.#noteActivity();
       if (this.#frozenHeartbeats !== undefined && ++this.#frozenHeartbeats >= FROZEN_HEARTBEATS_MAX) this.#thaw();

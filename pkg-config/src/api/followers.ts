@@ -1,0 +1,136 @@
+// Opens a directory with `followers`. Only the entries for Node, Bun and Deno import this module, on first use.
+import { isCore } from '../base/edition.js';
+import { StorageError } from '../base/storage-error.js';
+import { engineModule } from '../database/engine/engine.js';
+import { masterKeys, type Settings } from '../database/options/options.js';
+import type { StoredDatabase } from '../database/owner/local-database.js';
+import { abandonedStores } from '../database/owner/persistence.js';
+import { share } from '../database/owner/sharing.js';
+import { type StorageEvent, StorageEvents } from '../database/owner/storage-events.js';
+import type { StorageAdapter } from '../database/storage/adapter.js';
+import type { MasterKey } from '../database/storage/encryption/encrypted-storage.js';
+import { type Keys, type OpenLocal, Tab } from '../hosts/browser/tabs/tab.js';
+import { realHost } from '../hosts/directory/folder-host.js';
+import { directoryOptions } from '../hosts/followers/options.js';
+import { DirectorySite } from '../hosts/followers/site.js';
+import type { Served } from '../hosts/remote/server.js';
+import { lazyModule } from './lazy-modules.js';
+import type { OpenDatabase } from './open.js';
+import type { OpeningSteps } from './open-persistent.js';
+
+/** @throws StorageError; TypeError if the owner has other options */
+export async function openWithFollowers(
+  settings: Settings,
+  seed: number | undefined,
+  steps: OpeningSteps,
+): Promise<OpenDatabase> {
+  const keys: Keys = { encryptionKey: settings.encryptionKey };
+  let isOpen = false;
+  const unwrap = async (wrappedKey: Uint8Array | undefined) => {
+    const current = { ...settings, encryptionKey: keys.encryptionKey };
+    if (wrappedKey !== undefined) return (await steps.unwrapKey(current, wrappedKey))!.key;
+    // An opening reports the difference, or upgrades and encrypts the database.
+    if (!isOpen || site.isTool || masterKeys(current).length === 0) return undefined;
+    throw new StorageError('key', `the owner of the database "${settings.name}" does not have its encryptionKey`);
+  };
+  // A successor has the module already.
+  const [host] = await Promise.all([realHost(), engineModule(), abandonedStores()]);
+  const site: DirectorySite = new DirectorySite(host, (settings.storage as { directory: string }).directory, settings, unwrap);
+  const openLocal: OpenLocal = async (lock, notify) => {
+    const storage = await site.open(lock);
+    const stored = await load(steps, isOpen ? { ...settings, onProgress: undefined } : settings, keys, storage, notify);
+    site.term!.listener.admit(stored.encryption);
+    return { ...stored, ownership: storage.ownership, lock, storage };
+  };
+  site.backend.mayBeUpgrading = settings.upgrade !== undefined;
+  const tab = await Tab.open(settings, site, directoryOptions(settings, seed), openLocal, keys)
+    .finally(site.backend.keepAlive())
+    .catch((error) => site.close(false).then(() => Promise.reject(error)));
+  isOpen = true;
+  const opened = new SharedDirectory(tab, site, settings);
+  if (tab.encryption?.needsPreviousKey) {
+    const { warnOfPreviousKey } = await lazyModule('encryption');
+    await opened.changeKey(settings.encryptionKey!).catch((error) => warnOfPreviousKey(settings.name, error));
+  }
+  return opened;
+}
+
+async function load(
+  { fromStorage, isEmpty }: OpeningSteps,
+  settings: Settings,
+  keys: Keys,
+  storage: StorageAdapter,
+  notify: (event: StorageEvent) => void,
+): Promise<StoredDatabase> {
+  const module = await engineModule();
+  if (isCore || !settings.archive?.restoreIfEmpty) return fromStorage(module, settings, keys, share(storage), notify);
+  let stored!: StoredDatabase;
+  const { backend } = await (await lazyModule('archive')).openOrRestore(settings, {
+    openStorage: async () => share(storage),
+    isEmpty: () => isEmpty(storage, settings),
+    async openAlone(used) {
+      stored = await fromStorage(module, used, keys, share(storage), notify);
+      return { ...stored, events: new StorageEvents() };
+    },
+  });
+  await backend.session!.handOver();
+  return stored;
+}
+
+class SharedDirectory implements OpenDatabase {
+  readonly backend;
+  readonly events;
+  readonly mutex;
+  readonly versionChange;
+
+  constructor(
+    private readonly tab: Tab,
+    private readonly site: DirectorySite,
+    private readonly settings: Settings,
+  ) {
+    this.backend = site.backend;
+    this.events = tab.events;
+    this.mutex = tab.mutex;
+    this.versionChange = tab.versionChange;
+  }
+
+  get isUpgradeInterrupted(): boolean {
+    return this.tab.isUpgradeInterrupted;
+  }
+
+  get encryption() {
+    return this.tab.encryption;
+  }
+
+  serve(served: Served): void {
+    this.backend.mayBeUpgrading = false;
+    if (this.backend.isOpen) this.site.watchRemoval();
+    this.tab.serve(served);
+  }
+
+  stopServing(): void {
+    this.tab.stopServing();
+  }
+
+  /** An upgrade announces itself through the owner instead, after it has proved its key. */
+  async outdate(newVersion: number | null): Promise<void> {
+    if (newVersion !== null) return;
+    // This handle may be about to become the owner.
+    await this.backend.flush().catch(() => {});
+    await this.tab.outdate(null);
+    if (!this.backend.isOpen) await this.site.term?.released;
+  }
+
+  changeKey(key: MasterKey): Promise<void> {
+    const change = () => this.tab.changeKey(key);
+    return this.encryption === undefined ? change() : this.site.term!.listener.whileAlone(change);
+  }
+
+  async close(): Promise<void> {
+    const { session } = this.backend;
+    // Without the mark, replicas only reload needlessly.
+    if (!isCore && session !== undefined && this.settings.archive?.restoreIfEmpty)
+      await (await lazyModule('archive')).markCleanClose(session).catch(() => {});
+    await this.tab.close().finally(() => this.site.close(session !== undefined));
+  }
+}

@@ -1,0 +1,124 @@
+// The backend of a handle on a shared directory. Unlike a tab's, it deduplicates its own writes, and decides when its process may exit.
+import { hostTimeout, setTimerRef } from '../../base/host-timers.js';
+import type { Subscriber } from '../../database/engine/backend.js';
+import type { RequestTask, Task } from '../../database/engine/switching-backend.js';
+import { mayWrite } from '../remote/client.js';
+import { FailoverBackend } from '../remote/failover.js';
+import { encodeFrame } from './frames.js';
+import { keyChangeError } from './handshake.js';
+
+const RECHECK_MS = 1_000;
+
+function whenSettled({ pending }: Task, listener: () => void): void {
+  const { onSettled } = pending;
+  pending.onSettled = () => {
+    listener();
+    onSettled?.();
+  };
+}
+
+export class DirectoryBackend extends FailoverBackend {
+  /** Set while an upgrade may run. Its writes are never resent, and a rejected one must not count as a change. */
+  mayBeUpgrading = false;
+  /** The numbers of the writes in flight, oldest first. */
+  readonly #writes = new Set<number>();
+  #lastDispatched = 0;
+  readonly #holds = new Set<object>();
+  #timer: ReturnType<typeof hostTimeout> | undefined;
+
+  /** Keeps the process alive until the returned function is called. */
+  keepAlive(): () => void {
+    const release = (): void => {
+      this.#holds.delete(release);
+      this.#updateTimer();
+    };
+    this.#holds.add(release);
+    this.#updateTimer();
+    return release;
+  }
+
+  /** The timer also checks for itself, because a task that was aborted during a failover ends without notice. */
+  readonly #updateTimer = (): void => {
+    const isNeeded = this.#holds.size > 0 || this.isWaiting;
+    if (isNeeded) {
+      this.#timer ??= hostTimeout(() => {
+        this.#timer = undefined;
+        this.#updateTimer();
+      }, RECHECK_MS);
+    }
+    if (this.#timer !== undefined) setTimerRef(this.#timer, isNeeded);
+  };
+
+  protected override dispatch(task: Task): void {
+    const isNew = task.number > this.#lastDispatched;
+    if (isNew) this.#lastDispatched = task.number;
+    if (task.kind === 'request' && mayWrite(task.request)) this.#identify(task, isNew);
+    if (this.session === undefined) {
+      const error = task.kind === 'control' ? unsendable(task.name, task.args) : undefined;
+      if (error !== undefined) return void task.pending.reject(error);
+      whenSettled(task, this.#updateTimer);
+    }
+    super.dispatch(task);
+    this.#updateTimer();
+  }
+
+  /** A fenced append may still be read by the successor, so only the deduplication cache knows the outcome of an owner's write. */
+  #identify(task: RequestTask, isNew: boolean): void {
+    const { number, request } = task;
+    if (isNew) {
+      this.#writes.add(number);
+      whenSettled(task, () => this.#writes.delete(number));
+    }
+    if (this.session === undefined || this.mayBeUpgrading) return;
+    const [oldest = number] = this.#writes;
+    const { writers } = this.retries!;
+    const id = {
+      client: this.hello.from,
+      number,
+      acknowledged: oldest - 1,
+      isRetry: request.id !== undefined,
+      writers: Math.min(writers, request.id?.writers ?? writers),
+    };
+    task.request = { operation: request.operation, bytes: request.bytes, id };
+  }
+
+  override subscribe(operation: string, bytes: Uint8Array, subscriber: Subscriber): () => void {
+    this.check();
+    const release = this.keepAlive();
+    const close = super.subscribe(operation, bytes, {
+      acceptsParts: subscriber.acceptsParts,
+      read: (update) => subscriber.read(update),
+      fail(error) {
+        release();
+        subscriber.fail(error);
+      },
+    });
+    return () => {
+      release();
+      close();
+    };
+  }
+
+  override onRecord(listener: () => void): () => void {
+    const [unwatch, release] = [super.onRecord(listener), this.keepAlive()];
+    return () => {
+      release();
+      unwatch();
+    };
+  }
+
+  override async close(): Promise<void> {
+    this.#holds.clear();
+    await super.close();
+    this.#updateTimer();
+  }
+}
+
+function unsendable(name: string, args: readonly unknown[]): Error | undefined {
+  if (name === 'database.changeKey') return keyChangeError();
+  try {
+    return void encodeFrame(args);
+  } catch (cause) {
+    return new TypeError(`The arguments of ${name}() cannot be sent to another process`, { cause });
+  }
+}

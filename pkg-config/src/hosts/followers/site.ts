@@ -1,0 +1,135 @@
+// Leader election on a directory. The holder of its lock file is the leader, and sockets take the place of BroadcastChannels.
+import { StorageError } from '../../base/storage-error.js';
+import type { Settings } from '../../database/options/options.js';
+import type { Channel, LeaderStorage, Site } from '../browser/tabs/site.js';
+import { Folder } from '../directory/folder.js';
+import type { FolderHost } from '../directory/folder-host.js';
+import { named, newToken } from '../directory/folder-lock.js';
+import type { HeldLock } from '../remote/web-lock.js';
+import { announcementOf } from './address.js';
+import { DirectoryBackend } from './backend.js';
+import { Candidate, type CandidateSite } from './candidate.js';
+import { Channels } from './channels.js';
+import { proveAccess, proveKey, removeProofs, type Unwrap } from './handshake.js';
+import type { Link } from './link.js';
+import { Listener } from './listener.js';
+import { directoryMismatch } from './options.js';
+import { RemovalWatch } from './removal.js';
+import { Term } from './term.js';
+
+const UNREACHABLE = 'is in use by a process that does not respond to its followers. They must share a machine and its network';
+
+export class DirectorySite implements Site, CandidateSite {
+  readonly name: string;
+  readonly locks = undefined;
+  readonly backend: DirectoryBackend;
+  readonly announcement: string;
+  readonly isTool: boolean;
+  readonly mismatch: Site['mismatch'];
+  /** The latest one. */
+  term: Term | undefined;
+  readonly #channels: Channels;
+  #candidate: Candidate | undefined;
+  #candidacy: Promise<unknown> | undefined;
+  /** Undefined until the database is open. */
+  #removal: RemovalWatch | undefined;
+
+  readonly exclusive = {
+    tryLock: async () => this.#candidate?.demand(),
+    busyError: () => this.#candidate?.failure ?? new StorageError('busy', `${named(this.root)} ${UNREACHABLE}`),
+  };
+
+  constructor(
+    readonly host: FolderHost,
+    readonly root: string,
+    settings: Settings,
+    private readonly unwrap: Unwrap,
+  ) {
+    this.name = settings.name;
+    this.backend = new DirectoryBackend(settings);
+    this.announcement = announcementOf(settings.name);
+    this.isTool = settings.followers === 'tool';
+    this.mismatch = this.isTool ? () => undefined : directoryMismatch;
+    this.#channels = new Channels(this.backend);
+    this.#channels.holdsFollowers = () => this.term?.loss !== undefined;
+  }
+
+  channel(client?: number): Channel {
+    const channels = this.#channels;
+    return client === undefined ? channels.all : client === this.backend.hello.from ? channels.own : channels.of(client);
+  }
+
+  mutex(name: string) {
+    return this.#channels.mutexes.mutex(name);
+  }
+
+  async lock(signal: AbortSignal, mustExist: () => boolean): Promise<HeldLock> {
+    const candidate = new Candidate(this, () => !mustExist());
+    const earlier = Promise.all([this.#candidacy, this.term?.released]);
+    const running = earlier.then(() => {
+      this.#channels.mutexes.connect(undefined);
+      return candidate.run(signal);
+    });
+    [this.#candidate, this.#candidacy] = [candidate, running.catch(() => {})];
+    return (await running) ?? { lost: new Promise(() => {}), release() {} };
+  }
+
+  async open(lock?: HeldLock): Promise<LeaderStorage> {
+    if (!(lock instanceof Term) || this.isRemoved()) throw this.emptiedError();
+    this.#channels.lead();
+    await removeProofs(lock.listener.tenure).catch(() => {});
+    return lock.storage;
+  }
+
+  emptiedError(): StorageError {
+    return new StorageError('emptied', `the database "${this.name}" was removed from ${this.root}`);
+  }
+
+  async isDeleted(): Promise<boolean> {
+    return this.isRemoved();
+  }
+
+  watchRemoval(): void {
+    this.#removal ??= new RemovalWatch(this.host, this.root, this.name);
+  }
+
+  isRemoved(): boolean {
+    return this.#removal?.isRemoved() === true;
+  }
+
+  async take(stale: string | undefined): Promise<Term> {
+    const { host, root, announcement: followers } = this;
+    const token = newToken();
+    const listener = new Listener({ host, root, token }, (link) => this.#channels.serve(link));
+    await listener.listen();
+    try {
+      const claim = { token, followers, stale, mustExist: this.#removal !== undefined };
+      this.term = new Term(await Folder.open(root, true, undefined, claim), listener);
+      return this.term;
+    } catch (error) {
+      listener.close();
+      throw error;
+    }
+  }
+
+  async follow(link: Link, token: string): Promise<void> {
+    const context = await proveAccess(link, { host: this.host, root: this.root, token });
+    await proveKey(link, context, this.unwrap, () => this.#channels.own.emit('message', { kind: 'opening' }));
+    // The owner may be that of a new database.
+    if (this.isRemoved()) link.destroy();
+    else await this.#channels.follow(link);
+  }
+
+  stall(cause: StorageError): void {
+    if (this.backend.isWaiting) this.backend.stall(cause);
+  }
+
+  /** To be called after the tab has closed. A takeover in progress must not leave the directory locked afterwards. */
+  async close(wasOwner: boolean): Promise<void> {
+    await this.#candidacy;
+    // An owner has closed its storage already, unless a write hangs.
+    if (!wasOwner) await this.term?.released;
+    this.#channels.mutexes.connect(undefined);
+    this.#removal?.close();
+  }
+}

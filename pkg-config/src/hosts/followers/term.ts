@@ -1,0 +1,73 @@
+// One period in which a handle owns the directory: its lock, its files and its socket.
+import { deferred } from '../../base/deferred.js';
+import { delay, elapsedMs } from '../../base/host-timers.js';
+import type { StorageError } from '../../base/storage-error.js';
+import type { Ownership } from '../../database/storage/ownership.js';
+import { revocableLock } from '../../database/storage/revocable-lock.js';
+import type { LeaderStorage } from '../browser/tabs/site.js';
+import type { Folder } from '../directory/folder.js';
+import { readLock } from '../directory/folder-holder.js';
+import { LOCK } from '../directory/folder-lock.js';
+import type { HeldLock } from '../remote/web-lock.js';
+import type { Listener } from './listener.js';
+
+/** A response from memory needs a check of the lock within this time, which is far below the silence that precedes a takeover. */
+const LEASE_MS = 1_000;
+/** A lock that is lost without a successor may be the start of `rm -r`, which a new owner would disturb. */
+const REMOVAL_MS = 1_000;
+
+export class Term implements HeldLock {
+  /** The loss is reported through `ownership`, ahead of the requests that it fails. */
+  readonly lost = new Promise<void>(() => {});
+  readonly #released = deferred();
+  readonly released = this.#released.promise;
+  readonly storage: LeaderStorage;
+  /** Set if the lock was lost. */
+  loss: StorageError | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(
+    folder: Folder,
+    readonly listener: Listener,
+  ) {
+    const lock = folder[revocableLock];
+    let checkedAt = elapsedMs();
+    const ownership: Ownership = {
+      onLost() {},
+      isDirectory: true,
+      writes: 0,
+      storedNothingAfter: () => false,
+      confirm: async () => lock.confirm(),
+      whenConfirmed() {
+        const now = elapsedMs();
+        if (now - checkedAt < LEASE_MS) return undefined;
+        const renew = (): undefined => {
+          checkedAt = now;
+        };
+        const check = lock.confirmRead();
+        return check?.then(renew, (error) => (error.reason === 'taken' ? Promise.reject(error) : undefined)) ?? renew();
+      },
+    };
+    lock.onLost((error) => {
+      this.loss = error;
+      ownership.onLost();
+    });
+    const closeFolder = folder.close.bind(folder);
+    const close = () => (this.#closing ??= closeFolder().finally(() => this.#end()));
+    this.storage = Object.assign(folder, { ownership, lock: this, instance: undefined, close });
+  }
+
+  release(): void {
+    this.storage.close!().catch(() => {});
+  }
+
+  async #end(): Promise<void> {
+    const { host, root, token } = this.listener.tenure;
+    if (this.loss !== undefined) {
+      const state = await readLock(host, host.paths.join(root, LOCK)).catch(() => undefined);
+      if ((state?.holder?.token ?? token) === token) await delay(REMOVAL_MS);
+    }
+    this.listener.close();
+    this.#released.resolve();
+  }
+}

@@ -1,0 +1,182 @@
+// Handles with `followers` in one thread. They use the same sockets as processes do.
+import assert from 'node:assert/strict';
+import { cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { Snowglobe as Core } from 'snowglobe/core';
+import { add, optionsOf, read, TableName } from './counters.mjs';
+import { sharedDirectory, until, versionChange } from './support.mjs';
+
+const keyOf = (byte) => new Uint8Array(32).fill(byte);
+const upTo = (count) => Array.from({ length: count }, (_, n) => n + 1);
+
+describe('handles of one directory', { concurrency: true }, () => {
+  test('copies of the package share it, and writes keep their order through a failover', async (t) => {
+    const { open, directory } = sharedDirectory(t);
+    const [first, second] = await Promise.all([open(), open({}, Core)]);
+    const third = await open();
+    const writes = upTo(200).map(() => add(third));
+    await Promise.all([first.close(), second.close()]);
+    assert.deepEqual(await Promise.all(writes), upTo(200));
+    await third.close();
+    assert.deepEqual(readdirSync(directory), ['entries', 'entries.tmp']);
+  });
+
+  test('close() during a takeover leaves the directory unlocked', async (t) => {
+    const { open, directory } = sharedDirectory(t);
+    for (let turns = 0; turns < 60; turns += 6) {
+      const [owner, follower] = [await open(), await open()];
+      await owner.close();
+      for (let turn = 0; turn < turns; turn += 1) await new Promise(setImmediate);
+      await follower.close();
+      assert.equal(existsSync(join(directory, 'LOCK')), false);
+    }
+  });
+
+  test('both sides need the option and the same name, except with readOnly', async (t) => {
+    const { open, directory } = sharedDirectory(t);
+    const busy = { reason: 'busy', message: /followers: true/ };
+    const alone = await open({ storage: { directory, followers: false } });
+    await assert.rejects(open(), busy);
+    await alone.close();
+    await add(await open());
+    await assert.rejects(open({ storage: { directory } }), busy);
+    await assert.rejects(open({ name: 'other' }), busy);
+    await assert.rejects(add(await open({ readOnly: true })), { name: 'AccessDeniedException' });
+  });
+
+  test('invalid and differing options are rejected, without a secret in the message', async (t) => {
+    const { open, directory, parent } = sharedDirectory(t);
+    await assert.rejects(open({ durability: 'relaxed' }), /^TypeError: .*'strict' with followers/);
+    await assert.rejects(open({ storage: { directory, followers: 1 } }), /^TypeError: .*storage.followers/);
+    await assert.rejects(Snowglobe.openRegions(['a', 'b'], optionsOf(directory)), /^TypeError: .*followers/);
+    const credentials = { A: 'first secret', B: 'second secret' };
+    await open({ credentials });
+    await open({ credentials: { B: { secretAccessKey: 'second secret' }, A: 'first secret' }, cacheBytes: 1e6 });
+    const others = { region: 'eu-west-1', credentials: { A: 'secret' }, archive: { storage: { directory: parent } } };
+    for (const [name, value] of Object.entries({ ...others, encryptionKey: keyOf(1) }))
+      await assert.rejects(open({ credentials, [name]: value }), new RegExp(`^TypeError: The option ${name} (?!.*secret)`));
+  });
+
+  test('a higher version closes older handles and upgrades once', async (t) => {
+    const { open } = sharedDirectory(t);
+    const changes = [await open({ version: 1 }), await open({ version: 1 })].map(versionChange);
+    const options = { version: 2, upgrade: (db) => add(db) };
+    const [upgraded] = await Promise.all([open(options), open(options, Core)]);
+    assert.deepEqual(await Promise.all(changes), Array(2).fill({ oldVersion: 1, newVersion: 2 }));
+    assert.equal(await read(upgraded), 1);
+    await assert.rejects(open({ version: 1 }), { reason: 'newer' });
+  });
+
+  test('a wrong key has no effect, and only a single handle changes the key', async (t) => {
+    const { open } = sharedDirectory(t);
+    const owner = await open({ encryptionKey: keyOf(1) });
+    for (const encryptionKey of [undefined, keyOf(2)])
+      await assert.rejects(open({ encryptionKey, version: 9 }), { reason: 'key' });
+    const follower = await open({ encryptionKey: [keyOf(2), keyOf(1)] });
+    for (const db of [owner, follower]) await assert.rejects(db.changeKey(keyOf(3)), { reason: 'busy' });
+    await owner.close();
+    assert.equal(await add(follower), 1);
+    await (await open({ encryptionKey: keyOf(1) })).close();
+    await follower.changeKey(keyOf(3));
+    await (await open({ encryptionKey: keyOf(3) })).close();
+    await follower.close();
+    await open({ encryptionKey: [keyOf(4), keyOf(3)] });
+    assert.equal(await add(await open({ encryptionKey: keyOf(4) })), 2);
+  });
+
+  const removals = {
+    removed: (directory) => rmSync(directory, { recursive: true }),
+    moved: (directory) => renameSync(directory, `${directory}.old`),
+    deleted: (directory) => Snowglobe.delete({ name: 'shop', storage: { directory } }),
+  };
+  for (const [how, remove] of Object.entries(removals)) {
+    test(`all handles close when the database is ${how}, and none recreates it`, async (t) => {
+      const { open, directory } = sharedDirectory(t);
+      const handles = [await open(), await open(), await open({}, Core)];
+      const changes = handles.map(versionChange);
+      await remove(directory);
+      assert.deepEqual(await Promise.all(changes), Array(3).fill({ oldVersion: 0, newVersion: null }));
+      await Promise.all(handles.map((db) => db.close()));
+      assert.equal(existsSync(how === 'deleted' ? join(directory, 'entries', 'shop') : directory), false);
+    });
+  }
+
+  test('a deleted lock causes a failover, and no error', async (t) => {
+    const { open, directory } = sharedDirectory(t);
+    const handles = [await open(), await open()];
+    rmSync(join(directory, 'LOCK'));
+    assert.deepEqual((await Promise.all([...handles, ...handles].map((db) => add(db)))).sort(), upTo(4));
+  });
+
+  test("a copy never reaches the original's owner", async (t) => {
+    const { open, directory } = sharedDirectory(t);
+    const original = await open();
+    await add(original);
+    cpSync(directory, `${directory}.copy`, { recursive: true });
+    assert.equal(await add(await open(optionsOf(`${directory}.copy`))), 2);
+    assert.equal(await read(original), 1);
+  });
+
+  test('live queries and subscriptions continue after a failover, and an exclusive one runs in one handle', async (t) => {
+    const { open } = sharedDirectory(t);
+    const [owner, ...followers] = [await open(), await open(), await open()];
+    const [live, all, exclusive] = [[], [], []];
+    let [running, overlaps] = [0, 0];
+    const subscriptions = followers.flatMap((db, at) => {
+      db.documentClient().live({ TableName, Key: { id: 'n' } }, ({ Item }) => (live[at] = Item?.n));
+      const handle = async ({ Records }) => {
+        overlaps += running++;
+        await read(db);
+        exclusive.push(...Records);
+        running -= 1;
+      };
+      return [
+        db.streams.subscribe(TableName, ({ Records }) => void all.push(...Records)),
+        db.streams.subscribe(TableName, handle, { name: 'once', exclusive: true }),
+      ];
+    });
+    const drained = () => Promise.all(subscriptions.map((subscription) => subscription.drained()));
+    await drained();
+    await add(owner);
+    await until(() => exclusive.length === 1);
+    await drained();
+    await owner.close();
+    await add(followers[0]);
+    await until(() => live.join() === '2,2' && all.length >= 4 && exclusive.length >= 2);
+    await drained();
+    assert.deepEqual([all.length, exclusive.length, overlaps], [4, 2, 0]);
+  });
+
+  test('the archive continues after a failover, and restores an empty directory for all handles', async (t) => {
+    const { open, directory, parent } = sharedDirectory(t);
+    const archive = { storage: { directory: join(parent, 'archive') }, restoreIfEmpty: true };
+    const options = { archive, encryptionKey: keyOf(1) };
+    const [owner, follower] = [await open(options), await open(options)];
+    await add(follower);
+    await follower.flushArchive();
+    await owner.close();
+    await add(follower);
+    await follower.close();
+    rmSync(directory, { recursive: true });
+    const restored = [await open(options), await open(options)];
+    assert.deepEqual([await add(restored[0]), await add(restored[1])], [3, 4]);
+    assert.notEqual((await restored[1].status()).archive, undefined);
+  });
+
+  test("a follower's snapshot restores into a shared directory, and its control methods work", async (t) => {
+    const { open, directory } = sharedDirectory(t);
+    const [owner, follower] = [await open(), await open()];
+    await add(owner);
+    const restored = await Snowglobe.restore(await follower.snapshot(), optionsOf(`${directory}.new`));
+    assert.equal(await add(await open(optionsOf(`${directory}.new`))), 2);
+    await restored.close();
+    await follower.compact();
+    assert.deepEqual([await follower.verify(), await read(await follower.fork())], [[], 1]);
+    const circular = {};
+    circular.self = circular;
+    await assert.rejects(async () => follower.metrics.get(circular), TypeError);
+    assert.equal(await add(follower), 2);
+  });
+});
