@@ -20,7 +20,7 @@ import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
 import { nativeRuns, omissions, planOf } from './lib/test-plan.mjs';
 import { runStages, stagesOf } from './lib/test-schedule.mjs';
 import { availableBrowsers } from './setup/browser.mjs';
-import { ensureLibraries, ensurePackaging, ensureRuntimes } from './setup/npm.mjs';
+import { ensureLibraries, ensurePackaging, ensureRuntimes, ensureStacks } from './setup/npm.mjs';
 import { ensurePython, ensureVirtualEnv } from './setup/python.mjs';
 import { ensureReleasedBuild } from './setup/released-build.mjs';
 import { ensureTestToolchain } from './toolchain.mjs';
@@ -128,6 +128,7 @@ const SUITES = {
     built: true,
     async run(files) {
       await ensureRuntimes();
+      await ensureStacks();
       // Some of them also run in workerd.
       await ensureLibraries();
       // The AWS CLI and boto3 call a Worker.
@@ -140,6 +141,7 @@ const SUITES = {
     built: true,
     async run(files) {
       await ensurePackaging();
+      await ensureStacks();
       // The guide for web applications uses ElectroDB.
       await ensureLibraries();
       // The browser driver is a dependency of tests/runtimes.

@@ -8,6 +8,7 @@ import { ask, run } from '../lib/run.mjs';
 const PROGRAMS = {
   actionlint: { version: '1.7.12' },
   'cargo-deny': { version: '0.19.0' },
+  node: { version: '24.16.0', packageName: 'nodejs' },
   weed: { version: '4.18', packageName: 'seaweedfs', probe: 'version' },
 };
 
@@ -24,8 +25,18 @@ export function createEnvironment(title, prefix, args, hint) {
 
 /** Returns the program's command, or undefined if it is not available. */
 export async function findProgram(name) {
-  const { version, packageName = name, probe = '--version' } = PROGRAMS[name];
-  if (ask(name, [probe]) !== undefined) return name;
+  const { probe = '--version' } = PROGRAMS[name];
+  return ask(name, [probe]) === undefined ? cachedProgram(name) : name;
+}
+
+/** The path of a Node that is at least the pinned LTS line, which current frameworks and Wrangler need. Undefined if there is none. */
+export async function findNodeLts() {
+  const isRecent = Number.parseInt(process.versions.node, 10) >= Number.parseInt(PROGRAMS.node.version, 10);
+  return isRecent ? process.execPath : cachedProgram('node');
+}
+
+async function cachedProgram(name) {
+  const { version, packageName = name } = PROGRAMS[name];
   const prefix = join(cache, `${packageName}-${version}`);
   const command = join(prefix, 'bin', name);
   if (!existsSync(command) && hasMicromamba()) {

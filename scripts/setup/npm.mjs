@@ -1,11 +1,12 @@
 // npm dependencies, exactly as the lock files say. The root's are needed by everything; those of tests/runtimes, tests/packaging,
-// tests/libraries, scripts/tools and bench are large and installed only by the commands that use them.
+// tests/stacks, tests/libraries, scripts/tools and bench are large and installed only by the commands that use them.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inRoot } from '../lib/paths.mjs';
 import { run } from '../lib/run.mjs';
 import { fingerprint, unlessDone } from '../lib/stamp.mjs';
+import { findNodeLts } from './conda.mjs';
 
 // Under `npm run`, npm says where it lies itself; that spares a search on PATH and npm.cmd on Windows.
 const npm = process.env.npm_execpath?.endsWith('.js') ? [process.execPath, process.env.npm_execpath] : ['npm'];
@@ -81,6 +82,12 @@ export const ensurePackaging = () => install('tests/packaging', 'Vite, Workbox, 
 export const ensureLibraries = () => install('tests/libraries', 'the libraries to be used with the package');
 export const ensureTools = () => install('scripts/tools', 'publint and TypeDoc');
 export const ensurePeers = () => install('bench', 'the databases to measure beside', { built: ['better-sqlite3'] });
+
+/** The current frameworks and Cloudflare tools, and the Node that runs them. */
+export async function ensureStacks() {
+  await install('tests/stacks', 'current Next.js, SvelteKit and Wrangler');
+  await findNodeLts();
+}
 
 /** Examples have no lock file, because users copy them. This one links pkg/, so build that first. */
 export function ensureTodoExample() {

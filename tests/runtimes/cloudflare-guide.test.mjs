@@ -12,6 +12,7 @@ import { connect } from 'snowglobe/cloudflare/client';
 import { openClient, partition, TASKS } from '../js/sync/support.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { blocksOf, filesOf, page } from '../support/manual.mjs';
+import { NEEDS_LTS, nodeLts } from '../support/node-lts.mjs';
 import { startServer } from '../support/server.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
@@ -21,7 +22,7 @@ const files = filesOf(guide);
 
 let app;
 before(async () => {
-  app = await cloudflareProject();
+  app = await cloudflareProject(nodeLts);
   await app.write(files);
   for (const name of ['adapters', 'recovery']) await app.write(filesOf(await page(name)));
   await app.write({ 'src/spread.ts': filesOf(await page('spread'))['src/index.ts'] });
@@ -192,7 +193,7 @@ test('the object of docs/adapters.md migrates with its data, as docs/upgrading.m
   await withWorker('migrated.js', options, async ({ doc }) => assert.deepEqual(await scan(doc()), [{ id: '1' }]));
 });
 
-test('testing: with Vitest', async () => {
+test('testing: with Vitest', NEEDS_LTS, async () => {
   assert.match(await app.shell('vitest run'), /Tests +1 passed/);
 });
 

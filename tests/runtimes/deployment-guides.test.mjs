@@ -10,8 +10,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsClient } from 'aws4fetch';
 import { inRoot } from '../../scripts/lib/paths.mjs';
 import { findProgram } from '../../scripts/setup/conda.mjs';
-import { cloudflareProject } from '../support/cloudflare-project.mjs';
+import { cloudflareEnvironment, cloudflareProject } from '../support/cloudflare-project.mjs';
 import { blocksOf, filesOf, firstSection, page } from '../support/manual.mjs';
+import { nodeLts } from '../support/node-lts.mjs';
 import { CREDENTIALS, startS3 } from '../support/s3-server.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
@@ -37,10 +38,12 @@ const shell = (folder, script, env) =>
     ...env,
   });
 
-/** Runs `wrangler dev` until the test ends, and returns its origin. */
+/** Runs the current `wrangler dev` until the test ends, and returns its origin. */
 function wranglerDev(t, folder) {
   const flags = ['dev', '--ip', '127.0.0.1', '--port', '0', '--inspector-port', '0'];
-  const child = spawn('wrangler', flags, { cwd: join(app.project, folder), env: app.environment, detached: true });
+  const wrangler = inRoot('tests', nodeLts ? 'stacks' : 'runtimes', 'node_modules', '.bin', 'wrangler');
+  const env = cloudflareEnvironment(app.project, nodeLts);
+  const child = spawn(wrangler, flags, { cwd: join(app.project, folder), env, detached: true });
   const closed = once(child, 'close');
   t.after(async () => {
     if (child.exitCode === null) process.kill(-child.pid, 'SIGKILL');

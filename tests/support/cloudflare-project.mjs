@@ -1,4 +1,4 @@
-// A Cloudflare project with the packed package, and with wrangler, Miniflare and Vitest from tests/runtimes.
+// A Cloudflare project with the packed package, and with the tools of tests/runtimes or the current ones of tests/stacks.
 
 import { execFile } from 'node:child_process';
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
@@ -7,15 +7,15 @@ import { promisify } from 'node:util';
 import { inRoot } from '../../scripts/lib/paths.mjs';
 import { packedProject } from './packed.mjs';
 
-const tools = inRoot('tests', 'runtimes', 'node_modules');
-
 /** The tools contact no other host, and see none of the user's accounts. */
-export function cloudflareEnvironment(project) {
+export function cloudflareEnvironment(project, nodeLts) {
   const isInherited = ([name]) => !/^(?:AWS_|CLOUDFLARE_|NODE_TEST_CONTEXT$)/.test(name);
   return {
     ...Object.fromEntries(Object.entries(process.env).filter(isInherited)),
-    PATH: [join(project, 'node_modules', '.bin'), dirname(process.execPath), process.env.PATH].join(delimiter),
-    NODE_OPTIONS: `--require ${JSON.stringify(inRoot('tests', 'support', 'workerd-flags.cjs'))}`,
+    PATH: [join(project, 'node_modules', '.bin'), dirname(nodeLts ?? process.execPath), process.env.PATH].join(delimiter),
+    ...(nodeLts
+      ? { NODE_OPTIONS: '', MINIFLARE_WORKERD_V8_FLAGS: '--single-threaded-gc' }
+      : { NODE_OPTIONS: `--require ${JSON.stringify(inRoot('tests', 'support', 'workerd-flags.cjs'))}` }),
     NO_COLOR: '1',
     CI: 'true',
     XDG_CONFIG_HOME: join(project, '.config'),
@@ -33,17 +33,20 @@ export function cloudflareEnvironment(project) {
   };
 }
 
-export async function cloudflareProject() {
+/** With the path of a Node LTS, it has the current tools. Otherwise it has the Wrangler of the examples, which runs on Node 20. */
+export async function cloudflareProject(nodeLts) {
+  const tools = inRoot('tests', nodeLts ? 'stacks' : 'runtimes', 'node_modules');
   const packed = await packedProject();
   const { project } = packed;
   const modules = join(project, 'node_modules');
   for (const name of await readdir(tools)) {
     if (!name.startsWith('.')) await symlink(join(tools, name), join(modules, name));
   }
-  for (const name of ['wrangler', 'vitest', 'esbuild']) await symlink(join(tools, '.bin', name), join(modules, '.bin', name));
+  for (const name of ['wrangler', 'esbuild', ...(nodeLts ? ['vitest'] : [])])
+    await symlink(join(tools, '.bin', name), join(modules, '.bin', name));
   await symlink(inRoot('node_modules', 'typescript', 'bin', 'tsc'), join(modules, '.bin', 'tsc'));
 
-  const environment = cloudflareEnvironment(project);
+  const environment = cloudflareEnvironment(project, nodeLts);
   return {
     ...packed,
     environment,

@@ -1,4 +1,4 @@
-// Makes Miniflare start workerd with V8's `--single-threaded-gc`. Load it before Miniflare, or with `--require` for wrangler and Vitest.
+// Makes Miniflare start workerd with V8's `--single-threaded-gc`. Load it before Miniflare, or with `--require` for wrangler.
 //
 // Without the flag, workerd can spin forever on Linux. After each callback it runs V8's tasks until none is left, and the sweeper's task reposts
 // itself until a background thread has swept. That thread can be waiting for a collection in another isolate, which needs the main thread.
@@ -6,7 +6,7 @@
 //
 //   MINIFLARE_WORKERD_V8_FLAGS='--stress-concurrent-allocation --no-single-threaded-gc'
 //
-// The pinned Miniflare has no option for V8's flags, so its source is patched as it is loaded.
+// Miniflare 4 has no option for V8's flags, so its source is patched as it is loaded.
 
 const assert = require('node:assert/strict');
 const Module = require('node:module');
