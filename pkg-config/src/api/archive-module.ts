@@ -13,8 +13,9 @@ import { openBucket, openObjectBucket } from './archive-bucket.js';
 
 export { Archive } from '../database/archive/archive.js';
 export { deleteArchived } from '../database/archive/deletion.js';
+export { archiveConflict } from '../database/archive/errors.js';
 export { listArchives, readHistories } from '../database/archive/histories.js';
-export { nextIncarnation } from '../database/archive/layout.js';
+export { logKey, nextIncarnation } from '../database/archive/layout.js';
 export { prepareRestore } from '../database/archive/local-restore.js';
 export { ArchiveOperation } from '../database/archive/operations.js';
 export { erase, eraseShard, prune } from '../database/archive/retention.js';

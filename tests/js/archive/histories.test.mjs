@@ -1,7 +1,8 @@
 // What an operator can do to a directory and its archive: lose it, copy it, restore it, and delete from the bucket.
 
 import assert from 'node:assert/strict';
-import { cp, readdir, rm } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { ID_TABLE } from '../../support/storage.mjs';
@@ -39,6 +40,7 @@ async function setUp(t, storage) {
   const keep = (db) => opened.push(db) && db;
   const site = {
     logged,
+    pathOf: (name) => join(root, name),
     pass: (ms) => (offset += ms),
     open: (name, options) => Snowglobe.open(optionsOf(name, options)).then(keep),
     restore: (name, point, options) => Snowglobe.restore({ archive, ...point }, optionsOf(name, options)).then(keep),
@@ -221,16 +223,37 @@ describe('a restored database', () => {
 
 describe('a copy', () => {
   for (const writes of [0, 1]) {
-    test(`that is deleted does not expire the original, which has ${writes} further writes`, async (t) => {
+    test(`that is deleted after ${writes} writes does not expire the original, which stays closed`, async (t) => {
       const site = await setUp(t);
       await site.closed('data', 3);
       await site.copy('data', 'copy');
+      if (writes > 0) await site.closed('copy', writes);
       await site.delete('copy');
-      await site.closed('data', writes);
+      assert.match(site.logged.at(-1), /copied or moved/);
+      await site.pruneAfter(36);
+      assert.equal(await site.count(), 3 + writes);
+    });
+
+    test(`of a deleted original cancels the expiry, with ${writes} further writes`, async (t) => {
+      const site = await setUp(t);
+      await site.closed('data', 3);
+      await site.copy('data', 'copy');
+      await site.delete('data');
+      await site.closed('copy', writes);
       await site.pruneAfter(36);
       assert.equal(await site.count(), 3 + writes);
     });
   }
+
+  test('that has restarted the archive expires it when it is deleted', async (t) => {
+    const site = await setUp(t);
+    await site.closed('data', 3);
+    await site.copy('data', 'copy');
+    await (await site.open('copy')).flushArchive({ restart: true });
+    await site.delete('copy');
+    await site.pruneAfter(36);
+    assert.deepEqual(await site.states(), []);
+  });
 
   test("that uploads first fails the original's flush and backup, until that forks", async (t) => {
     const site = await setUp(t);
@@ -368,6 +391,23 @@ describe('a bucket', () => {
     await site.pruneAfter(1);
     assert.equal((await site.files(/base\/./)).length, 1);
   });
+});
+
+test('a restart that damage would keep from finishing is rejected, and the archive continues', async (t) => {
+  const site = await setUp(t);
+  const db = await site.open('data');
+  await db.documentClient().put({ TableName, Item: { id: -1, bytes: randomBytes(100_000) } });
+  await db.compact();
+  await site.write(db);
+  const incarnation = await incarnationOf(db);
+  for (const name of await readdir(site.pathOf('data'), { recursive: true })) {
+    const path = site.pathOf(join('data', name));
+    const bytes = /segment/.test(name) && (await readFile(path).catch(() => {}));
+    if (bytes?.length > 100_000) await writeFile(path, bytes.fill(0, 50_000, 50_100));
+  }
+  await assert.rejects(db.flushArchive({ restart: true }), { reason: 'damaged', message: /not restarted/ });
+  await site.write(db);
+  assert.deepEqual([await incarnationOf(db), await site.count()], [incarnation, 3]);
 });
 
 test('a dropped option is a warning, unless it is false', async (t) => {

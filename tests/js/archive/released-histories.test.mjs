@@ -1,15 +1,18 @@
 // The frozen directories and buckets of tests/released/archive-histories.mjs.
 
 import assert from 'node:assert/strict';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { HISTORIES, KEY, optionsIn, valuesOf, WRITTEN_AT } from '../../released/archive-histories.mjs';
+import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 import { temporaryDirectory } from '../support/layouts.mjs';
 import { Snowglobe } from './shipping-support.mjs';
 
+const { DirectoryStorage } = await load('entries/node.js');
+const { historiesOf } = await load('database/archive/histories.js');
 const { listArchives, openBucket } = await load('api/archive-module.js');
 const { listRows } = await load('tools/cli/archive/list.js');
 
@@ -58,4 +61,19 @@ test('origins, endings, names and a stored verdict keep their meaning', async (t
   assert.deepEqual([(await rows()).at(-1).name, (await rows([KEY])).at(-1).name], [null, 'acme']);
   assert.deepEqual(await inspect(Snowglobe.restore({ archive: at('').archive, from: 'acme' }, { encryptionKey: KEY })), [2, 3]);
   assert.deepEqual(await inspect(Snowglobe.open(at('data'))), [2, 3, 'archiveGap']);
+});
+
+test("a moved window, an interrupted start and a directory's home keep their meaning", async (t) => {
+  const fixture = JSON.parse(await readFile(new URL('../../released/archive-states.json', import.meta.url)));
+  const decoded = (values) => Object.entries(values).map(([key, value]) => [key, new Uint8Array(Buffer.from(value, 'base64'))]);
+  const [bucket, storage] = [
+    new MemoryBucket(decoded(fixture.bucket)),
+    await DirectoryStorage.open(await temporaryDirectory(t)),
+  ];
+  for (const [key, value] of decoded(fixture.directory)) await storage.put(key, value);
+  await Snowglobe.delete({ storage, archive: { storage: bucket } });
+  const [{ archive, ending }, interrupted] = await historiesOf(openBucket(bucket), 'snowglobe');
+  assert.deepEqual([ending, interrupted.origin.group, interrupted.isComplete], [undefined, Number.MAX_SAFE_INTEGER, false]);
+  assert.equal(await archive.settledWindow(WRITTEN_AT + 30_000, 60_000), undefined);
+  assert.equal((await archive.settledWindow(WRITTEN_AT + 90_000, 60_000)).cut.positions[0].log, 1);
 });

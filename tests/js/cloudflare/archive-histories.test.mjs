@@ -1,14 +1,19 @@
 // Losses and rollbacks of simulated objects, and the calls that watching their archive takes.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { codesOf } from '../health/support.mjs';
 import { load } from '../support/compiled.mjs';
 import { ArchivedShop, DAY_MS, restore } from './archive-support.mjs';
+import { sleep } from './simulated-object.mjs';
 import { range, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
 const { openBucket, prune } = await load('api/archive-module.js');
 const { Slices } = await load('integrations/cloudflare/archive/slices.js');
+const { polled } = await load('integrations/cloudflare/archive/calls.js');
+
+const RESTART = JSON.parse(readFileSync(new URL('../../released/archive-restart.json', import.meta.url)));
 
 console.warn = console.error = () => {};
 
@@ -97,6 +102,49 @@ for (const [name, splitBytes] of Object.entries({ 'one object': undefined, 'a sp
     });
   });
 }
+
+test('the shards that a rollback has not changed do not add later writes to the undone history', async () => {
+  const shop = await shopOf(2_000);
+  await shop.deploy({ splitBytes: 1e6 });
+  const rollBack = bookmark(shop);
+  await shop.put([30]);
+  await shop.untilAsleep();
+  rollBack();
+  await shop.put(range(100, 120));
+  await shop.untilAsleep();
+  assert.deepEqual([await codes(shop), await archived(shop)], [['archiveStopped'], 31]);
+  await shop.wait(shop.db.flushArchive({ restart: true }));
+  assert.deepEqual([await codes(shop), await archived(shop)], [[], 50]);
+});
+
+test('the alarm completes the stored plan of a restart, and a new restart replaces one that has diverged', async () => {
+  for (const [name, record] of Object.entries(RESTART.upkeep)) {
+    const shop = await shopOf(SPLIT_BYTES);
+    shop.root.restore({
+      values: new Map(shop.root.disk.values).set('snowglobe-archive:upkeep', record),
+      alarm: { time: Date.now() },
+    });
+    if (name === 'diverged') await shop.wait(shop.db.flushArchive({ restart: true }));
+    await shop.untilAsleep();
+    const { incarnation } = (await statusOf(shop)).archive;
+    assert.ok(name === 'diverged' ? incarnation > record.incarnation : incarnation === record.incarnation);
+    assert.equal(await archived(shop), 30);
+  }
+});
+
+test('the messages of a restart keep their names and their members', async () => {
+  const shop = await shopOf(SPLIT_BYTES);
+  const sent = new Set();
+  shop.fault = (operation) => void sent.add(operation);
+  await shop.wait(shop.db.flushArchive({ restart: true }));
+  assert.deepEqual(
+    RESTART.operations.filter((name) => !sent.has(name)),
+    [],
+  );
+  const handler = polled((argument) => sleep(30_000).then(() => argument));
+  for (const [request, response] of RESTART.poll)
+    assert.deepEqual(JSON.parse(Buffer.from(await shop.wait(handler(Buffer.from(JSON.stringify(request)))))), response);
+});
 
 test('an object that restarts between writes repairs a lost base', async () => {
   const shop = await shopOf(undefined);

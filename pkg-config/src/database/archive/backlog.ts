@@ -46,9 +46,11 @@ export class Backlog {
     { group, journalBytes, checkpoint }: Pick<Opened, 'group' | 'journalBytes' | 'checkpoint'>,
     found: ShippingState | undefined,
     private readonly bytesMax: number,
+    private readonly home: string | undefined,
   ) {
     const { encryption, persistence } = primary.database;
     this.state = found ?? initialState(primary.now, encryption !== undefined);
+    this.state.home ??= home;
     primary.hasUnlistedKeys = found?.superseded !== undefined;
     this.#storedIncarnation = found?.incarnation;
     this.#isEncrypting = encryption?.hasPlaintext === true;
@@ -229,7 +231,7 @@ export class Backlog {
   beginIncarnation({ source, incarnation: previous }: ArchiveId, incarnation: string): void {
     const { isEncrypted, restoreJob, window } = this.state;
     const fork = { source, incarnation: previous, time: window?.to ?? 0 };
-    this.state = { ...initialState(this.primary.now, isEncrypted), incarnation, fork, restoreJob };
+    this.state = { ...initialState(this.primary.now, isEncrypted), incarnation, fork, restoreJob, home: this.home };
     // An earlier checkpoint would overlap the times of the previous incarnation.
     this.restart(this.stored);
   }

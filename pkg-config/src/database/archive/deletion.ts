@@ -8,7 +8,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { Archive } from './archive.js';
 import type { BucketOpener } from './bucket.js';
 import { History } from './histories.js';
-import { readState } from './shipping-state.js';
+import { homeOf, readState } from './shipping-state.js';
 import { ROOT_SHARD } from './types.js';
 
 const TIMEOUT_MS = 5_000;
@@ -21,6 +21,7 @@ export async function deleteArchived(
   remove: () => Promise<void>,
 ): Promise<void> {
   const state = await readState(storage, name);
+  const isCopy = state?.home !== undefined && state.home !== (await homeOf(storage));
   await remove();
   if (state?.progress === undefined) return;
   const bucket = openBucket(archive!.storage);
@@ -33,6 +34,8 @@ export async function deleteArchived(
       if (diverged?.copies) await history.notes.add('diverged', { ...diverged, copies: diverged.copies - 1 });
       return;
     }
+    if (isCopy)
+      throw new Error("this directory was copied or moved. If the original is gone too, run 'snowglobe archive remove'");
     const extent = await history.extent();
     if (extent[ROOT_SHARD]! > state.progress.log) throw new Error('it has later uploads, so a copy may be in use');
     if (diverged?.copies) {

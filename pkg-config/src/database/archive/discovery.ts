@@ -152,10 +152,8 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
       chosen,
       [...eligible, ...namesakes].filter((other) => createdAt(other.incarnation) <= at),
     );
-  if (at === LATEST && cut.positions.length > 1 && chosen.notes.lastNumber('diverged') >= 0) {
-    const risk = 'The others may have uploaded since, so the latest state may mix both histories';
-    console.warn(`snowglobe: shards of "${from}" were rolled back. ${risk}. Pass a time before the rollback as at`);
-  }
+  if (at === LATEST && cut.positions.length > 1 && chosen.notes.lastNumber('diverged') >= 0)
+    console.warn(`snowglobe: "${from}" was rolled back, and the archive lacks its writes since then`);
   // The default is a guess, and must not silence the alarm about a lost history.
   const isRejected = (other: History): boolean => incarnation !== undefined || createdAt(other.incarnation) > at;
   const predecessors = [asPredecessor(chosen, true), ...endedWith(chosen, histories, isRejected)];

@@ -23,12 +23,13 @@ import type { ArchiveBucket, BucketOpener } from './bucket.js';
 import { Checks } from './checks.js';
 import { addReading, readingAfter } from './clock-readings.js';
 import { isArchiveConflict } from './errors.js';
+import { checkFullCopy } from './full-copy.js';
 import { OVERLAP_MS } from './headers.js';
 import { nextIncarnation } from './layout.js';
 import { OriginWriter } from './origin-writer.js';
 import { LOG_BYTES, Primary } from './primary.js';
 import { prune } from './retention.js';
-import { DAY_MS, readState, type Verdict } from './shipping-state.js';
+import { DAY_MS, homeOf, readState, type Verdict } from './shipping-state.js';
 import { type Position, ROOT_SHARD, type ShardId } from './types.js';
 import { Uploader } from './uploader.js';
 
@@ -108,7 +109,8 @@ export class Shipper implements LogObserver {
     }
     const primary = new Primary(database, storage, settings, found.keys, hasCostlyListing);
     const bytesMax = HELD_BYTES_MAX[hasCostlyListing ? 'object' : 'directory'];
-    const shipper = new Shipper(settings, primary, new Backlog(primary, found, state, bytesMax), openBucket);
+    const backlog = new Backlog(primary, found, state, bytesMax, await homeOf(storage));
+    const shipper = new Shipper(settings, primary, backlog, openBucket);
     primary.log.observe(shipper);
     return shipper;
   }
@@ -180,9 +182,14 @@ export class Shipper implements LogObserver {
     return { shard: (await this.identity()).shard, ...backlog.state.progress! };
   }
 
+  checkRestart(): Promise<void> {
+    return checkFullCopy(this.primary, this.backlog);
+  }
+
   async #restart(target: number, given: true | string): Promise<void> {
     const id = await this.identity();
     if (given !== true && given <= id.incarnation) return;
+    if (given === true) await this.checkRestart();
     await this.#ship(target).catch((error) => this.backlog.state.conflict ?? Promise.reject(error));
     while (this.#upload.running ?? this.#retention.running ?? this.#checks.job.running) await this.#stepsInFlight();
     this.backlog.beginIncarnation(id, given === true ? nextIncarnation(id.incarnation, this.primary.now) : given);
@@ -218,6 +225,7 @@ export class Shipper implements LogObserver {
     if (this.#dueAt <= this.#waker.now()) this.#takeDue();
     try {
       const [id, { progress }] = [await this.identity(), state];
+      if (!backlog.isEmpty) await this.settings.archiveHost?.beforeUpload();
       const step = () => this.#uploader.step(id, this.#target);
       const hasBase = state.extra !== undefined || state.chains.some(({ generation }) => generation > 0);
       await (this.settings.archiveHost?.admit(hasBase ? LOG_BYTES : backlog.bytes, step) ?? step());
@@ -349,6 +357,10 @@ export class Shipper implements LogObserver {
 
   incarnation(): Promise<string> {
     return this.backlog.incarnation();
+  }
+
+  get lastLog(): number | undefined {
+    return this.backlog.state.progress?.log;
   }
 
   get forkedIncarnation(): string | undefined {

@@ -3,6 +3,7 @@
 
 import type { StorageAdapter } from '../storage/adapter.js';
 import { archiveKey, hex } from '../storage/keys.js';
+import { locationIdOf } from '../storage/location-id.js';
 import { getValue } from '../storage/values.js';
 import { checksumOf } from './checksum.js';
 import type { LogHeader } from './headers.js';
@@ -37,6 +38,8 @@ export interface ShippingState {
   readonly incarnation: string;
   /** Absent if a release without origins has begun the incarnation. */
   readonly isNew?: true;
+  /** Identifies the directory in which the incarnation began. Only the deletion of that directory expires it. */
+  home?: string | undefined;
   /** Set after a restart of the archive: the previous incarnation. */
   readonly fork?: NonNullable<Lineage['parent']>;
   /** Set once it is in the bucket, with the id of the last restore that it covers. */
@@ -87,6 +90,9 @@ export const DAY_MS = 86_400_000;
 const CHECKSUM_DIGITS = 8;
 
 const checksumOfText = (text: string): string => hex(checksumOf(new TextEncoder().encode(text)), CHECKSUM_DIGITS);
+
+export const homeOf = async (storage: StorageAdapter): Promise<string | undefined> =>
+  locationIdOf(storage)?.then(checksumOfText);
 
 export const tailOf = (log: number, header: LogHeader) => ({ log, checksum: checksumOfText(JSON.stringify(header)) });
 

@@ -93,6 +93,13 @@ export class Timeline {
     return last;
   }
 
+  /** Whether this value exists and the next does not. Unlike {@link lastLog}, it needs no listing. */
+  async endsWith(log: number): Promise<boolean> {
+    const exists = async (number: number): Promise<boolean> =>
+      (await ArchiveValue.find(this.bucket, logKey(this.id, number)).catch(ignoreDamage)) !== undefined;
+    return !(await exists(log + 1)) && (log < 0 || exists(log));
+  }
+
   /** The last batch of a log value. */
   async end(log: number): Promise<Point> {
     const known = this.#recent.find((point) => point.log === log);

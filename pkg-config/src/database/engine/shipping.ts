@@ -34,13 +34,17 @@ interface Period {
 export interface FlushOptions {
   /** Makes the writes restorable from a base alone. */
   readonly base?: boolean;
-  /** First begins a new incarnation; or the given one, unless that or a later one has begun. */
+  /** First begins a new incarnation; or the given one, unless that or a later one has begun. That skips {@link Shipping.checkRestart}. */
   readonly restart?: boolean | string;
 }
 
 export interface Shipping {
   /** Resolves when all acknowledged writes are restorable. It does not wait for a backoff. */
   flush(options?: FlushOptions): Promise<{ shard: number; log: number; group: number }>;
+  /** Rejects if the full copy for a new incarnation cannot be read. */
+  checkRestart(): Promise<void>;
+  /** The number of the last log value that it has uploaded. */
+  readonly lastLog: number | undefined;
   /** Takes the last date before the clock was set back, and the first one after that. */
   noteClockStep(from: number, to: number): void;
   status(): ShippingStatus;

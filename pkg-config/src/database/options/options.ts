@@ -100,6 +100,8 @@ export interface ArchiveHost {
   identity(): Promise<{ source: string; shard: number; incarnation?: string | undefined }>;
   /** The tenant's, if it is known. */
   name(): string | undefined;
+  /** Precedes each upload of commits. It rejects with a conflict if they must not continue the incarnation. */
+  beforeUpload(): Promise<void>;
   /** Called after each attempt. The host applies retention, for all its shards. */
   afterUpload(): void;
   /** Runs an upload of about so many bytes, once there is memory for it. */

@@ -3,6 +3,7 @@ import { missingFeature } from '../../base/missing-feature.js';
 import { absolutePath } from '../../base/paths.js';
 import { Queue } from '../../base/queue.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
+import { locationId } from '../../database/storage/location-id.js';
 import { relock, revocableLock } from '../../database/storage/revocable-lock.js';
 import type { Folder } from './folder.js';
 
@@ -27,6 +28,7 @@ export class DirectoryStorage implements StorageAdapter {
     this.#folder = folder;
     // Not declared as members, because they are not public.
     Object.defineProperties(this, {
+      [locationId]: { value: () => this.#folder[locationId](), configurable: true },
       [revocableLock]: { get: () => (this.#isClosed ? undefined : this.#folder[revocableLock]), configurable: true },
       [relock]: { value: (isUnused: boolean) => this.#relock(isUnused), configurable: true },
     });

@@ -3,6 +3,7 @@ import { fromStore, isFull, StorageError, storageError } from '../../base/storag
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { readInto } from '../../database/storage/direct-read.js';
 import { ENTRIES, nameOf, textOf } from '../../database/storage/file-names.js';
+import { locationId } from '../../database/storage/location-id.js';
 import { revocableLock } from '../../database/storage/revocable-lock.js';
 import { deferredPut } from '../../database/storage/values.js';
 import { AppendFile } from './append-file.js';
@@ -111,6 +112,12 @@ export class Folder implements StorageAdapter {
 
   get [revocableLock](): DirectoryLock {
     return this.#lock;
+  }
+
+  /** A copy has another inode, and a snapshot another path. The device number is omitted, because a remount can change it. */
+  async [locationId](): Promise<string> {
+    const path = await this.#files.realpath(this.#paths.join(this.#root, ENTRIES));
+    return `${(await this.#files.stat(path)).ino} ${path}`;
   }
 
   get(key: string): Promise<Uint8Array | undefined> {

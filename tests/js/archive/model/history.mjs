@@ -23,6 +23,8 @@ export class History {
   /** The histories that were restored or forked from it. */
   heirs = [];
   isFork = false;
+  /** The server on which it began. */
+  home;
   /** The copies that have diverged from it, and were not deleted. */
   stoppedCopies = 0;
   since = Date.now();

@@ -47,6 +47,7 @@ const isRunning = (world, history) => world.sites.some((site) => site.history ==
 
 function beginHistory(world, server, parent) {
   const history = new History(world.deployment.id, server.days);
+  history.home = server;
   if (parent?.id === history.id) parent.heirs.push(history);
   world.histories.push(history);
   world.current = undefined;
@@ -238,7 +239,8 @@ const SITE_STEPS = {
       if (erases) for (const erased of world.historiesOf()) erased.end('erased');
       // Of two directories that have diverged, either may be the original.
       else if (isDirectory && site.isStopped) history.stoppedCopies = Math.max(history.stoppedCopies - 1, 0);
-      else history.end(isDirectory && history.stoppedCopies > 0 ? 'replaced' : 'destroyed', began);
+      else if (!isDirectory || server === history.home)
+        history.end(isDirectory && history.stoppedCopies > 0 ? 'replaced' : 'destroyed', began);
       if (world.historiesOf().length > 1) world.current = undefined;
     },
   },

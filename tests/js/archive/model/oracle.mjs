@@ -76,10 +76,11 @@ async function observe(world, site) {
   }
   // Only a copy was destroyed.
   if (history.fate === 'destroyed' && history.heirs.length === 0 && !wasStopped) history.revive();
-  // The shards that a rollback has not changed upload later writes, as docs/recovery.md says.
-  if (site.isStopped && site.status.shards.length > 1 && !history.states.includes(states.at(-1))) history.isDamaged = true;
-  if (site.isStopped) return;
   const continues = history.states.every((state, at) => state === states[at]);
+  // A rollback that undoes no write stops only the shards whose metadata it changes. The others continue the same history.
+  if (site.isStopped && continues && site.status.shards.length > 1 && states.length > history.states.length)
+    history.isDamaged = true;
+  if (site.isStopped) return;
   check(continues || history.isDamaged, 'conflict: a database that has diverged from its archive is not stopped');
   if (history.states.at(-1) !== states.at(-1) || !hasProblem(site.status, 'archiveConflict')) history.revive();
   history.states = states;

@@ -53,7 +53,11 @@ export class ObjectArchive {
   /** Returns a restorable cut with all writes acknowledged before the call. It works in any shard. */
   async flush(restart = false): Promise<Cut> {
     await this.archive();
-    if (restart) await poll(this.host, ROOT, 'archiveRestart');
+    if (restart) {
+      // One shard that cannot follow would leave both incarnations incomplete.
+      for (const shard of await this.host.shardNumbers()) await poll(this.host, shard, 'archiveCheckRestart');
+      await poll(this.host, ROOT, 'archiveRestart');
+    }
     await poll(this.host, ROOT, 'archiveStart');
     const archive = await this.archive();
     return archive.accept(await flushAll(this.host, archive), Number.POSITIVE_INFINITY);

@@ -8,16 +8,25 @@ import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import type { ObjectService, ServiceHost } from '../service.js';
 import { ROOT } from '../shard-map.js';
 import { INCARNATION_KEY, ROOT_KEY } from '../spread/begin.js';
+import { encodeJson } from '../spread/peers.js';
 import { poll, polled } from './calls.js';
+import { checkRoot, progressOf } from './rollback-guard.js';
 import { inUploadSlot } from './upload-slots.js';
 
 export class Uploads implements ObjectService, ArchiveHost {
   readonly shardOperations = {
     archiveIncarnation: polled(() => this.incarnation()),
     archiveUpload: polled((incarnation) => this.#upload(incarnation)),
+    archiveCheckRestart: polled(() => this.withShipper((shipper) => shipper.checkRestart())),
+    archiveProgress: async () => {
+      const incarnation = await this.incarnation();
+      return encodeJson(await this.host.loaded((session) => progressOf(session, incarnation)));
+    },
   };
   readonly admit = inUploadSlot;
   #session: Session | undefined;
+  /** A rollback resets the object, so one check for each instance suffices. */
+  #hasCheckedRoot = false;
 
   /** `afterUpload` also follows a failure: retention may make room in a full bucket. */
   constructor(
@@ -28,6 +37,12 @@ export class Uploads implements ObjectService, ArchiveHost {
 
   attach(session: Session): void {
     if (session.persistence?.shipper !== undefined) this.#session = session;
+  }
+
+  async beforeUpload(): Promise<void> {
+    if (this.#hasCheckedRoot || this.host.isRoot()) return;
+    await checkRoot(this.host, await this.archive());
+    this.#hasCheckedRoot = true;
   }
 
   #upload(incarnation: string | undefined): Promise<Position> {

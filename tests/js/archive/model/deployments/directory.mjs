@@ -9,18 +9,18 @@ import { TENANT } from '../world.mjs';
 const { Snowglobe } = await load('entries/node.js');
 const { Folder } = await load('hosts/directory/folder.js');
 
-const ROOT = '/data';
-
 class Server {
   db;
   #volume = new Volume();
   #machine = new Machine(this.#volume, { name: 'a', wait() {} });
   #process;
+  #root;
 
-  constructor(world, days, files) {
+  constructor(world, days, root, files) {
+    this.#root = root;
     this.world = world;
     this.days = days;
-    if (files) this.#volume.restore(files);
+    if (files) this.#volume.restore(new Map(files.map(([path, value]) => [root + path, value])));
   }
 
   /** Starts a process, and returns its options. */
@@ -30,7 +30,7 @@ class Server {
     this.#process = process;
     const bucket = this.world.bucket.adapter(() => process.isAlive || Promise.reject(new Error('the process is gone')));
     const archive = { storage: bucket, days: this.days, ...more };
-    return { name: TENANT, storage: await Folder.open(ROOT, true, process), archive, encryptionKey: this.world.keys };
+    return { name: TENANT, storage: await Folder.open(this.#root, true, process), archive, encryptionKey: this.world.keys };
   }
 
   async #close() {
@@ -75,9 +75,9 @@ class Server {
   }
 
   snapshot() {
-    const files = this.#volume.copy(ROOT);
-    files.delete(`${ROOT}/LOCK`);
-    return files;
+    const files = this.#volume.copy(this.#root);
+    files.delete(`${this.#root}/LOCK`);
+    return [...files].map(([path, value]) => [path.slice(this.#root.length), value]);
   }
 }
 
@@ -86,12 +86,13 @@ export default class Directory {
   id = TENANT;
   sitesMax = 2;
   isDirectory = true;
+  #servers = 0;
 
   constructor(world) {
     this.world = world;
   }
 
   server(days, files) {
-    return new Server(this.world, days, files);
+    return new Server(this.world, days, `/data-${this.#servers++}`, files);
   }
 }
