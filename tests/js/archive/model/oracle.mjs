@@ -75,7 +75,7 @@ async function observe(world, site) {
     history.isDamaged ||= !history.isKept;
   }
   // Only a copy was destroyed.
-  if (history.fate === 'destroyed' && history.heirs.length === 0 && !wasStopped) history.revive();
+  if (history.fate === 'destroyed' && !history.heirs.some(({ isFork }) => isFork) && !wasStopped) history.revive();
   const continues = history.states.every((state, at) => state === states[at]);
   // A rollback that undoes no write stops only the shards whose metadata it changes. The others continue the same history.
   if (site.isStopped && continues && site.status.shards.length > 1 && states.length > history.states.length)
@@ -178,7 +178,8 @@ async function checkDefault(world) {
       !one.mayBeLive &&
       (at === all.length - 1 || (one.fate === 'replaced' && one.heirs.includes(all[at + 1]))),
   );
-  check(!isChain || restored.warnings === '', `false alarm: ${restored.warnings}`);
+  const namesRollback = all.at(-1)?.stoppedCopies > 0 && /^.* was rolled back.*$/.test(restored.warnings);
+  check(!isChain || namesRollback || restored.warnings === '', `false alarm: ${restored.warnings}`);
 }
 
 /** Within a day of a check, watching a database is free. */
