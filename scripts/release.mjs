@@ -2,7 +2,8 @@
 // wheel, their checksums and the release notes to target/release-assets. It neither tags nor uploads anything.
 
 import { createHash } from 'node:crypto';
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, buildKind } from './build.mjs';
@@ -30,11 +31,27 @@ export function releaseNotes(version) {
   return section.slice(section.indexOf('\n')).trim();
 }
 
+/**
+ * Writes the archive of pkg/ to `destination`. Its manifest has no scripts, so installing it builds nothing. In GitHub Actions, the
+ * manifest also names the repository, which npm compares with the provenance.
+ */
+export async function packPrebuilt(destination, { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository }) {
+  const staging = mkdtempSync(join(tmpdir(), 'snowglobe-release-'));
+  try {
+    cpSync(pkg, staging, { recursive: true });
+    const manifest = JSON.parse(read('pkg/package.json'));
+    if (repository) manifest.repository = { type: 'git', url: `git+${server}/${repository}.git` };
+    writeFileSync(join(staging, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+    await run('npm pack', ...npmCommand('pack', staging, '--pack-destination', destination));
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+}
+
 async function pack(version) {
   rmSync(assets, { recursive: true, force: true });
   mkdirSync(assets, { recursive: true });
-  // The manifest in pkg/ has no scripts, so installing this archive builds nothing.
-  await run('npm pack', ...npmCommand('pack', pkg, '--pack-destination', assets));
+  await packPrebuilt(assets, process.env);
   const wheel = await buildWheel();
   copyFileSync(wheel, join(assets, basename(wheel)));
   const sums = [`snowglobe-${version}.tgz`, basename(wheel)].map((file) => {

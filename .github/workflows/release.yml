@@ -3,6 +3,8 @@ name: Release
 on:
   push:
     tags: ['v*.*.*']
+  # A manual run is a dry run: it publishes nothing.
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -17,14 +19,17 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
-      - run: npm run release -- "$GITHUB_REF_NAME"
+      - run: npm run release -- "${TAG:-v$(node -p 'require("./package.json").version')}"
+        env:
+          TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
       - uses: actions/upload-artifact@v4
         with:
           name: release
           path: target/release-assets
 
-  # The only job with write access. It runs none of the project's code.
+  # Only the last two jobs have write access. They run none of the project's code.
   publish:
+    if: github.event_name == 'push'
     needs: [ci, package]
     runs-on: ubuntu-latest
     timeout-minutes: 10
@@ -38,3 +43,32 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
+
+  npm:
+    needs: [ci, package]
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    permissions:
+      id-token: write
+    steps:
+      # Trusted publishing needs npm 11.5.1 or later.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '24'
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+      - name: Publish to npm, if that is configured
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+          NPM_TRUSTED_PUBLISHER: ${{ vars.NPM_TRUSTED_PUBLISHER }}
+        run: |
+          flags=(--provenance --access public --ignore-scripts)
+          if [[ $GITHUB_EVENT_NAME != push || ( -z $NPM_TOKEN && $NPM_TRUSTED_PUBLISHER != true ) ]]; then
+            echo '::notice::Dry run: nothing is published to npm. See Releasing in CONTRIBUTING.md.'
+            flags+=(--dry-run)
+          elif [[ -n $NPM_TOKEN ]]; then
+            registry=$(npm config get registry)
+            echo "${registry#*:}:_authToken=\${NPM_TOKEN}" > .npmrc
+          fi
+          npm publish ./*.tgz "${flags[@]}"

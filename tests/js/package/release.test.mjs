@@ -1,0 +1,61 @@
+// The release workflow's step for npm. It publishes nothing: npm is either a shell function, or has a local registry that is empty.
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { load } from 'js-yaml';
+import { packPrebuilt } from '../../../scripts/release.mjs';
+import { servePages } from '../../support/page-server.mjs';
+
+const workflow = load(await readFile(new URL('../../../.github/workflows/release.yml', import.meta.url), 'utf8'));
+const step = workflow.jobs.npm.steps.at(-1).run;
+const skip = process.platform === 'win32' && 'not applicable: the step is a shell script';
+
+/** A shell in an empty folder, without the user's configuration of npm. */
+async function workspace(t) {
+  const cwd = await mkdtemp(join(tmpdir(), 'snowglobe-publish-'));
+  t.after(() => rm(cwd, { recursive: true }));
+  const env = { PATH: process.env.PATH, HOME: cwd, GITHUB_EVENT_NAME: 'push', npm_config_update_notifier: 'false' };
+  return {
+    cwd,
+    bash: (script, more) => promisify(execFile)('bash', ['--norc', '-ec', script], { cwd, env: { ...env, ...more } }),
+  };
+}
+
+test('only a pushed tag publishes, and only if npm is configured', { skip }, async (t) => {
+  const { bash } = await workspace(t);
+  const npm = 'npm() { if [[ $1 == config ]]; then echo https://registry.example/; else echo "$@"; fi; }';
+  for (const [env, isDryRun] of [
+    [{ NPM_TOKEN: '', NPM_TRUSTED_PUBLISHER: 'false' }, true],
+    [{ NPM_TOKEN: 'test', NPM_TRUSTED_PUBLISHER: 'true', GITHUB_EVENT_NAME: 'workflow_dispatch' }, true],
+    [{ NPM_TRUSTED_PUBLISHER: 'true' }, false],
+    [{ NPM_TOKEN: 'test' }, false],
+  ]) {
+    const { stdout } = await bash(`${npm}\n${step}`, env);
+    assert.match(stdout, /^publish .*--provenance/m);
+    assert.equal(stdout.includes('--dry-run'), isDryRun, JSON.stringify(env));
+  }
+  assert.equal((await bash('cat .npmrc')).stdout, `//registry.example/:_authToken=\${NPM_TOKEN}\n`);
+});
+
+test('a dry run accepts the prebuilt archive, and uploads nothing', { skip }, async (t) => {
+  const { cwd, bash } = await workspace(t);
+  const registry = await servePages(cwd, {});
+  t.after(registry.stop);
+  const uploads = [];
+  registry.server.on('request', ({ method, url }) => method === 'GET' || uploads.push(url));
+  await packPrebuilt(cwd, { GITHUB_SERVER_URL: 'https://git.example', GITHUB_REPOSITORY: 'owner/snowglobe' });
+  const manifest = JSON.parse((await bash('tar -xzOf ./*.tgz package/package.json')).stdout);
+  assert.deepEqual([manifest.private, manifest.scripts], [undefined, undefined]);
+  assert.equal(manifest.repository.url, 'git+https://git.example/owner/snowglobe.git');
+  const { stdout, stderr } = await bash(step, { npm_config_registry: registry.address });
+  assert.ok(stdout.includes(`+ snowglobe@${manifest.version}`), stdout);
+  for (const text of ['dist/snowglobe_wasm_bg.wasm', 'dist/cli.js', 'console/index.html', '(dry-run)'])
+    assert.ok(stderr.includes(text), text);
+  assert.doesNotMatch(stderr, /auto-corrected/);
+  assert.deepEqual(uploads, []);
+});
