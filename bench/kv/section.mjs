@@ -1,5 +1,6 @@
 // `snowglobe/kv` in a directory, beside the document client, `@keyv/sqlite` and Deno KV. All of them flush every write.
 
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,8 +49,9 @@ async function documentStore(directory) {
 async function sqliteStore(path) {
   const [{ Keyv }, { KeyvSqlite }] = await Promise.all([import('keyv'), import('@keyv/sqlite')]);
   const store = new KeyvSqlite({ uri: `sqlite://${path}`, driver: 'better-sqlite3', wal: true, iterationLimit: KEYS + 1 });
-  // In WAL mode, better-sqlite3 does not flush commits by default.
-  await store.query('PRAGMA synchronous = FULL');
+  // In WAL mode, better-sqlite3 does not flush commits by default. The adapter expects rows from text that starts with PRAGMA.
+  await store.query('/* no rows */ PRAGMA synchronous = FULL');
+  assert.deepEqual(await store.query('PRAGMA synchronous'), [{ synchronous: 2 }]);
   const keyv = new Keyv({ store });
   return {
     get: (id) => keyv.get(id),

@@ -371,7 +371,8 @@ test('shows the keys and values of snowglobe/kv as text', async (t) => {
   await said(page, /3 items/);
   await rows(page).nth(2).waitFor();
   await shot(page, 'kv');
-  assert.deepEqual(await column(page, 'sk'), ['session:7', 'settings/theme', 'visits']);
-  assert.deepEqual((await column(page, 'val')).slice(1), ['dark', '42']);
-  assert.equal((await column(page, 'doc'))[0], '{"user":"ada","since":{"$date":"1970-01-01T00:00:00.000Z"}}');
+  const text = (await rows(page).allInnerTexts()).map((row) => row.replaceAll(/\s/g, '')).join('\n');
+  assert.match(text, /session:7.*doc\{"user":"ada","since":\{"\$date":"1970-01-01T00:00:00.000Z"\}\}/);
+  assert.match(text, /settings\/theme.*valdark/);
+  assert.match(text, /visits.*val42/);
 });

@@ -55,7 +55,17 @@ describe('workerd', () => {
     await run('SPREAD', 60);
   });
 
-  test('the model passes on R2', () => run('R2', 30));
+  // Only the isolates race. Within one, a request that stalls for a second counts as cancelled, and its write may fail.
+  test('the model passes on R2', () => {
+    const inTurn = (name) => {
+      let last = Promise.resolve();
+      return (call) => {
+        last = last.then(() => send(`${name}/R2`, call));
+        return last;
+      };
+    };
+    return runModel(['a', 'b'].map(inTurn), 30);
+  });
 
   test("the manual's Worker counts, and Node reads the count through the binding", async () => {
     assert.deepEqual([await send('guide/path'), await send('guide/path')], [1, 2]);

@@ -25,9 +25,9 @@ const translations = [true, String, BigInt].map((wrapNumbers) => ({
 
 test('in memory', (t) => run(t, [openKv({ storage: 'memory' })], 600));
 
-test('in a directory', (t) => {
+test('in a directory, with a follower', (t) => {
   const storage = { directory: temporaryDirectory() };
-  return run(t, [openKv({ storage })], 200);
+  return run(t, [openKv({ storage }), openKv({ storage })], 200);
 });
 
 test('on document clients with any marshalling options', async (t) => {

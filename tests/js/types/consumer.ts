@@ -20,6 +20,7 @@ import {
   TransactionCanceledException,
 } from 'snowglobe';
 import { connect, type Port as WorkerPort } from 'snowglobe/connect';
+import { type KvEntry, kvTable, openKv } from 'snowglobe/kv';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import {
   type RehearsalPlan,
@@ -229,4 +230,15 @@ export async function serveSync(request: Request): Promise<Response> {
   const server = createSyncServer({ db, template: [], authorize: ({ user, Key }) => Key.list === user.id && 'write' });
   db.streams.subscribe('Tasks', server.onStream);
   return server.fetch(request, { id: 'ann', role: 'admin' });
+}
+
+export async function keyValue(): Promise<KvEntry<Date> | undefined> {
+  const db = Snowglobe.lazy({ template: kvTable });
+  const version: string = await openKv({ storage: { directory: 'data' } }).set('a', new Date(), { ttlMs: 1 });
+  // @ts-expect-error: the condition can fail.
+  (await openKv(db).set('a', 1, { ifVersion: version })).length;
+  // @ts-expect-error: the store has its own template.
+  openKv({ template: kvTable });
+  await openKv().update<number>('count', async (count = 0) => count + 1);
+  return openKv(db.documentClient()).entry<Date>('a');
 }

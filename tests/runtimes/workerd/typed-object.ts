@@ -2,6 +2,7 @@
 import type { StreamEvent } from 'snowglobe';
 import {
   connect,
+  KvObject,
   type ObjectConnection,
   type ObjectOptions,
   type Shard,
@@ -9,6 +10,7 @@ import {
   type SyncOptions,
 } from 'snowglobe/cloudflare';
 import { connect as connectWithoutWasm } from 'snowglobe/cloudflare/client';
+import { openKv } from 'snowglobe/kv';
 import { followLive } from 'snowglobe/live';
 
 interface Env {
@@ -138,3 +140,9 @@ export async function erase(stub: DurableObjectStub<Minimal>): Promise<void> {
   // @ts-expect-error
   await stub.destroy({ archive: 'erase' });
 }
+
+export class Sessions extends KvObject<Env> {
+  static override spread = { binding: 'SESSIONS' };
+}
+
+export const stores = (binding: DurableObjectNamespace<Sessions>) => [openKv(binding), openKv(connect(binding, 'acme'))];

@@ -25,7 +25,7 @@ import type { ConditionOptions, ExpiryOptions, Kv, KvOptions, ListOptions } from
 /** Retries continue under fake timers. Importing host-timers.ts would exceed the size limit of the client entry. */
 const hostTimeout = setTimeout;
 const UPDATE_ATTEMPTS = 50;
-const BACKOFF_MS_MAX = 400;
+const BACKOFF_MS_MAX = 480;
 /** The least `Limit` after the first page, so that a short list passes expired items in few requests. */
 const LATER_PAGE_ITEMS = 100;
 /** `Limit` is a 32-bit integer. No page holds this many items. */
@@ -136,7 +136,7 @@ export function openStore(source: unknown, options: KvOptions | undefined, open:
       expectFunction('fn', fn);
       for (let attempt = 0; attempt < UPDATE_ATTEMPTS; attempt++) {
         if (attempt > 0)
-          await new Promise((resolve) => hostTimeout(resolve, Math.random() * Math.min(2 ** attempt, BACKOFF_MS_MAX)));
+          await new Promise((resolve) => hostTimeout(resolve, Math.random() * Math.min(4 ** attempt, BACKOFF_MS_MAX)));
         const entry = liveEntry<never>(await read(client, Key));
         const value = await fn(entry?.value);
         if (await write(client, Key, value, expiryAfter(ttlMs) ?? entry?.expiresMs, entry?.version ?? null)) return value;
