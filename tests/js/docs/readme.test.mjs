@@ -19,6 +19,7 @@ const README = 'README.md';
 
 /** Examples for other hosts, and for a test runner: how each is brought to run here, what it prints, or where it must stop. */
 const SPECIAL = {
+  'README.md: A test with the AWS SDK': { prints: /^. pass 1\n. fail 0$/m },
   'docs/testing.md: A copy for each test': { prints: /^. pass 2\n. fail 0$/m },
   'docs/health.md: Requests to Durable Objects': {
     last: `const SHOP = { idFromName: String, get: () => ({ snowglobe: () => Promise.reject({ overloaded: true }) }) };
@@ -80,9 +81,9 @@ const commands = all
 let folder;
 before(async () => {
   folder = await mkdtemp(join(root, 'tests', 'js', '.examples-'));
-  const first = programs.find(({ page }) => page === README);
+  const movies = programs.find(({ name }) => name === `${README}: Tables and queries`);
   const globals = 'Object.assign(globalThis, { Snowglobe, db, doc });\nconsole.log("READY");\n';
-  await writeFile(join(folder, 'before.mjs'), first.code + globals);
+  await writeFile(join(folder, 'before.mjs'), movies.code + globals);
   const declared = `import type { DocumentClient, Snowglobe as Database } from 'snowglobe';
     declare global { var db: Database; var doc: DocumentClient }`;
   await writeFile(join(folder, 'globals.d.ts'), declared);
@@ -112,6 +113,12 @@ describe('examples', { concurrency: 2 }, () => {
       else assert.deepEqual([await printed, prints.length > 0], [prints, true]);
     });
   }
+});
+
+test("the value of the README's first program survives a restart", async () => {
+  const cwd = await mkdtemp(join(folder, 'first-'));
+  await writeFile(join(cwd, 'count.mjs'), programs[0].code);
+  for (const count of [1, 2]) assert.equal((await run(process.execPath, ['count.mjs'], { cwd })).stdout, `${count}\n`);
 });
 
 test('examples in TypeScript have the types that they say', async () => {
