@@ -113,6 +113,9 @@ export const folderInStorageChunk = {
 export const followersChunk = {
   name: 'followers-chunk',
   transform(code, id) {
+    // Otherwise the modules that all three chunks share would get a file of their own.
+    if ([CHUNKS['archive.js'], 'api/followers.js'].some((file) => id === join(compiled, file)))
+      return `${code}\nimport './open-persistent.js';`;
     if (id === join(compiled, 'index.js')) return `${code}\nexport { provideFollowers } from './api/lazy-modules.js';`;
     return id === join(compiled, CHUNKS['open-persistent.js']) ? `${code}\nglobalThis.CHUNK = import('./followers.js');` : null;
   },

@@ -95,6 +95,11 @@ class Process {
     });
   }
 
+  /** Pending while it is suspended. */
+  get resumed() {
+    return this.#suspension;
+  }
+
   resume() {
     this.#resume?.();
     this.#suspension = undefined;

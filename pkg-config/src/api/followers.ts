@@ -1,4 +1,5 @@
 // Opens a directory with `followers`. Only the entries for Node, Bun and Deno import this module, on first use.
+import { connect, createServer } from 'node:net';
 import { isCore } from '../base/edition.js';
 import { StorageError } from '../base/storage-error.js';
 import { engineModule } from '../database/engine/engine.js';
@@ -11,6 +12,7 @@ import type { StorageAdapter } from '../database/storage/adapter.js';
 import type { MasterKey } from '../database/storage/encryption/encrypted-storage.js';
 import { type Keys, type OpenLocal, Tab } from '../hosts/browser/tabs/tab.js';
 import { realHost } from '../hosts/directory/folder-host.js';
+import type { SocketHost } from '../hosts/followers/address.js';
 import { directoryOptions } from '../hosts/followers/options.js';
 import { DirectorySite } from '../hosts/followers/site.js';
 import type { Served } from '../hosts/remote/server.js';
@@ -23,6 +25,7 @@ export async function openWithFollowers(
   settings: Settings,
   seed: number | undefined,
   steps: OpeningSteps,
+  simulated?: SocketHost,
 ): Promise<OpenDatabase> {
   const keys: Keys = { encryptionKey: settings.encryptionKey };
   let isOpen = false;
@@ -33,9 +36,11 @@ export async function openWithFollowers(
     if (!isOpen || site.isTool || masterKeys(current).length === 0) return undefined;
     throw new StorageError('key', `the owner of the database "${settings.name}" does not have its encryptionKey`);
   };
-  // A successor has the module already.
-  const [host] = await Promise.all([realHost(), engineModule(), abandonedStores()]);
-  const site: DirectorySite = new DirectorySite(host, (settings.storage as { directory: string }).directory, settings, unwrap);
+  // The module is loaded first, so that a takeover does not wait for it.
+  const [files] = await Promise.all([simulated ?? realHost(), engineModule(), abandonedStores()]);
+  const host = { net: { connect, createServer }, ...files };
+  const { directory } = settings.storage as { directory: string };
+  const site: DirectorySite = new DirectorySite(host, directory, settings, unwrap, simulated !== undefined);
   const openLocal: OpenLocal = async (lock, notify) => {
     const storage = await site.open(lock);
     const stored = await load(steps, isOpen ? { ...settings, onProgress: undefined } : settings, keys, storage, notify);
@@ -118,7 +123,7 @@ class SharedDirectory implements OpenDatabase {
     // This handle may be about to become the owner.
     await this.backend.flush().catch(() => {});
     await this.tab.outdate(null);
-    if (!this.backend.isOpen) await this.site.term?.released;
+    if (!this.backend.isOpen) await this.site.whenReleased();
   }
 
   changeKey(key: MasterKey): Promise<void> {

@@ -2,7 +2,7 @@
 // The engine rejects requests, and the methods of core test `isCore` so that the bundler drops their code: tests/js/capabilities checks both.
 
 /** `browser` is IndexedDB, `object` a `SnowglobeObject`, and `worker` a shared store in a Cloudflare Worker. `core` combines with a storage. */
-export type Deployment = 'directory' | 'browser' | 'opfs' | 'object' | 'spread' | 'shared' | 'worker' | 'core';
+export type Deployment = 'directory' | 'followers' | 'browser' | 'opfs' | 'object' | 'spread' | 'shared' | 'worker' | 'core';
 
 interface Capability {
   readonly missingIn: readonly Deployment[];
@@ -19,7 +19,7 @@ export const CAPABILITIES = {
   readOnly: { missingIn: ['opfs', 'object', 'spread'] },
   keyChanges: { missingIn: ['spread'], methods: ['changeKey'] },
   upgrades: { missingIn: ['object', 'spread'], methods: ['version'] },
-  relaxed: { missingIn: ['object', 'spread', 'shared', 'worker'] },
+  relaxed: { missingIn: ['followers', 'object', 'spread', 'shared', 'worker'] },
   subscriptions: { missingIn: ['spread', 'worker'], methods: ['streams.subscribe'] },
   live: { missingIn: ['worker'] },
   liveScans: { missingIn: ['spread', 'worker'] },
@@ -27,7 +27,7 @@ export const CAPABILITIES = {
   vectors: { missingIn: ['core'] },
   access: { missingIn: ['core'], options: ['credentials'] },
   transfers: { missingIn: ['spread', 'core'], options: ['buckets'] },
-  regions: { missingIn: ['object', 'spread', 'core'] },
+  regions: { missingIn: ['followers', 'object', 'spread', 'core'] },
   kinesis: { missingIn: ['spread', 'core'], methods: ['streams.kinesis'] },
   metrics: { missingIn: ['spread', 'core'], methods: ['metrics'] },
   autoscaling: { missingIn: ['spread', 'core'], methods: ['autoscale'] },

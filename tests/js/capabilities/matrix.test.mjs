@@ -9,6 +9,7 @@ const PAGE = new URL('../../../docs/deployments.md', import.meta.url);
 
 const COLUMNS = {
   directory: 'Directory',
+  followers: 'With followers',
   browser: 'IndexedDB',
   opfs: 'OPFS',
   object: 'Durable Object',
@@ -20,7 +21,12 @@ const COLUMNS = {
 
 const inStores = (note) => ({ shared: note, worker: note });
 const inBrowsers = (note) => ({ browser: note, opfs: note });
-const RESETS = { ...inBrowsers('reset on failover'), object: 'reset on eviction', ...inStores('reset by other writers') };
+const RESETS = {
+  followers: 'reset on failover',
+  ...inBrowsers('reset on failover'),
+  object: 'reset on eviction',
+  ...inStores('reset by other writers'),
+};
 
 /** The title of each row, and the notes on its cells. */
 const ROWS = {
@@ -29,12 +35,13 @@ const ROWS = {
   snapshots: ['[Snapshots](backups.md#snapshots), forks'],
   salvage: ['[Salvage](recovery.md#salvage)', { core: 'use the CLI' }],
   readOnly: ['[`readOnly`](directory.md#read-only-databases)', { worker: 'in memory', core: 'except in browsers' }],
-  keyChanges: ['[`changeKey()`](encryption.md#key-rotation)'],
+  keyChanges: ['[`changeKey()`](encryption.md#key-rotation)', { followers: 'with one handle' }],
   upgrades: ['[`version`, `upgrade`](schema.md#upgrades)'],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],
   subscriptions: [
     '[Stream subscriptions](streams.md)',
     {
+      followers: 'in every handle unless `exclusive`',
       ...inBrowsers('in every tab unless `exclusive`'),
       object: 'or `onStream()`',
       spread: 'use `onStream()`',

@@ -14,8 +14,8 @@ const MAIN = fileURLToPath(new URL('record/main.mjs', import.meta.url));
 const FLAGS = ['--no-opt', '--liftoff-only', '--single-threaded-gc'];
 
 const { MODEL_DEPLOYMENT, UPDATE_RECORD } = process.env;
-// `tenants` has the background work of `locked`, for a hundred databases.
-const all = deploymentsIn(new URL('../model/', import.meta.url)).filter((name) => name !== 'tenants');
+// `tenants` has the background work of `locked`, for a hundred databases. `followers` has that of `archived`.
+const all = deploymentsIn(new URL('../model/', import.meta.url)).filter((name) => name !== 'tenants' && name !== 'followers');
 const sections = readFileSync(RECORD, 'utf8').split(/^(?=# )/m);
 const records = new Map(all.map((name) => [name, sections.filter((text) => text.startsWith(`# ${name}:`)).join('')]));
 

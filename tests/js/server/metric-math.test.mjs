@@ -21,9 +21,9 @@ function query(Id, MetricName, more = {}, table = 'fruit') {
   return { Id, MetricStat: { Metric, Period: 60, Stat: 'Sum', ...more } };
 }
 
-function results(MetricDataQueries, more) {
+async function results(MetricDataQueries, more) {
   const span = { StartTime: new Date(0), EndTime: new Date(4 * MINUTE), ScanBy: 'TimestampAscending' };
-  return callCloudWatch(metrics, 'GetMetricData', { MetricDataQueries, ...span, ...more }).MetricDataResults;
+  return (await callCloudWatch(metrics, 'GetMetricData', { MetricDataQueries, ...span, ...more })).MetricDataResults;
 }
 
 const HIDDEN = [query('reads', 'Reads'), query('writes', 'Writes'), { Id: 'twice', Expression: '2 * reads' }].map((one) => ({
@@ -32,15 +32,19 @@ const HIDDEN = [query('reads', 'Reads'), query('writes', 'Writes'), { Id: 'twice
 }));
 const evaluate = (Expression, more) => results([{ Id: 'e', Expression }, ...HIDDEN], more);
 
-test('a default label has what distinguishes the queries of a metric, except the unit', () => {
-  const labels = (...queries) => results([query('a', 'Reads'), ...queries]).map(({ Label }) => Label);
-  assert.deepEqual(labels(query('b', 'Reads', { Stat: 'Maximum' })), ['Reads Sum', 'Reads Maximum']);
-  assert.deepEqual(labels(query('b', 'Reads', { Period: 300 })), ['Reads 60', 'Reads 300']);
-  assert.deepEqual(labels(query('b', 'Reads', {}, 'nuts')), ['Reads fruit', 'Reads nuts']);
-  assert.deepEqual(labels(query('b', 'Reads', { Unit: 'Count' }), query('c', 'Writes')), ['Reads', 'Reads', 'Writes']);
-  assert.deepEqual(labels({ Id: 'b', Expression: 'a' }, { Id: 'c', Expression: 'a', Label: 'mine' }), ['Reads', 'b', 'mine']);
+test('a default label has what distinguishes the queries of a metric, except the unit', async () => {
+  const labels = async (...queries) => (await results([query('a', 'Reads'), ...queries])).map(({ Label }) => Label);
+  assert.deepEqual(await labels(query('b', 'Reads', { Stat: 'Maximum' })), ['Reads Sum', 'Reads Maximum']);
+  assert.deepEqual(await labels(query('b', 'Reads', { Period: 300 })), ['Reads 60', 'Reads 300']);
+  assert.deepEqual(await labels(query('b', 'Reads', {}, 'nuts')), ['Reads fruit', 'Reads nuts']);
+  assert.deepEqual(await labels(query('b', 'Reads', { Unit: 'Count' }), query('c', 'Writes')), ['Reads', 'Reads', 'Writes']);
+  assert.deepEqual(await labels({ Id: 'b', Expression: 'a' }, { Id: 'c', Expression: 'a', Label: 'mine' }), [
+    'Reads',
+    'b',
+    'mine',
+  ]);
   assert.deepEqual(
-    evaluate('METRICS() / 60').map(({ Id, Label }) => [Id, Label]),
+    (await evaluate('METRICS() / 60')).map(({ Id, Label }) => [Id, Label]),
     [
       ['e', 'e Reads'],
       ['e', 'e Writes'],
@@ -48,7 +52,7 @@ test('a default label has what distinguishes the queries of a metric, except the
   );
 });
 
-test('operators and functions', () => {
+test('operators and functions', async () => {
   for (const [expression, expected] of Object.entries({
     'reads/60': [0.5, 1 / 3, 0, 1.5],
     'reads / PERIOD(reads)': [0.5, 1 / 3, 0, 1.5],
@@ -76,18 +80,18 @@ test('operators and functions', () => {
     'CEIL(reads / 60) + FLOOR(reads / 60)': [1, 1, 0, 3],
     'TIME_SERIES(SUM(writes))': [60, 60, 60, 60],
   })) {
-    const [{ Timestamps, Values }, ...others] = evaluate(expression);
+    const [{ Timestamps, Values }, ...others] = await evaluate(expression);
     const values = [0, 1, 2, 3].map((minute) => Values[Timestamps.findIndex((at) => +at === minute * MINUTE)]);
     assert.deepEqual([values, others], [expected, []], expression);
   }
 });
 
-test('queries that are not returned do not count towards MaxDatapoints', () => {
-  const [{ Values, StatusCode }] = results([...HIDDEN, { Id: 'e', Expression: 'reads' }], { MaxDatapoints: 4 });
+test('queries that are not returned do not count towards MaxDatapoints', async () => {
+  const [{ Values, StatusCode }] = await results([...HIDDEN, { Id: 'e', Expression: 'reads' }], { MaxDatapoints: 4 });
   assert.deepEqual([Values, StatusCode], [DATA.Reads, 'Complete']);
 });
 
-test('invalid, unsupported and oversized expressions are rejected with the reason', () => {
+test('invalid, unsupported and oversized expressions are rejected with the reason', async () => {
   for (const [expression, message] of [
     ['reads +', /^Error in expression 'e': Unexpected end of expression$/],
     ['reads $ 2', /Unexpected '\$' at character 7/],
@@ -102,18 +106,18 @@ test('invalid, unsupported and oversized expressions are rejected with the reaso
     [`${'-'.repeat(2000)}reads`, /nested more than 64/],
     [`reads${'+1'.repeat(1024)}`, /longer than 2048/],
   ]) {
-    assert.throws(() => evaluate(expression), { name: 'ValidationError', message }, expression);
+    await assert.rejects(() => evaluate(expression), { name: 'ValidationError', message }, expression);
   }
-  assert.throws(() => evaluate('FILL(reads, 0)', { EndTime: new Date(8e15) }), /more than 2000000 data points/);
+  await assert.rejects(() => evaluate('FILL(reads, 0)', { EndTime: new Date(8e15) }), /more than 2000000 data points/);
   const chain = (link) =>
     Array.from({ length: 500 }, (_, n) =>
       n === 499 ? query('e499', 'Reads') : { Id: `e${n}`, Expression: link(`e${n + 1}`), ReturnData: n === 0 },
     );
-  assert.throws(() => results(chain((next) => `[${next}, ${next}]`)), /more than 2000000 data points/);
-  assert.deepEqual(results(chain((next) => `${next}${'+0'.repeat(40)}`))[0].Values, DATA.Reads);
+  await assert.rejects(() => results(chain((next) => `[${next}, ${next}]`)), /more than 2000000 data points/);
+  assert.deepEqual((await results(chain((next) => `${next}${'+0'.repeat(40)}`)))[0].Values, DATA.Reads);
 });
 
-test('random expressions give finite, ordered data points or a ValidationError', () => {
+test('random expressions give finite, ordered data points or a ValidationError', async () => {
   const { below, pick } = generator(1);
   const functions = 'ABS AVG DIFF FILL IF MAX METRICS METRIC_COUNT PERIOD RATE REMOVE_EMPTY RUNNING_SUM SUM TIME_SERIES'.split(
     ' ',
@@ -137,7 +141,7 @@ test('random expressions give finite, ordered data points or a ValidationError',
     const expression = characters.join('');
     let series = [];
     try {
-      series = evaluate(expression);
+      series = await evaluate(expression);
       valid += 1;
     } catch (error) {
       assert.equal(error.name, 'ValidationError', `${expression}: ${error.stack}`);

@@ -8,27 +8,33 @@ import { probeFeatures } from './probes.js';
 /** `snowglobe console` itself does not respond. */
 export class ProxyStoppedError extends Error {}
 
-type Target = { readonly endpoint: string; readonly region: string; readonly readOnly: boolean };
+type Target = {
+  readonly endpoint: string;
+  readonly region: string;
+  readonly readOnly: boolean;
+  readonly isDirectory?: boolean;
+};
 
-/** Any DynamoDB endpoint, through `snowglobe console`, which has the credentials and signs the requests. */
+/** A directory or any DynamoDB endpoint, through `snowglobe console`, which has the credentials and signs the requests. */
 export class ProxyBackend extends BasicBackend {
   readonly kind = 'proxy';
   readonly label: string;
-  readonly endpoint: { readonly url: string; readonly region: string };
+  readonly endpoint?: { readonly url: string; readonly region: string };
   override readonly isReadOnly: boolean;
   readonly #token: string;
 
-  private constructor(token: string, { endpoint, region, readOnly }: Target) {
+  private constructor(token: string, { endpoint, region, readOnly, isDirectory }: Target) {
     super();
     this.#token = token;
     this.label = endpoint.replace(/^https?:\/\/|\/$/g, '');
-    this.endpoint = { url: endpoint, region };
+    if (!isDirectory) this.endpoint = { url: endpoint, region };
     this.isReadOnly = readOnly;
   }
 
   static async connect(token: string): Promise<ProxyBackend> {
     const backend = new ProxyBackend(token, (await send(token, '/_snowglobe/proxy')) as Target);
-    backend.features = await probeFeatures(backend);
+    // Nobody bills the reads of a directory.
+    backend.features = { ...(await probeFeatures(backend)), unmeteredReads: backend.endpoint === undefined };
     return backend;
   }
 

@@ -8,6 +8,7 @@ import { readChangedTables, readTable, readTables, tables } from './tables.js';
 import { repeatWhileVisible } from './visibility.js';
 
 const PAUSE_MS = 500;
+const DIRECTORY_POLL_MS = 1_000;
 const TRANSITION_POLL_MS = 3_000;
 
 /** How much was written to each table when it was last described. */
@@ -40,7 +41,9 @@ const isInTransition = computed(() =>
 
 // A remote target may bill requests, so it is polled only until its tables and indexes are active.
 effect(() => {
-  if (backend.value?.kind === 'proxy' && isInTransition.value) return repeatWhileVisible(TRANSITION_POLL_MS, readChangedTables);
+  if (backend.value?.kind !== 'proxy') return;
+  if (backend.value.features.unmeteredReads) return repeatWhileVisible(DIRECTORY_POLL_MS, pollTables);
+  if (isInTransition.value) return repeatWhileVisible(TRANSITION_POLL_MS, readChangedTables);
 });
 
 /** Reads what has changed, and goes on as long as there is more: once in half a second, however much is written. */

@@ -1,8 +1,14 @@
 // The socket of an owner, and its announcement in the lock file. Both are permanent: see docs/internals/followers.md.
 import { createHash } from 'node:crypto';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { StorageError, storageError } from '../../base/storage-error.js';
+import type { FolderHost } from '../directory/folder-host.js';
 import { PROTOCOL } from '../remote/protocol.js';
+
+/** Tests supply a simulated one. */
+export interface SocketHost extends FolderHost {
+  readonly net: Pick<typeof import('node:net'), 'connect' | 'createServer'>;
+}
 
 /** The version of the frames and the handshake. */
 const SOCKET_PROTOCOL = 1;
@@ -28,11 +34,15 @@ export const isSocketFile = (address: string): boolean => address.startsWith('/'
 export function socketError(cause: unknown): StorageError {
   const error = storageError('the socket for followers', cause);
   if (error.reason !== 'denied') return error;
-  return new StorageError('denied', `${error.message}. Deno and Node's permission model require --allow-net`, { cause });
+  return new StorageError(
+    'denied',
+    `${error.message}. Deno and Node's permission model require --allow-net. With followers: false, there is no socket`,
+    { cause },
+  );
 }
 
-export function connectTo(token: string): Promise<Socket> {
+export function connectTo({ net }: SocketHost, token: string): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket: Socket = connect({ path: addressOf(token) }, () => resolve(socket)).on('error', reject);
+    const socket: Socket = net.connect({ path: addressOf(token) }, () => resolve(socket)).on('error', reject);
   });
 }

@@ -2,9 +2,9 @@
 import { backgroundTimeout, clearHostTimeout, delay, elapsedMs } from '../../base/host-timers.js';
 import { StorageError, storageError } from '../../base/storage-error.js';
 import { askSystem, type LockState, readLock, SILENCE_MS } from '../directory/folder-holder.js';
-import { codeOf, type FolderHost } from '../directory/folder-host.js';
+import { codeOf } from '../directory/folder-host.js';
 import { LOCK, named } from '../directory/folder-lock.js';
-import { addressOf, connectTo, isSocketFile, isToken, socketError } from './address.js';
+import { addressOf, connectTo, isSocketFile, isToken, type SocketHost, socketError } from './address.js';
 import { Link } from './link.js';
 import type { Term } from './term.js';
 
@@ -17,7 +17,7 @@ const DEMAND_MS = 2_000;
 const VACANT_POLLS_MAX = 20;
 
 export interface CandidateSite {
-  readonly host: FolderHost;
+  readonly host: SocketHost;
   readonly root: string;
   readonly announcement: string;
   /** Set for a tool, which never takes the lock. */
@@ -121,7 +121,7 @@ export class Candidate {
     await this.#following;
     let link: Link;
     try {
-      link = new Link(await connectTo(token), false);
+      link = new Link(await connectTo(this.site.host, token), false);
     } catch (cause) {
       const error = socketError(cause);
       if (error.reason === 'denied') throw error;

@@ -5,14 +5,14 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { fromStore, StorageError } from '../../base/storage-error.js';
 import { retryLocked } from '../directory/brief-locks.js';
 import { readLock } from '../directory/folder-holder.js';
-import { type FolderHost, isAbsent } from '../directory/folder-host.js';
+import { isAbsent } from '../directory/folder-host.js';
 import { LOCK, named, newToken } from '../directory/folder-lock.js';
-import { isToken } from './address.js';
+import { isToken, type SocketHost } from './address.js';
 import type { Link, Message } from './link.js';
 
 /** One acquisition of a directory's lock. */
 export interface Tenure {
-  readonly host: FolderHost;
+  readonly host: SocketHost;
   readonly root: string;
   readonly token: string;
 }

@@ -1,5 +1,5 @@
 // The owner's socket. It listens from before the lock is taken until after it is released.
-import { createServer, type Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { deferred } from '../../base/deferred.js';
 import { backgroundTimeout, clearHostTimeout, delay } from '../../base/host-timers.js';
 import { addressOf, isSocketFile, socketError } from './address.js';
@@ -14,7 +14,7 @@ const OPENING_MS = 1_000;
 const SETTLE_MS = 600;
 
 export class Listener {
-  readonly #server = createServer((socket) => void this.#accept(socket));
+  readonly #server: Server;
   readonly #untrusted = new Set<Link>();
   /** The peers that can write the directory. */
   readonly #peers = new Set<Link>();
@@ -25,7 +25,9 @@ export class Listener {
   constructor(
     readonly tenure: Tenure,
     private readonly onFollower: (link: Link) => void,
-  ) {}
+  ) {
+    this.#server = tenure.host.net.createServer((socket) => void this.#accept(socket));
+  }
 
   /** @throws StorageError */
   async listen(): Promise<void> {

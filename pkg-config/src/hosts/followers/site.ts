@@ -1,12 +1,13 @@
 // Leader election on a directory. The holder of its lock file is the leader, and sockets take the place of BroadcastChannels.
+
+import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Settings } from '../../database/options/options.js';
 import type { Channel, LeaderStorage, Site } from '../browser/tabs/site.js';
 import { Folder } from '../directory/folder.js';
-import type { FolderHost } from '../directory/folder-host.js';
 import { named, newToken } from '../directory/folder-lock.js';
 import type { HeldLock } from '../remote/web-lock.js';
-import { announcementOf } from './address.js';
+import { announcementOf, type SocketHost } from './address.js';
 import { DirectoryBackend } from './backend.js';
 import { Candidate, type CandidateSite } from './candidate.js';
 import { Channels } from './channels.js';
@@ -40,10 +41,11 @@ export class DirectorySite implements Site, CandidateSite {
   };
 
   constructor(
-    readonly host: FolderHost,
+    readonly host: SocketHost,
     readonly root: string,
-    settings: Settings,
+    private readonly settings: Settings,
     private readonly unwrap: Unwrap,
+    private readonly isSimulated: boolean,
   ) {
     this.name = settings.name;
     this.backend = new DirectoryBackend(settings);
@@ -65,7 +67,7 @@ export class DirectorySite implements Site, CandidateSite {
 
   async lock(signal: AbortSignal, mustExist: () => boolean): Promise<HeldLock> {
     const candidate = new Candidate(this, () => !mustExist());
-    const earlier = Promise.all([this.#candidacy, this.term?.released]);
+    const earlier = Promise.all([this.#candidacy, this.whenReleased()]);
     const running = earlier.then(() => {
       this.#channels.mutexes.connect(undefined);
       return candidate.run(signal);
@@ -104,7 +106,7 @@ export class DirectorySite implements Site, CandidateSite {
     await listener.listen();
     try {
       const claim = { token, followers, stale, mustExist: this.#removal !== undefined };
-      this.term = new Term(await Folder.open(root, true, undefined, claim), listener);
+      this.term = new Term(await Folder.open(root, true, this.isSimulated ? host : undefined, claim), listener);
       return this.term;
     } catch (error) {
       listener.close();
@@ -124,11 +126,19 @@ export class DirectorySite implements Site, CandidateSite {
     if (this.backend.isWaiting) this.backend.stall(cause);
   }
 
+  /** Resolves when the last term has ended. A hung write keeps the lock, so the wait has a deadline. */
+  whenReleased(): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = deadlineTimer(resolve, this.settings.readTimeoutMs);
+      void Promise.resolve(this.term?.released).then(cancel).then(resolve);
+    });
+  }
+
   /** To be called after the tab has closed. A takeover in progress must not leave the directory locked afterwards. */
   async close(wasOwner: boolean): Promise<void> {
     await this.#candidacy;
     // An owner has closed its storage already, unless a write hangs.
-    if (!wasOwner) await this.term?.released;
+    if (!wasOwner) await this.whenReleased();
     this.#channels.mutexes.connect(undefined);
     this.#removal?.close();
   }

@@ -16,16 +16,8 @@ export class LocalClient implements Client {
     return new LocalClient(await Snowglobe.open({ durability: 'relaxed', ...options }));
   }
 
-  async call(operation: string, input: object): Promise<Document> {
-    try {
-      const isPlain = operation === 'BatchWriteItem' && putsOnlyScalars(input as Document);
-      const output = await (this.db as unknown as Methods)[methodName(operation)]!(
-        isPlain ? input : mapBinary(input, decodeBase64),
-      );
-      return mapBinary(output, (bytes) => Buffer.from(bytes as Uint8Array).toString('base64')) as Document;
-    } catch (error) {
-      throw error instanceof DynamoDBServiceException ? new ServiceError(error.name, error.message, error.statusCode) : error;
-    }
+  call(operation: string, input: object): Promise<Document> {
+    return callDatabase(this.db, operation, input).catch(rethrowAsServiceError);
   }
 
   flush(): Promise<void> {
@@ -35,6 +27,16 @@ export class LocalClient implements Client {
   close(): Promise<void> {
     return this.db.close();
   }
+}
+
+export async function callDatabase(db: Snowglobe, operation: string, input: object): Promise<Document> {
+  const isPlain = operation === 'BatchWriteItem' && putsOnlyScalars(input as Document);
+  const output = await (db as unknown as Methods)[methodName(operation)]!(isPlain ? input : mapBinary(input, decodeBase64));
+  return mapBinary(output, (bytes) => Buffer.from(bytes as Uint8Array).toString('base64')) as Document;
+}
+
+export function rethrowAsServiceError(error: unknown): never {
+  throw error instanceof DynamoDBServiceException ? new ServiceError(error.name, error.message, error.statusCode) : error;
 }
 
 /** Whether a batch has only strings and numbers. It visits objects of a few shapes, which is several times faster than `mapBinary`. */

@@ -19,8 +19,8 @@ import { UsageError, withoutSingleDashNames } from './usage.js';
 const help = `snowglobe: a DynamoDB-compatible database and emulator
 
   snowglobe serve     serve a database over HTTP
-  snowglobe console   open the console on any DynamoDB endpoint
-  snowglobe status    show the health of a running server
+  snowglobe console   open the console on a directory or any DynamoDB endpoint
+  snowglobe status    show the health of a server or a directory
   snowglobe import    load items from files into a table
   snowglobe export    write a table's items to a file
   snowglobe copy      copy tables from AWS or another DynamoDB endpoint

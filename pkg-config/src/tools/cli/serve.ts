@@ -68,9 +68,10 @@ async function run(command: Command, databases: Databases): Promise<void> {
   // In one write, so that a program that waits for the first line has the others too.
   console.log(lines.join('\n'));
   databases.startFaults();
-  await signalled;
+  const closedBy = await Promise.race([signalled, databases.outdated]);
   // Requests that a shake has delayed would keep their connections open.
   await Promise.all([server.stop(), databases.forks?.close()]);
+  if (closedBy) throw closedBy;
 }
 
 function warnOfOrigin(origin: string): void {
@@ -94,6 +95,9 @@ class Databases {
     this.startFaults = resolve;
   });
 
+  /** Resolves if another process closes the database. A server that stayed would fail every request. */
+  outdated = new Promise<Error>(() => {});
+
   constructor(command: Command) {
     this.#command = command;
   }
@@ -104,6 +108,15 @@ class Databases {
     if (regions !== undefined) return this.#openRegions(regions);
     const { db, served } = await this.#openOne(open);
     this.#opened.push(db);
+    this.outdated = new Promise((resolve) => {
+      db.on('versionchange', ({ newVersion }) =>
+        resolve(
+          new Error(
+            `the database was ${newVersion === null ? 'deleted' : `upgraded to version ${newVersion}`} by another process`,
+          ),
+        ),
+      );
+    });
     if (open.archive) this.#archived = db;
     if (this.#command.restartsArchive)
       db.flushArchive({ restart: true }).catch(({ message }: Error) =>

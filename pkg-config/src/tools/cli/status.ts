@@ -1,26 +1,32 @@
-// `snowglobe status`: the health of a running server.
+// `snowglobe status`: the health of a server or a directory.
 import { parseArgs } from 'node:util';
 import type { DatabaseStatus, ResourceUsage, ShardStatus } from '../../api/status/types.js';
 import { sizeOf } from '../../base/formats/sizes.js';
 import { EndpointClient, endpointFromEnvironment, parseBody, reasonOf, responseError } from './client.js';
+import { DataDirectory, dataOptions, nameHelp } from './data-directory.js';
+import { keyHelp } from './keys.js';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 /** Longer than the server's own checks. */
 const TIMEOUT_MS = 20_000;
 
-const help = `snowglobe status: show the health of a running server
+const help = `snowglobe status: show the health of a server or a directory
 
   snowglobe status [options]
 
   --endpoint URL          the server (default AWS_ENDPOINT_URL, or ${DEFAULT_ENDPOINT})
   --access-key ID:SECRET  sign with this key (default AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)
   --region NAME           region used to sign the request (default AWS_REGION)
+  --data DIR              instead of an endpoint: the database in this directory
+  --name NAME             ${nameHelp}
+  --key-file FILE         ${keyHelp}
   --json                  print the result of db.status() as JSON
 
 It exits with code 1 if the database has a problem, or the server does not respond.
 `;
 
 const options = {
+  ...dataOptions,
   endpoint: { type: 'string' },
   'access-key': { type: 'string' },
   region: { type: 'string' },
@@ -32,7 +38,10 @@ export async function showStatus(args: string[]): Promise<void> {
   const { values } = parseArgs({ args, options });
   if (values.help) return void process.stdout.write(help);
   const endpoint = values.endpoint ?? endpointFromEnvironment() ?? DEFAULT_ENDPOINT;
-  const status = await fetchStatus(await EndpointClient.open('--endpoint', endpoint, values.region, values['access-key']));
+  const directory = await DataDirectory.open(values);
+  const status = directory
+    ? await directory.run((db) => db.status()).finally(() => directory.close())
+    : await fetchStatus(await EndpointClient.open('--endpoint', endpoint, values.region, values['access-key']));
   console.log(values.json ? JSON.stringify(status, undefined, 2) : statusLines(status).join('\n'));
   if (status.state !== 'ok') process.exitCode = 1;
 }

@@ -1,16 +1,14 @@
 // The options with which `import` and `export` select their table.
-import { existsSync } from 'node:fs';
 import type { TableKeys } from '../../base/formats/reader.js';
 import { type Client, type Document, EndpointClient, endpointFromEnvironment, ServiceError } from './client.js';
-import { type KeyFlags, keyHelp, keyOptions, readKeys } from './keys.js';
-import { LocalClient } from './local-client.js';
+import { DataDirectory, type DataFlags, dataOptions, nameHelp } from './data-directory.js';
+import { keyHelp } from './keys.js';
+import { callDatabase, rethrowAsServiceError } from './local-client.js';
 import { UsageError } from './usage.js';
 
 export const targetOptions = {
-  ...keyOptions,
+  ...dataOptions,
   table: { type: 'string' },
-  data: { type: 'string' },
-  name: { type: 'string' },
   'no-compression': { type: 'boolean' },
   endpoint: { type: 'string' },
   region: { type: 'string' },
@@ -18,19 +16,16 @@ export const targetOptions = {
 
 export const targetHelp = `  --table TABLE     table name
   --data DIR        use the database in this directory
-  --name NAME       database name within the directory (default snowglobe)
+  --name NAME       ${nameHelp}
   --no-compression  write uncompressed data to --data
   --key-file FILE   ${keyHelp}
   --endpoint URL    use this endpoint, such as http://127.0.0.1:8000, or 'aws' (default AWS_ENDPOINT_URL)
   --region NAME     region used to sign requests (default AWS_REGION)
 `;
 
-interface TargetFlags extends KeyFlags {
+interface TargetFlags extends DataFlags {
   readonly table?: string | undefined;
-  readonly data?: string | undefined;
-  readonly name?: string | undefined;
   readonly 'no-compression'?: boolean | undefined;
-  readonly endpoint?: string | undefined;
   readonly region?: string | undefined;
 }
 
@@ -47,30 +42,25 @@ export async function withTable<Result>(
   access: 'read' | 'write',
   work: (target: Target) => Promise<Result>,
 ): Promise<Result> {
-  const { table, data, name, endpoint = data === undefined ? endpointFromEnvironment() : undefined } = flags;
+  const { table, data, endpoint = data === undefined ? endpointFromEnvironment() : undefined } = flags;
   if (table === undefined) throw new UsageError('--table is required');
   if (data === undefined && endpoint === undefined) throw new UsageError('Either --data DIR or --endpoint URL is required');
-  if (data !== undefined && endpoint !== undefined) throw new UsageError('--data and --endpoint are mutually exclusive');
-  if (data !== undefined && !existsSync(data)) throw new UsageError(`--data: directory not found: ${data}`);
-  if (data === undefined && flags['key-file'] !== undefined) throw new UsageError('--key-file requires --data');
-  const keys = data === undefined ? {} : await readKeys(flags);
-  const client =
-    data === undefined
-      ? await EndpointClient.open('--endpoint', endpoint!, flags.region)
-      : await LocalClient.open({
-          storage: { directory: data },
-          ...keys,
-          // An export must not encrypt the database, or rotate its key.
-          readOnly: access === 'read' && keys.encryptionKey !== undefined,
-          compression: !flags['no-compression'],
-          ...(name === undefined ? {} : { name }),
-        });
+  const writing = { durability: 'relaxed', compression: !flags['no-compression'] } as const;
+  const directory = await DataDirectory.open(flags, access === 'write' ? writing : undefined);
+  const client = directory ? clientOf(directory) : await EndpointClient.open('--endpoint', endpoint!, flags.region);
   try {
     return await work({ client, table, ...(await describeTable(client, table)) });
   } finally {
     await client.close();
   }
 }
+
+const clientOf = (directory: DataDirectory): Client => ({
+  concurrency: 1,
+  call: (operation, input) => directory.run((db) => callDatabase(db, operation, input)).catch(rethrowAsServiceError),
+  flush: async () => (await directory.database()).flush(),
+  close: () => directory.close(),
+});
 
 async function describeTable(client: Client, table: string): Promise<TableKeys & { itemCount: number }> {
   const response = await client.call('DescribeTable', { TableName: table }).catch(async (error: unknown) => {

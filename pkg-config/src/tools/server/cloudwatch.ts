@@ -74,8 +74,8 @@ const dimensionNames: Readonly<Record<string, Exclude<MetricDimension, 'partitio
 };
 
 /** A metric as `db.metrics` knows it; undefined if there is none with exactly these dimensions. */
-function known(metrics: Metrics, { Namespace, MetricName, Dimensions = [] }: Metric) {
-  const kind = metrics.describe().find(({ metric }) => metric === MetricName);
+async function known(metrics: Metrics, { Namespace, MetricName, Dimensions = [] }: Metric) {
+  const kind = (await metrics.describe()).find(({ metric }) => metric === MetricName);
   if (Namespace !== NAMESPACE || kind === undefined) return undefined;
   const named = Dimensions.map(({ Name, Value }) => [dimensionNames[Name], Value] as const);
   const dimensions = Object.fromEntries(named) as Partial<Record<(typeof dimensionNames)[string], string>>;
@@ -112,14 +112,14 @@ function period(seconds: unknown): number {
   return Math.max(60, seconds as number) * 1000;
 }
 
-function read(metrics: Metrics, metric: Metric, statistic: string, span: Span, periodMs: number) {
-  const series = known(metrics, metric);
+async function read(metrics: Metrics, metric: Metric, statistic: string, span: Span, periodMs: number) {
+  const series = await known(metrics, metric);
   if (!/^(?:Sum|Average|Minimum|Maximum|SampleCount|p\d{1,2}(?:\.\d+)?|p100)$/.test(statistic)) {
     throw invalid(`The value ${statistic} for parameter Stat is not supported.`);
   }
   if (series === undefined) return [];
   const { unit: _, ...query } = series;
-  const points = metrics.read({ ...query, ...span, periodMs, statistic: statistic as MetricStatistic });
+  const points = await metrics.read({ ...query, ...span, periodMs, statistic: statistic as MetricStatistic });
   return points.filter(({ value }) => !Number.isNaN(value));
 }
 
@@ -137,14 +137,14 @@ function labelOf(own: MetricStat, queries: readonly DataQuery[]): string {
 }
 
 /** The time series that a request returns, each with the id of its query. */
-function evaluate(metrics: Metrics, queries: readonly DataQuery[], span: Span): (TimeSeries & { Id: string })[] {
+async function evaluate(metrics: Metrics, queries: readonly DataQuery[], span: Span): Promise<(TimeSeries & { Id: string })[]> {
   const sources = new Map<string, TimeSeries | string>();
   for (const { Id, MetricStat, Expression, Label } of queries) {
     if (sources.has(Id)) throw invalid(`The Id ${Id} is used by more than one query.`);
     if (MetricStat === undefined && typeof Expression === 'string') sources.set(Id, Expression);
     else if (MetricStat !== undefined && Expression === undefined) {
       const periodMs = period(MetricStat.Period);
-      const points = read(metrics, MetricStat.Metric, MetricStat.Stat, span, periodMs).map(
+      const points = (await read(metrics, MetricStat.Metric, MetricStat.Stat, span, periodMs)).map(
         ({ at, value }) => [at, value] as const,
       );
       sources.set(Id, { label: Label ?? labelOf(MetricStat, queries), periodMs, points });
@@ -165,7 +165,7 @@ function evaluate(metrics: Metrics, queries: readonly DataQuery[], span: Span): 
   });
 }
 
-function getMetricData(metrics: Metrics, input: GetMetricData): unknown {
+async function getMetricData(metrics: Metrics, input: GetMetricData): Promise<unknown> {
   const { MetricDataQueries: queries = [], ScanBy, NextToken, MaxDatapoints = DATA_POINTS_MAX } = input;
   const span = spanOf(input);
   const skipped = Number(NextToken ?? 0);
@@ -173,7 +173,7 @@ function getMetricData(metrics: Metrics, input: GetMetricData): unknown {
   if (queries.length === 0) throw invalid('The parameter MetricDataQueries must have at least one element.');
   if (queries.length > QUERIES_MAX) throw invalid(`The parameter MetricDataQueries must have at most ${QUERIES_MAX} elements.`);
   let [at, isCut] = [0, false];
-  const results = evaluate(metrics, queries, span).map(({ Id, label, points }) => {
+  const results = (await evaluate(metrics, queries, span)).map(({ Id, label, points }) => {
     const ordered = ScanBy === 'TimestampAscending' ? points : [...points].reverse();
     const own = ordered.filter(() => at++ >= skipped && at <= skipped + MaxDatapoints);
     isCut ||= at > skipped + MaxDatapoints;
@@ -188,7 +188,7 @@ function getMetricData(metrics: Metrics, input: GetMetricData): unknown {
   return { MetricDataResults: results, Messages: [], NextToken: isCut ? String(skipped + MaxDatapoints) : undefined };
 }
 
-function getMetricStatistics(metrics: Metrics, input: GetMetricStatistics): unknown {
+async function getMetricStatistics(metrics: Metrics, input: GetMetricStatistics): Promise<unknown> {
   const { Statistics = [], ExtendedStatistics = [] } = input;
   const span = spanOf(input);
   const periodMs = period(input.Period);
@@ -204,33 +204,33 @@ function getMetricStatistics(metrics: Metrics, input: GetMetricStatistics): unkn
       `You have requested up to ${Math.ceil((span.to - span.from) / periodMs)} datapoints, which exceeds the limit of 1,440. You may reduce the datapoints requested by increasing Period, or decreasing the time range.`,
     );
   }
-  const unit = known(metrics, input)?.unit;
+  const unit = (await known(metrics, input))?.unit;
   const points = new Map<number, Record<string, unknown>>();
-  const each = (statistic: string, note: (point: Record<string, unknown>, value: number) => void): void => {
-    for (const { at, value } of read(metrics, input, statistic, span, periodMs) as MetricPoint[]) {
+  const each = async (statistic: string, note: (point: Record<string, unknown>, value: number) => void): Promise<void> => {
+    for (const { at, value } of (await read(metrics, input, statistic, span, periodMs)) as MetricPoint[]) {
       const point = points.get(at) ?? { Timestamp: new Date(at), Unit: unit };
       note(point, value);
       points.set(at, point);
     }
   };
   for (const name of Statistics) {
-    each(name, (point, value) => {
+    await each(name, (point, value) => {
       point[name] = value;
     });
   }
   for (const name of ExtendedStatistics) {
-    each(name, (point, value) => {
+    await each(name, (point, value) => {
       point['ExtendedStatistics'] = { ...(point['ExtendedStatistics'] as object | undefined), [name]: value };
     });
   }
   return { Label: input.MetricName, Datapoints: [...points.values()] };
 }
 
-function listMetrics(metrics: Metrics, input: Metric & { NextToken?: string }): unknown {
+async function listMetrics(metrics: Metrics, input: Metric & { NextToken?: string }): Promise<unknown> {
   const { Namespace = NAMESPACE, MetricName, Dimensions = [], NextToken = '0' } = input;
   const from = Number(NextToken);
   if (!Number.isInteger(from) || from < 0) throw invalid('The parameter NextToken is invalid.');
-  const all = metrics.snapshot().filter(({ partition }) => partition === undefined);
+  const all = (await metrics.snapshot()).filter(({ partition }) => partition === undefined);
   const listed = all.map(({ metric, table, index, operation, region }) => {
     const indexName = metric.startsWith('Vector') ? 'VectorIndexName' : 'GlobalSecondaryIndexName';
     const own = { TableName: table, [indexName]: index, Operation: operation, ReceivingRegion: region };
@@ -256,7 +256,7 @@ const operations: Readonly<Record<string, (metrics: Metrics, input: never) => un
 };
 
 /** Answers an operation. Moments are dates. @throws CloudWatchError */
-export function callCloudWatch(metrics: Metrics, operation: string, input: unknown): unknown {
+export async function callCloudWatch(metrics: Metrics, operation: string, input: unknown): Promise<unknown> {
   const call = Object.hasOwn(operations, operation) ? operations[operation] : undefined;
   if (call === undefined) {
     const answered = Object.keys(operations).join(', ');

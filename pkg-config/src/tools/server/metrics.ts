@@ -1,5 +1,5 @@
 // Metrics over HTTP, as `snowglobe serve` answers them: in Prometheus's format, by the methods of `db.metrics` for the console, and as
-// CloudWatch for its clients. They only read.
+// CloudWatch for its clients. They only read. The methods of a follower return promises.
 import { httpControlMethods } from '../../database/engine/control.js';
 import type { Metrics } from '../../emulator/metrics/metrics.js';
 import type { Denial } from './access.js';
@@ -16,18 +16,22 @@ const jsonTarget = `${SERVICE}.`;
 
 const METHODS = httpControlMethods.metrics;
 
-export function answerPrometheus(metrics: Metrics): BodyReply {
-  return { status: 200, headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }, body: metrics.prometheus() };
+export async function answerPrometheus(metrics: Metrics): Promise<BodyReply> {
+  return {
+    status: 200,
+    headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' },
+    body: await metrics.prometheus(),
+  };
 }
 
 /** Calls the method that the path names. */
-export function answerMethod(metrics: Metrics, { method, path, body }: ServerRequest): BodyReply {
+export async function answerMethod(metrics: Metrics, { method, path, body }: ServerRequest): Promise<BodyReply> {
   const asked = path.slice(methodsPath.length);
   const name = METHODS.find((known) => known === asked);
   if (name === undefined) return json(404, { message: `Unknown method '${asked}'; use one of ${METHODS.join(', ')}` });
   if (method !== 'POST') return json(405, { message: `${name} requires POST` });
   try {
-    return json(200, (metrics[name] as (...given: unknown[]) => unknown)(...argumentsOf(body)));
+    return json(200, await (metrics[name] as (...given: unknown[]) => unknown)(...argumentsOf(body)));
   } catch (error) {
     if (!(error instanceof TypeError || error instanceof SyntaxError)) throw error;
     return json(400, { message: error.message });
@@ -39,13 +43,13 @@ export function isCloudWatch({ method, path, headers }: ServerRequest): boolean 
 }
 
 /** Answers an operation of CloudWatch, in CBOR or in AWS's JSON. */
-export function answerCloudWatch(metrics: Metrics, request: ServerRequest): BodyReply {
+export async function answerCloudWatch(metrics: Metrics, request: ServerRequest): Promise<BodyReply> {
   const { path, headers, body } = request;
   try {
     const isCbor = path.startsWith(cborPath);
     const operation = isCbor ? path.slice(cborPath.length) : headers['x-amz-target']!.slice(jsonTarget.length);
     const input = isCbor ? (body.length === 0 ? {} : readCbor(body)) : JSON.parse(new TextDecoder().decode(body));
-    return encoded(request, 200, callCloudWatch(metrics, operation, input ?? {}));
+    return encoded(request, 200, await callCloudWatch(metrics, operation, input ?? {}));
   } catch (error) {
     if (error instanceof CloudWatchError) return failure(request, 400, error);
     if (!(error instanceof TypeError || error instanceof SyntaxError)) throw error;

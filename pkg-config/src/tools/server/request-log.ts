@@ -26,10 +26,10 @@ export async function answerRequests(
   const cursor = new URL(path, 'http://local').searchParams.get('cursor') ?? undefined;
   try {
     if (method === 'DELETE') {
-      metrics.closeRequests(cursor ?? '');
+      await metrics.closeRequests(cursor ?? '');
       return json(200, {});
     }
-    const page = metrics.requests(cursor);
+    const page = await metrics.requests(cursor);
     const requests = authorize === allowAll ? page.requests : await permitted(page.requests, database, authorize);
     return json(200, { ...page, requests }, { 'cache-control': 'no-store' });
   } catch (error) {

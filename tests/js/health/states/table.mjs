@@ -235,8 +235,15 @@ export const STATES = {
       return () => owner.thaw();
     },
   },
+  'Unreachable owner': {
+    deployments: ['followers'],
+    async enter(run) {
+      await follow(run);
+      return run.deployment.network.isolate();
+    },
+  },
   'No owner': {
-    deployments: BROWSERS,
+    deployments: [...BROWSERS, 'followers'],
     async enter(run) {
       const owner = await follow(run);
       const heal = run.failStorage();

@@ -1,19 +1,26 @@
-// `snowglobe console`: serves the console for any DynamoDB endpoint until the process is stopped.
+// `snowglobe console`: serves the console for a directory or any DynamoDB endpoint until the process is stopped.
 import { parseArgs } from 'node:util';
 import { EndpointClient, endpointFromEnvironment } from '../client.js';
+import { DataDirectory, dataOptions, nameHelp } from '../data-directory.js';
+import { keyHelp } from '../keys.js';
 import { bundledConsole, consoleFiles } from '../listener/console-files.js';
 import { startServer } from '../listener/server.js';
 import { integer, UsageError } from '../usage.js';
+import { LocalUpstream } from './local-upstream.js';
 import { ConsoleProxy } from './proxy.js';
 import { Upstream } from './upstream.js';
 
-const help = `snowglobe console: open the console on any DynamoDB endpoint
+const help = `snowglobe console: open the console on a directory or any DynamoDB endpoint
 
   snowglobe console --endpoint URL [options]
+  snowglobe console --data DIR [options]
 
   --endpoint URL          the endpoint, such as http://127.0.0.1:8787/acme, or 'aws' (default AWS_ENDPOINT_URL)
   --access-key ID:SECRET  sign with this key (default: the AWS credentials of the environment)
   --region NAME           region used to sign requests (default AWS_REGION)
+  --data DIR              instead of an endpoint: the database in this directory
+  --name NAME             ${nameHelp}
+  --key-file FILE         ${keyHelp}
   --write                 allow changes; otherwise only reads are forwarded
   --port N                port on 127.0.0.1 (default: any free port)
 
@@ -21,6 +28,7 @@ It prints a URL with a random token. The credentials stay in this process.
 `;
 
 const options = {
+  ...dataOptions,
   endpoint: { type: 'string' },
   'access-key': { type: 'string' },
   region: { type: 'string' },
@@ -34,10 +42,13 @@ export async function consoleCommand(args: string[]): Promise<void> {
   if (values.help) return void process.stdout.write(help);
   const port = integer('--port', values.port, 65_535);
   const address = values.endpoint ?? endpointFromEnvironment();
-  if (address === undefined) throw new UsageError('--endpoint URL is required');
+  if ((values.data ?? address) === undefined) throw new UsageError('Either --data DIR or --endpoint URL is required');
   const folder = bundledConsole();
   if (folder === undefined) throw new Error('This build of the package has no console');
-  const upstream = new Upstream(await EndpointClient.open('--endpoint', address, values.region, values['access-key']));
+  const directory = await DataDirectory.open(values);
+  const upstream = directory
+    ? new LocalUpstream(directory)
+    : new Upstream(await EndpointClient.open('--endpoint', address!, values.region, values['access-key']));
   const proxy = new ConsoleProxy(upstream, await consoleFiles(folder), !values.write);
   const { url } = await startServer({ port }, () => proxy);
   const access = values.write ? 'with write access' : 'read-only (--write allows changes)';

@@ -21,12 +21,16 @@ const RESPONSE_HEADERS = {
 
 const notFound = (): BodyReply => failure(404, 'UnknownOperationException', 'Not found');
 
+export interface ProxyTarget extends Pick<Upstream, 'call' | 'status'> {
+  describe(): { endpoint: string; region?: string; isDirectory?: boolean };
+}
+
 export class ConsoleProxy {
   /** The page sends it in a header. A cookie would also go to every other port of this machine. */
   readonly token = randomBytes(24).toString('hex');
 
   constructor(
-    private readonly upstream: Upstream,
+    private readonly upstream: ProxyTarget,
     private readonly files: ConsoleFiles,
     private readonly readOnly: boolean,
   ) {}

@@ -21,6 +21,7 @@ Serve a database and its console over HTTP.
   --host HOST             address to listen on (default 127.0.0.1)
   --data DIR              persist the database in this directory
   --name NAME             database name within the directory (default snowglobe)
+  --followers             share --data with other processes that have this option
   --read-only             serve the database in --data without locking or changing it
   --cache-bytes N         size of the block cache with --data (default 33554432)
   --no-compression        write uncompressed data to --data
@@ -68,6 +69,8 @@ const EXCLUSIVE = [
   ['archive', 'read-only'],
   ['archive', 'regions'],
   ['archive', 'separate-databases'],
+  ['followers', 'regions'],
+  ['followers', 'separate-databases'],
   ['read-only', 'regions'],
   ['read-only', 'separate-databases'],
   ['read-only', 'optimizeDbBeforeStartup'],
@@ -81,6 +84,7 @@ const EXCLUSIVE = [
 
 const REQUIRES = [
   ['key-file', 'data'],
+  ['followers', 'data'],
   ['archive', 'data'],
   ['archive-days', 'archive'],
   ['archive-restart', 'archive'],
@@ -143,6 +147,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       port: { type: 'string', default: '8000' },
       host: { type: 'string', default: '127.0.0.1' },
       data: { type: 'string' },
+      followers: { type: 'boolean' },
       name: { type: 'string' },
       'read-only': { type: 'boolean', default: false },
       'read-timeout-ms': { type: 'string' },
@@ -196,7 +201,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
   const open: OpenOptions = {
     region: values.region ?? 'local-1',
     ...(values.account !== undefined && { account: values.account }),
-    storage: values.data === undefined ? 'memory' : { directory: values.data },
+    storage: values.data === undefined ? 'memory' : { directory: values.data, ...(values.followers && { followers: true }) },
   };
   if (values['read-only']) open.readOnly = true;
   if (values['no-archive']) open.archive = false;

@@ -18,7 +18,7 @@ effect(() => remember(KEY, isAutoRefreshing.value ? 'on' : 'off'));
 /** A number that changes with every write to a table or its indexes; undefined until the region has reported. */
 export function versionOf(name: string): number | undefined {
   // A polled database has no such number. Its size changes with most writes, and each poll refreshes the grid for the others.
-  if (backend.value?.kind === 'page' && !backend.value.features.cluster) return tableNamed(name)?.TableSizeBytes;
+  if (backend.value?.features.unmeteredReads && !backend.value.features.cluster) return tableNamed(name)?.TableSizeBytes;
   const partitions = frame.value?.partitions.filter(({ table }) => table === name);
   return partitions?.reduce((sum, { replicas }) => sum + Math.max(0, ...replicas.map(({ committed }) => committed)), 0);
 }

@@ -18,6 +18,6 @@ export function targetOf({ TableArn }: TableDescription): Target {
   return {
     endpoint: endpoint?.url ?? DEFAULT_ENDPOINT,
     region: endpoint?.region ?? TableArn.split(':')[3] ?? '',
-    isSigned: kind === 'proxy' || (kind === 'endpoint' && storedKeys() !== undefined),
+    isSigned: (kind === 'proxy' && endpoint !== undefined) || (kind === 'endpoint' && storedKeys() !== undefined),
   };
 }

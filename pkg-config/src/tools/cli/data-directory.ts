@@ -1,0 +1,148 @@
+// `--data` of the commands that work beside a running application. They follow its owner if it has `followers`, but never take over,
+// because they lack its archive. Otherwise they open the directory themselves.
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { type OpenOptions, Snowglobe } from 'snowglobe';
+import { ENTRIES, nameOf, textOf } from '../../database/storage/file-names.js';
+import { type KeyFlags, keyOptions, readKeys } from './keys.js';
+import { UsageError } from './usage.js';
+
+const DEFAULT_NAME = 'snowglobe';
+/** Every commit changes a file in one of these folders of its database. */
+const COMMIT_FOLDERS = ['journal', 'manifest'];
+const REFRESH_MS = 1_000;
+const ATTEMPTS_MAX = 5;
+
+export const dataOptions = { ...keyOptions, data: { type: 'string' }, name: { type: 'string' } } as const;
+export const nameHelp = `database name within the directory (default: its only one, or ${DEFAULT_NAME})`;
+
+export interface DataFlags extends KeyFlags {
+  readonly data?: string | undefined;
+  readonly name?: string | undefined;
+  readonly endpoint?: string | undefined;
+}
+
+interface Opened {
+  readonly db: Snowglobe;
+  /** The state of the files before a read-only opening. */
+  readonly files?: string;
+  readonly at: number;
+}
+
+export class DataDirectory {
+  #opened: Promise<Opened> | undefined;
+
+  private constructor(
+    readonly path: string,
+    readonly name: string,
+    private readonly options: OpenOptions,
+  ) {}
+
+  /** Undefined without `--data`. `options` apply if there is nobody to follow. @throws UsageError; StorageError */
+  static async open(flags: DataFlags, options: OpenOptions = { readOnly: true }): Promise<DataDirectory | undefined> {
+    const { data } = flags;
+    if (data === undefined && flags['key-file'] !== undefined) throw new UsageError('--key-file requires --data');
+    if (data === undefined) return undefined;
+    if (flags.endpoint !== undefined) throw new UsageError('--data and --endpoint are mutually exclusive');
+    if (!existsSync(data)) throw new UsageError(`--data: directory not found: ${data}`);
+    const keys = await readKeys(flags);
+    const directory = new DataDirectory(data, flags.name ?? defaultName(data), { ...options, ...keys });
+    await directory.database();
+    return directory;
+  }
+
+  async database(): Promise<Snowglobe> {
+    return (await this.#current()).db;
+  }
+
+  #current(): Promise<Opened> {
+    this.#opened ??= this.#open().catch((error) => {
+      this.#opened = undefined;
+      throw error;
+    });
+    return this.#opened;
+  }
+
+  async #open(): Promise<Opened> {
+    const { path: directory, name, options } = this;
+    const files = this.#files();
+    const asTool = { name, storage: { directory, followers: true }, [Symbol.for('snowglobe.tool')]: true };
+    const { encryptionKey } = options;
+    const follower = await Snowglobe.open({ ...asTool, ...(encryptionKey && { encryptionKey }) }).catch((error) => {
+      // A user who may only read the directory cannot follow.
+      if (error.reason !== 'busy' && error.reason !== 'denied') throw error;
+    });
+    const db = follower ?? (await Snowglobe.open({ ...options, name, storage: { directory } }));
+    // The requests report both.
+    db.on('versionchange', () => {});
+    if (follower || options.readOnly) db.on('storage', () => {});
+    return { db, at: performance.now(), ...(!follower && { files }) };
+  }
+
+  /** Sends a request. With `readOnly`, it reopens the database and retries if the owner has left, or a writer has deleted the state that it had opened. */
+  async run<Result>(send: (db: Snowglobe) => Promise<Result>): Promise<Result> {
+    for (let attempt = 1; ; attempt += 1) {
+      const opened = this.#current();
+      const { db } = await opened;
+      try {
+        return await send(db);
+      } catch (error) {
+        const { name, cause } = error as Error;
+        const isOutdated = name === 'DatabaseClosedError' || ['busy', 'taken', 'key'].includes(Object(cause).reason);
+        if (!isOutdated || !this.options.readOnly || attempt === ATTEMPTS_MAX) throw error;
+        this.#discard(opened);
+      }
+    }
+  }
+
+  /** Drops a read-only opening if an owner has appeared, or the data has changed. */
+  async refresh(): Promise<void> {
+    const opened = this.#current();
+    const { files, at } = await opened;
+    if (files !== undefined && performance.now() - at > REFRESH_MS && files !== this.#files()) this.#discard(opened);
+  }
+
+  #discard(opened: Promise<Opened>): void {
+    if (this.#opened === opened) this.#opened = undefined;
+    opened.then(({ db }) => db.close()).catch(() => {});
+  }
+
+  #files(): string {
+    const lock = orEmpty(() => [readFileSync(join(this.path, 'LOCK'), 'utf8')].filter((text) => text.includes('"followers"')));
+    const commits = COMMIT_FOLDERS.flatMap((kind) => {
+      const folder = join(this.path, ENTRIES, ...this.name.split('/').map(nameOf), kind);
+      return orEmpty(() => readdirSync(folder).map((file) => `${file} ${statSync(join(folder, file)).mtimeMs}`));
+    });
+    return [...lock, ...commits].join();
+  }
+
+  async close(): Promise<void> {
+    await (await this.#opened)?.db.close();
+  }
+}
+
+/** The opening reports an error that matters. */
+function orEmpty(list: () => string[]): string[] {
+  try {
+    return list();
+  } catch {
+    return [];
+  }
+}
+
+/** A name may have slashes, so databases can be nested. */
+function databasesIn(folder: string): string[] {
+  return orEmpty(() => readdirSync(folder)).flatMap((file) => {
+    const [name, path] = [textOf(file), join(folder, file)];
+    if (name === undefined) return [];
+    const isDatabase = COMMIT_FOLDERS.some((kind) => existsSync(join(path, kind)));
+    return isDatabase ? [name] : databasesIn(path).map((rest) => `${name}/${rest}`);
+  });
+}
+
+function defaultName(directory: string): string {
+  const names = databasesIn(join(directory, ENTRIES));
+  if (names.length === 0 || existsSync(join(directory, ENTRIES, DEFAULT_NAME))) return DEFAULT_NAME;
+  if (names.length === 1) return names[0]!;
+  throw new UsageError(`--name is required, because ${directory} has several databases: ${names.sort().join(', ')}`);
+}
