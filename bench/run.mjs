@@ -1,5 +1,5 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,kv,browser-quota,large,restore,restore-latency,directory,slow-storage,
+// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
 // capacity,10gb,large-object,shared,sync,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls and restore-latency with another build of the package.
@@ -66,7 +66,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,slow-storage,shared,sync,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,sync,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -119,6 +119,7 @@ if (sections.has('large')) await measureLarge({ scale, rounds });
 if (sections.has('restore')) await measureRestore({ scale });
 if (sections.has('restore-latency')) await measureRestoreLatency({ baseline: options.baseline });
 if (sections.has('directory')) await inDirectory();
+if (sections.has('followers')) await (await import('./followers/section.mjs')).measureFollowers({ rounds });
 if (sections.has('slow-storage')) await measureSlowStorage({ scale: orderScale });
 if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', { scale });
 if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });

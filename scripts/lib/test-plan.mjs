@@ -42,6 +42,7 @@ export const QUICK_NODE = {
   cluster: { only: ['cluster-faults', 'faults', 'throttling'] },
   database: { only: ['backups', 'deletion', 'lifecycle', 'upgrades'] },
   docs: { only: ['reference'] },
+  followers: { only: ['frames', 'released'] },
   formats: { only: ['csv-changes', 'csv-types', 'other-formats'] },
   health: { only: ['status'] },
   jobs: { only: ['jobs'] },

@@ -5,9 +5,11 @@ import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
+import { sharedDirectory } from '../js/followers/support.mjs';
 import { launchChromium } from '../support/chromium.mjs';
 import { NOTES, openTable, saveScreenshots, visitAllViews } from '../support/console-panel.mjs';
 import { startProxy } from '../support/console-proxy.mjs';
+import { cli } from '../support/package.mjs';
 
 const KEY = ['--access-key', 'admin:secret'];
 const OPERATIONS = ['ListTables', 'DescribeTable', 'Scan', 'Query', 'GetItem', 'UpdateItem'];
@@ -118,4 +120,18 @@ test('offers the Health view of a database that rejects all requests', async (t)
   await page.getByRole('main').getByText('ServiceUnavailable').waitFor();
   await page.locator('.side').getByRole('link', { name: 'Health' }).click();
   await page.getByRole('heading', { name: 'Health', exact: true }).waitFor();
+});
+
+test("--data shows an application's writes as they happen", async (t) => {
+  const shared = sharedDirectory(t);
+  const doc = (await shared.open({ template: NOTES })).documentClient();
+  await doc.put({ TableName: 'Note', Item: { id: 'a', text: 'first' } });
+  const proxy = shared.start([process.execPath, cli, 'console', '--data', shared.directory]);
+  const page = await browser.context.newPage();
+  await page.goto(/http:\S+/.exec(await proxy.line())[0]);
+  await openTable(page, 'Note');
+  await page.getByRole('gridcell', { name: 'first' }).waitFor();
+  await doc.put({ TableName: 'Note', Item: { id: 'a', text: 'later' } });
+  await page.getByRole('gridcell', { name: 'later' }).waitFor();
+  await page.close();
 });

@@ -12,6 +12,8 @@ async function lazyFiles(entry) {
     entryPoints: [entry],
     bundle: true,
     format: 'esm',
+    platform: entry.endsWith('node.js') ? 'node' : 'browser',
+    loader: { '.wasm': 'empty' },
     write: false,
     metafile: true,
   });
@@ -25,4 +27,13 @@ async function lazyFiles(entry) {
 test('the entry for browsers leaves nothing to a dynamic import', async () => {
   assert.deepEqual(await lazyFiles('entries/browser.js'), []);
   assert.ok((await lazyFiles('entries/node.js')).includes('open-persistent.js'));
+});
+
+test('only the entries for servers reach the code of followers, and only on first use', async () => {
+  for (const folder of ['', 'core/']) {
+    assert.ok((await lazyFiles(`${folder}entries/node.js`)).includes(`${folder}followers.js`));
+    // A static import would fail this build, which cannot resolve `node:net`.
+    for (const entry of ['browser', 'workerd'])
+      assert.ok(!(await lazyFiles(`${folder}entries/${entry}.js`)).includes(`${folder}followers.js`));
+  }
 });

@@ -617,3 +617,27 @@ describe('on OPFS', () => {
     await assert.rejects(browser.until(open(browser.tab('next'), OPFS).then(read)), { name: 'ResourceNotFoundException' });
   });
 });
+
+test('a retry that the deduplication cache has evicted reports an unknown outcome, and later retries succeed', async () => {
+  const { browser, pages } = await openAll(1, 2);
+  const [leader, follower] = pages;
+  // The response is lost, as it is when a leader ends right after its commit.
+  const { backend } = follower.db;
+  backend.receive = () => {};
+  const outcome = follower.add('n').catch(({ name }) => name);
+  await browser.pass(500);
+  await follower.tab.freeze();
+  for (let count = 0; count < 100; count += 1) {
+    const other = await browser.until(open(browser.tab(`other ${count}`)));
+    await browser.until(other.add('other'));
+    other.tab.kill();
+  }
+  leader.tab.kill();
+  delete backend.receive;
+  await follower.tab.thaw();
+  assert.equal(await browser.until(outcome), 'InternalServerError');
+  const last = await browser.until(open(browser.tab('last')));
+  const added = last.add('n');
+  follower.tab.kill();
+  assert.equal(await browser.until(added), 2);
+});

@@ -255,3 +255,15 @@ scenario('cleared site data closes regions', async ({ browser }) => {
   await browser.pass(100);
   assert.deepEqual(events, [DELETED, DELETED]);
 });
+
+scenario('a higher version with a wrong or missing key closes no tab', async ({ browser, open }) => {
+  const [encryptionKey, wrongKey] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
+  const pages = [await open({ version: 1, encryptionKey }), await open({ version: 1, encryptionKey })];
+  for (const other of [wrongKey, undefined])
+    await assert.rejects(open({ version: 2, encryptionKey: other }), { reason: 'key' });
+  await browser.pass(2_000);
+  for (const page of pages) assert.equal(await page.run((db) => db.version()), 1);
+  await open({ version: 2, encryptionKey });
+  await browser.pass(2_000);
+  for (const { events } of pages) assert.equal(events.length, 1);
+});

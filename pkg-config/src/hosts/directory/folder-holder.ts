@@ -15,6 +15,8 @@ export interface Holder extends ProcessIdentity {
   readonly token?: string;
   /** Set if the holder accepts followers: its protocol and database. */
   readonly followers?: string;
+  /** The addresses at which it listens for them. */
+  readonly sockets?: readonly string[];
 }
 
 /** A lock file at one instant. */

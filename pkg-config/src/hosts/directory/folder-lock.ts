@@ -61,9 +61,10 @@ async function removeLock(host: FolderHost, path: string): Promise<void> {
 
 /** The acquisition of a lock by a handle with `followers`, which watches the liveness of its peers itself. */
 export interface Claim {
-  /** It names the socket, which is listening already. */
   readonly token: string;
   readonly followers: string;
+  /** They are listening already. */
+  readonly sockets: readonly string[];
   /** The version of a lock file that may be replaced. */
   readonly stale: string | undefined;
   readonly mustExist: boolean;
@@ -174,7 +175,13 @@ export class FolderLock extends LosableLock implements RevocableLock {
       const bytes = this.#content(0);
       syncFiles.writeSync(fd, bytes, 0, bytes.length, 0);
     };
-    const holder = { ...identity, beats: true, fd, token: this.token, ...(this.claim && { followers: this.claim.followers }) };
+    const holder = {
+      ...identity,
+      beats: true,
+      fd,
+      token: this.token,
+      ...(this.claim && { followers: this.claim.followers, sockets: this.claim.sockets }),
+    };
     this.#descriptors.push(fd);
     write(holder);
     this.#file = syncFiles.fstatSync(fd);

@@ -12,8 +12,6 @@ export interface SocketHost extends FolderHost {
 
 /** The version of the frames and the handshake. */
 const SOCKET_PROTOCOL = 1;
-/** Node 20 pads a shorter abstract name with zeros, and other runtimes do not. The second name would be free for a relay. */
-const ABSTRACT_NAME_BYTES = 108;
 
 export const isToken = (value: unknown): value is string => typeof value === 'string' && /^[0-9a-f]{32}$/.test(value);
 
@@ -22,11 +20,21 @@ export const digestOf = (text: string): string => createHash('sha256').update(te
 /** The field `followers` of the lock file. Only handles with the same one share a directory. */
 export const announcementOf = (database: string): string => `${SOCKET_PROTOCOL}.${PROTOCOL} ${digestOf(database)}`;
 
-/** It is not in the directory, where a socket would break copies and file watchers. */
-export function addressOf(token: string, platform = process.platform): string {
+/** Node 20 pads an abstract name to 108 bytes, and Bun accepts at most 107. The other runtimes use both, and so share with either. */
+function abstractLengths({ bun, deno, node }: NodeJS.Dict<string>): number[] {
+  if (bun !== undefined) return [107];
+  return deno === undefined && Number.parseInt(node!, 10) < 22 ? [108] : [108, 107];
+}
+
+/** Those that this runtime can use. None is in the directory, where a socket would break copies and file watchers. */
+export function addressesOf(
+  token: string,
+  { platform, versions }: Pick<NodeJS.Process, 'platform' | 'versions'> = process,
+): string[] {
   const name = `snowglobe-${token}`;
-  if (platform === 'linux' || platform === 'android') return `\0${name}`.padEnd(ABSTRACT_NAME_BYTES, '-');
-  return platform === 'win32' ? `\\\\.\\pipe\\${name}` : `/tmp/${name}.sock`;
+  if (platform === 'linux' || platform === 'android')
+    return abstractLengths(versions).map((length) => `\0${name}`.padEnd(length, '-'));
+  return [platform === 'win32' ? `\\\\.\\pipe\\${name}` : `/tmp/${name}.sock`];
 }
 
 export const isSocketFile = (address: string): boolean => address.startsWith('/');
@@ -41,8 +49,8 @@ export function socketError(cause: unknown): StorageError {
   );
 }
 
-export function connectTo({ net }: SocketHost, token: string): Promise<Socket> {
+export function connectTo({ net }: SocketHost, path: string): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket: Socket = net.connect({ path: addressOf(token) }, () => resolve(socket)).on('error', reject);
+    const socket: Socket = net.connect({ path }, () => resolve(socket)).on('error', reject);
   });
 }

@@ -4,7 +4,7 @@ import { StorageError, storageError } from '../../base/storage-error.js';
 import { askSystem, type LockState, readLock, SILENCE_MS } from '../directory/folder-holder.js';
 import { codeOf } from '../directory/folder-host.js';
 import { LOCK, named } from '../directory/folder-lock.js';
-import { addressOf, connectTo, isSocketFile, isToken, type SocketHost, socketError } from './address.js';
+import { addressesOf, connectTo, isSocketFile, isToken, type SocketHost, socketError } from './address.js';
 import { Link } from './link.js';
 import type { Term } from './term.js';
 
@@ -97,7 +97,7 @@ export class Candidate {
     if (holder !== undefined && holder.token !== this.#token) this.#link?.destroy();
     const token = holder?.followers === announcement && isToken(holder.token) ? holder.token : undefined;
     let isGone = false;
-    if (!this.#link?.isOpen && token !== undefined) isGone = await this.#connect(token);
+    if (!this.#link?.isOpen && token !== undefined) isGone = await this.#connect(token, holder!.sockets);
     const isConnected = this.#link?.isOpen === true;
     if (isTool) return isConnected ? undefined : this.#noteVacancy();
     if (signal.aborted) return undefined;
@@ -117,11 +117,14 @@ export class Candidate {
   }
 
   /** Returns true if an owner has stopped listening. That also detects a terminated thread, and a process that nobody has reaped. */
-  async #connect(token: string): Promise<boolean> {
+  async #connect(token: string, sockets: unknown): Promise<boolean> {
+    // Anybody could bind an address that the owner has not, and relay the handshake.
+    const path = addressesOf(token).find((address) => Array.isArray(sockets) && sockets.includes(address));
+    if (path === undefined) return false;
     await this.#following;
     let link: Link;
     try {
-      link = new Link(await connectTo(this.site.host, token), false);
+      link = new Link(await connectTo(this.site.host, path), false);
     } catch (cause) {
       const error = socketError(cause);
       if (error.reason === 'denied') throw error;
@@ -155,7 +158,7 @@ export class Candidate {
     try {
       const term = await taking;
       const token = stale?.holder?.token;
-      if (isToken(token) && isSocketFile(addressOf(token))) host.files.unlink(addressOf(token)).catch(() => {});
+      for (const path of isToken(token) ? addressesOf(token).filter(isSocketFile) : []) host.files.unlink(path).catch(() => {});
       return term;
     } catch (error) {
       if ((error as StorageError).reason !== 'busy') throw error;

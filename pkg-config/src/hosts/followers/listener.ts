@@ -1,8 +1,8 @@
 // The owner's socket. It listens from before the lock is taken until after it is released.
 import type { Server, Socket } from 'node:net';
 import { deferred } from '../../base/deferred.js';
-import { backgroundTimeout, clearHostTimeout, delay } from '../../base/host-timers.js';
-import { addressOf, isSocketFile, socketError } from './address.js';
+import { backgroundTimeout, clearHostTimeout, deadlineTimer } from '../../base/host-timers.js';
+import { isSocketFile, socketError } from './address.js';
 import { checkAccess, checkKey, keyChangeError, type OwnerKey, type Tenure } from './handshake.js';
 import { Link } from './link.js';
 
@@ -14,7 +14,7 @@ const OPENING_MS = 1_000;
 const SETTLE_MS = 600;
 
 export class Listener {
-  readonly #server: Server;
+  readonly #servers: Server[] = [];
   readonly #untrusted = new Set<Link>();
   /** The peers that can write the directory. */
   readonly #peers = new Set<Link>();
@@ -25,18 +25,17 @@ export class Listener {
   constructor(
     readonly tenure: Tenure,
     private readonly onFollower: (link: Link) => void,
-  ) {
-    this.#server = tenure.host.net.createServer((socket) => void this.#accept(socket));
-  }
+  ) {}
 
   /** @throws StorageError */
-  async listen(): Promise<void> {
-    const path = addressOf(this.tenure.token);
+  async listen(path: string): Promise<void> {
+    const server = this.tenure.host.net.createServer((socket) => void this.#accept(socket));
     await new Promise<void>((resolve, reject) => {
       // The handler also absorbs later errors of `accept`. Without `exclusive`, the primary of `node:cluster` would own the socket.
-      this.#server.on('error', reject).listen({ path, exclusive: true, writableAll: isSocketFile(path) }, resolve);
+      server.on('error', reject).listen({ path, exclusive: true, writableAll: isSocketFile(path) }, resolve);
     }).catch((error) => Promise.reject(socketError(error)));
-    this.#server.unref();
+    server.unref();
+    this.#servers.push(server);
   }
 
   /** Completes the handshakes from here on. */
@@ -47,7 +46,7 @@ export class Listener {
 
   /** Changes the key while no follower can join. @throws StorageError `busy` if there is one */
   async whileAlone(change: () => Promise<void>): Promise<void> {
-    await delay(SETTLE_MS);
+    await new Promise<void>((resolve) => deadlineTimer(resolve, SETTLE_MS));
     await this.#ready.promise;
     if (this.#peers.size > 0) throw keyChangeError();
     const ready = deferred();
@@ -90,7 +89,7 @@ export class Listener {
   }
 
   close(): void {
-    this.#server.close();
+    for (const server of this.#servers) server.close();
     for (const link of this.#untrusted) link.destroy();
     for (const link of this.#peers) link.end();
   }

@@ -7,7 +7,7 @@ import type { Channel, LeaderStorage, Site } from '../browser/tabs/site.js';
 import { Folder } from '../directory/folder.js';
 import { named, newToken } from '../directory/folder-lock.js';
 import type { HeldLock } from '../remote/web-lock.js';
-import { announcementOf, type SocketHost } from './address.js';
+import { addressesOf, announcementOf, type SocketHost } from './address.js';
 import { DirectoryBackend } from './backend.js';
 import { Candidate, type CandidateSite } from './candidate.js';
 import { Channels } from './channels.js';
@@ -18,7 +18,8 @@ import { directoryMismatch } from './options.js';
 import { RemovalWatch } from './removal.js';
 import { Term } from './term.js';
 
-const UNREACHABLE = 'is in use by a process that does not respond to its followers. They must share a machine and its network';
+const UNREACHABLE =
+  'is in use by a process that does not respond to its followers. They must share a machine and its network, and cannot mix Node 20 with Bun';
 
 export class DirectorySite implements Site, CandidateSite {
   readonly name: string;
@@ -103,9 +104,10 @@ export class DirectorySite implements Site, CandidateSite {
     const { host, root, announcement: followers } = this;
     const token = newToken();
     const listener = new Listener({ host, root, token }, (link) => this.#channels.serve(link));
-    await listener.listen();
+    const sockets = addressesOf(token);
     try {
-      const claim = { token, followers, stale, mustExist: this.#removal !== undefined };
+      for (const path of sockets) await listener.listen(path);
+      const claim = { token, followers, sockets, stale, mustExist: this.#removal !== undefined };
       this.term = new Term(await Folder.open(root, true, this.isSimulated ? host : undefined, claim), listener);
       return this.term;
     } catch (error) {

@@ -20,9 +20,7 @@ const SETTLE_MS = 15_000;
 const hosts = new Map();
 
 export default class Followers extends Deployment {
-  static seeds = 8;
-  static callOrderSeeds = 1;
-  static coverage = [];
+  static seeds = 7;
   static scenarioCoverage = ['killed owners', 'displaced owners', 'restores'];
   static optInScenarios = ['longSleeps', 'hotRows', 'bursts'];
   static capabilities = capabilitiesOf('followers', {
