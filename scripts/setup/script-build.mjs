@@ -14,7 +14,7 @@ import { glueFile, wasmFile } from './rust-build.mjs';
 /** Entries of the hosts. They stay files of their own: bundlers know `new URL(..., import.meta.url)` and `.wasm` where they see them. */
 const ENTRIES = [
   ...['node.js', 'browser.js', 'bundler.jsx', 'workerd.js', 'deno.js', 'deno-module.js', 'testing.js'],
-  ...['cloudflare.js', 'cloudflare-client.js', 'kv.js', 'kv-bundler.js', 'kv-workerd.js', 'kv-client.js'],
+  ...['cloudflare.js', 'cloudflare-client.js', 'kv.js', 'kv-browser.js', 'kv-bundler.jsx', 'kv-workerd.js', 'kv-client.js'],
 ].map((file) => `entries/${file}`);
 /** The published bundles, each with the module that it starts from. */
 const BUNDLES = {
@@ -241,13 +241,12 @@ function writeEntries(dist, names) {
     // Bundles and chunks are beside the index, wherever their sources are.
     const text = Object.entries({ ...BUNDLES, ...CHUNKS }).reduce(
       (result, [name, source]) => result.replaceAll(`'../${source}'`, `'../${name}'`),
-      readFileSync(join(compiled, file), 'utf8'),
+      // A page without a bundler needs no import map.
+      readFileSync(join(compiled, file), 'utf8').replace("'snowglobe/core'", "'../core/entries/browser.js'"),
     );
     mkdirSync(dirname(join(dist, file)), { recursive: true });
     writeFileSync(join(dist, file), indexExports(text, names));
   }
-  const kv = readFileSync(join(dist, 'entries/kv-bundler.js'), 'utf8');
-  writeFileSync(join(dist, 'entries/kv-browser.js'), kv.replace("'snowglobe/core'", "'../core/entries/browser.js'"));
 }
 
 /** The licences of the libraries in a file ask to be in every copy. */

@@ -16,6 +16,10 @@ describe('Vite', () => {
     [project, browser] = await Promise.all([toolProject(), launchChromium()]);
     await project.write({
       'index.html': '<!doctype html><link rel="icon" href="data:,"><script type="module" src="/main.js"></script>',
+      'kv.html': `<!doctype html><link rel="icon" href="data:,"><script type="module">
+        import { openKv } from 'snowglobe/kv';
+        const kv = openKv();
+        globalThis.seen = kv.set('a', 7).then(() => kv.get('a'), String);</script>`,
       'main.js': `
         import * as snowglobe from 'snowglobe';
         import { smoke } from './smoke.mjs';
@@ -37,6 +41,8 @@ describe('Vite', () => {
       await page.waitForFunction(() => globalThis.seen !== undefined);
       await page.waitForLoadState('networkidle');
       assert.deepEqual(await page.evaluate(() => globalThis.seen), EXPECTED);
+      await page.goto(new URL('/kv.html', server.address).href);
+      assert.equal(await page.evaluate(() => globalThis.seen), 7);
     });
 
     test(`${version} builds a page with one copy of the module, and without a warning about the package`, async (t) => {

@@ -27,7 +27,7 @@ test('an entry and the index are all that an import reads', () => {
       ...entries,
       'index.js',
       'kv.js',
-      ...['kv', 'kv-browser', 'kv-bundler', 'kv-client', 'kv-workerd'].map((name) => join('entries', `${name}.js`)),
+      ...['kv', 'kv-browser', 'kv-client', 'kv-workerd'].map((name) => join('entries', `${name}.js`)),
       'live.js',
       'sync.js',
       'sync-browser.js',

@@ -1,4 +1,4 @@
-// `snowglobe/kv` for pages and their workers. The build derives kv-browser.js from it, which needs no import map.
+// `snowglobe/kv` for pages and their workers.
 import { DatabaseClosedError, Snowglobe } from 'snowglobe/core';
 import { hostOpener, openStore } from '../integrations/kv/kv.js';
 import type { Kv, KvOptions } from '../integrations/kv/types.js';
