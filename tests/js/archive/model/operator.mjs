@@ -359,6 +359,9 @@ function pickStep(world) {
 }
 
 export async function play(world) {
+  // Transaction tokens are in the checkpoints, whose checksums the trace shows.
+  let tokens = 0;
+  crypto.randomUUID = () => `${++tokens}`.padStart(36, '0');
   for (let count = 0; count < STEP_COUNT; count += 1) {
     const { name, run } = count === 0 ? { name: 'startEmpty', ...STARTS.startEmpty } : pickStep(world);
     const site = world.random.pick(world.sites);
