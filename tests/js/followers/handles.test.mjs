@@ -86,6 +86,16 @@ describe('handles of one directory', { concurrency: true }, () => {
     assert.equal(await add(await open({ encryptionKey: keyOf(4) })), 2);
   });
 
+  test('a follower that has missed a key change fails its requests', async (t) => {
+    const { open } = sharedDirectory(t);
+    const [owner, follower] = [await open({ encryptionKey: keyOf(1) }), await open({ encryptionKey: keyOf(1) })];
+    follower.on('storage', () => {});
+    // As if it had been disconnected during `changeKey()`.
+    await owner.opened.tab.changeKey(keyOf(2));
+    owner.opened.stopServing();
+    await assert.rejects(read(follower), ({ cause }) => cause.reason === 'key');
+  });
+
   const removals = {
     removed: (directory) => rmSync(directory, { recursive: true }),
     moved: (directory) => renameSync(directory, `${directory}.old`),
@@ -96,6 +106,7 @@ describe('handles of one directory', { concurrency: true }, () => {
       const { open, directory } = sharedDirectory(t);
       const handles = [await open(), await open(), await open({}, Core)];
       const changes = handles.map(versionChange);
+      await handles[0].flush();
       await remove(directory);
       assert.deepEqual(await Promise.all(changes), Array(3).fill({ oldVersion: 0, newVersion: null }));
       await Promise.all(handles.map((db) => db.close()));
@@ -114,6 +125,7 @@ describe('handles of one directory', { concurrency: true }, () => {
     const { open, directory } = sharedDirectory(t);
     const original = await open();
     await add(original);
+    await original.flush();
     cpSync(directory, `${directory}.copy`, { recursive: true });
     assert.equal(await add(await open(optionsOf(`${directory}.copy`))), 2);
     assert.equal(await read(original), 1);

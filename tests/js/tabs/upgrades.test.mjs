@@ -20,6 +20,7 @@ function scenario(title, play) {
       let count = 0;
       const start = (options) => {
         const tab = browser.tab(`tab ${++count}`);
+        tab.isWorker = options?.storage === 'opfs';
         const opening = tab.run(async () => {
           const db = await Snowglobe.open({ name: 'shop', template: NOTES, ...options });
           return { tab, db, events: changesOf(db), run: (work, ...args) => browser.until(tab.run(() => work(db, ...args))) };
@@ -256,7 +257,8 @@ scenario('cleared site data closes regions', async ({ browser }) => {
   assert.deepEqual(events, [DELETED, DELETED]);
 });
 
-scenario('a higher version with a wrong or missing key closes no tab', async ({ browser, open }) => {
+scenario('a higher version with a wrong or missing key closes no tab', async ({ browser, open: openIn }) => {
+  const open = (options) => openIn({ ...options, storage: browser.abortRule === 'any' ? 'opfs' : 'indexeddb' });
   const [encryptionKey, wrongKey] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
   const pages = [await open({ version: 1, encryptionKey }), await open({ version: 1, encryptionKey })];
   for (const other of [wrongKey, undefined])

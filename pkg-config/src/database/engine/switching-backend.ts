@@ -154,7 +154,7 @@ export abstract class SwitchingBackend extends Backend {
     return 0;
   }
 
-  call<Result>({ name }: { readonly name: string }, length: number, reader: ResponseReader<Result>): Pending<Result> {
+  call<Result>({ name }: { readonly name: string }, length: number, reader: ResponseReader<Result>): Result | Pending<Result> {
     return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
   }
 
@@ -209,10 +209,7 @@ export abstract class SwitchingBackend extends Backend {
   /** Runs a task. If the session is superseded first, the task stays pending and `interrupted` decides what becomes of it. */
   protected runTask(session: Session, task: Task, interrupted: (error: SupersededError) => void, onStart?: () => void): void {
     task.pending.adopt(
-      () =>
-        task.kind === 'request'
-          ? session.execute(task.request, task.reader, task.startedAt, onStart)
-          : session.control(task.name, task.args, task.run),
+      () => this.startTask(session, task, onStart),
       (error) => {
         if (!session.isSuperseded) return false;
         if (task.kind === 'control') interrupted(new SupersededError('', false));
@@ -221,6 +218,13 @@ export abstract class SwitchingBackend extends Backend {
         return true;
       },
     );
+  }
+
+  protected startTask(session: Session, task: Task, onStart?: () => void): unknown {
+    if (!hasEngine) return;
+    return task.kind === 'request'
+      ? session.execute(task.request, task.reader, task.startedAt, onStart)
+      : session.control(task.name, task.args, task.run);
   }
 
   /** Fails an interrupted request whose outcome is unknown. */

@@ -1,6 +1,8 @@
 // The backend of a handle on a shared directory. Unlike a tab's, it deduplicates its own writes, and decides when its process may exit.
 import { hostTimeout, setTimerRef } from '../../base/host-timers.js';
-import type { Subscriber } from '../../database/engine/backend.js';
+import type { ResponseReader, Subscriber } from '../../database/engine/backend.js';
+import { Pending } from '../../database/engine/pending.js';
+import type { Session } from '../../database/engine/session.js';
 import type { RequestTask, Task } from '../../database/engine/switching-backend.js';
 import { mayWrite } from '../remote/client.js';
 import { FailoverBackend } from '../remote/failover.js';
@@ -23,6 +25,8 @@ export class DirectoryBackend extends FailoverBackend {
   /** The numbers of the writes in flight, oldest first. */
   readonly #writes = new Set<number>();
   #lastDispatched = 0;
+  /** A read that the session has started, while its task is created. */
+  #started: Pending<unknown> | undefined;
   readonly #holds = new Set<object>();
   #timer: ReturnType<typeof hostTimeout> | undefined;
 
@@ -48,6 +52,32 @@ export class DirectoryBackend extends FailoverBackend {
     }
     if (this.#timer !== undefined) setTimerRef(this.#timer, isNeeded);
   };
+
+  /** Most reads of an owner complete synchronously, and need no task that could be resent. */
+  override call<Result>(
+    operation: { readonly name: string },
+    length: number,
+    reader: ResponseReader<Result>,
+  ): Result | Pending<Result> {
+    const { name } = operation;
+    const { session } = this;
+    if (session === undefined || (name !== 'GetItem' && name !== 'Query') || this.whenRetried(undefined) !== undefined)
+      return super.call(operation, length, reader);
+    this.check();
+    session.writeRequest(this.window.current().subarray(this.base, this.base + length));
+    const result = session.call({ name, number: session.operationNumber(name) }, length, reader);
+    if (!(result instanceof Pending)) return result;
+    this.#started = result as Pending<unknown>;
+    try {
+      return super.call(operation, length, reader);
+    } finally {
+      this.#started = undefined;
+    }
+  }
+
+  protected override startTask(session: Session, task: Task, onStart?: () => void): unknown {
+    return this.#started ?? super.startTask(session, task, onStart);
+  }
 
   protected override dispatch(task: Task): void {
     const isNew = task.number > this.#lastDispatched;

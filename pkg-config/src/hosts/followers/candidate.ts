@@ -140,6 +140,8 @@ export class Candidate {
         link.destroy();
         if (error instanceof StorageError) this.failure = error;
         if (this.failure && this.isOpening()) this.#wake();
+        // The owner responds to each attempt, so the requests would never time out.
+        else if (error.reason === 'key') this.site.stall(error);
       },
     );
     return false;

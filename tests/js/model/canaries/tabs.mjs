@@ -16,7 +16,7 @@ export default {
     find: 'entries.add(MARK, this.#key(LOST, slot))',
     replace: "entries[CANARY ? 'put' : 'add'](MARK, this.#key(LOST, slot))",
     ...FAILOVERS,
-    seed: 9,
+    seed: 7,
   },
   'a write is committed explicitly only where its guard can still abort it': {
     file: FENCE,
@@ -44,14 +44,14 @@ export default {
     find: 'client, number, acknowledged, isRetry } :',
     replace: 'client, number, acknowledged, isRetry: isRetry && !CANARY } :',
     ...FAILOVERS,
-    seed: 23,
+    seed: 7,
   },
   'a cached response is kept until its client has it': {
     file: 'hosts/remote/client.js',
     find: 'acknowledged: oldest - 1',
     replace: 'acknowledged: (CANARY ? number : oldest) - 1',
     ...FAILOVERS,
-    seed: 9,
+    seed: 21,
   },
   'a former leader resends its own write only if nothing was stored': {
     file: 'hosts/remote/failover.js',
@@ -59,7 +59,7 @@ export default {
     replace: 'CANARY || $&',
     with: ['freezes', 'pageCache', 'lostConnections'],
     without: ['relaxed', 'upgrades', 'webLocks'],
-    seed: 10,
+    seed: 4,
   },
   'a forced close is followed by an ownership check': {
     file: 'hosts/browser/indexeddb-connection.js',
@@ -74,7 +74,7 @@ export default {
     find: 'async function commit(database) {',
     replace: '$& if (CANARY) return false;',
     ...FAILOVERS,
-    seed: 0,
+    seed: 1,
   },
   "an upgrade's target is stored with its first change": {
     file: 'api/migration.js',
@@ -82,7 +82,7 @@ export default {
     replace: 'if (isUnchanged || CANARY)',
     with: ['upgrades'],
     without: ['relaxed', 'outages', 'fatalOutages'],
-    seed: 1,
+    seed: 2,
   },
   'a write needs a lease': {
     file: FENCE,

@@ -511,7 +511,7 @@ export class Tab {
   #retryLater({ message }: Error): void {
     clearHostTimeout(this.#heartbeat);
     if (this.#hasFailedToOpen)
-      this.backend.setUnavailable(`The database cannot be opened after its tab was closed: ${message}`);
+      this.backend.setUnavailable(`The database cannot be opened after its owner has ended: ${message}`);
     this.#hasFailedToOpen = true;
     backgroundTimeout(() => this.#isFollower && this.#join(), REOPEN_MS);
   }
