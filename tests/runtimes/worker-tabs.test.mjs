@@ -55,7 +55,7 @@ async function assertClosed(tabs, newVersion) {
 
 inEachBrowser('a worker in each tab', (browser) => {
   /** The first tab is the leader, and the others are queued in their order. */
-  async function siteOf(t, count, options) {
+  async function siteOf(t, count, options, prepare = () => {}) {
     const gate = { body: 'closed' };
     const { address } = await serveSite(t, {
       '/worker.js': { body: WORKER, headers: { 'content-type': 'text/javascript' } },
@@ -66,6 +66,7 @@ inEachBrowser('a worker in each tab', (browser) => {
     const tabs = [];
     while (tabs.length < count) {
       tabs.push(await browser.open(address));
+      await tabs.at(-1).evaluate(prepare);
       await tabs.at(-1).evaluate(connect, options);
     }
     return { tabs, openGate: () => Object.assign(gate, { body: 'open' }) };
@@ -175,9 +176,21 @@ inEachBrowser('a worker in each tab', (browser) => {
 
   if (browser.name !== 'Chromium') return;
   browser.test('opfs: a page that is frozen hands the file over, and rejoins', async (t) => {
-    const [a, b] = (await siteOf(t, 2, { storage: 'opfs' })).tabs;
+    // The page gives its worker a fixed time to resign. This clock stands still until it has released its lock.
+    const holdClock = () => {
+      const now = performance.now.bind(performance);
+      let frozenAt;
+      document.addEventListener('freeze', () => (frozenAt = now()));
+      performance.now = () => (frozenAt === undefined || document.cookie.includes('resigned') ? now() : frozenAt);
+    };
+    const [a, b] = (await siteOf(t, 2, { storage: 'opfs' }, holdClock)).tabs;
     assert.equal(await add(a), 1);
-    await a.setLifecycle('frozen');
+    const holder = async () => (await navigator.locks.query()).held.find(({ name }) => name.endsWith(':snowglobe'))?.clientId;
+    const leader = await b.evaluate(holder);
+    const frozen = a.setLifecycle('frozen');
+    await b.waitFor(`async (leader) => (await (${holder})()) !== leader`, leader);
+    await b.evaluate(() => cookieStore.set('resigned', 'yes'));
+    await frozen;
     assert.equal(await add(b), 2);
     await a.setLifecycle('active');
     await b.close();

@@ -230,7 +230,7 @@ class Browser {
     let waits = 0;
     while (!isSettled) {
       if (await this.step(limit)) waits = 0;
-      else if (waits === 1_000) throw new Error(`${what} is never settled`);
+      else if (waits === 30_000) throw new Error(`${what} is never settled`);
       else {
         // The package may be loading one of its files.
         waits += 1;

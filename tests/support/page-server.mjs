@@ -13,6 +13,18 @@ const TYPES = {
   '.html': 'text/html',
 };
 
+const usedPorts = new Set();
+
+/** The system may assign a port twice, and a browser still has the storage of that origin. */
+async function listenOnNewPort(server) {
+  for (;;) {
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address();
+    if (!usedPorts.has(port)) return void usedPorts.add(port);
+    await once(server.close(), 'close');
+  }
+}
+
 /** Serves `project`, and `pages`: by path, HTML, an object of HTML (`body`) and headers, or a request handler. */
 export async function servePages(project, pages) {
   const server = createServer(async (request, response) => {
@@ -30,8 +42,9 @@ export async function servePages(project, pages) {
       response.writeHead(404).end();
     }
   });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  // After a stall, the timeout would close a connection on which a request has already arrived.
+  server.keepAliveTimeout = 0;
+  await listenOnNewPort(server);
   return {
     address: `http://127.0.0.1:${server.address().port}`,
     server,

@@ -3,10 +3,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts } from '../free-ports.mjs';
 
 const TIMEOUT_MS = 180_000;
 /** A script of a busy page times out after this time, and is polled again. */
@@ -19,14 +19,6 @@ const POLL = `const result = globalThis[Symbol.for('result ' + arguments[0])];
   if (result === undefined) throw new Error('The page navigated while a script was running');
   return Promise.race([result, new Promise((resolve) => setTimeout(resolve, 100, null))]);`;
 
-async function freePort() {
-  const server = createServer();
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address();
-  await once(server.close(), 'close');
-  return port;
-}
-
 /** Starts the display and the driver. Returns the driver's address, and a function that stops both. */
 async function startDriver({ WEBKIT_DRIVER, XVFB }, sinkPort) {
   const home = await mkdtemp(join(tmpdir(), 'snowglobe-webkit-'));
@@ -34,7 +26,7 @@ async function startDriver({ WEBKIT_DRIVER, XVFB }, sinkPort) {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   const [display] = await once(xvfb.stdout, 'data', { signal: AbortSignal.timeout(TIMEOUT_MS) });
-  const port = await freePort();
+  const [port] = await freePorts(1);
   const sink = `http://127.0.0.1:${sinkPort}`;
   const driver = spawn(WEBKIT_DRIVER, [`--port=${port}`], {
     // In a process group of its own, which the browser's processes join.
