@@ -2,13 +2,15 @@
 
 import { availableParallelism } from 'node:os';
 import { measure } from './cpu-time.mjs';
+import { inRoot } from './paths.mjs';
 import { runCaptured, runInBackground } from './run.mjs';
 import { add, NONE, nodeCounts, nodeFailures, result, withoutNodeCounts } from './tally.mjs';
 
 /** A file that does not exit fails after this time, and the other files still run. */
 const FILE_TIMEOUT_MS = 900_000;
+const PRELOAD = `--require=${inRoot('scripts', 'lib', 'test-context.cjs')}`;
 /** Most files end before optimised WebAssembly pays for its compilation. Optimising only hotter functions saves a tenth of their CPU time. */
-const FLAGS = ['--wasm-tiering-budget=30000000', '--test', '--test-reporter=spec'];
+const FLAGS = ['--wasm-tiering-budget=30000000', PRELOAD, '--test', '--test-reporter=spec'];
 
 export class NodeTests {
   /** The beginning of each failure. */

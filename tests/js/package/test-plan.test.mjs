@@ -107,3 +107,25 @@ test('files that fail or crash are counted, and the others still run and are mea
   assert.deepEqual(tests.times.map(({ file }) => file).sort(), files);
   if (process.platform === 'linux') assert.ok(tests.times.reduce((sum, { cpuMs }) => sum + cpuMs, 0) >= 200);
 });
+
+test('hooks and uncaught errors belong to the test that has started their code', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'snowglobe-plan-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'context.test.mjs');
+  writeFileSync(
+    file,
+    `import { beforeEach, describe, test } from 'node:test';
+    const never = () => new Promise(() => {});
+    let hooks = 0;
+    describe(async () => {
+      await new Promise(setImmediate);
+      beforeEach(() => hooks++);
+      test('throws', async () => never(await 0, setTimeout(() => { throw Error('exception'); })));
+      test('rejects', async () => never(await 0, Promise.reject(Error('rejection'))));
+    });
+    test(() => { if (hooks !== 2) throw Error(); });`,
+  );
+  const tests = new NodeTests(() => {});
+  assert.equal(summary(await tests.run([file], { NODE_TEST_CONTEXT: undefined })), '1 passed, 2 failed, 0 skipped');
+  assert.match(tests.failures.join(), /throws.*exception.*rejects.*rejection/s);
+});
