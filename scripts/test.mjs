@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { createFirefoxProfile } from '../tests/support/browsers/firefox-profile.mjs';
 import { build, buildKind, buildOptions } from './build.mjs';
 import { browserTestFlags } from './lib/browser-tests.mjs';
 import { measure } from './lib/cpu-time.mjs';
@@ -30,6 +31,8 @@ const FAILURES_SHOWN = 5;
 const SLOWEST_SHOWN = 20;
 /** For suites that download nothing. Node parses these certificates at every start, which can triple its start-up time. */
 const OFFLINE = { NODE_EXTRA_CA_CERTS: undefined };
+/** In seconds. A busy machine can exceed the defaults of 5 and 20. */
+const WASM_TIMEOUTS = { WASM_BINDGEN_TEST_DRIVER_TIMEOUT: '120', WASM_BINDGEN_TEST_TIMEOUT: '300' };
 
 const nodeTests = new NodeTests();
 
@@ -60,26 +63,41 @@ async function inBackground(command, args) {
 /** Files that cannot run count as one skipped test each. */
 const withoutChromium = (files) => ({ ...NONE, skipped: files, note: files ? `${files} files need Chromium` : '' });
 
-/** wasm-bindgen-test in headless Chromium: every tests/browser*.rs. */
+/** wasm-bindgen-test in headless Chromium: tests/browser. */
 async function browser(names) {
   const chromium = await availableBrowsers(['Chromium']);
   if (chromium.CHROMIUM === undefined) return withoutChromium(names.length);
-  const env = { ...(await ensureTestToolchain()), ...chromium };
+  const env = { ...(await ensureTestToolchain()), ...chromium, ...WASM_TIMEOUTS };
   const { code, output } = await runOpen('cargo', ['test', '--no-fail-fast', ...browserTestFlags()], { env });
   return result(code, cargoCounts(output));
 }
 
-/** Packs the package once for all files of a suite. */
-async function withArchive(run) {
-  // It looks for the package, which has just been built.
-  const { pack } = await import('../tests/support/packed.mjs');
-  const folder = mkdtempSync(join(tmpdir(), 'snowglobe-archive-'));
-  try {
-    return await run({ SNOWGLOBE_ARCHIVE: await pack(folder) });
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+/** Returns a function that calls `create` once, with a folder that lasts for this run. */
+function sharedFixture(create) {
+  let created;
+  return (...args) => {
+    if (created !== undefined) return created;
+    const folder = mkdtempSync(join(tmpdir(), 'snowglobe-shared-'));
+    process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+    created = create(folder, ...args);
+    return created;
+  };
 }
+
+const installedPackage = sharedFixture(async (folder) => {
+  // It looks for the package, which has just been built.
+  const { install } = await import('../tests/support/packed.mjs');
+  await install(folder);
+  return { SNOWGLOBE_INSTALLED: folder };
+});
+
+/** Without it, each file creates its own profile, and reports why Firefox does not start. */
+const firefoxProfile = sharedFixture((folder, browsers) =>
+  createFirefoxProfile(browsers, folder).then(
+    () => folder,
+    (error) => void say(`Firefox has created no profile: ${error.message}`),
+  ),
+);
 
 /** Whether a file starts Chromium itself. Tests of `tests/support/browsers.mjs` skip a missing browser on their own. */
 const needsChromium = (file) => /support\/(chromium|console)\.mjs/.test(readFileSync(inRoot(file), 'utf8'));
@@ -88,7 +106,8 @@ const needsChromium = (file) => /support\/(chromium|console)\.mjs/.test(readFile
 async function inBrowsers(all, env) {
   const browsers = await availableBrowsers();
   const files = browsers.CHROMIUM === undefined ? all.filter((file) => !needsChromium(file)) : all;
-  return add(await nodeTests.run(files, { ...env, ...browsers }), withoutChromium(all.length - files.length));
+  const FIREFOX_PROFILE = browsers.FIREFOX && (await firefoxProfile(browsers));
+  return add(await nodeTests.run(files, { ...env, ...browsers, FIREFOX_PROFILE }), withoutChromium(all.length - files.length));
 }
 
 /**
@@ -133,7 +152,7 @@ const SUITES = {
       await ensureLibraries();
       // The AWS CLI and boto3 call a Worker.
       const python = await ensurePython();
-      return withArchive((env) => inBrowsers(files, { ...env, ...python }));
+      return inBrowsers(files, { ...OFFLINE, ...(await installedPackage()), ...python });
     },
   },
   packaging: {
@@ -146,7 +165,7 @@ const SUITES = {
       await ensureLibraries();
       // The browser driver is a dependency of tests/runtimes.
       await ensureRuntimes();
-      return withArchive((env) => inBrowsers(files, env));
+      return inBrowsers(files, await installedPackage());
     },
   },
   console: {

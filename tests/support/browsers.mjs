@@ -8,11 +8,10 @@
 //     });
 //   });
 
-import { once } from 'node:events';
-import { createServer } from 'node:http';
 import { after, describe, test } from 'node:test';
 import { BROWSER_NAMES, browsersAreRequired, findBrowser, missingBrowser } from '../../scripts/setup/browser.mjs';
 import { launchChromium, launchFirefox } from './browsers/puppeteer.mjs';
+import { startSink } from './browsers/sink.mjs';
 import { Tab } from './browsers/tab.mjs';
 import { launchWebKit } from './browsers/webkit.mjs';
 import { packageRoot } from './package.mjs';
@@ -30,14 +29,6 @@ export async function serveSite(t, pages = {}, root = packageRoot) {
   const site = await servePages(root, { '/': PAGE, ...pages });
   t.after(() => site.stop());
   return site;
-}
-
-/** The proxy for a browser's own traffic (updates, telemetry). It rejects every request. */
-async function startSink() {
-  const sink = createServer((_, response) => response.writeHead(403).end());
-  sink.on('connect', (_, socket) => socket.on('error', () => {}).end('HTTP/1.1 403 Forbidden\r\n\r\n'));
-  await once(sink.listen(0, '127.0.0.1'), 'listening');
-  return sink;
 }
 
 /** One browser. It is launched when the first tab is opened. */

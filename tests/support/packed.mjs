@@ -1,6 +1,7 @@
 // The package as users get it: packed, and installed into a project of its own.
 
 import { execFile } from 'node:child_process';
+import { cpSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -19,19 +20,25 @@ export async function pack(folder) {
   return join(folder, archive);
 }
 
-/**
- * Installs the packed package: the archive that SNOWGLOBE_ARCHIVE names, by which several files of tests share one, or a new
- * one. The project lies outside the checkout, so that nothing of it is found by accident.
- */
-export async function packedProject() {
-  const root = await mkdtemp(join(tmpdir(), 'snowglobe-packed-'));
-  const archives = join(root, 'archives');
-  const project = join(root, 'project');
-  await Promise.all([mkdir(archives), mkdir(project)]);
-  const archive = process.env.SNOWGLOBE_ARCHIVE ?? (await pack(archives));
+/** Packs the package into an empty folder, and installs it in a project there. */
+export async function install(root) {
+  const [archive, project] = [await pack(root), join(root, 'project')];
+  await mkdir(project);
   await writeFile(join(project, 'package.json'), JSON.stringify({ name: 'project', private: true, type: 'module' }));
   await npm(['install', '--offline', archive], project);
   await cp(smoke, join(project, basename(smoke)));
+}
+
+/**
+ * A project with the packed package: a copy of SNOWGLOBE_INSTALLED, which the test commands install once, or a new one. It lies outside the
+ * checkout, so that nothing of that is found by accident.
+ */
+export async function packedProject() {
+  const { SNOWGLOBE_INSTALLED } = process.env;
+  const root = await mkdtemp(join(tmpdir(), 'snowglobe-packed-'));
+  const project = join(root, 'project');
+  if (SNOWGLOBE_INSTALLED === undefined) await install(root);
+  else cpSync(SNOWGLOBE_INSTALLED, root, { recursive: true, verbatimSymlinks: true });
   return {
     project,
     installed: join(project, 'node_modules', 'snowglobe'),
