@@ -7,6 +7,12 @@ import { MODELS } from './test-plan.mjs';
 /** They need workerd to evict some objects and not others, which a busy machine upsets. */
 export const EXCLUSIVE = ['tests/runtimes/cloudflare.test.mjs'];
 
+/** They run on the models' virtual time. */
+export const SIMULATED = [
+  ...MODELS,
+  ...['archive/model/model', 'health/states', 'jobs/record'].map((name) => `tests/js/${name}.test.mjs`),
+];
+
 /** They take over a minute, and would otherwise end their suite with a single busy core. */
 export const LONG = [
   ...MODELS,
@@ -25,7 +31,7 @@ export function stagesOf(plan) {
     if (EXCLUSIVE.includes(test)) return 'exclusive';
     // Fuzzing is limited by real time, so only its build can be in the background.
     if (suite === 'fuzz') return 'late';
-    return hasBackground && (suite === 'rust' || MODELS.includes(test)) ? 'background' : 'foreground';
+    return hasBackground && (suite === 'rust' || SIMULATED.includes(test)) ? 'background' : 'foreground';
   };
   const stagesIn = (...lanes) =>
     Object.entries(plan).flatMap(([suite, all]) => {

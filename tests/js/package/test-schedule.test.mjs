@@ -10,7 +10,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { NodeTests } from '../../../scripts/lib/node-tests.mjs';
 import { summary } from '../../../scripts/lib/tally.mjs';
 import { MODELS, planOf } from '../../../scripts/lib/test-plan.mjs';
-import { EXCLUSIVE, LONG, runStages, stagesOf } from '../../../scripts/lib/test-schedule.mjs';
+import { EXCLUSIVE, LONG, runStages, SIMULATED, stagesOf } from '../../../scripts/lib/test-schedule.mjs';
 import { temporaryDirectory } from '../support/layouts.mjs';
 
 const nameOf = ({ suite, lane }) => `${suite} ${lane}`;
@@ -25,7 +25,7 @@ test('each test of a plan is in one stage', () => {
     );
   }
   const all = Object.values(planOf('all')).flat();
-  for (const file of [...LONG, ...EXCLUSIVE]) assert.ok(all.includes(file), file);
+  for (const file of [...LONG, ...EXCLUSIVE, ...SIMULATED]) assert.ok(all.includes(file), file);
 });
 
 test('a single suite runs in the foreground, with its long files first', () => {
