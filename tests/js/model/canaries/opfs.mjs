@@ -7,6 +7,6 @@ export default {
     replace: 'CANARY ? undefined : $&',
     with: ['freezes', 'pageCache'],
     without: ['relaxed', 'upgrades', 'checkpoints', 'observers'],
-    seed: 2,
+    seed: 5,
   },
 };
