@@ -141,6 +141,3 @@ const SCORES: [u64; 6] = [
 fn vectors_have_the_same_scores_on_every_machine() {
     assert_eq!(scores(), SCORES);
 }
-
-#[cfg(target_arch = "wasm32")]
-wasm_bindgen_test::wasm_bindgen_test_configure!(run_in_browser);

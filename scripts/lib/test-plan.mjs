@@ -2,7 +2,6 @@
 // Whatever is not listed as quick is extended, so a new test always runs.
 
 import { relative, sep } from 'node:path';
-import { browserTestNames } from './browser-tests.mjs';
 import { root } from './paths.mjs';
 import { filesUnder } from './stamp.mjs';
 import { StepFailed } from './terminal.mjs';
@@ -103,7 +102,7 @@ function isQuickFile(file) {
 /** In the order of their start within each lane of test-schedule.mjs. `list` returns a suite's files or targets. An optional suite runs only if it is named. */
 const SUITES = {
   rust: { list: nativeTargets, isQuick: (target) => QUICK_NATIVE.includes(target) },
-  browser: { list: browserTestNames, isQuick: () => true },
+  browser: { list: () => ['browser'], isQuick: () => true },
   fuzz: { list: () => pathsUnder('fuzz/fuzz_targets') },
   js: { list: nodeFiles, isQuick: isQuickFile },
   python: { list: nodeFiles },

@@ -33,7 +33,7 @@ test('each target that cargo would test is in one part', () => {
     .flatMap(({ kind, name }) => (kind.includes('rlib') ? ['--lib', '--doc'] : `--${kind}=${name}`));
   const [[skipping], [others, doc, slow]] = [nativeRuns('quick'), nativeRuns('extended')];
   const native = [...skipping.slice(1, skipping.indexOf('--')), ...others, ...doc];
-  const wasmOnly = quick.browser.filter((name) => read(`tests/${name}.rs`).includes('#![cfg(target_arch = "wasm32")]'));
+  const wasmOnly = quick.browser.filter((name) => read(`tests/${name}/main.rs`).includes('#![cfg(target_arch = "wasm32")]'));
   assert.deepEqual([...native, ...wasmOnly.map((name) => `--test=${name}`)].sort(), flags.sort());
   assert.deepEqual(nativeRuns('all').flat().sort(), native.sort());
   assert.deepEqual(

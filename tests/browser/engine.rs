@@ -1,13 +1,9 @@
-//! The exported engine in a page of headless Chromium.
-#![cfg(target_arch = "wasm32")]
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "these are tests")]
+//! The exported engine.
 
 use snowglobe::js::engine::{Engine, operations};
 use snowglobe::js::snapshot::RestoreJob;
 use wasm_bindgen::{JsCast, JsValue};
-use wasm_bindgen_test::{wasm_bindgen_test, wasm_bindgen_test_configure};
-
-wasm_bindgen_test_configure!(run_in_browser);
+use wasm_bindgen_test::wasm_bindgen_test;
 
 #[wasm_bindgen_test]
 fn an_engine_answers_bad_calls_and_goes_on() {

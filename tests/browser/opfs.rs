@@ -1,17 +1,13 @@
-//! The single-file store on a real `FileSystemSyncAccessHandle`, in a dedicated worker of headless Chromium.
-#![cfg(target_arch = "wasm32")]
-#![allow(clippy::unwrap_used, reason = "these are tests")]
+//! The single-file store on a real `FileSystemSyncAccessHandle`.
 
 use js_sys::{Array, Reflect, Uint8Array};
 use snowglobe::js::opfs::OpfsStore;
 use wasm_bindgen::{JsCast, JsValue};
-use wasm_bindgen_test::{wasm_bindgen_test, wasm_bindgen_test_configure};
+use wasm_bindgen_test::wasm_bindgen_test;
 use web_sys::{
     FileSystemDirectoryHandle, FileSystemFileHandle, FileSystemGetFileOptions, FileSystemReadWriteOptions,
     FileSystemSyncAccessHandle, WorkerGlobalScope,
 };
-
-wasm_bindgen_test_configure!(run_in_dedicated_worker);
 
 async fn open_file(name: &str) -> FileSystemSyncAccessHandle {
     let storage = js_sys::global()
