@@ -41,7 +41,9 @@ export async function startOwner(t, { command: [runtime, ...args], entry, env },
   const child = spawn(runtime, [...args, `${directory}.mjs`], options);
   const closed = once(child, 'close');
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  const signal = (name) => child.exitCode === null && child.signalCode === null && process.kill(-child.pid, name);
+  // Windows has no process groups.
+  const target = process.platform === 'win32' ? child.pid : -child.pid;
+  const signal = (name) => child.exitCode === null && child.signalCode === null && process.kill(target, name);
   const kill = () => signal('SIGKILL') && closed;
   t.after(kill);
   const send = async (command) => {

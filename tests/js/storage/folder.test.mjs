@@ -48,7 +48,7 @@ test('deleting leaves no empty folders', async (t) => {
   await storage.put('shop/chunk/1/0', Uint8Array.of(1));
   await storage.put('shop/manifest/1', Uint8Array.of(1));
   await storage.delete('shop/chunk/1/0');
-  assert.deepEqual((await entries(directory)).sort(), ['shop', 'shop/manifest', 'shop/manifest/1']);
+  assert.deepEqual((await entries(directory)).sort(), ['shop', join('shop', 'manifest'), join('shop', 'manifest', '1')]);
   await storage.batch([{ key: 'shop/manifest/1' }]);
   assert.deepEqual(await entries(directory), []);
   assert.deepEqual(await storage.list('shop/'), []);
