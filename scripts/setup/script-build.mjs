@@ -71,11 +71,17 @@ function withHelpers(source) {
     .replace(/getDataViewMemory0\(\)\.getInt32\((retptr \+ 4 \* \d+), true\)/g, 'readInt32($1)')
     .replaceAll('retptr + 4 * 0', 'retptr')
     .replace(/passStringToWasm0\((\w+), wasm\.__wbindgen_malloc, wasm\.__wbindgen_realloc\)/g, 'passString($1)')
+    .replace(/passArray8ToWasm0\((\w+), wasm\.__wbindgen_malloc\)/g, 'passBytes($1)')
+    .replace(/\(typeof FinalizationRegistry === 'undefined'\)\s+\?.*\s+: new FinalizationRegistry\(/g, 'newRegistry(')
     .replaceAll('wasm.__wbindgen_free(', 'freeBytes(');
   return `${shortened}
     const moveStackPointer = (bytes) => wasm.__wbindgen_add_to_stack_pointer(bytes);
     const readInt32 = (address) => getDataViewMemory0().getInt32(address, true);
     const passString = (text) => passStringToWasm0(text, wasm.__wbindgen_malloc, wasm.__wbindgen_realloc);
+    const passBytes = (bytes) => passArray8ToWasm0(bytes, wasm.__wbindgen_malloc);
+    function newRegistry(free) {
+      return typeof FinalizationRegistry === 'undefined' ? { register() {}, unregister() {} } : new FinalizationRegistry(free);
+    }
     const freeBytes = (address, length, alignment) => wasm.__wbindgen_free(address, length, alignment);`;
 }
 
