@@ -1,4 +1,4 @@
-// Next.js with webpack: server routes are bundled, and there `import.meta.url` is none that files can be found by.
+// Next.js 15 with webpack, on the Node of the tests: server routes are bundled, and there `import.meta.url` is none that files can be found by.
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';

@@ -4,13 +4,14 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { copyFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { checkTakeover } from '../support/directory-owner.mjs';
+import { filesOf, page } from '../support/manual.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { result as resultOf } from '../support/result.mjs';
 import { EXPECTED } from './smoke.mjs';
@@ -122,6 +123,28 @@ describe('the packed package', () => {
     }
     for (const path of ['src', 'target', 'node_modules', 'tsconfig.json'])
       assert.ok(!existsSync(join(packed.installed, path)), path);
+  });
+
+  test('Bun: an executable outside the project finds the module beside it, or embeds it as docs/hosts.md says', async () => {
+    const outside = join(packed.project, '..');
+    const executable = join(outside, 'bin', 'app');
+    const compile = (file) =>
+      run(binary('bun'), ['build', '--compile', file, '--outfile', executable], { cwd: packed.project, env: environment() });
+    // The executable contains the path at which it was built.
+    const start = async () => {
+      await rename(packed.project, join(outside, 'hidden'));
+      return resultOf(executable, [], outside, environment()).finally(() => rename(join(outside, 'hidden'), packed.project));
+    };
+
+    await writeFile(join(packed.project, 'embed.js'), filesOf(await page('hosts'))['embed.js']);
+    await writeFile(join(packed.project, 'embedded.mjs'), "import './embed.js'; import './run.mjs';");
+    await compile('embedded.mjs');
+    assert.deepEqual(await start(), EXPECTED);
+
+    await compile('run.mjs');
+    await assert.rejects(start(), /ModuleLoadError/);
+    await copyFile(join(packed.installed, 'dist', 'snowglobe_wasm_bg.wasm'), join(outside, 'bin', 'snowglobe_wasm_bg.wasm'));
+    assert.deepEqual(await start(), EXPECTED);
   });
 
   const deno = [binary('deno'), 'run', '--no-prompt', '--node-modules-dir=manual'];

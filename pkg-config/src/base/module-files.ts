@@ -43,7 +43,7 @@ export function provideFiles(addresses: ModuleAddresses): void {
     if (isPageBuild) return firstFound([whole, beside, besideBundle, () => installed(code)]);
     const inNextOutput = ['server/assets', 'static/media'].map((folder) => () => nextAsset(whole(), folder));
     return (
-      tryReadSync(whole) ?? firstFound([whole, beside, ...inNextOutput, besideBundle, besideExecutable, () => installed(code)])
+      tryReadSync(whole) ?? firstFound([whole, beside, ...inNextOutput, besideExecutable, besideBundle, () => installed(code)])
     );
   });
 }
