@@ -28,6 +28,10 @@ const PROGRAMS = {
     db.prepare('INSERT INTO orders VALUES (?, ?, ?)').run(Item.pk, Item.sk, JSON.stringify(Item));`,
   'snowglobe/core': snowglobe('snowglobe/core'),
   snowglobe: snowglobe('snowglobe'),
+  'snowglobe, with a template': `
+    const { Snowglobe } = await import('snowglobe');
+    const db = await Snowglobe.open({ storage: 'memory', template: ${JSON.stringify(TABLE_DEFINITION)} });
+    await db.documentClient().put({ TableName: '${TABLE}', Item });`,
 };
 
 /** Interleaved rounds. Returns the results of `measure` for each name. */
