@@ -118,6 +118,23 @@ test('a watcher gets changes, one absence at the expiry, and the error that ends
   assert.equal((await next()).name, 'ResourceNotFoundException');
 });
 
+test('a watcher skips the result that a failover repeats, but no write that keeps the version', async (t) => {
+  const storage = { directory: temporaryDirectory(), followers: true };
+  const owner = openKv({ storage });
+  const version = await owner.set('a', 1);
+  const db = await Snowglobe.open({ storage });
+  t.after(() => db.close());
+  const kv = openKv(db);
+  const events = new EventEmitter();
+  const values = on(events, 'value');
+  kv.watch('a', (value) => events.emit('value', value));
+  assert.deepEqual((await values.next()).value, [1]);
+  await owner.close();
+  await firstValue(kv);
+  await db.documentClient().put({ TableName, Item: { pk: 'a', sk: 'a', val: '1', version } });
+  assert.deepEqual((await values.next()).value, ['1']);
+});
+
 test('a directory keeps the writes that precede close()', async () => {
   const storage = { directory: temporaryDirectory() };
   for (const [count, durability] of ['strict', 'relaxed'].entries()) {

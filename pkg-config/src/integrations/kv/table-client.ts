@@ -61,7 +61,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
   ): () => void {
     let unsubscribe: (() => void) | undefined;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    let wasAbsent = false;
+    let delivered: string | undefined;
     const stop = () => {
       watchers.delete(stop);
       clearTimeout(timer);
@@ -87,10 +87,12 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
       } catch (error) {
         return fail(error as Error);
       }
-      // TTL deletes an item after its expiry was delivered.
-      if (wasAbsent && !entry) return;
-      wasAbsent = !entry;
       if (entry?.expiresMs !== undefined) expireAt(entry.expiresMs);
+      // A write that bypasses the store may keep the version.
+      const state = entry ? `${entry.version} ${typeof Item!.val} ${Item!.val ?? Item!.doc}` : '';
+      // A failover repeats the result, and TTL deletes an item after its expiry was delivered.
+      if (state === delivered) return;
+      delivered = state;
       handler(entry?.value);
     };
     watchers.add(stop);
