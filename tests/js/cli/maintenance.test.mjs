@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -154,6 +154,39 @@ test('salvage cuts a damaged journal off, and leaves nothing behind if it fails'
   await contents(data, flip('manifest'));
   const other = join(folder, 'other');
   assert.deepEqual([(await cli('salvage', '--data', data, '--to', other)).code, await readdir(other)], [1, []]);
+});
+
+test('an export replaces its file only if it is complete, and keeps modes and links', async (t) => {
+  const { folder, data } = await filled(t);
+  const [out, link] = [join(folder, 'items'), join(folder, 'link')];
+  const exportTo = (path) => cli('export', '--data', data, '--table', TableName, '--out', path);
+  const lines = async () => (await readFile(out, 'utf8')).trim().split('\n').length;
+  await symlink(out, link);
+  for (const path of [link, out]) {
+    await writeFile(out, '', { mode: 0o640 });
+    const { mode } = await stat(out);
+    await exportTo(path);
+    assert.deepEqual([await lines(), (await stat(out)).mode], [ITEMS + 1, mode]);
+  }
+  await contents(data, flipBit);
+  for (const path of [out, join(folder, 'new.gz')])
+    assert.match((await exportTo(path)).stderr, /cannot be read\nRun 'snowglobe verify'/);
+  assert.deepEqual([await lines(), (await readdir(folder)).sort()], [ITEMS + 1, ['data', 'items', 'link']]);
+});
+
+test('commands find the only database, and state their limits without followers', async (t) => {
+  const { folder, data, to } = await filled(t, { name: 'shop' });
+  assert.equal((await cli('verify', '--data', data)).code, 0);
+  assert.match((await cli('salvage', '--data', data, '--to', to)).stdout, /Nothing was lost/);
+  const archive = { storage: { directory: join(folder, 'archive') } };
+  const db = await Snowglobe.open({ name: 'shop', storage: { directory: data }, archive });
+  await db.flushArchive();
+  assert.match((await cli('status', '--data', data)).stdout, /status of a read-only opening/);
+  assert.match((await cli('salvage', '--data', data, '--in-place')).stderr, /process \d+\. Close the database everywhere/);
+  await db.close();
+  const items = join(folder, 'items.jsonl');
+  await writeFile(items, '{"id":1}');
+  assert.match((await cli('import', items, '--data', data, '--table', TableName)).stderr, /not backed up/);
 });
 
 test('an encrypted database needs its key', async (t) => {

@@ -28,7 +28,9 @@ describe('commands with --data', { concurrency: 2 }, () => {
     assert.equal(await add(db), 6);
     assert.deepEqual(JSON.parse((await run('export', '--table', TableName)).stdout), { id: 'n', n: 6 });
     await db.flushArchive();
-    assert.match((await run('status')).stdout, /Database +shop\n.*Archive lag/s);
+    const { stdout } = await run('status');
+    assert.match(stdout, /Database +shop\n.*Archive lag/s);
+    assert.doesNotMatch(stdout, /read-only/);
     assert.match((await runCommand(['status', '--data', directory])).stderr, /encrypted.*--key-file/s);
   });
 

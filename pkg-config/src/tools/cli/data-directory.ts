@@ -55,6 +55,10 @@ export class DataDirectory {
     return (await this.#current()).db;
   }
 
+  async isFollower(): Promise<boolean> {
+    return (await this.#current()).files === undefined;
+  }
+
   #current(): Promise<Opened> {
     this.#opened ??= this.#open().catch((error) => {
       this.#opened = undefined;
@@ -140,7 +144,7 @@ function databasesIn(folder: string): string[] {
   });
 }
 
-function defaultName(directory: string): string {
+export function defaultName(directory: string): string {
   const names = databasesIn(join(directory, ENTRIES));
   if (names.length === 0 || existsSync(join(directory, ENTRIES, DEFAULT_NAME))) return DEFAULT_NAME;
   if (names.length === 1) return names[0]!;

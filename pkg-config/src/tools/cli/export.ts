@@ -1,5 +1,4 @@
 // `snowglobe export`: writes the items of a table to a file.
-import { createWriteStream } from 'node:fs';
 import { extname } from 'node:path';
 import { Readable, type Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -8,6 +7,7 @@ import { createGzip } from 'node:zlib';
 import { CsvItemWriter } from '../../base/formats/csv-writer.js';
 import type { Item } from '../../base/formats/item.js';
 import { JsonItemWriter, type JsonOutputFormat } from '../../base/formats/write-items.js';
+import { writeOutputFile } from './output-file.js';
 import { Progress } from './progress.js';
 import { Spool } from './spool.js';
 import { type Target, targetHelp, targetOptions, withTable } from './target.js';
@@ -59,11 +59,12 @@ export async function exportItems(args: string[]): Promise<void> {
     })();
     const chunks =
       format === 'csv' ? csvChunks(items, target) : jsonChunks(items, new JsonItemWriter(format as JsonOutputFormat));
-    const sink: Writable = out === undefined ? process.stdout : createWriteStream(out);
     const source = Readable.from(chunks);
-    const written = GZIP_EXTENSION.test(out ?? '')
-      ? pipeline(source, createGzip(), sink)
-      : pipeline(source, sink, { end: out !== undefined });
+    const write = (sink: Writable) =>
+      GZIP_EXTENSION.test(out ?? '')
+        ? pipeline(source, createGzip(), sink)
+        : pipeline(source, sink, { end: out !== undefined });
+    const written = out === undefined ? write(process.stdout) : writeOutputFile(out, write);
     await written.catch((error: NodeJS.ErrnoException) => {
       // The reader closed the pipe, as in `snowglobe export | head`.
       if (out !== undefined || error.code !== 'EPIPE') throw error;

@@ -68,6 +68,7 @@ main().catch((error: unknown) => {
   // Drops Node's hint about positional arguments that start with a dash, which does not apply here.
   console.error(`snowglobe: ${message.replace(/(?<=^Unknown option '.*'\.) To specify .*/s, '')}`);
   if ((error as { reason?: string }).reason === 'key') console.error(keyAdvice);
+  if (message.includes('Stored data of table')) console.error("Run 'snowglobe verify' to check the database for damage.");
   const [name = ''] = process.argv.slice(2);
   if (isUsage) console.error(`Try 'snowglobe ${Object.hasOwn(COMMANDS, name) ? `${name} ` : ''}--help'.`);
   process.exitCode = isUsage ? 2 : 1;

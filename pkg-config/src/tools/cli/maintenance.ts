@@ -4,14 +4,15 @@ import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type OpenOptions, type SalvageLoss, type SalvageReport, Snowglobe } from 'snowglobe';
-import { type KeyFlags, keyHelp, keyOptions, readKeys } from './keys.js';
+import { type DataFlags, dataOptions, defaultName, nameHelp } from './data-directory.js';
+import { keyHelp, readKeys } from './keys.js';
 import { count, UsageError } from './usage.js';
 
 /** A longer list of outdated items goes to a file. */
 const PRINTED_ITEMS_MAX = 20;
 
 const commonHelp = `  --data DIR        the directory of the database
-  --name NAME       database name within the directory (default snowglobe)
+  --name NAME       ${nameHelp}
   --key-file FILE   ${keyHelp}
   -h, --help        show this help
 `;
@@ -32,16 +33,14 @@ Copy the readable data of a damaged database into a new one, and list what is lo
 ${commonHelp}`;
 
 const commonOptions = {
-  data: { type: 'string' },
-  name: { type: 'string', default: 'snowglobe' },
-  ...keyOptions,
+  ...dataOptions,
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-async function sourceOf({ data, name, ...flags }: KeyFlags & { data?: string; name: string }): Promise<OpenOptions> {
+async function sourceOf({ data, name, ...flags }: DataFlags): Promise<OpenOptions> {
   if (!data) throw new UsageError('--data is required');
   if (!existsSync(join(data, 'entries'))) throw new Error(`${data} is not a database directory`);
-  return { name, storage: { directory: data }, ...(await readKeys(flags)) };
+  return { name: name ?? defaultName(data), storage: { directory: data }, ...(await readKeys(flags)) };
 }
 
 export async function verifyDatabase(args: string[]): Promise<void> {
@@ -54,7 +53,9 @@ export async function verifyDatabase(args: string[]): Promise<void> {
   for (const { message } of checkpoints) console.log(`The latest checkpoint cannot be read: ${message}`);
   for (const { table, part, message } of problems) console.log(`${table}, ${part}: ${message}`);
   if (problems.length > 0)
-    throw new Error(`found ${count(problems.length, 'problem')}. 'snowglobe salvage' copies the readable data`);
+    throw new Error(
+      `found ${count(problems.length, 'problem')}. Without a backup to restore, 'snowglobe salvage' copies the readable data`,
+    );
   if (checkpoints.length > 0) throw new Error('the previous checkpoint has all data. db.compact() replaces the damaged one');
   console.log('No problems found');
 }
@@ -74,7 +75,12 @@ export async function salvageDatabase(args: string[]): Promise<void> {
   const options = async () => ({ ...(await sourceOf(values)), compression: !values['no-compression'] });
   if (values['in-place']) {
     if (to !== undefined) throw new UsageError('--in-place cannot be combined with --to');
-    return report(await Snowglobe.salvage(await options(), { inPlace: true }), values.data!, 'Salvaged the database in');
+    const salvaged = await Snowglobe.salvage(await options(), { inPlace: true }).catch((error) => {
+      if (error.reason !== 'busy') throw error;
+      // The lock's advice to use followers does not apply.
+      throw new Error(`${error.message.replace(/\. To share it.*/, '')}. Close the database everywhere to salvage it in place`);
+    });
+    return report(salvaged, values.data!, 'Salvaged the database in');
   }
   if (!to) throw new UsageError('--to is required');
   if (existsSync(to) && (await readdir(to)).length > 0) throw new Error(`${to} is not empty`);

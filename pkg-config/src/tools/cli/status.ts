@@ -9,6 +9,8 @@ import { keyHelp } from './keys.js';
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 /** Longer than the server's own checks. */
 const TIMEOUT_MS = 20_000;
+const FILES_ONLY =
+  "This is the status of a read-only opening. It omits the archive and a running application's problems, which need followers or --endpoint.";
 
 const help = `snowglobe status: show the health of a server or a directory
 
@@ -39,10 +41,18 @@ export async function showStatus(args: string[]): Promise<void> {
   if (values.help) return void process.stdout.write(help);
   const endpoint = values.endpoint ?? endpointFromEnvironment() ?? DEFAULT_ENDPOINT;
   const directory = await DataDirectory.open(values);
+  let isFilesOnly = false;
   const status = directory
-    ? await directory.run((db) => db.status()).finally(() => directory.close())
+    ? await directory
+        .run(async (db) => {
+          isFilesOnly = !(await directory.isFollower());
+          return db.status();
+        })
+        .finally(() => directory.close())
     : await fetchStatus(await EndpointClient.open('--endpoint', endpoint, values.region, values['access-key']));
   console.log(values.json ? JSON.stringify(status, undefined, 2) : statusLines(status).join('\n'));
+  if (isFilesOnly && values.json) console.error(FILES_ONLY);
+  else if (isFilesOnly) console.log(`\n${FILES_ONLY}`);
   if (status.state !== 'ok') process.exitCode = 1;
 }
 
