@@ -136,7 +136,7 @@ test('keeps the version and the stream, records nothing, and leaves TTL off desp
       ['99'],
     );
   });
-  assert.match(warn.mock.calls[0].arguments[0], /differs from the template/);
+  assert.match(warn.mock.calls[0].arguments[0], /differs from the template.*call UpdateTimeToLive/);
 });
 
 test('is not throttled, and takes items that violate the key type of a later GSI', async () => {

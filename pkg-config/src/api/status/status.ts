@@ -81,7 +81,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
       'warning',
       'dataDamaged',
       `The table ${table} has a damaged block`,
-      'Call Snowglobe.salvage(), or restore a backup',
+      'Restore a backup, or else call Snowglobe.salvage()',
     );
   if (!isCore) checkRestores(report, session);
   await Promise.all([

@@ -1,5 +1,6 @@
 // Adds what a template has and a database lacks: tables, global and vector indexes, streams, TTL and PITR. It never removes or changes any.
 
+import { isPageBuild } from '../../base/edition.js';
 import type { StorageError } from '../../base/storage-error.js';
 import type { TableDescription } from '../../base/types/api.js';
 import type { OperationName } from '../client/operations.js';
@@ -78,9 +79,11 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
   }
   if (isUnfinished || state !== 'active') return { rejections, conflicts: [], isUnfinished: true };
   const actual = aspects((await current()) ?? wanted);
+  const advice = (name: string): string =>
+    !isPageBuild && allowed !== wanted && name === 'time to live' ? '. After a restore, call UpdateTimeToLive' : '';
   const conflicts = [...aspects(wanted)]
     .filter(([name, value]) => actual.get(name) !== value)
-    .map(([name, value]) => `${TableName}, ${name}: ${actual.get(name) ?? 'none'}; in the template: ${value}`);
+    .map(([name, value]) => `${TableName}, ${name}: ${actual.get(name) ?? 'none'}; in the template: ${value}${advice(name)}`);
   return { rejections, conflicts };
 }
 
