@@ -1,6 +1,8 @@
 // Opens a directory with `followers`. Only the entries for Node, Bun and Deno import this module, on first use.
 import { connect, createServer } from 'node:net';
+import { deferred } from '../base/deferred.js';
 import { isCore } from '../base/edition.js';
+import { elapsedMs } from '../base/host-timers.js';
 import { StorageError } from '../base/storage-error.js';
 import { engineModule } from '../database/engine/engine.js';
 import { masterKeys, type Settings } from '../database/options/options.js';
@@ -19,6 +21,11 @@ import type { Served } from '../hosts/remote/server.js';
 import { lazyModule } from './lazy-modules.js';
 import type { OpenDatabase } from './open.js';
 import type { OpeningSteps } from './open-persistent.js';
+
+/** How long an upgrade had run when it was displaced, by the `storage` of its settings, which the opening's retry shares. */
+const interruptedUpgrades = new WeakMap<object, number>();
+/** The successor runs the same upgrade, and probably blocks for as long. The retry tolerates this multiple of that time. */
+const UPGRADE_GRACE_FACTOR = 3;
 
 /** @throws StorageError; TypeError if the owner has other options */
 export async function openWithFollowers(
@@ -48,10 +55,13 @@ export async function openWithFollowers(
     return { ...stored, ownership: storage.ownership, lock, storage };
   };
   site.backend.mayBeUpgrading = settings.upgrade !== undefined;
+  site.graceMs = UPGRADE_GRACE_FACTOR * (interruptedUpgrades.get(settings.storage as object) ?? 0);
+  interruptedUpgrades.delete(settings.storage as object);
   const tab = await Tab.open(settings, site, directoryOptions(settings, seed), openLocal, keys)
     .finally(site.backend.keepAlive())
     .catch((error) => site.close(false).then(() => Promise.reject(error)));
   isOpen = true;
+  site.graceMs = 0;
   const opened = new SharedDirectory(tab, site, settings);
   if (tab.encryption?.needsPreviousKey) {
     const { warnOfPreviousKey } = await lazyModule('encryption');
@@ -87,6 +97,8 @@ class SharedDirectory implements OpenDatabase {
   readonly events;
   readonly mutex;
   readonly versionChange;
+  readonly #openedAt = elapsedMs();
+  readonly #closed = deferred();
 
   constructor(
     private readonly tab: Tab,
@@ -123,6 +135,7 @@ class SharedDirectory implements OpenDatabase {
     // This handle may be about to become the owner.
     await this.backend.flush().catch(() => {});
     await this.tab.outdate(null);
+    if (this.versionChange.event !== undefined) await this.#closed.promise;
     if (!this.backend.isOpen) await this.site.whenReleased();
   }
 
@@ -133,9 +146,13 @@ class SharedDirectory implements OpenDatabase {
 
   async close(): Promise<void> {
     const { session } = this.backend;
+    if (this.isUpgradeInterrupted) interruptedUpgrades.set(this.settings.storage as object, elapsedMs() - this.#openedAt);
     // Without the mark, replicas only reload needlessly.
     if (!isCore && session !== undefined && this.settings.archive?.restoreIfEmpty)
       await (await lazyModule('archive')).markCleanClose(session).catch(() => {});
-    await this.tab.close().finally(() => this.site.close(session !== undefined));
+    await this.tab
+      .close()
+      .finally(() => this.site.close(session !== undefined))
+      .finally(this.#closed.resolve);
   }
 }

@@ -7,7 +7,7 @@ import { nodeModule } from '../base/node-modules.js';
 import { StorageError } from '../base/storage-error.js';
 import { blockingJob, jobState, storedJobs } from '../database/engine/restore-state.js';
 import { newerVersionError } from '../database/engine/schema-version.js';
-import { hasSchema, type Settings } from '../database/options/options.js';
+import { hasSchema, masterKeys, type Settings } from '../database/options/options.js';
 import { deleteStored } from '../database/owner/deletion.js';
 import { abandonedStores } from '../database/owner/persistence.js';
 import { borrow } from '../database/owner/sharing.js';
@@ -20,6 +20,7 @@ import { rejectMissingFeatures } from '../database/template/core-support.js';
 import { noIndexedDb, refusalOf } from '../hosts/browser/indexeddb-connection.js';
 import { deleteShared } from '../hosts/browser/tabs/deletion.js';
 import { deleteFromOpfs } from '../hosts/browser/tabs/opfs-site.js';
+import { missingKeyError } from '../hosts/browser/tabs/options.js';
 import { DirectoryStorage } from '../hosts/directory/directory.js';
 import { DurableObjectStorage, hostStorageOf } from '../hosts/durable-object/durable-object.js';
 import { lazyModule } from './lazy-modules.js';
@@ -43,13 +44,16 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
   return Location.use(settings, hasSchema(settings), async (location) => {
     const tables = await readTemplate(settings);
     if (isCore) rejectMissingFeatures(tables);
-    if (version !== undefined && !isRestore && !settings.readOnly)
-      await location?.closeOutdated(version, settings.replica?.user);
+    const closeOlder = () => location!.closeOutdated(version!, settings.replica?.user);
+    const mayUpgrade = location !== undefined && version !== undefined && !isRestore && !settings.readOnly;
+    const isKeyInDoubt = mayUpgrade && (await hasOtherKey(location, settings));
+    if (mayUpgrade && !isKeyInDoubt) await closeOlder();
     const progress = settings.onProgress && tables.length > 0 ? new OpeningProgress(settings.onProgress) : undefined;
     for (let mayRetry = !isRestore; ; mayRetry = false) {
       const handle = await open(progress === undefined ? settings : { ...settings, onProgress: progress.onLoad });
       closeWhenCleared(settings, handle);
       try {
+        if (isKeyInDoubt) await closeOlder();
         if (!isCore && !isPageBuild) resumeRestores(settings, handle);
         if (hasSchema(settings)) await migrate(handle, settings, tables, progress);
         progress?.complete();
@@ -77,6 +81,19 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
       return handle.db;
     }
   });
+}
+
+/**
+ * An opening with a wrong key must close no other handle. Tabs and followers check that themselves. Without a lock, another process may be
+ * changing the key, so the opening decides.
+ *
+ * @throws StorageError `key` if a handle holds the lock
+ */
+async function hasOtherKey({ handles }: Location, settings: Settings): Promise<boolean> {
+  const encryption = handles.reverse().find(({ opened }) => opened.encryption && !opened.outdate)?.opened.encryption;
+  const error = await encryption?.keyError(masterKeys(settings));
+  if (error && encryption!.isExclusive) throw settings.encryptionKey ? error : missingKeyError();
+  return error !== undefined;
 }
 
 /** Continues the restores of single tables. @throws StorageError if the restore of the whole database is incomplete */

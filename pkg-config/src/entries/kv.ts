@@ -1,7 +1,7 @@
 // `snowglobe/kv` for Node, Deno and Bun. Its declarations serve all hosts.
 import { DatabaseClosedError, type OpenOptions, Snowglobe } from 'snowglobe';
 import type { ObjectNamespace } from '../integrations/cloudflare/object-ids.js';
-import { hostOpener, openStore } from '../integrations/kv/kv.js';
+import { openOnHost } from '../integrations/kv/kv.js';
 import type { ClientSource, Kv, KvOptions } from '../integrations/kv/types.js';
 
 export { betterAuthStorage, type Kv, KvConflictError, type KvEntry, keyvStore, kvTable, unstorageDriver } from './kv-client.js';
@@ -17,5 +17,5 @@ const connect = async (binding: ObjectNamespace, name: string) =>
  * document client that has the table `kvTable`
  */
 export function openKv(source?: Omit<OpenOptions, 'template'> | ObjectNamespace | ClientSource, options?: KvOptions): Kv {
-  return openStore(source, options, hostOpener({ Snowglobe, connect }), DatabaseClosedError);
+  return openOnHost(source, options, { Snowglobe, connect }, DatabaseClosedError);
 }

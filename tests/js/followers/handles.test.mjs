@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { Snowglobe } from 'snowglobe';
+import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { Snowglobe as Core } from 'snowglobe/core';
+import { openKv } from 'snowglobe/kv';
 import { add, optionsOf, read, TableName } from './counters.mjs';
 import { sharedDirectory, until, versionChange } from './support.mjs';
 
@@ -175,6 +176,44 @@ describe('handles of one directory', { concurrency: true }, () => {
     const restored = [await open(options), await open(options)];
     assert.deepEqual([await add(restored[0]), await add(restored[1])], [3, 4]);
     assert.notEqual((await restored[1].status()).archive, undefined);
+  });
+
+  test('a deletion uploads the last writes to the archive', async (t) => {
+    const { open, directory, parent } = sharedDirectory(t);
+    const archive = { storage: { directory: join(parent, 'archive') } };
+    const [owner, follower] = [await open({ archive }), await open({ archive })];
+    const changes = [owner, follower].map(versionChange);
+    await owner.flushArchive();
+    await Promise.all([add(owner), add(follower)]);
+    await Snowglobe.delete({ name: 'shop', storage: { directory }, archive });
+    await Promise.all(changes);
+    const restored = await Snowglobe.restore({ archive, from: 'shop' });
+    assert.equal(await read(restored).finally(() => restored.close()), 2);
+  });
+
+  test('a wrong key with a higher version closes no handle without the option either', async (t) => {
+    const { open, directory } = sharedDirectory(t);
+    for (const storage of [{ directory }, new MemoryStorage()]) {
+      const db = await open({ storage, encryptionKey: keyOf(1) });
+      for (const encryptionKey of [undefined, keyOf(2)])
+        await assert.rejects(open({ storage, encryptionKey, version: 1 }), { reason: 'key' });
+      assert.equal(await add(db), 1);
+      const change = versionChange(db);
+      assert.equal(await add(await open({ storage, encryptionKey: [keyOf(2), keyOf(1)], version: 1 })), 2);
+      assert.equal((await change).newVersion, 1);
+    }
+  });
+
+  test('an upgrade ends the watchers of a key-value store with an error', async (t) => {
+    const { open, directory } = sharedDirectory(t);
+    const kv = openKv({ name: 'shop', storage: { directory } });
+    const watch = () => new Promise((resolve) => kv.watch('key', () => {}, resolve));
+    const ended = watch();
+    await kv.set('key', 1);
+    await open({ version: 1 });
+    assert.equal((await ended).name, 'DatabaseClosedError');
+    await kv.close();
+    assert.equal((await watch()).name, 'DatabaseClosedError');
   });
 
   test("a follower's snapshot restores into a shared directory, and its control methods work", async (t) => {

@@ -6,7 +6,13 @@ import { Snowglobe } from 'snowglobe';
 import { add, optionsOf, read, TableName } from './counters.mjs';
 
 const [, program, directory, options = '{}'] = process.argv;
-const db = Snowglobe.lazy(optionsOf(directory, JSON.parse(options)));
+const { upgradeMs, ...given } = JSON.parse(options);
+/** Blocks the thread, as a synchronous migration does. */
+async function upgrade(db) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, upgradeMs);
+  await add(db, 'upgrades');
+}
+const db = Snowglobe.lazy(optionsOf(directory, { ...given, ...(upgradeMs && { upgrade }) }));
 const print = (value = null) => console.log(JSON.stringify(value));
 let isWriting = false;
 let writers;

@@ -10,6 +10,12 @@ import { add, read } from './counters.mjs';
 import { needsSignals, sharedDirectory, until } from './support.mjs';
 
 describe('processes of one directory', { concurrency: 3 }, () => {
+  test('openings whose upgrades block do not displace each other in turn', async (t) => {
+    const { peer } = sharedDirectory(t);
+    const counts = await Promise.all([0, 1].map(() => peer({ version: 1, upgradeMs: 10_000 }).send('add')));
+    assert.deepEqual(counts.sort(), [1, 2]);
+  });
+
   test('an owner that blocks on its follower is replaced, and resumes without an error or a stale read', async (t) => {
     const owner = sharedDirectory(t).peer();
     assert.equal(await owner.send('add'), 1);

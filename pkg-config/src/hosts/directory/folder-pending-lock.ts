@@ -77,7 +77,9 @@ export class PendingLock extends LosableLock implements DirectoryLock {
   async #acquire(recover: () => Promise<void>): Promise<void> {
     if (this.ended !== undefined) throw this.ended;
     if (this.#lock === undefined) {
-      this.#lock = await FolderLock.take(this.host, this.root, undefined, this.claim);
+      this.#lock = await FolderLock.take(this.host, this.root, undefined, this.claim).catch((error) =>
+        Promise.reject<never>(this.#yieldIfBusy(error)),
+      );
       this.#lock.onLost((error) => this.end(error));
     }
     try {
@@ -125,7 +127,12 @@ export class PendingLock extends LosableLock implements DirectoryLock {
     // The file may be this process's own.
     if (holder !== undefined && this.#lock === undefined) await this.#acquiring?.catch(() => {});
     if (this.#lock !== undefined) return this.#lock.confirm();
-    if (holder !== undefined) throw busyError(root);
+    if (holder !== undefined) throw this.#yieldIfBusy(busyError(root));
+  }
+
+  /** A handle with `followers` follows the process that got the lock first. */
+  #yieldIfBusy(error: StorageError): StorageError {
+    return this.claim !== undefined && error.reason === 'busy' ? this.lose('another process has taken its lock') : error;
   }
 
   confirmRead(): Promise<void> | undefined {

@@ -1,6 +1,7 @@
 // The backend of a handle on a shared directory. Unlike a tab's, it deduplicates its own writes, and decides when its process may exit.
 import { hostTimeout, setTimerRef } from '../../base/host-timers.js';
-import type { ResponseReader, Subscriber } from '../../database/engine/backend.js';
+import { isFull, type StorageError } from '../../base/storage-error.js';
+import type { Backend, ResponseReader, StorageState, Subscriber } from '../../database/engine/backend.js';
 import { Pending } from '../../database/engine/pending.js';
 import type { Session } from '../../database/engine/session.js';
 import type { RequestTask, Task } from '../../database/engine/switching-backend.js';
@@ -29,6 +30,33 @@ export class DirectoryBackend extends FailoverBackend {
   #started: Pending<unknown> | undefined;
   readonly #holds = new Set<object>();
   #timer: ReturnType<typeof hostTimeout> | undefined;
+  /** Why requests have timed out, until there is an owner again. */
+  #stallCause: StorageError | undefined;
+  #probe: Promise<void> | undefined;
+
+  override stall(cause: StorageError): void {
+    this.#stallCause = cause;
+    super.stall(cause);
+  }
+
+  protected override sourceChanged(source: Pick<Backend, 'recordCount' | 'eventCount'>): void {
+    this.#stallCause = undefined;
+    super.sourceChanged(source);
+  }
+
+  override storageState(): StorageState {
+    const state = super.storageState();
+    return this.#stallCause === undefined || this.session !== undefined ? state : { ...state, readError: this.#stallCause };
+  }
+
+  /** A follower notices an unresponsive owner only by calling it. `status` also makes the owner retry what has failed. */
+  override probeStorage(): Promise<void> | undefined {
+    if (this.session !== undefined) return super.probeStorage();
+    const { error, readError } = super.storageState();
+    const name = readError !== undefined || (error !== undefined && !isFull(error)) ? 'database.status' : 'database.version';
+    this.#probe ??= this.control(name, [], async (session) => session.probeStorage()).finally(() => (this.#probe = undefined));
+    return this.#probe;
+  }
 
   /** Keeps the process alive until the returned function is called. */
   keepAlive(): () => void {

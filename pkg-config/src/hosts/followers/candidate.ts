@@ -78,6 +78,11 @@ export class Candidate {
     return delay(0);
   }
 
+  /** Whether it is connected to an owner whose last heartbeat was less than `ms` ago. */
+  hasOwnerWithin(ms: number): boolean {
+    return this.#link?.isOpen === true && this.#silence.ms < ms;
+  }
+
   async #sleep(): Promise<void> {
     const ms = this.#link?.isOpen ? POLL_MS : Math.min(++this.#unconnectedPolls * BACKOFF_MS, POLL_MS);
     const timer = backgroundTimeout(() => this.#wake(), ms);
@@ -163,7 +168,9 @@ export class Candidate {
       for (const path of isToken(token) ? addressesOf(token).filter(isSocketFile) : []) host.files.unlink(path).catch(() => {});
       return term;
     } catch (error) {
-      if ((error as StorageError).reason !== 'busy') throw error;
+      const { reason } = error as StorageError;
+      if (reason === 'taken') return undefined;
+      if (reason !== 'busy') throw error;
       // Another candidate may have won.
       const holder = (await readLock(host, this.#path))?.holder;
       if (holder === undefined || holder.followers === announcement) return undefined;

@@ -30,6 +30,8 @@ export class DirectorySite implements Site, CandidateSite {
   readonly mismatch: Site['mismatch'];
   /** The latest one. */
   term: Term | undefined;
+  /** A connected owner that has been silent for less counts as still opening the database. */
+  graceMs = 0;
   readonly #channels: Channels;
   #candidate: Candidate | undefined;
   #candidacy: Promise<unknown> | undefined;
@@ -37,7 +39,7 @@ export class DirectorySite implements Site, CandidateSite {
   #removal: RemovalWatch | undefined;
 
   readonly exclusive = {
-    tryLock: async () => this.#candidate?.demand(),
+    tryLock: async () => (this.#candidate?.hasOwnerWithin(this.graceMs) ? void this.#keepWaiting() : this.#candidate?.demand()),
     busyError: () => this.#candidate?.failure ?? new StorageError('busy', `${named(this.root)} ${UNREACHABLE}`),
   };
 
@@ -118,10 +120,14 @@ export class DirectorySite implements Site, CandidateSite {
 
   async follow(link: Link, token: string): Promise<void> {
     const context = await proveAccess(link, { host: this.host, root: this.root, token });
-    await proveKey(link, context, this.unwrap, () => this.#channels.own.emit('message', { kind: 'opening' }));
+    await proveKey(link, context, this.unwrap, () => this.#keepWaiting());
     // The owner may be that of a new database.
     if (this.isRemoved()) link.destroy();
     else await this.#channels.follow(link);
+  }
+
+  #keepWaiting(): void {
+    this.#channels.own.emit('message', { kind: 'opening' });
   }
 
   stall(cause: StorageError): void {

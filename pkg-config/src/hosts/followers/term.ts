@@ -1,6 +1,6 @@
 // One period in which a handle owns the directory: its lock, its files and its socket.
 import { deferred } from '../../base/deferred.js';
-import { delay, elapsedMs } from '../../base/host-timers.js';
+import { backgroundTimeout, delay, elapsedMs } from '../../base/host-timers.js';
 import type { StorageError } from '../../base/storage-error.js';
 import type { Ownership } from '../../database/storage/ownership.js';
 import { revocableLock } from '../../database/storage/revocable-lock.js';
@@ -8,6 +8,7 @@ import type { LeaderStorage } from '../browser/tabs/site.js';
 import type { Folder } from '../directory/folder.js';
 import { readLock } from '../directory/folder-holder.js';
 import { LOCK } from '../directory/folder-lock.js';
+import { PendingLock } from '../directory/folder-pending-lock.js';
 import type { HeldLock } from '../remote/web-lock.js';
 import type { Listener } from './listener.js';
 
@@ -15,6 +16,7 @@ import type { Listener } from './listener.js';
 const LEASE_MS = 1_000;
 /** A lock that is lost without a successor may be the start of `rm -r`, which a new owner would disturb. */
 const REMOVAL_MS = 1_000;
+const PENDING_POLL_MS = 1_000;
 
 export class Term implements HeldLock {
   /** The loss is reported through `ownership`, ahead of the requests that it fails. */
@@ -31,6 +33,12 @@ export class Term implements HeldLock {
     readonly listener: Listener,
   ) {
     const lock = folder[revocableLock];
+    // Without room for a lock file, every handle has a term, which any other can end at once. So it has no lease, and polls for its live queries.
+    const isPending = (): boolean => lock instanceof PendingLock && !lock.isAcquired;
+    const poll = (): void => {
+      if (isPending() && this.#closing === undefined) backgroundTimeout(() => lock.isHeld().then(poll), PENDING_POLL_MS);
+    };
+    poll();
     let checkedAt = elapsedMs();
     const ownership: Ownership = {
       onLost() {},
@@ -40,7 +48,7 @@ export class Term implements HeldLock {
       confirm: async () => lock.confirm(),
       whenConfirmed() {
         const now = elapsedMs();
-        if (now - checkedAt < LEASE_MS) return undefined;
+        if (now - checkedAt < LEASE_MS && !isPending()) return undefined;
         const renew = (): undefined => {
           checkedAt = now;
         };

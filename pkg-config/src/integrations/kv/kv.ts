@@ -3,6 +3,6 @@
 export { DatabaseClosedError } from '../../base/closed-error.js';
 export { borrow } from './connection.js';
 export { betterAuthStorage, keyvStore, unstorageDriver } from './drivers.js';
-export { hostOpener } from './sources.js';
+export { openOnHost } from './sources.js';
 export { KvConflictError, openStore } from './store.js';
 export { kvTable } from './table.js';

@@ -2,8 +2,10 @@
 import type { OpenOptions, Snowglobe } from '../../api/snowglobe.js';
 import { borrow, hasMethod, isClientSource, type Opener } from './connection.js';
 import { expect } from './expect.js';
+import { openStore } from './store.js';
 import { kvTable } from './table.js';
 import { isPlainObject } from './tagged-json.js';
+import type { Kv, KvOptions } from './types.js';
 
 /** The parts of the package that an entry loads. */
 interface Host {
@@ -23,7 +25,32 @@ function storageOf({ storage = 'auto', durability }: OpenOptions): OpenOptions['
   return isDefault && durability !== 'relaxed' ? { ...Object(storage), followers: true } : storage;
 }
 
-export function hostOpener({ Snowglobe, connect }: Host): Opener {
+type Owned = ReturnType<typeof Snowglobe.lazy>;
+
+/** An upgrade or a deletion ends live queries silently. If the store opened the database, only its watchers can tell the caller. */
+export function openOnHost(source: unknown, options: KvOptions | undefined, host: Host, ClosedError: new () => Error): Kv {
+  let owned: Owned | undefined;
+  const opener = hostOpener(host, (db) => (owned = db));
+  const store = openStore(source, options, opener, ClosedError);
+  const { watch } = store;
+  store.watch = (key, handler, onError) => {
+    if (owned === undefined || typeof onError !== 'function') return watch(key, handler, onError);
+    const stop = (): void => {
+      unwatch();
+      unlisten();
+    };
+    const fail = (error: Error): void => {
+      stop();
+      onError(error);
+    };
+    const unwatch = watch(key, handler, fail);
+    const unlisten = owned.on('versionchange', () => fail(new ClosedError()));
+    return stop;
+  };
+  return store;
+}
+
+function hostOpener({ Snowglobe, connect }: Host, onOwned: (db: Owned) => void): Opener {
   return (source = {}, TableName) => {
     if (hasMethod(source, 'idFromName')) {
       if (!connect) throw new TypeError("This bundle is for browsers: pass connect(binding, 'snowglobe') to openKv()");
@@ -36,6 +63,7 @@ export function hostOpener({ Snowglobe, connect }: Host): Opener {
     expect(source.template === undefined, 'template', 'omitted: open a database with kvTable instead');
     const template = source.readOnly ? undefined : { ...kvTable, TableName };
     const owned = Snowglobe.lazy({ ...source, storage: storageOf(source), template });
+    onOwned(owned);
     return { doc: owned.documentClient(), owned };
   };
 }

@@ -18,7 +18,7 @@ import { getValue, type JournalStorage } from '../values.js';
 import * as correction from './correction.js';
 import { FRAME_HEAD_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
 import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, SALT_BYTES, startsValue } from './header.js';
-import { KeyStore, type Survey } from './key-store.js';
+import { databaseKey, KeyStore, type Survey } from './key-store.js';
 import type { MasterKey, UnwrappedKey } from './wrapped-key.js';
 
 export { databaseKey } from './key-store.js';
@@ -134,6 +134,14 @@ export class EncryptedStorage implements StorageAdapter {
   /** Whether the database was opened with a previous key, and has not been rotated since. */
   get needsPreviousKey(): boolean {
     return this.#needsPreviousKey;
+  }
+
+  /** The error `key` if none of these unwraps the stored data key. Undefined also if that cannot be read. */
+  keyError(masterKeys: readonly MasterKey[]): Promise<Error | undefined> {
+    return databaseKey(this.#storage, this.#database, masterKeys).then(
+      () => undefined,
+      (error) => (error.reason === 'key' ? error : undefined),
+    );
   }
 
   /** Rotates to the current key if a previous one is in effect. It never fails: a full storage must open, so that space can be freed. */

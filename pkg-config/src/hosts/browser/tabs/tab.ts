@@ -378,15 +378,16 @@ export class Tab {
       this.#broadcast.send({ kind: 'delete' });
       // The sender has not proved its key. If it can, it says hello with that version.
     } else if (newVersion <= this.#identity!.version || this.#keys.encryptionKey) return;
-    this.#outdate(newVersion);
+    // A directory is deleted only after its owner has closed, which uploads the last writes to the archive.
+    this.#outdate(newVersion, this.backend.local?.ownership.isDirectory);
   }
 
   /** Closes the database here, because it is upgraded or deleted. */
-  #outdate(newVersion: number | null): void {
+  #outdate(newVersion: number | null, isIntact = false): void {
     if (this.#identity === undefined || this.#isClosed) return;
     this.#disconnect();
     // Requests in flight must not complete on an engine whose data is deleted.
-    if (newVersion === null && this.#term !== undefined) void this.#resign(this.#term);
+    if (newVersion === null && !isIntact && this.#term !== undefined) void this.#resign(this.#term);
     const { session } = this.backend;
     // A page that hears of an upgrade reloads, which ends its worker without notice.
     if (newVersion !== null && this.#isRelaxed && session?.isOpen && this.versionChange.event === undefined && !isPage()) {
