@@ -1,5 +1,5 @@
-// The local backend: one engine in this thread. It executes requests in place, holds each response until the storage has what it shows,
-// and advances time for requests that wait. It accepts no more requests once it is closed or superseded, or the engine has trapped.
+// The local backend: one engine in this thread. It executes requests in place, and completes those that wait for blocks, budgets or time.
+// It accepts no more requests once it is closed or superseded, or the engine has trapped.
 
 import { withCause } from '../../base/cause.js';
 import type { Clock } from '../../base/clock.js';
@@ -16,16 +16,14 @@ import {
   serviceException,
 } from '../../base/errors.js';
 import { type FailureCode, failureCodeOf, withFailureCode } from '../../base/failure-code.js';
-import { elapsedMs, hostMicrotask } from '../../base/host-timers.js';
+import { hostMicrotask } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import { endPause, hasSlices } from '../../base/time-slice.js';
-import { addTenant, memoryPause } from '../options/memory-budget.js';
 import {
   Backend,
   type EncodedRequest,
   type EncodedResponse,
   type EventLog,
-  type RequestId,
   type RequestIds,
   type ResponseReader,
   type StorageState,
@@ -36,52 +34,17 @@ import { type Engine, type EngineModule, Flag, Register, Status } from './engine
 import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
 import { type ReplicaOwner, SYNC_STATUS } from './replica-hooks.js';
+import { Responder } from './responder.js';
 import type { ResponseKind, SessionPersistence } from './session-persistence.js';
+import { SessionTenant } from './session-tenant.js';
+import { SessionTimer } from './session-timer.js';
 import { SliceQueue } from './slice-queue.js';
 import type { StoredEngine } from './stored-format.js';
 import { Subscribers } from './subscribers.js';
+import { SupersededError } from './superseded-error.js';
 
 /** Under memory pressure, larger requests and responses are freed at once. */
 const PRESSURE_BYTES_KEPT = 16 * 1024;
-
-/** Interrupts the work of a session whose engine is no longer the database: another tab has taken over, or the engine was evicted. */
-export class SupersededError extends Error {
-  /** @param giveUp produces the outcome of a request that cannot be retried, if there is a more specific one than this error. Its
-   * argument replaces the error of the storage. */
-  constructor(
-    message: string,
-    readonly mayHaveWritten = true,
-    readonly giveUp?: (failure?: DynamoDBServiceException) => unknown,
-  ) {
-    super(message);
-  }
-}
-
-/** A request whose response cannot be returned synchronously. */
-interface Execution<Result> {
-  readonly operation: number;
-  readonly length: number;
-  readonly reader: ResponseReader<Result>;
-  readonly id: RequestId | undefined;
-  /** On the scale of `elapsedMs()`. */
-  readonly startedAt: number;
-  /** A read whose response cannot be confirmed is retried once, and then sees the stored state. */
-  readonly mayRetry: boolean;
-  /** The copy for that retry. */
-  bytes: Uint8Array | undefined;
-  /** Set if another shard may have executed it as a write, whatever the response says. It is never executed again. */
-  isForwarded?: boolean;
-  /** Set if the response is that of an earlier write, from the deduplication cache. */
-  readonly isReplay?: boolean;
-}
-
-interface HeldResponse<Result> {
-  readonly result: Result;
-  readonly error: DynamoDBServiceException | undefined;
-  readonly isWrite: boolean;
-  readonly mayHaveWritten: boolean;
-  readonly order: number;
-}
 
 interface Waiter {
   readonly order: number;
@@ -111,19 +74,16 @@ function instanceOf({ memory, operations }: EngineModule) {
 
 /** @deprecated Internal, and not part of the API. Use the methods of `Snowglobe`. */
 export class Session extends Backend implements EncodedResponse {
+  declare rejection: Error | undefined;
   private readonly registers: number;
-  /** Whether SuccessfulRequestLatency is measured. On any other clock than the real one, it is simulated. */
-  private readonly isTimed: boolean;
+  private readonly responder: Responder;
+  private readonly timer = new SessionTimer(this);
+  /** Set if the database is stored. */
+  readonly tenant: SessionTenant | undefined;
   private readonly errorDecoder: Decoder;
   private readonly numbers: Map<string, number>;
   private readonly waiting = new Map<number, Waiter>();
-  private awaitsMemory = false;
   private onIdle: (() => void) | undefined;
-  /** Resolved at the end of the next tick. A virtual clock advances while there are any. */
-  private tickWaiters: (() => void)[] = [];
-  private readonly sleepers = new Set<{ until: number; wake: () => void }>();
-  /** The deadline that was last scheduled while nothing waited for it. */
-  private idleDeadline = Number.NaN;
   /** The offset from the callers' clock that the engine knows. */
   private aheadSeconds = 0;
   private leadMs = 0;
@@ -140,11 +100,6 @@ export class Session extends Backend implements EncodedResponse {
   private readonly jobWaiters: (() => void)[] = [];
   /** Requests are numbered in the order in which they reach the engine. */
   lastOrder = 0;
-  /** The latest write that was acknowledged after its commit. */
-  private acknowledgedOrder = 0;
-  /** The responses that wait for the storage, and have not been aborted. */
-  private readonly heldResponses = new Set<object>();
-  private onReleased: (() => void) | undefined;
   private held: Promise<void> | undefined;
   /** Runs at `close()`, while the storage is still readable. It must not reject. */
   beforeClose: (() => Promise<void>) | undefined;
@@ -186,15 +141,14 @@ export class Session extends Backend implements EncodedResponse {
         this.onIdle?.();
       };
       persistence.cleanUp();
-      addTenant(this);
+      this.tenant = new SessionTenant(this);
     }
     this.loader = loaders.get(engine);
     this.registers = engine.registers();
     this.errorDecoder = new Decoder(window, 'json');
     this.numbers = numbers;
     if (hasSlices && clock.isReal) this.queue = new SliceQueue();
-    this.isTimed = !isCore && clock.isReal === true;
-    if (!isCore && this.isTimed) engine.measureLatency();
+    this.responder = new Responder(this);
   }
 
   get session(): Session {
@@ -214,7 +168,7 @@ export class Session extends Backend implements EncodedResponse {
     return this.rejection instanceof SupersededError;
   }
 
-  private register(word: number): number {
+  register(word: number): number {
     return this.window.word(this.registers + word * 4);
   }
 
@@ -293,14 +247,22 @@ export class Session extends Backend implements EncodedResponse {
   ): Result | Pending<Result> {
     if (this.queue?.isBlocked) return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
     const operation = number ?? UNKNOWN;
-    const startedAt = this.startTime();
+    const startedAt = this.responder.startTime();
     const status = this.run(operation, length);
     if (status === Status.Done && this.persistence === undefined) {
-      this.countLatency(startedAt);
+      this.responder.countLatency(startedAt);
       return reader.read(this);
     }
     try {
-      return this.respond(status, { operation, length, reader, startedAt, id: undefined, mayRetry: true, bytes: undefined });
+      return this.responder.respond(status, {
+        operation,
+        length,
+        reader,
+        startedAt,
+        id: undefined,
+        mayRetry: true,
+        bytes: undefined,
+      });
     } finally {
       // A burst over many databases would otherwise leave a request area in each, before the budget can relieve any.
       if (this.isOversized(this.limit - this.base) && this.rejection === undefined) this.releaseRequest();
@@ -314,7 +276,7 @@ export class Session extends Backend implements EncodedResponse {
   execute<Result>(
     request: EncodedRequest,
     reader: ResponseReader<Result>,
-    startedAt = this.startTime(),
+    startedAt = this.responder.startTime(),
     onStart?: () => void,
   ): Result | Pending<Result> {
     if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt, onStart));
@@ -324,8 +286,9 @@ export class Session extends Backend implements EncodedResponse {
     const operation = name === undefined ? EXCHANGE : (this.numbers.get(name) ?? UNKNOWN);
     const execution = { operation, length: bytes.length, reader, startedAt, id, mayRetry: true, bytes };
     const cached = id?.isRetry ? this.useStored((engine) => engine.keptAnswer(id.client, id.number)) : undefined;
-    if (cached !== undefined) return this.respond(cached, { ...execution, id: undefined, mayRetry: false, isReplay: true });
-    return this.respond(this.runCopy(operation, bytes), execution);
+    if (cached !== undefined)
+      return this.responder.respond(cached, { ...execution, id: undefined, mayRetry: false, isReplay: true });
+    return this.responder.respond(this.runCopy(operation, bytes), execution);
   }
 
   /** Executes an operation that has a number and no name. It is not retried. */
@@ -334,53 +297,27 @@ export class Session extends Backend implements EncodedResponse {
       operation,
       length: bytes.length,
       reader,
-      startedAt: this.startTime(),
+      startedAt: this.responder.startTime(),
       id: undefined,
       mayRetry: false,
       bytes,
     };
-    return this.respond(this.runCopy(operation, bytes), execution);
+    return this.responder.respond(this.runCopy(operation, bytes), execution);
   }
 
   /** Many engines may share the memory, so none keeps the area of a large request. */
-  private runCopy(operation: number, bytes: Uint8Array): number {
+  runCopy(operation: number, bytes: Uint8Array): number {
     return this.run(operation, this.writeRequest(bytes), bytes.length > BUFFER_BYTES_KEPT || this.isOversized(bytes.length));
   }
 
   /** Whether memory is too scarce to keep a buffer of this size. */
-  private isOversized(bytes: number): boolean {
+  isOversized(bytes: number): boolean {
     return bytes > PRESSURE_BYTES_KEPT && (this.register(Register.Timed) & Flag.MemoryPressure) !== 0;
   }
 
-  private releaseRequest(): void {
+  releaseRequest(): void {
     this.engine.releaseRequest();
     this.base = this.limit = 0;
-  }
-
-  /** See `Tenant`. An engine that can be unloaded is relieved that way instead. */
-  relieve(isUrgent: boolean): number {
-    const { persistence } = this;
-    if (this.rejection !== undefined || this.revalidate !== undefined || persistence === undefined) return 0;
-    try {
-      const buffers = this.limit - this.base + this.length;
-      this.releaseRequest();
-      this.engine.releaseResponse();
-      const overlays = this.engine.relieve(isUrgent, persistence.mayWriteUnasked);
-      if (overlays > 0) persistence.touch((this.register(Register.Timed) & Flag.NeedsCheckpoint) !== 0);
-      // Every request allocates buffers, so they are no reason for a write to keep waiting.
-      return isUrgent ? overlays : overlays + buffers;
-    } catch (error) {
-      this.fail(error);
-      return 0;
-    }
-  }
-
-  /** No event tells a waiting write that another database has freed memory. */
-  private async retryAfterPause(): Promise<void> {
-    this.awaitsMemory = true;
-    await memoryPause();
-    this.awaitsMemory = false;
-    this.persistence?.hooks.onResume();
   }
 
   /** Executes the request in the request area, and returns a {@link Status}. */
@@ -398,115 +335,8 @@ export class Session extends Backend implements EncodedResponse {
     }
   }
 
-  /** Turns the response that the registers describe into the request's outcome. It has no closures, whose scope each call would allocate. */
-  private respond<Result>(status: number, execution: Execution<Result>, order = ++this.lastOrder): Result | Pending<Result> {
-    const { reader, id } = execution;
-    const isWrite = this.register(Register.IsWrite) !== 0;
-    if (id !== undefined && isWrite) this.cacheResponse(id);
-    if (status === Status.Pending) return this.respondLater(execution, isWrite, order);
-    if (!isCore) reader.onUnits?.(this.engine.consumedUnits());
-    const error = status === Status.Failed ? this.readError() : undefined;
-    const result = (error ?? reader.read(this)) as Result;
-    // With a storage, the result outlives the next call, so it is a copy.
-    const isCopied = this.persistence !== undefined && this.rejection === undefined;
-    if (isCopied && (this.length > BUFFER_BYTES_KEPT || this.isOversized(this.length))) this.engine.releaseResponse();
-    const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
-    const isUnreadable = error === undefined ? reader.isUnreadable?.(result) : this.loader && this.engine.isUnreadable();
-    const stored =
-      reader.skipsStorage || (isUnreadable && this.isReadOutage)
-        ? undefined
-        : this.whenStored(mayHaveWritten ? 'write' : 'read', order);
-    if (stored !== undefined) return this.hold(stored, execution, { result, error, isWrite, mayHaveWritten, order });
-    this.countLatency(execution.startedAt);
-    if (error !== undefined) throw error;
-    return result;
-  }
-
-  private startTime(): number {
-    return !isCore && this.isTimed ? elapsedMs() : 0;
-  }
-
-  /** Counts the last response in SuccessfulRequestLatency. The engine ignores one that is an error. */
-  private countLatency(startedAt: number): void {
-    if (isCore || !this.isTimed || this.rejection !== undefined) return;
-    try {
-      this.engine.settleReceipt(elapsedMs() - startedAt);
-    } catch (error) {
-      throw this.fail(error);
-    }
-  }
-
-  private cacheResponse(id: RequestId): void {
-    this.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
-  }
-
-  private respondLater<Result>(execution: Execution<Result>, isWrite: boolean, order: number): Pending<Result> {
-    if (this.persistence !== undefined) execution.bytes ??= this.copyRequest(execution.length);
-    if (this.isShard) execution.isForwarded = !this.module.isRead(execution.operation);
-    return this.whenComplete(() => this.respond(this.status, execution, order), execution.isForwarded ?? isWrite, order);
-  }
-
-  /** Holds a response until the storage has confirmed it. */
-  private hold<Result>(stored: Promise<void>, execution: Execution<Result>, response: HeldResponse<Result>): Pending<Result> {
-    const { result, error, isWrite, mayHaveWritten, order } = response;
-    const { reader } = execution;
-    const isForwarded = execution.isForwarded === true;
-    const mayRetry = execution.mayRetry && !isWrite && !isForwarded;
-    if (mayRetry) execution.bytes ??= this.copyRequest(execution.length);
-    const unconfirmed = (cause: unknown): Result | Pending<Result> => {
-      const isInDoubt = isWrite || isForwarded || execution.isReplay;
-      const giveUp = (failure = isInDoubt ? this.notStored(cause) : this.unavailable(cause)): Result => {
-        if (error !== undefined || reader.unconfirmed === undefined) throw failure;
-        return reader.unconfirmed(result, failure);
-      };
-      if (this.isSuperseded) throw new SupersededError(this.rejection!.message, mayHaveWritten || isForwarded, giveUp);
-      // A retry would see a write that was called later.
-      if (!mayRetry || order < this.acknowledgedOrder) return giveUp();
-      return this.respond(this.runCopy(execution.operation, execution.bytes!), { ...execution, mayRetry: false });
-    };
-    const pending = new Pending<Result>();
-    const release = (): void => {
-      this.heldResponses.delete(pending);
-      if (this.heldResponses.size === 0) this.onReleased?.();
-    };
-    if (!isCore && this.isTimed && this.rejection === undefined) {
-      this.engine.holdReceipt(order);
-      const count = (ms: number): void => {
-        try {
-          if (this.isOpen) this.use((engine) => engine.releaseReceipt(order, ms));
-        } catch {
-          // After a trap, `use` has failed the session.
-        }
-      };
-      stored.then(
-        () => count(elapsedMs() - execution.startedAt),
-        () => count(Number.NaN),
-      );
-    }
-    this.heldResponses.add(pending);
-    pending.onCancel = release;
-    stored.then(
-      () => {
-        if (mayHaveWritten) this.acknowledgedOrder = order;
-        if (error === undefined) pending.resolve(result);
-        else pending.reject(error);
-        release();
-      },
-      (cause) => {
-        // An aborted request is not retried.
-        if (this.heldResponses.has(pending)) pending.adopt(() => unconfirmed(cause));
-        release();
-      },
-    );
-    return pending;
-  }
-
   /** Waits until the engine completes the last request. `read` runs while the registers describe the response. */
-  private whenComplete<Result>(
-    read: () => Result | Pending<Result>,
-    mayWrite = true,
-    order = ++this.lastOrder,
-  ): Pending<Result> {
+  whenComplete<Result>(read: () => Result | Pending<Result>, mayWrite = true, order = ++this.lastOrder): Pending<Result> {
     const { ticket } = this;
     const pending = new Pending<Result>();
     // The next engine can repeat a read that was waiting for blocks. A tab still has its engine, which knows if a write has not started.
@@ -521,7 +351,7 @@ export class Session extends Backend implements EncodedResponse {
       if (this.isLoading || this.isHolding) hostMicrotask(this.defersLoads ? () => this.withoutLoads(cancel) : cancel);
       if (this.waiting.size === 0) this.onIdle?.();
     };
-    this.schedule();
+    this.timer.schedule();
     return pending;
   }
 
@@ -584,7 +414,7 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** Also works while the session drains, because requests still complete then. */
-  private useStored<Result>(use: (engine: StoredEngine) => Result): Result {
+  useStored<Result>(use: (engine: StoredEngine) => Result): Result {
     if (this.hasFailed || this.isSuperseded) throw this.rejection;
     try {
       return use(this.engine as Engine & StoredEngine);
@@ -670,12 +500,6 @@ export class Session extends Backend implements EncodedResponse {
     return also === undefined ? stored : Promise.all([stored, also]).then(() => {});
   }
 
-  /** Whether the storage itself has failed the last unreadable block. Such an error shows no data, whereas a missing block may show a takeover. */
-  private get isReadOutage(): boolean {
-    const { reason = 'failed' } = Object(this.loader?.latestFailure) as { reason?: unknown };
-    return reason === 'failed' && this.storageState()?.isTaken !== true;
-  }
-
   get isStorageFailing(): boolean {
     return this.fault !== undefined && this.rejection === undefined;
   }
@@ -702,12 +526,7 @@ export class Session extends Backend implements EncodedResponse {
     if (hasChanged) this.tickInBackground();
     else this.notify();
     // TTL sweeps may have paused for this commit.
-    if (this.rejection === undefined && this.engine.hasPostponed()) this.schedule();
-  }
-
-  /** The error for a write that could not be stored. */
-  private notStored(cause: unknown): DynamoDBServiceException {
-    return this.storageFailure('InternalServerError', 500, 'The change may be lost, because it could not be stored', cause);
+    if (this.rejection === undefined && this.engine.hasPostponed()) this.timer.schedule();
   }
 
   /** The error for a request that changed nothing, and whose response could not be confirmed. */
@@ -715,7 +534,7 @@ export class Session extends Backend implements EncodedResponse {
     return this.storageFailure('ServiceUnavailable', 503, 'The storage cannot confirm that the response is current', cause);
   }
 
-  private storageFailure(name: string, status: number, summary: string, cause: unknown): DynamoDBServiceException {
+  storageFailure(name: string, status: number, summary: string, cause: unknown): DynamoDBServiceException {
     return withCause(this.serviceError(name, status, `${summary}: ${cause instanceof Error ? cause.message : cause}`), cause);
   }
 
@@ -831,7 +650,7 @@ export class Session extends Backend implements EncodedResponse {
     const timed = this.register(Register.Timed);
     if ((timed & ~Flag.MemoryPressure) !== 0) {
       this.attendStorage(timed);
-      this.schedule();
+      this.timer.schedule();
       this.loadBlocks();
       if ((timed & Flag.Transfer) !== 0) this.onTransfer?.();
     }
@@ -841,53 +660,28 @@ export class Session extends Backend implements EncodedResponse {
 
   /** Sets the TTL timer without a request. Overdue items are deleted in the next tick, so that the caller can subscribe to a stream first. */
   resumeTtl(): void {
-    if (this.isOpen && !Number.isNaN(this.use((engine) => engine.sweep()))) this.schedule();
+    if (this.isOpen && !Number.isNaN(this.use((engine) => engine.sweep()))) this.timer.schedule();
   }
 
   private attendStorage(flags: number): void {
     this.isHolding = (flags & Flag.Holding) !== 0;
     if (this.isHolding) this.persistence?.wake();
-    if (this.isHolding && (flags & Flag.LacksMemory) !== 0 && !this.awaitsMemory) void this.retryAfterPause();
+    if (this.isHolding && (flags & Flag.LacksMemory) !== 0) void this.tenant?.retryAfterPause();
     if ((flags & Flag.NeedsCleanup) !== 0) this.persistence?.cleanUp();
     if ((flags & Flag.BackupJob) !== 0) this.onBackupJob?.();
   }
 
-  /** Resolves after the next event that is due. */
+  /** Whether a request waits for time to pass. A virtual clock must not advance for a write that waits for the storage. */
+  get awaitsClock(): boolean {
+    return this.waiting.size > 0 && (!this.isHolding || this.engine.isMidWrite());
+  }
+
   nextTick(): Promise<void> {
-    return new Promise((resolve) => {
-      this.tickWaiters.push(resolve);
-      this.schedule();
-    });
+    return this.timer.nextTick();
   }
 
-  /** Resolves at a time of the database, or when the session ends. A virtual clock advances once the application is idle. */
   sleepUntil(until: number): Promise<void> {
-    return new Promise((wake) => {
-      this.sleepers.add({ until, wake });
-      this.schedule();
-    });
-  }
-
-  /** Sets the clock's timer to the next event. */
-  private schedule(): void {
-    let deadline = this.engine.nextDeadline();
-    // A virtual clock must not advance for a write that waits for the storage.
-    const isAwaited = (this.waiting.size > 0 && (!this.isHolding || this.engine.isMidWrite())) || this.tickWaiters.length > 0;
-    const isNeeded = isAwaited || this.sleepers.size > 0;
-    // The timer for background work stays set between requests.
-    if (!isNeeded && deadline === this.idleDeadline) return;
-    this.idleDeadline = isNeeded ? Number.NaN : deadline;
-    for (const { until } of this.sleepers) if (!(deadline <= until)) deadline = until;
-    if (Number.isNaN(deadline)) this.clock.cancel();
-    else this.clock.schedule(deadline, isNeeded, () => this.tickInBackground(), !isAwaited);
-  }
-
-  private wakeSleepers(now: number): void {
-    for (const sleeper of [...this.sleepers]) {
-      if (sleeper.until > now) continue;
-      this.sleepers.delete(sleeper);
-      sleeper.wake();
-    }
+    return this.timer.sleepUntil(until);
   }
 
   /** Advances a virtual clock to `time`. It stops at each event on the way, so that the event happens at its own time. */
@@ -918,7 +712,7 @@ export class Session extends Backend implements EncodedResponse {
 
   tick(): void {
     if (this.rejection !== undefined && this.waiting.size === 0) return;
-    this.idleDeadline = Number.NaN;
+    this.timer.beginTick();
     const now = this.now();
     try {
       this.engine.step(now);
@@ -926,10 +720,9 @@ export class Session extends Backend implements EncodedResponse {
       this.attendStorage(this.register(Register.Timed));
       this.loadBlocks();
       this.persistence?.touch((this.register(Register.Timed) & Flag.NeedsCheckpoint) !== 0);
-      const tickWaiters = this.tickWaiters;
-      this.tickWaiters = [];
-      if (this.sleepers.size > 0) this.wakeSleepers(now);
-      this.schedule();
+      const tickWaiters = this.timer.takeTickWaiters();
+      this.timer.wakeSleepers(now);
+      this.timer.schedule();
       if (this.watchers.size > 0) this.notify();
       for (const resolve of tickWaiters) resolve();
       if ((this.register(Register.Timed) & Flag.Transfer) !== 0) this.onTransfer?.();
@@ -949,7 +742,7 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** After a trap, the engine's state is undefined, so it is never called again. */
-  private fail(cause: unknown): Error {
+  fail(cause: unknown): Error {
     if (this.hasFailed || this.isSuperseded) return this.rejection!;
     const failure = new EngineFailedError(cause);
     let isStopped = false;
@@ -988,9 +781,9 @@ export class Session extends Backend implements EncodedResponse {
     const waiters = [...this.waiting.values()];
     this.waiting.clear();
     for (const waiter of waiters) waiter.fail(reason);
-    for (const resolve of this.tickWaiters.splice(0)) resolve();
+    for (const resolve of this.timer.takeTickWaiters()) resolve();
     this.wakeJobWaiters();
-    this.wakeSleepers(Number.POSITIVE_INFINITY);
+    this.timer.wakeSleepers(Number.POSITIVE_INFINITY);
     this.onIdle?.();
   }
 
@@ -1008,7 +801,7 @@ export class Session extends Backend implements EncodedResponse {
     this.rejection ??= CLOSED;
     this.replica?.stop(this.rejection);
     this.subscribers?.closeAll(this.rejection);
-    this.wakeSleepers(Number.POSITIVE_INFINITY);
+    this.timer.wakeSleepers(Number.POSITIVE_INFINITY);
     this.wakeJobWaiters();
     // Blocks load without the clock, so the requests that wait for them can complete in any case.
     while (this.waiting.size > 0 && (mayWait || this.rounds > 0 || (this.isHolding && !this.isMidWrite))) {
@@ -1025,7 +818,8 @@ export class Session extends Backend implements EncodedResponse {
     try {
       if (this.held !== undefined) await this.held;
       if (this.beforeClose !== undefined) await this.beforeClose();
-      if (this.heldResponses.size > 0) await new Promise<void>((resolve) => (this.onReleased = resolve));
+      const released = this.responder.whenReleased();
+      if (released !== undefined) await released;
       await this.persistence?.close();
     } finally {
       this.loader?.stop(new DatabaseClosedError());

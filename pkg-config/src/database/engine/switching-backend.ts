@@ -18,8 +18,9 @@ import {
 import type { ControlName } from './control.js';
 import type { Engine, EngineModule } from './engine.js';
 import { Pending } from './pending.js';
-import { Session, SupersededError } from './session.js';
+import { Session } from './session.js';
 import type { SessionPersistence } from './session-persistence.js';
+import { SupersededError } from './superseded-error.js';
 
 export interface RequestTask {
   readonly kind: 'request';

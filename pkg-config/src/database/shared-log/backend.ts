@@ -9,8 +9,9 @@ import { copyOf, type DatabaseState, type StorageState, type Subscriber } from '
 import type { ControlName } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
 import { Pending } from '../engine/pending.js';
-import type { Session, SupersededError } from '../engine/session.js';
+import type { Session } from '../engine/session.js';
 import type { SessionPersistence } from '../engine/session-persistence.js';
+import type { SupersededError } from '../engine/superseded-error.js';
 import { type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
 import type { PositionCommand } from '../streams/positions.js';

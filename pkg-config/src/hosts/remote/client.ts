@@ -10,7 +10,7 @@ import { StorageError } from '../../base/storage-error.js';
 import type { EncodedRequest, EncodedResponse, StorageState } from '../../database/engine/backend.js';
 import { RemoteResult } from '../../database/engine/control.js';
 import { Pending } from '../../database/engine/pending.js';
-import { SupersededError } from '../../database/engine/session.js';
+import { SupersededError } from '../../database/engine/superseded-error.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../../database/engine/switching-backend.js';
 import { type StorageEvent, StorageEvents } from '../../database/owner/storage-events.js';
 import {

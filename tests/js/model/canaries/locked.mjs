@@ -5,6 +5,7 @@ const DRIVER = 'database/owner/driver.js';
 const LOG = 'database/owner/owner-log.js';
 const JOURNAL = 'database/owner/journal.js';
 const PERSISTENCE = 'database/owner/persistence.js';
+const RESPONDER = 'database/engine/responder.js';
 const SESSION = 'database/engine/session.js';
 
 export const common = {
@@ -136,18 +137,18 @@ export default {
   },
   'call order: a read that has missed sees no later write': {
     with: ['callOrder'],
-    file: SESSION,
+    file: RESPONDER,
     find: 'const { reader, id } = execution;',
-    replace: `$& if (CANARY && execution.bytes && execution.mayRetry && this.isOpen && !this.register(Register.IsWrite))
-      return this.respond(this.runCopy(execution.operation, execution.bytes), { ...execution, mayRetry: false });`,
+    replace: `$& if (CANARY && execution.bytes && execution.mayRetry && session.isOpen && !session.register(Register.IsWrite))
+      return this.respond(session.runCopy(execution.operation, execution.bytes), { ...execution, mayRetry: false });`,
     seed: 0,
   },
   'call order: a write that has failed for a read is not executed': {
     with: ['callOrder'],
-    file: SESSION,
-    find: 'const result = (error ?? reader.read(this));',
+    file: RESPONDER,
+    find: 'const result = (error ?? reader.read(session));',
     replace: `$& if (CANARY && error?.name === 'InternalServerError' && execution.bytes)
-      queueMicrotask(() => this.isOpen && this.runCopy(execution.operation, execution.bytes));`,
+      queueMicrotask(() => session.isOpen && session.runCopy(execution.operation, execution.bytes));`,
     seed: 0,
   },
   'damage: a merge passes a damaged block': {
