@@ -12,7 +12,7 @@ pub struct Shortage {
     pub first_checkpoint: u64,
     /// The space for deletions whose items stay stored.
     pub margin: u32,
-    /// Whether all writes wait.
+    /// Whether space is being reclaimed. All writes wait then, unless it `rejects`.
     pub is_paused: bool,
     /// Whether a write that needs space is rejected. Otherwise it waits.
     pub rejects: bool,
@@ -30,6 +30,7 @@ impl Database {
         if let Some(shortage) = shortage {
             (limits.credit, limits.margin) = (0, shortage.margin.into());
             (limits.is_full, limits.is_paused) = (true, shortage.is_paused);
+            limits.admits_deletions = shortage.is_paused && shortage.rejects;
             limits.refuses_until = if shortage.rejects { Time::MAX } else { Time::default() };
         }
         self.region.executor.gate.limits = Some(limits);

@@ -314,6 +314,11 @@ impl Engine {
         self.database.limit_writes(batch_bytes.into(), shortage);
     }
 
+    #[wasm_bindgen(js_name = hasQueuedDeletion)]
+    pub fn has_queued_deletion(&self) -> bool {
+        self.database.region.has_queued_deletion()
+    }
+
     #[wasm_bindgen(js_name = unmergedTrees)]
     pub fn unmerged_trees(&self) -> String {
         self.database.unmerged_trees()

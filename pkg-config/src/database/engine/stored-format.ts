@@ -106,6 +106,7 @@ export interface StoredEngine {
   limitWrites(batchBytes: number, firstCheckpoint: number, margin: number, isPaused: boolean, rejects: boolean): void;
   unmergedTrees(): string;
   hasErased(): boolean;
+  hasQueuedDeletion(): boolean;
   resumeCompaction(unmerged: string | undefined): void;
   finishCompaction(isErased: boolean, beganMs: number | undefined): void;
   hasBackpressure(): boolean;

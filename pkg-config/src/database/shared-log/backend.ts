@@ -15,7 +15,7 @@ import type { SupersededError } from '../engine/superseded-error.js';
 import { type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
 import type { PositionCommand } from '../streams/positions.js';
-import { Backlog } from './backlog.js';
+import { Backlog, mayNeedNoSpace } from './backlog.js';
 import { Compaction } from './compaction.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { longRead } from './long-read.js';
@@ -122,6 +122,7 @@ export class SharedBackend extends SwitchingBackend {
       get hasQueued() {
         return backend.#queue.size > 0 && backend.#backlog.mayStart;
       },
+      hasBlocked: () => !this.#backlog.mayStart && [...this.#queue].some(mayNeedNoSpace),
       start: (through) => this.#startQueued(through),
       reject: (cause) => this.#rejectAll(this.session!.unavailable(cause)),
       replaceSession: (...given) => this.#replaceSession(...given),

@@ -10,6 +10,15 @@ const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 /** Requests up to this size may exceed the limit by a quarter, so that a burst of large writes does not fail reads and deletes. */
 const SMALL_BYTES = 1024;
 
+/** A batch of deletions rarely exceeds this. */
+const DELETION_BYTES_MAX = 16 * 1024;
+
+/** An estimate for a request that no engine has parsed. */
+export const mayNeedNoSpace = (task: Task): boolean =>
+  task.kind === 'request' &&
+  task.request.bytes.length <= DELETION_BYTES_MAX &&
+  !/^(Put|Update)Item$/.test(task.request.operation ?? '');
+
 /** The memory of the writes in one slot. */
 export const batchBytesOf = (settings: Settings): number => Math.min(memoryLimitOf(settings) / BATCH_SHARE, BATCH_BYTES_MAX);
 

@@ -32,6 +32,8 @@ export interface Tasks {
   readonly lastStarted: number;
   /** Whether a queued task can start. */
   readonly hasQueued: boolean;
+  /** Whether a read or a deletion cannot start until earlier tasks have ended. */
+  hasBlocked(): boolean;
   /** Starts the queued tasks up to a number, or all if there are none such. */
   start(through: number): void;
   /** Rejects the queued tasks, because no engine can execute them. */
@@ -433,7 +435,7 @@ export class Rounds {
   /** Updates the engine's limits, and lets the writes that wait for them execute or fail. */
   #resumeWrites(): void {
     const [{ upkeep }, { space }, loaded] = [this, this.store, this.#loaded];
-    const rejects = !upkeep.isRecovering && upkeep.rejects();
+    const rejects = upkeep.rejects();
     if (this.#rejection === undefined) space.limit(loaded, upkeep.isRecovering, rejects);
     else loaded.engine.limitWrites(UNLIMITED_BYTES, 0, 0, false, false);
     if (this.#isHolding) {
@@ -441,6 +443,8 @@ export class Rounds {
       this.#persistence.hooks.onResume();
     }
     if (this.#isStopped) return;
+    upkeep.noteQueue(loaded.isFull && (loaded.engine.hasQueuedDeletion() || this.tasks.hasBlocked()));
+    if (upkeep.isRecovering) return;
     // A later write waits for its own round, because there may be space by then.
     if (rejects) space.limit(loaded);
     else if (this.#isHolding && loaded.isFull && !this.#hasChanges) upkeep.recover(true);

@@ -32,6 +32,8 @@ export class Space {
   skipsCuts = false;
   /** Set from a step of a long reclamation until the next commit, so that neither starves the other. */
   admitsDeletions = false;
+  /** The total length of the values that this instance has stored, apart from the reserve. */
+  writtenBytes = 0;
   /** Set from a lack of space until this instance has refilled the reserve. There may be no room for a notice. */
   #isExhausted = false;
   #tightUntil = 0;
@@ -41,6 +43,8 @@ export class Space {
   #demand: { readonly bytes: number; readonly groupBytes: number } | undefined;
   /** The space that the last failed refill has found. */
   #room: number | undefined;
+  /** The size of the data at that time. */
+  #storedBytes = 0;
   #firstCheckpoint = 0;
 
   /** `storage` is without encryption. `batchBytes` bounds the memory of the writes in one slot. */
@@ -61,7 +65,11 @@ export class Space {
   /** The writes of the storage. One that does not fit is repeated without the reserve. */
   writes(): Pick<SharedStorage, 'put' | 'create' | 'batch'> {
     const { storage } = this;
-    const retried = async <Result>(write: () => Promise<Result>): Promise<Result> => {
+    const retried = async <Result>(
+      values: readonly (Uint8Array | undefined)[],
+      write: () => Promise<Result>,
+    ): Promise<Result> => {
+      for (const value of values) this.writtenBytes += value?.length ?? 0;
       try {
         return await write();
       } catch (error) {
@@ -71,9 +79,13 @@ export class Space {
       }
     };
     return {
-      put: (key, value) => retried(() => storage.put(key, value)),
-      create: (key, value) => retried(() => storage.create(key, value)),
-      batch: (operations) => retried(() => storage.batch(operations)),
+      put: (key, value) => retried([value], () => storage.put(key, value)),
+      create: (key, value) => retried([value], () => storage.create(key, value)),
+      batch: (operations) =>
+        retried(
+          operations.map(({ value }) => value),
+          () => storage.batch(operations),
+        ),
     };
   }
 
@@ -85,15 +97,17 @@ export class Space {
     this.skipsCuts &&= loaded.isFull;
     this.#firstCheckpoint = loaded.isFull ? this.#firstCheckpoint || (catalogue?.[0] ?? 0) + 1 : 0;
     const target = loaded.isFull ? this.#target(loaded) : 0;
+    // Each commit renews the margin, and no refill measures the room during a reclamation.
+    const grown = isRecovering && this.admitsDeletions ? Math.max(engine.resources()[0]! - this.#storedBytes, 0) : 0;
     // Without any margin, the index for TTL would not be built.
-    const margin = isRecovering && this.admitsDeletions ? 1 : Math.max(((this.#room ?? target) - target / 2) / 4, 1);
+    const margin = Math.max(((this.#room ?? target) - grown - target / 2) / 4, 1);
     const batchBytes = this.#isTight && !loaded.isFull ? TIGHT_BATCH_BYTES : this.batchBytes;
     // No segment precedes checkpoint 1, so none is cut.
     engine.limitWrites(
       batchBytes,
       this.skipsCuts ? 1 : this.#firstCheckpoint,
       margin,
-      isRecovering && !this.admitsDeletions,
+      isRecovering && (rejects || !this.admitsDeletions),
       rejects,
     );
   }
@@ -131,9 +145,15 @@ export class Space {
     await this.log?.notices?.raise(Notice.Full, 0).catch(ignoreFull);
   }
 
+  /** Before a refill: writes the first `bytes` of the reserve, if it is larger. Returns whether it has. */
+  async prefill(loaded: LoadedEngine, bytes: number): Promise<boolean> {
+    return bytes < Math.min(1.5 * this.#target(loaded), this.#room ?? 0) && (await (await this.#read()).resize(bytes)) >= bytes;
+  }
+
   /** Lets writes resume if the reserve fits with some headroom. Otherwise it keeps what fits, so that nothing else takes it. */
   async refill(loaded: LoadedEngine): Promise<boolean> {
     const target = this.#target(loaded);
+    this.#storedBytes = loaded.engine.resources()[0]!;
     const { bytes = 0, groupBytes = 0 } = this.#demand ?? {};
     const demand = Math.ceil(bytes - (1 + COPY_FACTOR) * Math.max(groupBytes - this.log!.groupBytes, 0));
     const asked = Math.ceil(Math.max(1.5 * target, demand) + HEADROOM_BYTES);

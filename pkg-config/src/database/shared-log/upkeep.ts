@@ -21,6 +21,8 @@ const REFUSAL_MS = 1_000;
 const UNMERGED_COMMITS = 8;
 /** In a larger database, deletions continue between the steps of a reclamation. */
 const UNINTERRUPTED_BYTES = 6 * 2 ** 20;
+/** After a deletion has been queued for so much rewriting, the writes that lack space are rejected. It is less than a whole step. */
+const BLOCKING_BYTES = 4 * 2 ** 20;
 /** The notice of an instance that reclaims space lasts for one to two of these periods. */
 const RECLAIMING_SECONDS = 30;
 /** How long writes wait for that instance. */
@@ -65,6 +67,8 @@ export class Upkeep {
   #pinnedPosition = 0;
   /** Whether a deletion was committed during the last reclamation, which has then not freed its space. */
   #hasUnreclaimed = false;
+  /** The bytes that had been written when the queued deletions began to wait. */
+  #blockedSince: number | undefined;
 
   constructor(
     private readonly store: SharedStore,
@@ -145,12 +149,21 @@ export class Upkeep {
 
   /** Whether the writes that wait for space are rejected now, instead of waiting for {@link recover}. */
   rejects(): boolean {
+    if (this.isRecovering) {
+      const { admitsDeletions, writtenBytes } = this.store.space;
+      return admitsDeletions && writtenBytes - (this.#blockedSince ?? writtenBytes) > BLOCKING_BYTES;
+    }
     const refusal = this.#refusal;
     if (refusal === undefined) return false;
     const [{ since, position }, elapsed, now] = [refusal, elapsedMs(), this.host.loaded().engine.now()];
     refusal.since ??= { elapsed, now };
     if (since === undefined) return true;
     return position === this.store.log.position && Math.max(elapsed - since.elapsed, now - since.now) < REFUSAL_MS;
+  }
+
+  /** To be called in each round, after the waiting writes have had their turn. */
+  noteQueue(hasDeletion: boolean): void {
+    this.#blockedSince = hasDeletion ? (this.#blockedSince ?? this.store.space.writtenBytes) : undefined;
   }
 
   /** Lets the next write try the reserve again. */
@@ -234,6 +247,15 @@ export class Upkeep {
       await log.notices!.raise(Notice.Reclaiming, reclaimingUntil());
       await compaction.step(this.host.run);
       space.admitsDeletions = isLong && !compaction.isDone;
+    }
+    for (
+      let bytes = UNINTERRUPTED_BYTES;
+      isLong && (await space.prefill(this.host.loaded(), bytes));
+      bytes += UNINTERRUPTED_BYTES
+    ) {
+      space.admitsDeletions = true;
+      await this.host.run({ job: 'commit', isNeeded: undefined, prepare: () => {} });
+      space.admitsDeletions = false;
     }
     // A deletion may still be waiting for its commit.
     this.#hasUnreclaimed ||= isLong && !this.host.loaded().engine.isSaved();
