@@ -169,6 +169,28 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
   });
 }
 
+test('spread: a database with a damaged block is restored whole under another name', async () => {
+  const site = new Site({}, { splitBytes: KINDS.spread });
+  const items = await site.wait(writeOrders(site.db, 30, () => {}));
+  await site.root.advance(60_000);
+  assert.ok(site.stored.length > 2);
+  for (const object of site.stored) await site.inside(object, ({ instance }) => instance.db.compact());
+  await site.wait(site.db.flushArchive());
+  for (const object of site.stored) {
+    object.reset();
+    for (const [key, value] of object.disk.values) {
+      const at = key.includes('/segment/') ? Buffer.from(value).indexOf('text') : -1;
+      if (at >= 0) object.disk.values.set(key, value.with(at, 0));
+    }
+  }
+  await assert.rejects(site.check(items), { name: 'InternalServerError' });
+  assert.ok((await site.wait(site.db.status())).problems.some(({ code }) => code === 'dataDamaged'));
+  const copy = site.build.connect(site, 'copy');
+  await site.wait(copy.restore({ from: 'shop' }));
+  await site.root.advance(600_000);
+  await site.wait(assertOrders(copy, items));
+});
+
 test('spread: repeating every earlier message between the pieces undoes nothing', async () => {
   const site = new Site(spreadSource.bucket, { splitBytes: 3_000 });
   const [get, sent] = [site.get.bind(site), []];

@@ -29,12 +29,19 @@ class SharedStorage extends MeteredStorage {
   }
 }
 
-for (const [name, { itemBytes = 10_000, table, hasPuts, isShared }] of Object.entries({
+for (const [name, { itemBytes = 10_000, table, puts = [], isShared }] of Object.entries({
   'small items': {},
   'large items': { itemBytes: 200_000 },
   'with a stream': { table: KEYS_ONLY, itemBytes: 30_000 },
-  'behind puts': { hasPuts: true, itemBytes: 50_000 },
+  'behind puts': { puts: [100], itemBytes: 50_000 },
   'in a shared store': { isShared: true, itemBytes: 20_000 },
+  'in a shared store, with a stream': { isShared: true, table: KEYS_ONLY, itemBytes: 30_000 },
+  'in a shared store, behind puts': { isShared: true, puts: [100], itemBytes: 50_000 },
+  'in a shared store, behind more puts than one slot takes': {
+    isShared: true,
+    puts: Array(12).fill(390_000),
+    itemBytes: 200_000,
+  },
 })) {
   test(`${name}: a delete waits for at most 24 MB of writing`, async (t) => {
     const storage = isShared ? new SharedStorage(QUOTA, false) : new MeteredStorage(QUOTA);
@@ -49,8 +56,8 @@ for (const [name, { itemBytes = 10_000, table, hasPuts, isShared }] of Object.en
     let [deleted, longest] = [0, 0];
     for (; deleted < count / 10; deleted += 8) {
       const before = storage.written;
-      const added = hasPuts && put('Others', deleted, 100).catch((error) => assert.ok(isFull(error), error));
-      await Promise.all([added, ...range(8, deleted).map((id) => remove('Things', id))]);
+      const added = puts.map((bytes) => put('Others', deleted, bytes).catch((error) => assert.ok(isFull(error), error)));
+      await Promise.all([...added, ...range(8, deleted).map((id) => remove('Things', id))]);
       longest = Math.max(longest, storage.written - before);
     }
     await put('Things', count, itemBytes);
@@ -157,6 +164,34 @@ for (const [name, count] of [
     }
   });
 }
+
+test('without a lock, the error and status() name the exit of a full database whose newest root is damaged', async (t) => {
+  t.mock.method(console, 'warn', () => {});
+  const { storage, owner } = await unflushed(t, 22);
+  let [crash, root] = [];
+  storage.quota *= 2;
+  storage.onChange = ([{ key, value }]) => {
+    if (root !== undefined) crash ??= storage.copy();
+    else if (value !== undefined && key.includes('/manifest/')) root = key;
+  };
+  await owner.db.compact();
+  crash.entries.set(
+    root,
+    crash.entries.get(root).map((byte, at, all) => (at === all.length - 1 ? ~byte : byte)),
+  );
+  for (const key of await crash.list('')) if (key.includes('/reserve/')) await crash.delete(key);
+  crash.quota = crash.bytes() + 5_000;
+  const stuck = await openOn(t, crash);
+  await assert.rejects(stuck.remove('Things', 0), /isExclusive/);
+  assert.match((await stuck.db.status()).problems.find(({ code }) => code === 'storageFull').action, /isExclusive/);
+  await assert.rejects(stuck.db.close());
+  const exclusive = await openOn(t, Object.assign(crash, { isExclusive: true }));
+  await exclusive.db.compact();
+  await exclusive.db.close();
+  const { remove, ids } = await openOn(t, Object.assign(crash, { isExclusive: false }));
+  await remove('Things', 0);
+  assert.deepEqual(await ids('Things'), range(21, 1));
+});
 
 const hasFence = ({ entries }) => [...entries.keys()].some((key) => /\/manifest\/0{8}-\w+-\w+$/.test(key));
 

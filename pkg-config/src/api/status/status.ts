@@ -81,7 +81,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
       'warning',
       'dataDamaged',
       `The table ${table} has a damaged block`,
-      'Restore a backup, or else call Snowglobe.salvage()',
+      'Call db.compact() if db.verify() finds nothing. Otherwise restore the database, or salvage it without a backup',
     );
   if (!isCore) checkRestores(report, session);
   await Promise.all([
@@ -118,7 +118,8 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     report.add('critical', 'storageFailing', describeError(failure), isLost ? 'Open the database again' : 'Check the storage');
   else if (blockError !== undefined) report.add('warning', 'blockUnreadable', blockError, 'Check the storage');
   if (events.growth) report.add('warning', 'checkpointFailing', describeError(events.growth), 'Check the storage');
-  if (space.isFull) report.add('critical', 'storageFull', `The storage is full${holder}`, FREE_SPACE);
+  const { remedy = FREE_SPACE } = (error ?? events.growth ?? {}) as { remedy?: string };
+  if (space.isFull) report.add('critical', 'storageFull', `The storage is full${holder}`, remedy);
   else if (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
     report.add('warning', 'spaceLow', `The storage is almost full${holder}`, FREE_SPACE);
 }

@@ -34,6 +34,8 @@ export interface CommitLog {
   listGarbage(retained: Retained | undefined): Promise<void>;
   /** A number is the last checkpoint whose segments a pin has retained. */
   deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial' | number>;
+  /** Adds a remedy to the error of an action. */
+  explain?(error: unknown): unknown;
 }
 
 export interface DriverListener {
@@ -226,8 +228,10 @@ export class Driver {
       if (this.#stop !== undefined) void this.stop(this.#stop.reason);
       this.listener.onProgress?.();
     };
-    const fail = (error: unknown): void =>
+    const fail = (cause: unknown): void => {
+      const error = this.log.explain?.(cause) ?? cause;
       end(() => (action.kind === 'writeSegment' ? this.#failSegment(error, id) : this.fail(error, id)));
+    };
     const succeed = (result?: Result): void =>
       end(() => {
         if (this.#stop !== undefined) this.#take(job)?.resolve();
@@ -265,7 +269,7 @@ export class Driver {
 }
 
 type StorageAction = Exclude<Action, { kind: 'load' | 'yield' }>;
-type Result = Awaited<ReturnType<Required<CommitLog>[keyof CommitLog]>>;
+type Result = Awaited<ReturnType<Required<CommitLog>[Exclude<keyof CommitLog, 'explain'>]>>;
 
 function outcomeOf({ kind }: Action, result: Result): [Outcome, Float64Array?] {
   if (typeof result === 'number')

@@ -2,6 +2,7 @@
 
 import { isCore } from '../../base/edition.js';
 import { Queue } from '../../base/queue.js';
+import { StorageError } from '../../base/storage-error.js';
 import type { ActionOf, Batches, Location, Retained, StoredFormat } from '../engine/stored-format.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import {
@@ -21,7 +22,7 @@ import {
 } from '../storage/keys.js';
 import { lockOf } from '../storage/revocable-lock.js';
 import { storedKeys } from '../storage/values.js';
-import type { CommitLog } from './driver.js';
+import { type CommitLog, reasonOf } from './driver.js';
 import { Fencing, type Opened } from './fencing.js';
 import { Journal } from './journal.js';
 import type { LogObserver } from './log-observer.js';
@@ -72,6 +73,19 @@ export class OwnerLog implements CommitLog {
 
   get journal(): Journal {
     return this.#journal;
+  }
+
+  /** Whether the opening has passed over a root. */
+  get hasNewerRoot(): boolean {
+    return this.opened.refused.length > 0 || this.opened.hasFencedRoot === true;
+  }
+
+  /** Without a lock, the segments of that root stay until this owner has one, which may need their space. */
+  explain(cause: unknown): unknown {
+    if (!this.fencing.isNeeded || !this.hasNewerRoot || this.#rootKey !== undefined || reasonOf(cause) !== 'full') return cause;
+    const remedy =
+      'Provide space, or stop all other processes, open the database with isExclusive: true on the adapter, and call compact()';
+    return Object.assign(new StorageError('full', `the storage is full. ${remedy}`, { cause }), { remedy });
   }
 
   async claim(): Promise<number> {

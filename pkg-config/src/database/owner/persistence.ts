@@ -169,7 +169,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       partBytes: segments.partBytes,
       generation: checkpoint?.generation,
       rootBatch: checkpoint?.group ?? 0,
-      hasNewerRoot: found.refused.length > 0 || found.hasFencedRoot === true,
+      hasNewerRoot: this.#log.hasNewerRoot,
       batch: found.group,
       journalBytes,
       journalValues,
