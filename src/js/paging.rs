@@ -84,6 +84,12 @@ impl ReadRound {
         self.round.awaits_memory()
     }
 
+    /// See [`Round::is_merge`].
+    #[wasm_bindgen(js_name = isMerge)]
+    pub fn is_merge(&self) -> bool {
+        self.round.is_merge()
+    }
+
     /// See [`Round::supply`].
     pub fn supply(&self, index: usize, bytes: &[u8], is_shared: bool) -> bool {
         (self.round.reads.get(index)).is_some_and(|read| self.round.supply(read, bytes, is_shared))

@@ -20,7 +20,7 @@ fn unless_failed<T>(read: Result<T, Unread>) -> Result<Option<T>, Unread> {
 }
 
 impl Tier {
-    /// Removes the damage at its position. Returns the tiers to insert below it; none if that is not possible.
+    /// Removes the damage at its position. Returns the tiers to insert below it; none if there is no damage.
     pub fn pass_damage(&mut self) -> Result<Vec<Tier>, Unread> {
         for (at, input) in self.inputs.iter().enumerate().rev() {
             let end = readable_from(input, self.position.clone())?;
@@ -48,18 +48,27 @@ impl Tier {
         }
     }
 
-    /// Removes the keys below `end` from the input `damaged`, and from all older ones.
-    fn retain(&mut self, damaged: usize, mut end: OrderedBytes) -> Result<Vec<Tier>, Unread> {
-        // The position may lie within a damaged block. The sums of one such input follow from those of the others.
-        let (mut unknown, mut unknown_inputs) = (self.sums - self.output.sums(), 0);
-        for input in &self.inputs {
-            match unless_failed(input.sums_from(self.position.as_bytes()))? {
-                Some(sums) => unknown = unknown - sums,
-                None => unknown_inputs += 1,
+    /// Reads the sums that an earlier release has not stored. The position may lie within a damaged block of one input, whose sums
+    /// follow from those of the others.
+    fn measure_inputs(&mut self) -> Result<(), Unread> {
+        let (mut rest, mut damaged) = (self.sums - self.output.sums(), None);
+        for input in &mut self.inputs {
+            match input.sums_from(self.position.as_bytes()) {
+                Ok(sums) => (input.sums, rest) = (sums, rest - sums),
+                Err(Unread::Failed) if damaged.is_none() => damaged = Some(input),
+                Err(cause) => return Err(cause),
             }
         }
-        if unknown_inputs > 1 {
-            return Ok(Vec::new());
+        if let Some(input) = damaged {
+            input.sums = rest;
+        }
+        Ok(())
+    }
+
+    /// Removes the keys below `end` from the input `damaged`, and from all older ones.
+    fn retain(&mut self, damaged: usize, mut end: OrderedBytes) -> Result<Vec<Tier>, Unread> {
+        if std::mem::take(&mut self.lacks_input_sums) {
+            self.measure_inputs()?;
         }
         let mut tiers = vec![Tier::new(Run::default())];
         for (at, input) in self.inputs.iter_mut().enumerate().take(damaged + 1).rev() {
@@ -68,8 +77,7 @@ impl Tier {
             if range.is_empty() {
                 continue;
             }
-            let sums = unless_failed(input.sums_from(self.position.as_bytes()))?.unwrap_or(unknown);
-            let removed = input.split_off(range, &end, sums, at == damaged)?;
+            let removed = input.split_off(range, &end, at == damaged)?;
             self.sums = self.sums - removed.sums();
             if at == damaged {
                 tiers.push(Tier::new(removed));
@@ -85,8 +93,8 @@ impl Tier {
 }
 
 impl Run {
-    /// Keeps the keys from `end` on, and returns `range`, which lies before them. `sums` are those of both parts.
-    fn split_off(&mut self, range: KeyRange, end: &OrderedBytes, sums: Sums, is_retained: bool) -> Result<Run, Unread> {
+    /// Keeps the keys from `end` on, and returns `range`, which lies before them.
+    fn split_off(&mut self, range: KeyRange, end: &OrderedBytes, is_retained: bool) -> Result<Run, Unread> {
         let (rest_sums, rest_range) = (self.sums_from(end.as_bytes())?, self.clip(KeyRange::starting_at(end)));
         let (mut removed, mut rest) = (Run::default(), Run::default());
         let rest_excess = self.bounds.as_ref().map_or_else(Sums::default, |bounds| bounds.excess);
@@ -115,7 +123,7 @@ impl Run {
             excess,
             is_retained,
         };
-        removed.restrict(bounds, sums - rest_sums);
+        removed.restrict(bounds, self.sums - rest_sums);
         *self = rest;
         Ok(removed)
     }

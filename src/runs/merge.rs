@@ -1,7 +1,7 @@
 //! Advances the merge of one tier by one segment.
 
 use super::tiers::{FANOUT, Tier};
-use super::{Entry, Pager, Read, Run, RunWriter, Runs, Scan, Segment, Unread};
+use super::{Entry, Pager, Read, Run, RunWriter, Runs, Scan, Segment, Sums, Unread};
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
 
@@ -82,7 +82,9 @@ impl Merge {
 
     fn scan_of(tier: &Tier, pager: &Pager) -> Scan {
         let ahead_bytes = tier.inputs.len().min(FANOUT) * pager.cache.sizes.segment_bytes / 2;
-        Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, ahead_bytes)
+        let mut scan = Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, ahead_bytes);
+        scan.consumed = vec![Sums::default(); tier.inputs.len()];
+        scan
     }
 
     /// Whether one of its reads has returned wrong bytes.
@@ -239,6 +241,9 @@ impl Merge {
         }
         if let Some(segment) = &self.output {
             tier.output.push(Rc::clone(segment));
+        }
+        for (input, consumed) in tier.inputs.iter_mut().rev().zip(&self.scan.consumed) {
+            input.sums = input.sums - *consumed;
         }
         match (self.is_last, &self.limit, self.scan.last_key()) {
             (true, None, _) => tier.inputs.clear(),

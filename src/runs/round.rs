@@ -169,6 +169,11 @@ impl Round {
         self.pager.lacks_memory.get()
     }
 
+    /// Whether its reader is a merge.
+    pub fn is_merge(&self) -> bool {
+        self.reads.iter().all(|read| read.is_merge)
+    }
+
     /// Wakes its [`Reader`], after all reads were supplied.
     pub fn complete(&self) {
         self.is_complete.set(true);

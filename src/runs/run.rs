@@ -17,7 +17,8 @@ pub(super) const BOUNDS: u64 = 9;
 pub struct Run {
     /// With the prefixes of their last keys.
     segments: Option<Rc<(Vec<Rc<Segment>>, Prefixes)>>,
-    sums: Sums,
+    /// In the input of a merge, they cover the entries from its position on.
+    pub(super) sums: Sums,
     bytes: u64,
     pub(super) bounds: Option<Rc<Bounds>>,
 }
@@ -94,9 +95,7 @@ impl Run {
         for segment in self.segments().iter().skip(count) {
             first.push(Rc::clone(segment));
         }
-        if self.bounds.is_some() && !self.is_remainder() {
-            (first.bounds, first.sums) = (self.bounds.clone(), self.sums);
-        }
+        (first.bounds, first.sums) = (self.bounds.clone().filter(|_| !self.is_remainder()), self.sums);
         first
     }
 

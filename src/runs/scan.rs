@@ -29,6 +29,8 @@ pub struct Scan {
     gaps: Option<Vec<Gap>>,
     /// The key ranges after the cursors: see [`defer`].
     deferred: Vec<(Run, KeyRange)>,
+    /// In a merge: the sums of the entries that each run has supplied, newest first.
+    pub(super) consumed: Vec<Sums>,
 }
 
 /// The keys of one run that could not be read.
@@ -73,6 +75,7 @@ impl Scan {
             last: Vec::new(),
             gaps: None,
             deferred: runs,
+            consumed: Vec::new(),
         };
         scan.open();
         scan
@@ -187,6 +190,11 @@ impl Scan {
         Ok(taken.map(|(block, unread)| {
             block.key(unread.end - 1).clone_into(&mut self.last);
             self.unsorted = 1;
+            if let Some(sums) = self.consumed.get_mut(first.age) {
+                (0..)
+                    .map_while(|at| block.entry(at))
+                    .for_each(|entry| add(sums, &entry));
+            }
             block
         }))
     }
@@ -210,13 +218,21 @@ impl Scan {
         let Some(mut entry) = first.entry(self.is_forward) else {
             return Ok(None);
         };
+        if let Some(sums) = self.consumed.get_mut(first.age) {
+            add(sums, &entry);
+        }
         self.last.clear();
         self.last.extend_from_slice(entry.key);
         for older in others
             .iter_mut()
             .take_while(|other| bytes::equal(other.key(self.is_forward), entry.key))
         {
-            entry.replaced = older.entry(self.is_forward).and_then(|older| older.replaced);
+            if let Some(shadowed) = older.entry(self.is_forward) {
+                entry.replaced = shadowed.replaced;
+                if let Some(sums) = self.consumed.get_mut(older.age) {
+                    add(sums, &shadowed);
+                }
+            }
             older.is_consumed = true;
             self.unsorted += 1;
         }
@@ -267,6 +283,11 @@ impl Scan {
             }
         }
     }
+}
+
+#[inline(never)]
+fn add(sums: &mut Sums, entry: &Entry<'_>) {
+    *sums = *sums + entry.sums();
 }
 
 /// Ends the ranges where the next run with bounds starts, and returns their rests. So a scan meets damage only if it gets that far.

@@ -95,7 +95,7 @@ impl Store {
         runs.push(segments.into_iter().collect());
     }
 
-    /// Advances the merges by one segment. Returns false if none is due, or damage stops it.
+    /// Advances the merges by one segment. Returns false if none is due.
     fn merge(&mut self, runs: &mut Runs, is_forced: bool) -> bool {
         let Some(tier) = runs.plan_merge(is_forced, SIZES.segment_bytes as u64) else {
             return false;
@@ -103,10 +103,7 @@ impl Store {
         let mut merge = Merge::new(runs, tier, &self.pager, true).unwrap();
         merge.cut(&|segment| segment.location().unwrap().name.number < self.cut_before);
         loop {
-            let Ok(is_complete) = self.read(|| merge.run(&mut Slice::default())) else {
-                assert!(merge.has_met_damage());
-                return false;
-            };
+            let is_complete = self.read(|| merge.run(&mut Slice::default())).unwrap();
             merge
                 .output
                 .iter()
@@ -119,6 +116,10 @@ impl Store {
         assert_eq!(merge.tier_in(runs), Some(tier));
         merge.apply(runs, tier);
         assert_eq!(merge.tier_in(runs), None);
+        for tier in runs.tiers.iter().filter(|tier| !tier.lacks_input_sums) {
+            let sums = tier.output.sums() + tier.inputs.iter().map(Run::sums).sum::<Sums>();
+            assert_eq!((sums.count, sums.bytes), (tier.sums.count, tier.sums.bytes));
+        }
         true
     }
 
@@ -394,8 +395,17 @@ fn merges_pass_damage_and_recover_every_entry_if_it_ends() {
             }
             let segments: Vec<_> = runs.segments().map(|segment| segment.location().unwrap()).collect();
             let victim = segments[random.rand_u32() as usize % segments.len()];
+            let first = flipped.len();
             flipped.push((victim.name, random.rand_range(0..victim.bytes) as usize));
-            flip(&mut store, &flipped[round..]);
+            for tier in Rc::make_mut(&mut runs.tiers) {
+                // As an earlier release stores it.
+                tier.lacks_input_sums = round == 0 && seed % 3 == 1;
+                // The position lies within damage of all inputs.
+                for input in tier.inputs.iter().filter(|_| seed % 3 == 0) {
+                    flipped.push((input.segments()[0].location().unwrap().name, round));
+                }
+            }
+            flip(&mut store, &flipped[first..]);
             (runs, store.cut_before) = (store.reopen(&runs), seed % 2 * store.segments.len() as u64);
 
             let (before, mut steps) = (unreadable(&store, &runs, &model), 0);

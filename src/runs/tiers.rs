@@ -20,6 +20,7 @@ const COMPRESSED_OBSOLETE_SHARE: i64 = 4;
 const RUN: u64 = 1;
 const INPUT: u64 = 3;
 const POSITION: u64 = 5;
+const INPUT_SUMS: u64 = 10;
 
 /// The runs of a tree. Clones share them.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +37,8 @@ pub(super) struct Tier {
     pub inputs: Vec<Run>,
     pub position: OrderedBytes,
     pub sums: Sums,
+    /// Set if an earlier release has stored the position without the sums of each input.
+    pub lacks_input_sums: bool,
 }
 
 impl Tier {
@@ -45,6 +48,7 @@ impl Tier {
             output: run,
             inputs: Vec::new(),
             position: OrderedBytes::new(&[]),
+            lacks_input_sums: false,
         }
     }
 
@@ -286,6 +290,11 @@ impl Runs {
                         out.bytes(tier.position.as_bytes());
                         tier.sums.write(out);
                     });
+                    if !tier.lacks_input_sums {
+                        out.field(INPUT_SUMS, |out| {
+                            tier.inputs.iter().for_each(|input| input.sums.write(out))
+                        });
+                    }
                 }
             });
         }
@@ -308,7 +317,14 @@ impl Runs {
                     .unwrap_or(&mut tier.output)
                     .read_bounds(content)?,
                 POSITION => {
-                    (tier.position, tier.sums) = (OrderedBytes::new(content.bytes()?), Sums::read(&mut content)?)
+                    (tier.position, tier.sums) = (OrderedBytes::new(content.bytes()?), Sums::read(&mut content)?);
+                    tier.lacks_input_sums = true;
+                }
+                INPUT_SUMS => {
+                    for input in &mut tier.inputs {
+                        input.sums = Sums::read(&mut content)?;
+                    }
+                    tier.lacks_input_sums = false;
                 }
                 _ => fields::skip(tag)?,
             }

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';
-import { Snowglobe } from 'snowglobe';
+import { Snowglobe, StorageError } from 'snowglobe';
+import { MERGING, MERGING_ITEMS } from '../../released/merging.mjs';
 import { isKept, RETAINED, RETAINED_ITEMS } from '../../released/retained.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
@@ -89,14 +90,15 @@ for (const [title, adapterOf, keys] of VARIANTS.filter(([name]) => !/(fenced|sha
         await assert.rejects(ids(db, 'byId'));
       });
     }
-    if (title.startsWith('shared')) return assert.rejects(Snowglobe.salvage(options, IN_PLACE), /pass another name/);
-    const { losses } = await Snowglobe.salvage(options, IN_PLACE);
+    const target = title.startsWith('shared') ? { name: 'salvaged' } : undefined;
+    if (target) await assert.rejects(Snowglobe.salvage(options, IN_PLACE), /pass another name/);
+    const { losses } = await Snowglobe.salvage(options, target ?? IN_PLACE);
     // A flipped bit in an encrypted value is corrected.
     assert.deepEqual(
       losses,
       keys.encryptionKey ? [] : [{ kind: 'items', table: TableName, missing: lost.length, unreadable: lost.length }],
     );
-    await withDatabase({ ...options, template }, async (db) => {
+    await withDatabase({ ...options, ...target, template }, async (db) => {
       await Promise.all(lost.map((id) => put(db, id)));
       assert.deepEqual([await ids(db, 'byId'), await codes(db), await db.verify()], [range(602), [], []]);
     });
@@ -137,13 +139,13 @@ test('a full storage reclaims the space around a damaged block, and is salvaged 
 });
 
 for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
-  test(`${layout}: compact() rejects if a read fails, and repeats one that returns wrong bytes`, async () => {
+  test(`${layout}: compact() rejects during an outage, and repeats a read that returns wrong bytes`, async () => {
     const store = new Store();
     const storage = adapterOf(store);
     await fill({ storage }, 600, 1);
     const [key, cause] = [middlePart(store), new Error('I/O error')];
     await withDatabase({ storage, cacheBytes: 0 }, async (db) => {
-      storage.before = (name, read) => name === 'get' && read === key && Promise.reject(cause);
+      storage.before = (name, read) => name === 'get' && read.includes('/segment/') && Promise.reject(cause);
       await assert.rejects(db.compact(), { reason: 'failed', cause });
       let reads = 0;
       storage.before = (name, read) => name === 'get' && read === key && reads++ < 2 && flipBit(store, key);
@@ -152,6 +154,65 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
     });
   });
 }
+
+/** Fails the reads that include one byte of a value. `failures` counts down. */
+function withBadSector(storage, store, sector) {
+  const getRange = async (key, offset, length) => {
+    if (key === sector.key && offset <= sector.at && sector.at < offset + length && sector.failures-- > 0)
+      throw new StorageError('failed', 'I/O error');
+    return store.values.get(key)?.subarray(offset, offset + length);
+  };
+  return Object.assign(storage, { getRange, supportsGetRange: true, maxValueBytes: 4_000_000 });
+}
+
+for (const layout of ['locked', 'shared']) {
+  for (const isLasting of [false, true]) {
+    test(`${layout}: a merge ${isLasting ? 'passes a lasting' : 'retries a brief'} I/O error`, async () => {
+      const [store, sector] = [new Store(), { at: 100_000, failures: isLasting ? Number.POSITIVE_INFINITY : 3 }];
+      const options = { storage: withBadSector(LAYOUTS[layout](store), store, sector), cacheBytes: 0 };
+      await fill(options, 2_400, 0);
+      await withDatabase(options, (db) => failing(range(250), (id) => remove(db, id)));
+      const inputs = keysIn(store, 'segment').filter((key) => store.values.get(key).length > sector.at);
+      assert.ok(inputs.length > 1);
+      [sector.key] = inputs;
+      const check = (db) =>
+        failing(
+          range(2_400),
+          async (id) => assert.equal((await get(db, id))?.text, id < 250 ? undefined : textOf(id)),
+          'failed',
+        );
+      await withDatabase(options, async (db) => {
+        await db.compact();
+        assert.deepEqual(
+          inputs.filter((key) => store.values.has(key)),
+          isLasting ? [sector.key] : [],
+        );
+        assert.ok((await check(db)).length < 10);
+        assert.equal((await codes(db)).includes('dataDamaged'), isLasting);
+      });
+      sector.failures = 0;
+      await withDatabase(options, async (db) => {
+        await db.compact();
+        assert.deepEqual([await check(db), await codes(db), store.values.has(sector.key)], [[], [], false]);
+      });
+    });
+  }
+}
+
+test('shared: the wrong bytes of concurrent reads are all evicted from the cache', async () => {
+  const store = new Store();
+  const storage = LAYOUTS.shared(store);
+  await fill({ storage }, 600, 0);
+  await withDatabase({ storage }, async (db) => {
+    const read = () =>
+      db.documentClient().batchGet({ RequestItems: { [TableName]: { Keys: range(20).map((id) => ({ id })) } } });
+    const intact = storage.get;
+    storage.get = (key) => (/\/segment\/.*\.\d+$/.test(key) ? undefined : intact(key));
+    await assert.rejects(read());
+    storage.get = intact;
+    assert.equal((await read()).Responses[TableName].length, 20);
+  });
+});
 
 test('salvage in place loses nothing to a read that fails or is wrong once', async () => {
   const { store: original, key, lost } = await damagedStore(LAYOUTS.locked);
@@ -205,9 +266,27 @@ test('TTL continues after a damaged block of its index, and returns to it', asyn
   }
 });
 
+const releasedStore = (file) =>
+  new Store(new Map(JSON.parse(readFileSync(file)).map(({ key, value }) => [key, Buffer.from(value, 'base64')])));
+
+test('a released merge continues although its position lies within damage of all inputs', async () => {
+  const store = releasedStore(MERGING);
+  const options = { storage: LAYOUTS.locked(store) };
+  const segments = keysIn(store, 'segment').filter((key) => store.values.get(key).length > 2_000);
+  for (const problems of [['dataDamaged'], []]) {
+    for (const key of segments) flipBit(store, key, 20);
+    await withDatabase(options, async (db) => {
+      await db.compact();
+      assert.deepEqual([await codes(db), (await db.describeTable({ TableName })).Table.ItemCount], [problems, MERGING_ITEMS]);
+    });
+  }
+  await withDatabase(options, async (db) => {
+    for (const id of range(MERGING_ITEMS)) assert.equal((await get(db, id)).id, id);
+  });
+});
+
 test('the released form of a retained run opens', async () => {
-  const values = JSON.parse(readFileSync(RETAINED)).map(({ key, value }) => [key, Buffer.from(value, 'base64')]);
-  await withDatabase({ storage: LAYOUTS.locked(new Store(new Map(values))) }, async (db) => {
+  await withDatabase({ storage: LAYOUTS.locked(releasedStore(RETAINED)) }, async (db) => {
     const state = async () => [await codes(db), await ids(db), await db.verify()];
     assert.deepEqual(await state(), [['dataDamaged'], range(RETAINED_ITEMS).filter(isKept), []]);
     await db.compact();

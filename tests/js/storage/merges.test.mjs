@@ -16,14 +16,14 @@ class SharedStorage extends CrashingStorage {
   }
 }
 
-/** Each `flush()` inserts enough for a checkpoint, and waits for the new run. Inserts read only heads, so `fault` meets only merges. */
+/** Each `flush()` inserts enough for a checkpoint, and waits for the new run. Inserts read only heads, so `fault` meets only merges and probes. */
 async function opened(storage, first = 0) {
   const db = await Snowglobe.open({ storage, cacheBytes: 100_000, readTimeoutMs: Number.POSITIVE_INFINITY });
   db.on('storage', () => {});
   const state = { db, count: first, fault: undefined, faults: 0 };
   const { get } = Object.getPrototypeOf(storage);
   storage.get = (key) => {
-    if (state.fault === undefined || !/\/segment\/.*\.\d+$/.test(key)) return get.call(storage, key);
+    if (state.fault === undefined || !/\/segment\/(.*\.\d+|[0-]+)$/.test(key)) return get.call(storage, key);
     state.faults += 1;
     return state.fault();
   };

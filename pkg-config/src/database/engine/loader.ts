@@ -14,6 +14,7 @@ export interface ReadRound {
   supply(index: number, bytes: Uint8Array, isShared: boolean): boolean;
   /** For a round without reads: whether its reader waits for memory. */
   awaitsMemory(): boolean;
+  isMerge(): boolean;
   /** Begins the next attempt of a job, which lasts until the round is freed. */
   enter(): void;
   free(): void;
@@ -25,6 +26,8 @@ export interface SegmentSource {
   read(read: Float64Array): Promise<Uint8Array>;
   /** The error for a read that returned wrong bytes. Its `segment` is the storage key. */
   damage(read: Float64Array): Error;
+  /** Retries a read that has failed, and returns zeros for the bytes that stay unreadable. It rejects during an outage. */
+  readAround?(read: Float64Array, error: unknown): Promise<Uint8Array>;
   /** Called before wrong bytes count as damage. It rejects if they have another cause. */
   confirmDamage?(): Promise<void>;
 }
@@ -133,6 +136,12 @@ export class Loader {
       // A storage that reads synchronously must not block the event loop for a long scan.
       await this.#breathe(ROUND_BYTES);
       const results = await settled;
+      const partial: (Uint8Array | undefined)[] = [];
+      for (const [at, result] of results.entries()) {
+        // A merge passes the zeros as it passes damage.
+        if (result.status === 'rejected' && !this.isStopped && round.isMerge())
+          partial[at] = await this.source.readAround?.(reads[at]!.read, result.reason).catch(() => undefined);
+      }
       for (let waits = 0; hasSlices && waits < SLICE_WAITS_MAX && nextSlice() !== undefined; waits++) await nextSlice();
       if (this.#stopped !== undefined) throw this.#stopped;
       let outage = results.find((result) => result.status === 'rejected');
@@ -140,8 +149,10 @@ export class Loader {
       results.forEach((result, at) => {
         const { read, isShared } = reads[at]!;
         const isRead = result.status === 'fulfilled';
-        if (!round.supply(at, isRead ? result.value : NO_BYTES, isShared))
-          failure ??= isRead ? this.source.damage(read) : result.reason;
+        if (round.supply(at, isRead ? result.value : (partial[at] ?? NO_BYTES), isShared)) return;
+        // A source with a cache has to evict each of them.
+        const error = isRead ? this.source.damage(read) : result.reason;
+        failure ??= error;
       });
       if (failure !== undefined && this.source.confirmDamage !== undefined) {
         outage ??= (await Promise.allSettled([this.source.confirmDamage()])).find((result) => result.status === 'rejected');

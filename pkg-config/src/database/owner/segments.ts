@@ -1,6 +1,7 @@
 // Reads and writes the segments of a database. A segment is divided into small parts, unless the storage can read ranges.
 
 import { joined } from '../../base/bytes.js';
+import { delay } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { SegmentSource } from '../engine/loader.js';
 import type { DirectSource, Location } from '../engine/stored-format.js';
@@ -8,6 +9,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { isDirect, readInto } from '../storage/direct-read.js';
 import { partKey, segmentKey, segmentName, segmentPrefix } from '../storage/keys.js';
 import { getValue, putDeferred, type RangeReader, rangeReader, storedKeys } from '../storage/values.js';
+import { reasonOf } from './driver.js';
 import type { StorageHealth } from './storage-health.js';
 
 /** A random read of this size costs little more than one of a single block, and Deno KV accepts it. */
@@ -20,6 +22,12 @@ const BATCH_BYTES = 8 * PART_BYTES;
 /** The slots of a direct-mapped cache of storage keys. */
 const RECENT_KEYS = 2048;
 
+/** A merge retries a failed read in slices, eight times within 2.5 seconds. */
+const RETRY_SLICES = 16;
+const SLICE_BYTES_MIN = 4096;
+const RETRY_MS_FIRST = 10;
+const RETRY_MS_LAST = 1280;
+
 const LOCATION_FIGURES = 5;
 
 /** A segment that a listing has found: the three numbers of its name, and its number of parts. */
@@ -31,6 +39,11 @@ export const locations = (figures: Float64Array): Location[] =>
 
 export const locationAt = (figures: Float64Array, start = 0): Location =>
   [...figures.subarray(start, start + LOCATION_FIGURES)] as unknown as Location;
+
+/** A timeout or a takeover proves nothing about a block. */
+function rethrowUnlessIoError(error: unknown): void {
+  if ((error as { cause?: Error } | undefined)?.cause?.name === 'TimeoutError' || reasonOf(error) !== 'failed') throw error;
+}
 
 /** The segments of one database in one storage. */
 export class Segments implements SegmentSource {
@@ -91,6 +104,26 @@ export class Segments implements SegmentSource {
     // No piece may outlive a failed read: a Worker cancels it with its request, and later reads would wait for it.
     await Promise.allSettled(pieces);
     return joined(await Promise.all(pieces));
+  }
+
+  async readAround(read: Float64Array, error: unknown): Promise<Uint8Array> {
+    rethrowUnlessIoError(error);
+    const [location, bytes, known] = [locationAt(read), new Uint8Array(read[6]!), this.health?.badSegments];
+    const sliceBytes = Math.max(Math.ceil(bytes.length / RETRY_SLICES), SLICE_BYTES_MIN);
+    const unread = new Set(Array.from({ length: Math.ceil(bytes.length / sliceBytes) }, (_, at) => at * sliceBytes));
+    const retry = async (at: number): Promise<void> => {
+      bytes.set(await this.read(Float64Array.of(...location, read[5]! + at, Math.min(sliceBytes, bytes.length - at))), at);
+      unread.delete(at);
+    };
+    for (let ms = RETRY_MS_FIRST; ms <= RETRY_MS_LAST && unread.size > 0; ms *= 2) {
+      // Only an outage fails the read of a missing key.
+      await this.#probe(segmentKey(this.database, 0, 0, 0), 0, 1);
+      if (!known?.has(location.join())) await delay(ms);
+      for (const result of await Promise.allSettled([...unread].map(retry)))
+        if (result.status === 'rejected') rethrowUnlessIoError(result.reason);
+    }
+    if (unread.size > 0) known?.add(location.join());
+    return bytes;
   }
 
   /** Undefined unless the storage reads synchronously. A read that fails is repeated by {@link read}, which reports the cause. */

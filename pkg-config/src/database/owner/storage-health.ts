@@ -32,6 +32,8 @@ const succeeds = async (attempt: Promise<unknown>): Promise<boolean> =>
   (await Promise.allSettled([attempt]))[0].status === 'fulfilled';
 
 export class StorageHealth {
+  /** The segments in which a merge has found bytes that stay unreadable. */
+  readonly badSegments = new Set<string>();
   /** The latest failure of each kind that has not recovered. */
   readonly #failures = new Map<ReadKind, Failure>();
   /** Their failures are no outage, or one of them would take every instance out of service. */

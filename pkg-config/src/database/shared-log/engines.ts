@@ -245,6 +245,7 @@ export class EngineFactory {
         return cached.read(read);
       },
       damage: cached.damage,
+      readAround: (read, error) => segments.readAround(read, error),
     };
   }
 }
