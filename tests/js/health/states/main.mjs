@@ -22,6 +22,8 @@ const forget = {
   find: 'const tenants = new Set();',
   replace: '$& globalThis.budgetTenants = tenants;',
 };
+// Nor may a garbage collection free their memory in the middle of a row that has filled the rest.
+FinalizationRegistry.prototype.register = () => {};
 assert.ifError(installPatches({ always: { patches: [forget] } }).get('always'));
 const { default: Deployment } = await import(`../../model/deployments/${name}.mjs`);
 await host.until(Deployment.load());
