@@ -112,6 +112,15 @@ for (const hasSqlite of [true, false]) {
       assert.deepEqual([await reloads(first), await reloads(second)], [false, true]);
     });
 
+    test('a resident engine is freed last, unless it has been idle for five minutes', async () => {
+      const [resident, other] = [await create(newHost(), { cacheBytes: Number.POSITIVE_INFINITY }), await create(newHost())];
+      await evict();
+      assert.deepEqual([await reloads(resident), await reloads(other)], [false, true]);
+      skippedMs += 300_000;
+      await evict();
+      assert.deepEqual([await reloads(resident), await reloads(other)], [true, false]);
+    });
+
     test('requests that wait for a reload keep their order and their input', async () => {
       const { db, doc, ids } = await create(newHost());
       await evict();

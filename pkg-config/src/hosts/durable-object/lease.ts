@@ -46,6 +46,8 @@ export interface LeaseTerms {
   readonly isRelaxed: boolean;
   /** False for a database that cannot reload. It is freed only when its object is gone. */
   readonly isEvictable: boolean;
+  /** Set by `cacheBytes: Infinity`. */
+  readonly isResident: boolean;
 }
 
 let ticks = 0;

@@ -46,6 +46,7 @@ export async function load(
       workload: reloader?.workload ?? new Workload(),
       isRelaxed: settings.durability === 'relaxed',
       isEvictable: reloader !== undefined,
+      isResident: settings.cacheBytes === Number.POSITIVE_INFINITY,
     });
     const revoked = (): Error => {
       reloader?.onRevoked(lease);

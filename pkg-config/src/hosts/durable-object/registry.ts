@@ -15,6 +15,8 @@ const BUDGET_BYTES = 64 * MB;
 const LIMIT_BYTES = 88 * MB;
 /** An object may die in mid-request. An engine that is busy without progress for so long can be freed. */
 const STALLED_MS = 30_000;
+/** A resident database is freed last for so long after its use. Then its object is probably gone, and it must not displace living ones. */
+const RESIDENT_MS = 300_000;
 /** A living database begins to store its relaxed writes well within this time. */
 const SILENCE_MS = 300;
 /** Databases that are loading cannot be freed. Once they have read so much together, they continue one at a time. */
@@ -92,7 +94,9 @@ class Registry {
     const candidates = [...this.#leases]
       .filter((lease) => lease.depth === 0 && lease.terms.isEvictable)
       .sort((a, b) => a.usedTick - b.usedTick);
+    const isSpared = (lease: Lease): boolean => lease.terms.isResident && lease.usedAtMs > elapsedMs() - RESIDENT_MS;
     const victim =
+      candidates.find((lease) => !isSpared(lease) && lease.isIdle) ??
       candidates.find((lease) => lease.isIdle) ??
       candidates.find((lease) => lease.usedAtMs <= stalledAtMs && !lease.hasUnstoredWrites);
     if (victim !== undefined) this.revoke(victim);
