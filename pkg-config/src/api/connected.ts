@@ -1,4 +1,6 @@
 // `connect()` of `snowglobe/connect`: a handle on a database in another thread. It imports nothing of the engine.
+
+import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
 import { isWebKit } from '../base/page-lifecycle.js';
 import { REPLICA_PROBE } from '../base/replica-probe.js';
 import { Handle, type HandleTarget, handleMethods } from '../database/client/handle.js';
@@ -10,6 +12,7 @@ import { randomId } from '../hosts/remote/protocol.js';
 import { RestartableWorker } from '../hosts/remote/restartable-worker.js';
 import type { Port } from '../hosts/remote/transport.js';
 import type { Snowglobe } from './snowglobe.js';
+import type { DatabaseStatus } from './status/types.js';
 
 type Members = 'documentClient' | 'clientConfig' | 'requestHandler' | 'fetch' | 'live' | 'on' | 'close';
 
@@ -23,8 +26,18 @@ export interface SnowglobeConnection
 }
 
 const syncMethods = ['subscribe', 'unsubscribe', 'now', 'status', 'pending', 'rejected', 'dismiss'];
+/** As `SHARD_TIMEOUT_MS`, whose module would add to the download. */
+const STATUS_TIMEOUT_MS = 10_000;
+
+/** Only the owner knows the name of the database. */
+const unreachable = (): DatabaseStatus => ({
+  state: 'critical',
+  problems: [{ code: 'unreachable', severity: 'critical', shard: '', message: 'No response', action: 'Check the worker' }],
+  shards: [{ name: '', from: '0000000000000000', to: 'ffffffffffffffff', isReachable: false }],
+});
 
 interface Target extends HandleTarget {
+  status(): Promise<DatabaseStatus>;
   sync(method: string, argument: unknown): Promise<unknown>;
 }
 
@@ -37,6 +50,17 @@ class ConnectionHandle extends Handle<Target> {
     super(open, identity);
     Object.assign(this.channel, { [REPLICA_PROBE]: this.sync.status });
   }
+
+  /** It is not queued, so that `close()` does not wait for it. */
+  readonly status = () =>
+    new Promise((resolve, reject) => {
+      const call = () =>
+        this.channel.invoke((db) =>
+          db.status().catch((error) => (error.name === 'ServiceUnavailable' ? unreachable() : Promise.reject(error))),
+        );
+      const timer = hostTimeout(() => resolve(unreachable()), STATUS_TIMEOUT_MS);
+      (this.channel.opened ? call() : this.ready().then(call)).finally(() => clearHostTimeout(timer)).then(resolve, reject);
+    });
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
