@@ -10,6 +10,7 @@ use crate::error::Error;
 use crate::job::JobStatus;
 use crate::replica::{self, Feed, Likeness, Replica, Reply, ToAdmin, ToLeader};
 use crate::request::plan::{ShardRead, Source, Work, Write};
+use crate::request::respond::ResponseMemory;
 use crate::rows::{Base, Derivation, Derived, Rebase, TableSnapshot};
 use crate::runs::{Eras, Log, Pager, Reader, Round, Unread};
 use crate::store::token::Tokens;
@@ -201,6 +202,13 @@ fn suspended_messages(cluster: &Cluster) -> impl Iterator<Item = &Envelope> {
 /// Whether a backfill, a sweep or the whole cluster is waiting for blocks.
 pub fn is_job_loading(cluster: &Cluster) -> bool {
     cluster.is_stalled() || suspended_messages(cluster).next().is_some()
+}
+
+/// Lets a BatchGetItem that waits for blocks end early if it runs out of memory.
+pub fn bound_read(cluster: &mut Cluster, ticket: Ticket, memory: Rc<dyn ResponseMemory>) {
+    if let Some(suspended) = &mut cluster.suspended {
+        suspended.bound_read(ticket, memory);
+    }
 }
 
 /// A replica that is down reads nothing.

@@ -8,6 +8,7 @@ use super::topology::TableOrIndex;
 use crate::error::Error;
 use crate::replica::{Replica, ahead_bytes, fill_page};
 use crate::request::plan::{Get, Outcome, ShardRead, Walk, Walked, Work};
+use crate::request::respond::ResponseMemory;
 use crate::rows::Rows;
 use crate::runs::Unread;
 use crate::table::{History, TableName};
@@ -104,6 +105,25 @@ impl SnapshotRead {
                 }
             }
         }
+    }
+
+    /// After a miss: ends a large batch with the items that it has, if there is no memory for another round.
+    pub fn stop_early(&mut self, memory: &dyn ResponseMemory) -> Option<Outcome> {
+        let SnapshotRead::Items(lookups) = self else {
+            return None;
+        };
+        let items = lookups.iter().filter_map(|lookup| lookup.item.as_ref());
+        let bytes: usize = items.map(|item| item.bytes().len()).sum();
+        // A round holds its reads, their blocks and their items.
+        if bytes < crate::limits::PAGE_BYTES_MAX || memory.has_buffer(3 * ROUND_BYTES_MAX) {
+            return None;
+        }
+        // The response lists the keys with an error as unprocessed.
+        let results = lookups.iter_mut().map(|lookup| match lookup.unread {
+            Some(_) => Err(Error::InternalServerError),
+            None => Ok(lookup.item.take()),
+        });
+        Some(Outcome::BatchGotSome(results.collect()))
     }
 
     /// The size of the rows that a page has evaluated, up to the most that it retains.

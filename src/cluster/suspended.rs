@@ -6,6 +6,7 @@ use super::snapshot_read::SnapshotRead;
 use crate::error::Error;
 use crate::ordered::OrderedQueue;
 use crate::request::plan::{Outcome, Work};
+use crate::request::respond::ResponseMemory;
 use crate::runs::{Reader, Reservation, Round};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -40,6 +41,8 @@ struct SuspendedRead {
     bytes: usize,
     /// Needed only in a full memory.
     reservation: Option<Rc<Reservation>>,
+    /// Set if it may leave keys unprocessed.
+    memory: Option<Rc<dyn ResponseMemory>>,
 }
 
 /// Completes or suspends a read. Returns false if the work has to be routed instead.
@@ -53,6 +56,7 @@ pub(super) fn start_read(cluster: &mut Cluster, ticket: Ticket, work: &Work) -> 
         reader: Reader::default(),
         bytes: 0,
         reservation: None,
+        memory: None,
     });
     match attempt(cluster, ticket, read) {
         // An observer expects its messages.
@@ -72,10 +76,14 @@ fn attempt(cluster: &mut Cluster, ticket: Ticket, mut own: Box<SuspendedRead>) -
         reader,
         bytes,
         reservation,
+        memory,
     } = &mut *own;
     suspended.bytes -= *bytes;
     if let Some(result) = reader.attempt(&paging.pager, || read.run()) {
         return Some(result);
+    }
+    if let Some(outcome) = memory.as_deref().and_then(|memory| read.stop_early(memory)) {
+        return Some(Ok(outcome));
     }
     Reservation::renew(reservation.as_deref());
     let is_large = read.page_bytes() > 0 || reader.bytes() > SMALL_READ_BYTES;
@@ -140,6 +148,12 @@ pub(super) fn resume_reads(cluster: &mut Cluster, round: &Round, bytes_max: usiz
 }
 
 impl Suspended {
+    pub fn bound_read(&mut self, ticket: Ticket, memory: Rc<dyn ResponseMemory>) {
+        if let Some(read) = self.reads.get_mut(&ticket) {
+            read.memory = Some(memory);
+        }
+    }
+
     pub fn has_read(&self, ticket: Ticket) -> bool {
         self.reads.get(&ticket).is_some()
     }

@@ -99,6 +99,8 @@ pub(super) struct Space {
     resizing: Option<(Id, u64)>,
     /// The space for the write that is waiting.
     demand: u64,
+    /// The part of the refill in flight that only probes the space for a rejected write. Its failure rejects no other one.
+    probed: u64,
     /// The size above which the reserve shrinks to its target, at the next step.
     ceiling: Option<u64>,
     segment_bytes: u64,
@@ -383,7 +385,8 @@ impl Space {
             return Ok(());
         }
         let is_active = is_working && self.has_written && (!self.is_suspended || self.is_full);
-        if self.phase == Phase::Idle && self.is_full && is_active {
+        if self.phase == Phase::Idle && (self.is_full || gate.probed.get() > 0) && is_active {
+            self.is_probe_due |= gate.probed.get() > 0;
             let is_exhausted = self.journal > 0 && self.credit(region) + 2 * self.headroom().cast_signed() <= 0;
             let is_worthwhile = self.freed >= self.freed_saved + self.headroom()
                 || self.may_reclaim && is_exhausted
@@ -413,7 +416,10 @@ impl Space {
             Phase::Refilling if is_quiet => match self.held.max(self.target(region)) + self.headroom() {
                 // The first step covers the flush of the deletions that run beside the rest.
                 bytes if self.held == 0 && bytes > 2 * self.step_bytes() => self.step_bytes(),
-                bytes => bytes,
+                bytes => {
+                    self.probed = gate.probed.take();
+                    bytes + self.probed
+                }
             },
             Phase::Returning(bytes) => bytes,
             Phase::Releasing | Phase::Flushing | Phase::Merging | Phase::Refilling => return Ok(()),
@@ -429,6 +435,10 @@ impl Space {
     /// Takes the new size of the reserve; `None` after a failure that is not for lack of space.
     pub fn complete(&mut self, contents: &mut Contents<'_>, held: Option<u64>, out: &mut Outbox) {
         let Some((_, asked)) = self.resizing.take() else { return };
+        if self.probed > 0 && held >= Some(asked) {
+            contents.region.executor.gate.rejected.0 = 0;
+        }
+        let asked = asked - std::mem::take(&mut self.probed);
         if self.phase == Phase::Refilling {
             contents.region.executor.gate.holder = largest_holder(contents.region);
         }

@@ -1,14 +1,14 @@
 //! Admission control for the writes of a stored database: a write starts only if its commit batch fits in memory, and its rows in the
 //! storage. `database::space` sets the limits.
 
-use super::{HostMemory, MemoryEstimate};
+use super::{HostMemory, MemoryEstimate, REJECTION_MS};
 use crate::cluster::{Cluster, backup, paging};
 use crate::error::{Error, Unavailable};
 use crate::features::Feature;
 use crate::request::plan::{Action, Control, RecoveryChange, RestoreSource, Source, TableAsk, Work, Write};
 use crate::rows::{flushed_bytes, flushed_overlay_bytes};
 use crate::table::{IndexChange, Projection, Table};
-use crate::time::Time;
+use crate::time::{Span, Time};
 use std::cell::Cell;
 use std::rc::Rc;
 
@@ -76,6 +76,10 @@ pub struct Gate {
     pub admitted: Cost,
     /// The space that a write has asked for in vain.
     pub demand: Cell<Option<u64>>,
+    /// The space of the largest recent write that was rejected, and its time. Smaller ones may pass, so the storage need not be full.
+    pub rejected: (u64, Time),
+    /// That space, if `status()` has asked whether it is free.
+    pub probed: Cell<u64>,
     /// Whether a write is waiting.
     pub is_holding: bool,
     /// Whether the next write is also stored in a replica's outbox, with its old items.
@@ -137,6 +141,7 @@ impl Gate {
         }
         let is_final = limits.patience == Patience::Never || is_settled && !may_ask;
         if lacks_space && is_final && (limits.is_full || !may_ask) {
+            self.note_rejection(now, cost.space);
             return Err(self.full(retaining));
         }
         self.is_holding = match limits.patience {
@@ -160,10 +165,24 @@ impl Gate {
         };
         if !self.is_holding {
             (self.admitted, self.last) = (total, cost);
+            if cost.grows && cost.space >= self.rejected.0 {
+                self.rejected.0 = 0;
+            }
         } else if lacks_space && may_ask {
             self.demand.set(Some(cost.space));
         }
         Ok(!self.is_holding)
+    }
+
+    /// See [`Gate::rejected`].
+    pub fn rejected_bytes(&self, now: Time) -> u64 {
+        let (bytes, at) = self.rejected;
+        u64::from(now < at + Span::from_ms(REJECTION_MS.into())) * bytes
+    }
+
+    #[cold]
+    fn note_rejection(&mut self, now: Time, bytes: u64) {
+        self.rejected = (bytes.max(self.rejected_bytes(now)), now);
     }
 
     /// Takes the last write, which has not completed at once.
@@ -223,6 +242,7 @@ impl Gate {
         if lacks_space && now >= limits.refuses_until {
             self.demand.set(self.demand.get().max(Some(bytes)));
         } else if lacks_space && !limits.is_paused {
+            self.note_rejection(now, bytes);
             return Some(Err(self.full(None)));
         } else if !limits.is_paused {
             (self.admitted.space, self.admitted.grows) = (self.admitted.space + bytes, true);

@@ -6,11 +6,15 @@
 use crate::cluster::{Cluster, TableOrIndex, backup};
 use crate::error::{Error, Unavailable};
 use crate::request::plan::{Action, Control, RecoveryChange, Restore, RestoreSource, TableAsk, Work, Write};
+use crate::request::respond::ResponseMemory;
 use crate::runs::Reservation;
 use crate::table::{IndexChange, Projection, Table, VectorDefinition};
 use crate::value::vector;
 use std::fmt;
 use std::rc::Rc;
+
+/// How long `status()` remembers a request that lacked memory or space.
+pub const REJECTION_MS: u32 = 600_000;
 
 /// The memory that work needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +74,12 @@ impl MemoryEstimate {
 pub trait HostMemory: fmt::Debug {
     /// Whether there is free memory for the estimate, and for temporary allocations during execution.
     fn has_free(&self, estimate: MemoryEstimate) -> bool;
+    /// Whether a temporary, contiguous buffer fits.
+    fn has_buffer(&self, _bytes: u64) -> bool {
+        true
+    }
+    /// Records the needs of a rejected request.
+    fn note_rejection(&self, _growth: u64, _buffer: u64) {}
     /// The total size, in bytes.
     fn limit_bytes(&self) -> u64;
     /// Whether a write lacks memory that a database of the process is about to free. The host retries it after a pause.
@@ -96,8 +106,39 @@ impl dyn HostMemory {
         if self.has_free(estimate) {
             return Ok(());
         }
+        Err(self.reject(estimate))
+    }
+
+    /// The error for a request whose estimate does not fit.
+    #[cold]
+    pub fn reject(&self, estimate: MemoryEstimate) -> Error {
+        match estimate {
+            MemoryEstimate::Read | MemoryEstimate::Delete => {}
+            MemoryEstimate::Grow(growth) => self.note_rejection(growth as u64, 0),
+            MemoryEstimate::GrowWithBuffer { growth, buffer } => {
+                self.note_rejection(growth as u64, growth.min(buffer) as u64)
+            }
+        }
         let limit_bytes = self.limit_bytes();
-        Err(Error::ServiceUnavailable(Unavailable::Memory { limit_bytes }))
+        Error::ServiceUnavailable(Unavailable::Memory { limit_bytes })
+    }
+}
+
+/// The memory for the response to one request.
+#[derive(Debug)]
+pub(super) struct ResponseBudget {
+    pub memory: Rc<dyn HostMemory>,
+    pub is_http: bool,
+}
+
+impl ResponseMemory for ResponseBudget {
+    fn fits(&self, bytes: usize) -> bool {
+        // Over HTTP, the tree becomes JSON, which is copied into another tree.
+        self.memory.has_buffer(bytes as u64 * if self.is_http { 5 } else { 1 })
+    }
+
+    fn has_buffer(&self, bytes: u64) -> bool {
+        self.memory.has_buffer(bytes)
     }
 }
 

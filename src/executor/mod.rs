@@ -20,7 +20,7 @@ mod usage;
 
 pub use action::ItemAction;
 pub use gate::{Cost, Gate, Limits, Patience, adds_data};
-pub use memory::{HostMemory, MemoryEstimate, UnlimitedMemory};
+pub use memory::{HostMemory, MemoryEstimate, REJECTION_MS, UnlimitedMemory};
 pub use metering::RequestMeter;
 pub use observer::{Execution, ExecutionObserver};
 pub use pending::{Override, Pending};
@@ -35,7 +35,7 @@ use crate::error::{AccessFault, Error, Unavailable};
 use crate::features::Feature;
 use crate::request::Operation;
 use crate::request::plan::{Control, Outcome, Plan, TableAsk, Work};
-use crate::request::respond::respond;
+use crate::request::respond::{Reply, respond};
 use crate::table::{Catalog, IndexName, Origin, TableName};
 use crate::time::{Span, Time};
 use pending::InFlight;
@@ -212,7 +212,7 @@ impl Executor {
         planned: Result<Plan, Error>,
         watch: Option<&mut Option<Ticket>>,
     ) -> CallResult {
-        let Plan { work, reply } = match planned {
+        let Plan { work, mut reply } = match planned {
             Ok(plan) => plan,
             Err(error) => {
                 self.cluster.counters().count_rejected(now, &error);
@@ -234,6 +234,11 @@ impl Executor {
         let may_be_stale = self.has_journal() && is_eventual_read(&work);
 
         let ticket = self.cluster.submit(now, work);
+        if let Reply::BatchGet(reply) = &mut reply {
+            let (memory, is_http) = (Rc::clone(&self.memory), request.caller.is_some());
+            let budget = reply.memory.insert(Rc::new(memory::ResponseBudget { memory, is_http }));
+            paging::bound_read(&mut self.cluster, ticket, Rc::clone(budget));
+        }
         let is_watched = watch.map(|watch| *watch = Some(ticket)).is_some();
         let response = loop {
             match self.cluster.next_completion() {

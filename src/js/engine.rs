@@ -10,8 +10,8 @@ use super::options::EngineOptions;
 use super::{budget, heap, policy, to_js};
 use crate::cluster::{Purpose, Random, Ticket, paging};
 use crate::database::{Database, Freshness};
-use crate::error::{Error, Unavailable};
-use crate::executor::{CallResult, Caller, Completed, HostMemory, InputKind, Request, Response};
+use crate::error::Error;
+use crate::executor::{CallResult, Caller, Completed, HostMemory, InputKind, MemoryEstimate, Request, Response};
 use crate::features::Feature;
 use crate::http::{Edge, Exchange, Now, Routed, is_from_console, is_retry};
 use crate::live::{LiveId, list_streams_of};
@@ -176,14 +176,18 @@ impl Engine {
             self.memory.keep_room(size as u64);
             let refusal = if capacity > REQUEST_BYTES_MAX {
                 Error::RequestEntityTooLargeException
-            } else if let Some(area) = heap::allocate(size as u64) {
+            } else if self.memory.has_buffer(size as u64)
+                && let Some(area) = heap::allocate(size as u64)
+            {
                 self.request = area;
                 self.request.resize(size, 0);
                 return self.request.as_ptr().addr();
             } else {
-                Error::ServiceUnavailable(Unavailable::Memory {
-                    limit_bytes: self.memory.limit_bytes(),
-                })
+                self.database
+                    .region
+                    .executor
+                    .memory()
+                    .reject(MemoryEstimate::Grow(size))
             };
             let status = self.load(Response::Failed(refusal));
             self.finish(status);
@@ -192,8 +196,30 @@ impl Engine {
         self.request.as_ptr().addr()
     }
 
+    /// Parsing and planning copy a request before it is admitted. Returns the status of its rejection if there is no memory for that.
+    #[cold]
+    fn reject_copies(&mut self, bytes: usize) -> Option<u32> {
+        if self.memory.has_buffer(bytes as u64) {
+            return None;
+        }
+        let estimate = MemoryEstimate::Grow(self.request.len() + bytes);
+        let error = self.database.region.executor.memory().reject(estimate);
+        self.database.response = Freshness {
+            is_stored: self.database.fallback.is_active(),
+            ..Freshness::default()
+        };
+        let status = self.load_call(CallResult::rejected(error));
+        Some(self.finish(status))
+    }
+
     /// Runs an operation whose request tree is the first `length` bytes of the request area. Returns a status.
     pub fn call(&mut self, operation: usize, length: usize, now_ms: f64) -> u32 {
+        if length > ROUNDED_AREA_BYTES
+            && operation < Operation::ALL.len()
+            && let Some(status) = self.reject_copies(length)
+        {
+            return status;
+        }
         let now = Time::from_ms(now_ms);
         let call = match (Operation::ALL.get(operation).copied(), self.request.get(..length)) {
             (Some(operation), Some(tree)) => {
@@ -222,9 +248,14 @@ impl Engine {
         self.is_unreadable
     }
 
-    /// Runs one HTTP exchange whose request tree is the first `length` bytes of the request area. Returns a status, never
-    /// that of a failure: failures are responses too. Requests may be signed by the time of those who call.
+    /// Runs one HTTP exchange whose request tree is the first `length` bytes of the request area. Returns a status. Failures
+    /// are responses too, unless there is no memory to parse it. Requests may be signed by the time of those who call.
     pub fn exchange(&mut self, length: usize, now_ms: f64, callers_now_ms: f64) -> u32 {
+        if length > ROUNDED_AREA_BYTES
+            && let Some(status) = self.reject_copies(length.saturating_mul(2))
+        {
+            return status;
+        }
         let now = Time::from_ms(now_ms);
         let date = self.database.region.cluster().calendar().date(now);
         let clocks = Now {

@@ -10,7 +10,7 @@ const WRITE_BYTES: usize = 2 << 20;
 
 #[wasm_bindgen]
 impl Engine {
-    /// The stored bytes, 1 if the storage is full, the memory limit, and 1 if the memory is full.
+    /// The stored bytes, 1 if the storage is full, the memory limit, 1 if the memory is full, and 1 if it is too full for a recent request.
     pub fn resources(&self) -> Vec<f64> {
         let executor = &self.database.region.executor;
         vec![
@@ -18,7 +18,19 @@ impl Engine {
             executor.gate.limits.is_some_and(|limits| limits.is_full).into(),
             executor.memory().limit_bytes() as f64,
             (!executor.memory().has_free(MemoryEstimate::Grow(WRITE_BYTES))).into(),
+            self.memory.repeats_rejection().into(),
         ]
+    }
+
+    /// Whether a recent write lacked space, and none has been found since. If it `probes`, the next poll tries to reserve that space.
+    #[wasm_bindgen(js_name = lacksSpace)]
+    pub fn lacks_space(&self, probes: bool) -> bool {
+        let region = &self.database.region;
+        let bytes = region.executor.gate.rejected_bytes(region.now());
+        if probes {
+            region.executor.gate.probed.set(bytes);
+        }
+        bytes > 0
     }
 
     /// See [`largest_holder`].

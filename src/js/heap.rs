@@ -85,3 +85,31 @@ pub fn has_blocks(bytes: u64, buffers: u64, buffer_bytes: u64, size_max: u64, li
     }
     true
 }
+
+/// Whether one buffer of `bytes` can be allocated without growth beyond `size_max`. A trial of the whole would cause that growth, so it
+/// counts adjacent blocks: the allocator splits a free range from its start, and uses the end of the memory last.
+pub fn has_range(bytes: u64, size_max: u64) -> bool {
+    const BLOCK_BYTES: u64 = 4 * PAGE_BYTES;
+    const HEADER_BYTES_MAX: u64 = 32;
+    if size() + bytes <= size_max {
+        return true;
+    }
+    let size_max = size_max.max(size());
+    let (mut held, mut found, mut end) = (Vec::new(), 0, 0);
+    if live() + bytes > size_max || held.try_reserve((size_max / BLOCK_BYTES) as usize).is_err() {
+        return false;
+    }
+    while let Some(block) = allocate(BLOCK_BYTES) {
+        let start = block.as_ptr().addr() as u64;
+        held.push(block);
+        if start.abs_diff(end) > HEADER_BYTES_MAX {
+            found = 0;
+        }
+        (found, end) = (found + BLOCK_BYTES, start + BLOCK_BYTES);
+        let is_last = end + BLOCK_BYTES + PAGE_BYTES > size();
+        if found >= bytes || is_last && end + bytes - found + BLOCK_BYTES + PAGE_BYTES > size_max {
+            break;
+        }
+    }
+    found >= bytes
+}

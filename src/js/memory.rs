@@ -2,7 +2,7 @@
 
 use super::budget::{self, BudgetHost};
 use super::heap;
-use crate::executor::{HostMemory, MemoryEstimate};
+use crate::executor::{HostMemory, MemoryEstimate, REJECTION_MS};
 use crate::runs::Reservation;
 use std::cell::Cell;
 use std::rc::Rc;
@@ -43,6 +43,10 @@ pub struct Memory {
     target: u64,
     /// The size up to which memory grows geometrically.
     plenty: u64,
+    /// A larger buffer needs a free range within the limit. The default limits have no such bound: an isolate's has its own margin.
+    unchecked_bytes: u64,
+    /// The growth and the buffer of the largest recent request that was rejected, and its time.
+    rejected: Cell<Option<(u64, u64, f64)>>,
     host: Option<BudgetHost>,
     /// When a write of this database began to wait for memory.
     waiting_since: Cell<Option<f64>>,
@@ -69,6 +73,12 @@ impl Memory {
             ceiling,
             target: plenty / 4 * 3,
             plenty,
+            unchecked_bytes: if budget_bytes.is_none() && limit < heap::BYTES_MAX {
+                reserve / 4
+            } else {
+                u64::MAX
+            },
+            rejected: Cell::new(None),
             host,
             waiting_since: Cell::new(None),
         };
@@ -158,10 +168,11 @@ impl Memory {
     #[cold]
     #[inline(never)]
     fn make_room(&self, growth: u64, buffer: u64, quarters: u64) -> bool {
-        if growth + buffer > self.ceiling {
-            return false;
-        }
-        while !self.fits(growth, buffer, quarters) {
+        growth + buffer <= self.ceiling && self.evict_until(&|| self.fits(growth, buffer, quarters))
+    }
+
+    fn evict_until(&self, fits: &dyn Fn() -> bool) -> bool {
+        while !fits() {
             let live = heap::live();
             self.evict_to(live.saturating_sub(self.reserve / 16), 0);
             if heap::live() >= live {
@@ -171,10 +182,35 @@ impl Memory {
         true
     }
 
+    fn has_range(&self, bytes: u64) -> bool {
+        bytes <= self.unchecked_bytes || heap::has_range(bytes, self.limit.saturating_sub(self.unchecked_bytes))
+    }
+
+    fn now_ms(&self) -> f64 {
+        self.host.as_ref().map_or(0.0, BudgetHost::now)
+    }
+
+    fn recent_rejection(&self) -> Option<(u64, u64, f64)> {
+        self.rejected
+            .get()
+            .filter(|(.., at)| self.now_ms() - at < f64::from(REJECTION_MS))
+    }
+
+    /// Whether a request was rejected recently, and would probably be rejected again.
+    pub fn repeats_rejection(&self) -> bool {
+        let rejected = self.recent_rejection().filter(|&(growth, buffer, _)| {
+            // Its request area and its plan were live too.
+            let goal = self.ceiling.checked_sub(growth + buffer + self.reserve.min(3 * growth));
+            !(goal.is_some_and(|goal| self.evict_to(goal, 0)) && self.has_buffer(growth + buffer))
+        });
+        self.rejected.set(rejected);
+        rejected.is_some()
+    }
+
     fn fits(&self, growth: u64, buffer: u64, quarters: u64) -> bool {
         let (bytes, size, end) = (growth + buffer, heap::size(), heap::end());
         // Only growth ends at the limit: a database without one may have filled the memory beyond it.
-        if bytes > 0 && heap::live() + bytes > self.ceiling {
+        if bytes > 0 && heap::live() + bytes > self.ceiling || !self.has_range(buffer) {
             return false;
         }
         // A large write may reach an end that is not known yet.
@@ -226,6 +262,21 @@ impl HostMemory for Memory {
             MemoryEstimate::GrowWithBuffer { growth, buffer } => (growth, buffer, 4),
         };
         self.admits(growth as u64, buffer as u64, quarters)
+    }
+
+    #[cold]
+    fn has_buffer(&self, bytes: u64) -> bool {
+        bytes <= self.unchecked_bytes || bytes < self.limit && self.evict_until(&|| self.has_range(bytes))
+    }
+
+    #[cold]
+    fn note_rejection(&self, growth: u64, buffer: u64) {
+        if self
+            .recent_rejection()
+            .is_none_or(|last| growth + buffer >= last.0 + last.1)
+        {
+            self.rejected.set(Some((growth, buffer, self.now_ms())));
+        }
     }
 
     fn limit_bytes(&self) -> u64 {

@@ -7,6 +7,8 @@ import { deadlineTimer } from '../base/host-timers.js';
 import { CWD, workingDirectory } from '../base/paths.js';
 import { Handle, queuedMethods, withOwnBytes } from '../database/client/handle.js';
 import { observerOf } from '../database/client/observer.js';
+
+import { orMemoryError } from '../database/client/http.js';
 import { isReadinessCheck, readinessResponse } from '../database/client/readiness.js';
 import { withStatusRoute } from '../database/client/status-route.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
@@ -75,7 +77,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
       exchange: (request, signal) =>
         isReadinessCheck(request) && request.check === undefined
           ? channel.invoke((db) => db.httpEndpoint().exchange(request)).catch(() => readinessResponse(false))
-          : endpoint.exchange(request, signal),
+          : orMemoryError(request, endpoint.exchange(request, signal)),
     };
     if (!isCore) this.endpoint = withStatusRoute(this.endpoint, { status });
   }

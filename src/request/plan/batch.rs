@@ -53,10 +53,11 @@ pub(in crate::request) fn get(batch: BatchGet<'_>, catalog: &Catalog) -> Result<
     }
     Ok(Plan {
         work: Work::BatchGet(gets),
-        reply: Reply::BatchGet(BatchGetReply {
+        reply: Reply::BatchGet(Box::new(BatchGetReply {
+            memory: None,
             blocks,
             detail: batch.detail,
-        }),
+        })),
     })
 }
 

@@ -1,10 +1,10 @@
 //! Answers of BatchGetItem and BatchWriteItem.
 
 use super::capacity::{ConsumedCapacity, Detail, ItemCollectionMetrics, collection_metrics, consumed_capacity};
-use super::encode;
 use super::item::{projected, raw};
 use super::items::Items;
 use super::named::Named;
+use super::{encode, encode_items};
 use crate::error::Error;
 use crate::expression::Paths;
 use crate::limits;
@@ -24,7 +24,20 @@ pub struct BatchGetReply {
     pub blocks: Vec<UnprocessedBlock>,
     /// Capacity asked for.
     pub detail: Detail,
+    /// Set by the executor.
+    pub memory: Option<Rc<dyn ResponseMemory>>,
 }
+
+/// Bounds the size of a response.
+pub trait ResponseMemory: std::fmt::Debug {
+    /// Whether there is memory for a response tree of this size.
+    fn fits(&self, bytes: usize) -> bool;
+    /// The same for any other temporary buffer.
+    fn has_buffer(&self, bytes: u64) -> bool;
+}
+
+/// A lack of memory never shortens a response below this size, which has room for any item.
+const REPLY_BYTES_MIN: usize = 1 << 20;
 
 /// One table of a BatchGetItem: what is needed to answer it, and to ask for the rest of it again.
 #[derive(Debug)]
@@ -96,19 +109,35 @@ enum Shown<'a> {
     Part(Vec<u8>),
 }
 
-/// Items are taken until the reply would pass 16 MB; the keys behind them come back unprocessed and cost nothing, as do those that
-/// were throttled. If all were throttled, the batch fails as a whole.
+/// Items are taken until the reply would pass 16 MB or the free memory; the keys behind them come back unprocessed and cost nothing,
+/// as do those that were throttled. If all were throttled, the batch fails as a whole.
 #[inline(never)]
-pub(super) fn got<'a>(reply: &'a BatchGetReply, mut items: Items<'a>) -> Result<Vec<u8>, Error> {
+pub(super) fn got<'a>(reply: &'a BatchGetReply, items: &Items<'a>) -> Result<Vec<u8>, Error> {
     if let Some(error) = items.refusal() {
         return Err(error.clone());
     }
-    let mut budget = Some(limits::BATCH_GET_REPLY_BYTES_MAX);
-    let answers: Vec<BlockAnswer<'_>> = reply
-        .blocks
-        .iter()
-        .map(|block| answer_block(block, &mut items, &mut budget))
-        .collect();
+    let mut bytes_max = limits::BATCH_GET_REPLY_BYTES_MAX;
+    let (answers, bytes) = loop {
+        let (mut items, mut budget) = (items.clone(), Some(bytes_max));
+        let answers: Vec<BlockAnswer<'_>> = reply
+            .blocks
+            .iter()
+            .map(|block| answer_block(block, &mut items, &mut budget))
+            .collect();
+        let shown = answers
+            .iter()
+            .flat_map(|answer| &answer.shown)
+            .map(|shown| match shown {
+                Shown::Whole(item) => item.bytes().len(),
+                Shown::Part(bytes) => bytes.len(),
+            });
+        // The margin is for the unprocessed keys: a buffer that grows would double.
+        let bytes = shown.sum::<usize>() / 16 * 17;
+        if bytes_max <= REPLY_BYTES_MIN || reply.memory.as_ref().is_none_or(|memory| memory.fits(bytes)) {
+            break (answers, bytes);
+        }
+        bytes_max /= 2;
+    };
     let mut responses = Vec::with_capacity(answers.len());
     for answer in &answers {
         let shown = answer.shown.iter().map(|shown| match shown {
@@ -126,11 +155,14 @@ pub(super) fn got<'a>(reply: &'a BatchGetReply, mut items: Items<'a>) -> Result<
         .iter()
         .filter_map(|answer| consumed_capacity(&answer.block.shown_name, &answer.consumed, reply.detail))
         .collect();
-    encode(&BatchGetAnswer {
-        responses: Named(responses),
-        unprocessed_keys: Named(unprocessed),
-        consumed_capacity: (reply.detail != Detail::None).then_some(consumed),
-    })
+    encode_items(
+        bytes,
+        &BatchGetAnswer {
+            responses: Named(responses),
+            unprocessed_keys: Named(unprocessed),
+            consumed_capacity: (reply.detail != Detail::None).then_some(consumed),
+        },
+    )
 }
 
 fn answer_block<'a>(block: &'a UnprocessedBlock, items: &mut Items<'a>, budget: &mut Option<usize>) -> BlockAnswer<'a> {

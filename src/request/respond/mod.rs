@@ -26,7 +26,7 @@ pub use annotation::{
     InsightsPage, answer_all_insights, answer_insights, answer_nothing, answer_policy, answer_revision, answer_tags,
 };
 pub use backup::{BackupStatus, answer_backup, answer_backups};
-pub use batch::{BatchGetReply, BatchWriteReply, SentWrite, UnprocessedBlock, WriteShape};
+pub use batch::{BatchGetReply, BatchWriteReply, ResponseMemory, SentWrite, UnprocessedBlock, WriteShape};
 pub use capacity::Detail;
 pub use control::{answer_endpoints, answer_global_tables, answer_limits, answer_tables, endpoints_at};
 pub use describe::Shown;
@@ -64,7 +64,7 @@ pub enum Reply {
     /// SearchVectors.
     Search(SearchReply),
     /// BatchGetItem.
-    BatchGet(BatchGetReply),
+    BatchGet(Box<BatchGetReply>),
     /// BatchWriteItem.
     BatchWrite(BatchWriteReply),
     /// TransactWriteItems.
@@ -141,8 +141,8 @@ fn respond_to_others(mut reply: Reply, mut outcome: Outcome) -> Result<Vec<u8>, 
     match (&mut reply, outcome) {
         (Reply::Walk(reply), Outcome::Walked(walked)) => walk::walked(reply, &walked),
         (Reply::Search(reply), Outcome::Walked(walked)) => search::searched(reply, *walked),
-        (Reply::BatchGet(reply), Outcome::BatchGot(items)) => batch::got(reply, Items::All(items.iter())),
-        (Reply::BatchGet(reply), Outcome::BatchGotSome(items)) => batch::got(reply, Items::Some(items.iter())),
+        (Reply::BatchGet(reply), Outcome::BatchGot(items)) => batch::got(reply, &Items::All(items.iter())),
+        (Reply::BatchGet(reply), Outcome::BatchGotSome(items)) => batch::got(reply, &Items::Some(items.iter())),
         (Reply::BatchWrite(reply), Outcome::BatchWrote(written)) => batch::wrote(reply, written),
         (Reply::TransactWrite(reply), Outcome::Transacted(written)) => transaction::wrote(reply, &written),
         (Reply::TransactWrite(reply), Outcome::Replayed(images)) => transaction::replayed(reply, &images),

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Snowglobe } from 'snowglobe';
-import { incompressibleBytes } from '../../support/incompressible.mjs';
+import { incompressibleBytes, incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { range, TableName, withDatabase } from '../support/layouts.mjs';
 import { TenantStorage } from '../support/tenant-storage.mjs';
@@ -152,3 +152,59 @@ test(
   },
   128 * MB,
 );
+
+const TRANSPORTS = {
+  'in the process': (db, operation, input) => db[operation[0].toLowerCase() + operation.slice(1)](input),
+  async 'over HTTP'(db, operation, input) {
+    const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': `DynamoDB_20120810.${operation}` };
+    const response = await db
+      .fetch('http://localhost/', { method: 'POST', headers, body: JSON.stringify(input) })
+      .catch(() => assert.fail('no response'));
+    const body = await response.json();
+    if (!response.ok) throw new Error(body.message);
+    return body;
+  },
+};
+const keyOf = (id) => ({ id: { N: `${id}` } });
+const largeText = { S: incompressibleString(LARGE_BYTES) };
+const largeBatch = {
+  RequestItems: { [TableName]: range(25).map((id) => ({ PutRequest: { Item: { ...keyOf(id), largeText } } })) },
+};
+
+for (const [name, send] of Object.entries(TRANSPORTS)) {
+  for (const kind of ['memory', 'stored']) {
+    test(
+      `large batches stay within a fragmented memory: ${kind}, ${name}`,
+      async (open) => {
+        const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
+        for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
+        const count = await fill(filler, 0, ITEM_BYTES);
+        for (const id of range(count)) if (id % 8 > 0) await filler.documentClient().delete({ TableName, Key: { id } });
+        for (const id of range(25)) await put(filler, count + id, LARGE_BYTES);
+
+        for (const _retry of range(3)) await assert.rejects(send(db, 'BatchWriteItem', largeBatch), /Not enough memory/);
+        assert.match((await db.status()).problems[0].code, /^memory(Low|Full)$/);
+        const ids = [];
+        for (let RequestItems = { [TableName]: { Keys: range(40).map(keyOf) } }; RequestItems[TableName] !== undefined; ) {
+          const { Responses, UnprocessedKeys } = await send(db, 'BatchGetItem', { RequestItems });
+          ids.push(...Responses[TableName].map(({ id }) => Number(id.N)));
+          RequestItems = UnprocessedKeys;
+        }
+        assert.deepEqual(
+          ids.sort((a, b) => a - b),
+          range(40),
+        );
+
+        await filler.close();
+        await send(db, 'BatchWriteItem', { RequestItems: { [TableName]: largeBatch.RequestItems[TableName].slice(0, 5) } });
+      },
+      128 * MB,
+    );
+  }
+}
+
+test('a database in memory does not keep the buffer of a large request', async (open) => {
+  const db = await open('memory');
+  await assert.rejects(db.documentClient().put({ TableName, Item: { id: 0, data: new Uint8Array(35 * MB) } }));
+  await put(db, 0);
+});

@@ -4,6 +4,7 @@ import { elapsedMs } from '../../base/host-timers.js';
 import { isFull as isFullError } from '../../base/storage-error.js';
 import type { Session } from '../../database/engine/session.js';
 import { damagedTables, describeJob } from '../../database/engine/storage-jobs.js';
+import { memoryWaitMs } from '../../database/options/memory-budget.js';
 import type { Settings } from '../../database/options/options.js';
 import { reasonOf } from '../../database/owner/driver.js';
 import { storageStats } from '../maintenance.js';
@@ -23,6 +24,9 @@ import { hostSpace } from './space.js';
 import type { DatabaseStatus, ResourceUsage } from './types.js';
 
 const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnations in an archive may need it: see docs/archive.md#encryption'}`;
+/** Databases briefly take turns in a busy process. */
+const MEMORY_WAIT_MS = 1_000;
+const FREE_MEMORY = 'Delete data, or raise memoryLimitBytes';
 const STREAM_LAG_MS = 5 * 60_000;
 /** A tenth of a large disk is plenty for a small database. */
 const AMPLE_BYTES = 2 ** 28;
@@ -62,7 +66,7 @@ export function openingStatus(status: Promise<DatabaseStatus>, name: string): Pr
 /** The engine is read before the first `await`, because it may be evicted or replaced afterwards. */
 export async function inspect(source: StatusSource, session: Session): Promise<Report> {
   const report = new Report(source.settings.name);
-  const [storedBytes = 0, isFull, limitBytes = 0, isMemoryFull] = session.use((engine) => engine.resources());
+  const [storedBytes = 0, isFull, limitBytes = 0, isMemoryFull, isMemoryLow] = session.use((engine) => engine.resources());
   const { jobs = [] } = storageStats(session);
   const usesPreviousKey = source.opened.encryption?.needsPreviousKey === true;
   Object.assign(report.shard, {
@@ -73,7 +77,15 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
     jobs,
     usesPreviousKey,
   });
-  if (isMemoryFull) report.add('critical', 'memoryFull', 'The memory is full', 'Delete data, or raise memoryLimitBytes');
+  if (isMemoryFull) report.add('critical', 'memoryFull', 'The memory is full', FREE_MEMORY);
+  else if (isMemoryLow)
+    report.add(
+      'warning',
+      'memoryLow',
+      'There is no memory for a large request',
+      'Send smaller batches, or raise memoryLimitBytes',
+    );
+  if (memoryWaitMs() >= MEMORY_WAIT_MS) report.add('warning', 'memoryLow', 'Work is waiting for memory', FREE_MEMORY);
   for (const job of jobs)
     if (job.failures > 0) report.add('warning', 'jobFailed', `The ${describeJob(job)} has failed`, 'Call db.verify()');
   for (const table of session.use(damagedTables))
@@ -103,7 +115,7 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
     probed.catch(describeError),
     withTimeout(CHECK_TIMEOUT_MS, probed.then(probeBlocks)).catch(describeError),
-    report.shard.space!.isFull && isStillFull(opened, session),
+    isStillFull(opened, session),
   ]);
   report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
   const { fault, error, readError, isTaken, writingSince = Number.NaN } = backend.storageState()!;
@@ -124,11 +136,15 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     report.add('warning', 'spaceLow', `The storage is almost full${holder}`, FREE_SPACE);
 }
 
-/** Where no timer runs the probe, only a write would notice that there is space again. */
-function isStillFull({ shared }: OpenDatabase, session: Session): Promise<boolean> {
+/** A storage also counts as full if it has space only for smaller writes than a recent one. Only a probe or a write notices new space. */
+async function isStillFull({ shared }: OpenDatabase, session: Session): Promise<boolean> {
+  const isFull = (current: Session): boolean => current.use((engine) => engine.resources()[1] === 1);
+  const lacksSpace = (current: Session): boolean => shared?.lacksSpace ?? current.use((engine) => engine.lacksSpace(false));
+  if (!isFull(session) && !lacksSpace(session)) return false;
   const probe = async (current: Session): Promise<boolean> => {
-    await current.persistence!.probeSpace();
-    return current.use((engine) => engine.resources()[1] === 1);
+    if (isFull(current)) await current.persistence!.probeSpace();
+    if (!isFull(current) && lacksSpace(current)) await current.persistence!.probeSpace();
+    return isFull(current) || lacksSpace(current);
   };
   return withTimeout(CHECK_TIMEOUT_MS, shared?.control('database.status', [], probe) ?? probe(session)).catch(() => true);
 }

@@ -33,6 +33,7 @@ export interface StatusProblem {
     | 'restoreFailed'
     | 'blockUnreadable'
     | 'spaceLow'
+    | 'memoryLow'
     | 'checkpointFailing'
     | 'jobFailed'
     | 'dataDamaged'

@@ -207,8 +207,18 @@ export class HttpEndpoint {
   exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
     if (!isPageBuild && isReadinessCheck(request) && request.check === undefined)
       return isReady(this.backend, this.settings).then(readinessResponse);
-    return this.channel.exchange(request, signal);
+    return orMemoryError(request, this.channel.exchange(request, signal));
   }
+}
+
+const SMALL_BODY_BYTES = 512 * 1024;
+
+/** The engine throws instead of responding if it has no memory to parse a request. Small ones skip the extra promise. */
+export function orMemoryError({ body }: HttpRequest, response: Promise<HttpResponse>): Promise<HttpResponse> {
+  if (!(body?.length > SMALL_BODY_BYTES)) return response;
+  return response.catch((error) =>
+    error?.failureCode === 'memoryFull' ? errorResponse({ headers: {} }, error) : Promise.reject(error),
+  );
 }
 
 type Exchanger = Pick<HttpChannel, 'exchange'>;

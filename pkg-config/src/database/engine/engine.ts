@@ -114,6 +114,7 @@ export interface Engine {
   damagedTables(): string;
   /** For `status()`: see src/js/health.rs. */
   resources(): Float64Array;
+  lacksSpace(probes: boolean): boolean;
   /** The end of a message that names the largest holder of space; empty without segments. */
   largestHolder(): string;
   dropClosedStreams(): void;

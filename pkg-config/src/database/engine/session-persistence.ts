@@ -38,7 +38,7 @@ export interface SessionPersistence {
   probe(): Promise<void>;
   /** Rejects if a single block still cannot be read, although the storage works. */
   probeBlocks(): Promise<void>;
-  /** Checks whether a full storage has space again, unless that was done recently. It never rejects. */
+  /** Checks whether a full storage has space again, unless that was done recently; or whether another one has space for a rejected write. It never rejects. */
   probeSpace(): Promise<void> | undefined;
   /** Why newer checkpoints than the one that was opened could not be read. */
   readonly damagedCheckpoints: readonly Error[];

@@ -19,9 +19,7 @@ export class SessionTenant implements Tenant {
     const persistence = session.persistence!;
     if (session.rejection !== undefined || session.revalidate !== undefined) return 0;
     try {
-      const buffers = session.limit - session.base + session.length;
-      session.releaseRequest();
-      session.engine.releaseResponse();
+      const buffers = session.releaseBuffers();
       const overlays = session.engine.relieve(isUrgent, persistence.mayWriteUnasked);
       if (overlays > 0) persistence.touch((session.register(Register.Timed) & Flag.NeedsCheckpoint) !== 0);
       // Every request allocates buffers, so they are no reason for a write to keep waiting.

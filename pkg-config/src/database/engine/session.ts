@@ -45,6 +45,8 @@ import { SupersededError } from './superseded-error.js';
 
 /** Under memory pressure, larger requests and responses are freed at once. */
 const PRESSURE_BYTES_KEPT = 16 * 1024;
+/** Larger ones are freed in any case, because nothing relieves a database in memory. */
+const IDLE_BYTES_KEPT = 4 * 1024 * 1024;
 
 interface Waiter {
   readonly order: number;
@@ -226,6 +228,8 @@ export class Session extends Backend implements EncodedResponse {
     }
     this.limit = this.base === 0 ? 0 : this.base + capacity;
     if (this.base === 0) throw this.readError();
+    // The request may fail to encode.
+    this.trimBuffers();
   }
 
   /** Copies a request into the request area, and returns its length. */
@@ -320,6 +324,23 @@ export class Session extends Backend implements EncodedResponse {
     this.base = this.limit = 0;
   }
 
+  /** Not within a call. Returns the bytes that it has freed. */
+  releaseBuffers(): number {
+    const bytes = this.limit - this.base + this.length;
+    this.releaseRequest();
+    this.engine.releaseResponse();
+    return bytes;
+  }
+
+  private trimBuffers(): void {
+    if (this.limit - this.base + this.length > IDLE_BYTES_KEPT) this.releaseBuffersLater();
+  }
+
+  /** It is separate, because each call allocates the scope of a closure. */
+  private releaseBuffersLater(): void {
+    hostMicrotask(() => this.isOpen && this.releaseBuffers());
+  }
+
   /** Executes the request in the request area, and returns a {@link Status}. */
   private run(operation: number, length: number, releasesArea = false): number {
     const now = this.now();
@@ -328,6 +349,7 @@ export class Session extends Backend implements EncodedResponse {
       const status =
         operation === EXCHANGE ? this.engine.exchange(length, now, callersNow) : this.engine.call(operation, length, now);
       if (releasesArea) this.releaseRequest();
+      this.trimBuffers();
       this.afterCall();
       return status;
     } catch (error) {
@@ -733,6 +755,7 @@ export class Session extends Backend implements EncodedResponse {
 
   private complete(): void {
     const { ticket } = this;
+    this.trimBuffers();
     const waiter = this.waiting.get(ticket);
     // The caller has aborted the request.
     if (waiter === undefined) return;

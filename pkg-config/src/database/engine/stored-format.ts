@@ -93,6 +93,8 @@ export interface StoredEngine {
   attach(ownership: 'locked' | 'fenced' | 'shared', layout: 'segments' | 'pages' | 'foreign', options: StorageOptions): void;
   revision(): number;
   isSaved(): boolean;
+  /** For `status()`: see src/js/health.rs. */
+  lacksSpace(probes: boolean): boolean;
   awaits(kind: 'write' | 'read' | 'state', isBehind: boolean): number;
   request(job: Job): number;
   begin(mayCheckpoint: boolean): boolean;

@@ -21,6 +21,8 @@ export interface Tenant {
 }
 
 const PAUSE_MS_MAX = 500;
+/** Pauses with a shorter gap belong to one wait. */
+const GAP_MS_MAX = 250;
 
 /** The one that was relieved longest ago comes first. */
 const tenants = new Set<WeakRef<Tenant>>();
@@ -29,6 +31,9 @@ let unload = (): boolean => false;
 let demand: { bytes: number; isUrgent: boolean } | undefined;
 let isFlushing = false;
 let lastRetryAt = 0;
+/** The latest unbroken series of pauses. */
+let waitingSince = 0;
+let pausedUntil = Number.NaN;
 
 /** It stays until it is collected. Only Workers lack weak references, and their databases are never flushed for each other. */
 export function addTenant(tenant: Tenant): void {
@@ -65,7 +70,7 @@ function flush(bytes: number, isUrgent: boolean): void {
       relieveTenants(due.bytes, due.isUrgent);
     });
   }
-  demand.bytes = bytes;
+  demand.bytes = Math.max(demand.bytes, bytes);
   demand.isUrgent ||= isUrgent;
 }
 
@@ -76,11 +81,20 @@ export const budgetHost = ({ isRequestScoped }: Host): BudgetHost => ({
   now: elapsedMs,
 });
 
+const isWaiting = (now: number): boolean => now >= waitingSince && now < pausedUntil + GAP_MS_MAX;
+
+/** For how long there has been work in this process that waits for memory; 0 if there is none. */
+export function memoryWaitMs(): number {
+  const now = elapsedMs();
+  return lastRetryAt > 0 && isWaiting(now) ? now - waitingSince : 0;
+}
+
 /** Resolves when work that lacks memory should retry. It polls, because Durable Objects cannot await each other. Waiters take turns, one per millisecond. */
 export async function memoryPause(): Promise<void> {
   const now = elapsedMs();
   const retryAt = Math.min(Math.max(lastRetryAt, now) + 1, now + PAUSE_MS_MAX);
-  lastRetryAt = retryAt;
+  if (!isWaiting(now)) waitingSince = now;
+  lastRetryAt = pausedUntil = retryAt;
   await delay(retryAt - now);
   if (lastRetryAt === retryAt) lastRetryAt = 0;
 }

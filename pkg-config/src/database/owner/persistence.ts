@@ -315,7 +315,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   }
 
   probeSpace(): Promise<void> | undefined {
-    return this.#spaceProbe.runIfDue();
+    return this.#spaceProbe.failures > 0 ? this.#spaceProbe.runIfDue() : this.#tryReserve(true).catch(() => {});
   }
 
   /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
@@ -441,8 +441,9 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (this.#outage === undefined && this.#driver.use((engine) => !engine.isSaved())) void this.#request('commit');
   }
 
-  async #tryReserve(): Promise<void> {
+  async #tryReserve(coversRejected = false): Promise<void> {
     this.hooks.onResume();
+    if (coversRejected) this.#driver.use((engine) => engine.lacksSpace(true));
     await this.#request('probe');
     await this.#working?.promise;
     if (this.#spaceProbe.failures > 0) throw fullError();

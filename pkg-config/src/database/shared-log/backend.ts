@@ -134,6 +134,11 @@ export class SharedBackend extends SwitchingBackend {
     return this.#rounds.state();
   }
 
+  /** Whether a recent write of this instance lacked space, and none has been found since. */
+  get lacksSpace(): boolean {
+    return this.#rounds.store.space.lacksSpace;
+  }
+
   override async probeStorage(): Promise<void> {
     const rounds = this.#rounds;
     if (rounds.isDeleted) return;

@@ -17,6 +17,8 @@ const TIGHT_MS = 3_600_000;
 const TIGHT_BATCH_BYTES = 128 * 1024;
 /** Writes resume once this much is free beside the reserve, and half of its size. */
 const HEADROOM_BYTES = 64 * 1024;
+/** How long `status()` remembers a rejected write, as in the engine. */
+const REJECTION_MS = 600_000;
 
 /** For a write that the database can do without. */
 export function ignoreFull(error: unknown): void {
@@ -41,6 +43,10 @@ export class Space {
   #known = { generation: 0, bytes: 0 };
   /** The reserve for a write that did not fit although batches were small, and the length of the log before it. */
   #demand: { readonly bytes: number; readonly groupBytes: number } | undefined;
+  /** The space beside the reserve for the largest recent write that was rejected. Smaller writes may end the shortage. */
+  #rejected = { bytes: 0, until: 0 };
+  /** The size that the last refill has tried. */
+  #asked = 0;
   /** The space that the last failed refill has found. */
   #room: number | undefined;
   /** The size of the data at that time. */
@@ -56,6 +62,10 @@ export class Space {
 
   get isFull(): boolean {
     return this.#isExhausted || this.log?.notices?.get(Notice.Full) !== undefined;
+  }
+
+  get lacksSpace(): boolean {
+    return elapsedMs() < this.#rejected.until;
   }
 
   get #isTight(): boolean {
@@ -110,6 +120,7 @@ export class Space {
       isRecovering && (rejects || !this.admitsDeletions),
       rejects,
     );
+    if (rejects && !isRecovering) this.#noteRejection(loaded);
   }
 
   /** Before a batch of `bytes` bytes is committed: resizes the reserve for it. Returns false if the store is full. */
@@ -160,6 +171,7 @@ export class Space {
     const reserve = await this.#read();
     [this.#isExhausted, this.isReleased] = [true, false];
     this.#room = await reserve.resize(asked);
+    this.#asked = asked;
     if (this.#room < asked) return false;
     // The retry needs a little more, because the log has grown. It must not have to extend the reserve, or it could fail after every refill:
     // that overwrites a piece, for which a store may need the space of both versions.
@@ -168,6 +180,30 @@ export class Space {
     await this.log!.notices?.clear(Notice.Full);
     [this.#isExhausted, this.#room] = [false, undefined];
     return true;
+  }
+
+  /** The last refill has included the waiting write. After new limits, the engine's target does not. */
+  #noteRejection(loaded: LoadedEngine): void {
+    const bytes = Math.floor(this.#asked - HEADROOM_BYTES - 1.5 * this.#target(loaded));
+    this.#asked = 0;
+    if (bytes <= 0) return;
+    this.#rejected = { bytes: Math.max(bytes, this.lacksSpace ? this.#rejected.bytes : 0), until: elapsedMs() + REJECTION_MS };
+  }
+
+  /** Reserves the space for the rejected write, and returns it. Unlike a failed refill, this stops no other write. */
+  async probeRejected(loaded: LoadedEngine): Promise<void> {
+    const asked = this.#target(loaded) + this.#rejected.bytes;
+    const reserve = await this.#read();
+    const held = reserve.bytes;
+    await this.log!.sync();
+    if (this.isFull) return;
+    try {
+      if (held >= asked || (await reserve.resize(asked)) >= asked) this.#rejected.until = 0;
+    } finally {
+      // A commit may have resized or released it meanwhile.
+      if (held < asked) await reserve.resize(this.isFull ? 0 : held);
+      this.#known.bytes = 0;
+    }
   }
 
   /** After a failed refill: whether a step of a merge would leave room for deletions, even if it frees nothing. */

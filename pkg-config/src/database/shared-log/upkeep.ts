@@ -126,7 +126,10 @@ export class Upkeep {
   }
 
   probeSpace(): Promise<void> | undefined {
-    return this.#spaceProbe.runIfDue();
+    const { space } = this.store;
+    if (space.isFull) return this.#spaceProbe.runIfDue();
+    if (this.running === undefined) this.#start(space.probeRejected(this.host.loaded()).catch(() => {}));
+    return this.running;
   }
 
   async #tryReserve(): Promise<void> {

@@ -2,11 +2,12 @@
 // `request` must fail in between, and succeed afterwards.
 
 import assert from 'node:assert/strict';
-import { incompressibleString } from '../../../support/incompressible.mjs';
+import { incompressibleBytes, incompressibleString } from '../../../support/incompressible.mjs';
 import { host } from '../../model/host.mjs';
 import { switches } from '../../model/patches.mjs';
 import { definitionOf } from '../../model/schema.mjs';
 import { WriteFaults } from '../../model/write-faults.mjs';
+import { TenantStorage } from '../../support/tenant-storage.mjs';
 
 export const TIMEOUT_MS = 1_000;
 const TableName = 'Notes';
@@ -26,6 +27,11 @@ export const put =
 const scan = (_, doc) => doc.scan({ TableName });
 const transact = (_, doc) =>
   doc.transactWrite({ TransactItems: IDS.map((id) => ({ Put: { TableName, Item: itemOf(id, 10) } })) });
+const batch = (count) => (_, doc) => {
+  const puts = IDS.slice(0, count).map((id) => ({ PutRequest: { Item: { id, data: incompressibleBytes(390_000, 1) } } }));
+  return doc.batchWrite({ RequestItems: { [TableName]: puts } });
+};
+const within = (ms, request) => Promise.race([request, host.sleep(ms).then(() => Promise.reject(new Error('it waits')))]);
 const create =
   (table, features = {}) =>
   (db) =>
@@ -93,6 +99,22 @@ async function fillStorage(run, features) {
     await host.sleep(2_000);
     await untilRejected((n) => run.send(put(`${round}${n}`, 15_000, 'Bulk')));
   }
+}
+
+/** Fills the memory with another database, except for the space of so many large items. Returns the function that closes it. */
+async function fillMemory(run, spareItems = 0) {
+  const other = await run.send(() => classOf(run).open({ storage: 'memory', ...MEMORY }));
+  const doc = other.documentClient();
+  await run.send(() => create(TableName)(other));
+  // The first round also makes the stored database release what it can.
+  for (const bytes of [390_000, 50_000]) {
+    await run.send(() =>
+      untilRejected((n) => doc.put({ TableName, Item: { id: `${bytes} ${n}`, data: new Uint8Array(bytes) } })),
+    );
+    await host.sleep(2_000);
+  }
+  for (let n = 0; n < spareItems; n += 1) await run.send(() => doc.delete({ TableName, Key: { id: `390000 ${n}` } }));
+  return () => run.send(() => other.close());
 }
 
 /** Its keys cover all shards, and it exceeds the space that a rejected write may have left. */
@@ -183,20 +205,42 @@ export const STATES = {
       return () => {};
     },
   },
-  'Full memory': {
-    options: MEMORY,
-    request: put('probe', 390_000),
+  'No space for a large write': {
+    features: FULL.features,
+    // Shards split a batch, and return what does not fit as unprocessed.
+    except: ['spread'],
+    request: batch(8),
     async enter(run) {
-      const other = await run.send(() => classOf(run).open({ storage: 'memory', ...MEMORY }));
-      await run.send(() => create(TableName)(other));
-      // The first round also makes the stored database release what it can.
-      for (const bytes of [390_000, 50_000]) {
-        const add = (n) =>
-          other.documentClient().put({ TableName, Item: { id: `${bytes} ${n}`, data: new Uint8Array(bytes) } });
-        await run.send(() => untilRejected(add));
-        await host.sleep(2_000);
-      }
-      return () => run.send(() => other.close());
+      run.deployment.prepareQuota();
+      await run.limitSpace(1_500_000);
+      await assert.rejects(run.send(batch(8)), /full/);
+      // A shared store has probed its space by then, and an object has not hibernated.
+      await host.sleep(7_000);
+      await run.send(put('small', 100));
+      for (const _poll of [1, 2]) assert.equal((await run.send((db) => db.status())).problems[0]?.code, 'storageFull');
+      return async () => {
+        await run.limitSpace(50_000_000);
+        await host.sleep(15_000);
+        assert.deepEqual((await run.send((db) => db.status())).problems, []);
+      };
+    },
+  },
+  'Full memory': { options: MEMORY, request: put('probe', 390_000), enter: (run) => fillMemory(run) },
+  'No memory for a large request': { options: MEMORY, request: batch(6), enter: (run) => fillMemory(run, 10) },
+  'Wait for memory': {
+    deployments: ['locked', 'fenced', 'directory', ...BROWSERS],
+    options: MEMORY,
+    request: (db, doc) => within(2_000, put('probe', 390_000)(db, doc)),
+    recoveryMs: 20_000,
+    async enter(run) {
+      const storage = new TenantStorage();
+      const slow = await run.send(() => classOf(run).open({ storage, ...MEMORY }));
+      await run.send(() => create(TableName)(slow));
+      let resume;
+      const resumed = new Promise((resolve) => (resume = resolve));
+      storage.latency = () => resumed;
+      const free = await fillMemory(run);
+      return () => free().then(resume);
     },
   },
   Takeover: {
@@ -219,7 +263,7 @@ export const STATES = {
   },
   'Unfinished opening': {
     deployments: ['lazy'],
-    request: (db) => Promise.race([db.listTables(), host.sleep(60_000).then(() => Promise.reject(new Error('it waits')))]),
+    request: (db) => within(60_000, db.listTables()),
     enter(run) {
       let finish;
       const upgrade = () => new Promise((resolve) => (finish = resolve));
