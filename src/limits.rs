@@ -62,6 +62,8 @@ pub const LIST_TRANSFERS_PAGE: usize = 10;
 pub const RECORDS_MAX: usize = 1_000;
 /// Most bytes of records that GetRecords answers with.
 pub const RECORDS_BYTES_MAX: usize = 1024 * 1024;
+/// The retention period of stream records.
+pub const STREAM_RETENTION_SECONDS: u64 = 24 * 60 * 60;
 /// Page of ListStreams and of the shards in DescribeStream.
 pub const STREAMS_PAGE_MAX: usize = 100;
 /// Tags of a table.

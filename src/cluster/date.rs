@@ -1,13 +1,34 @@
 //! Applies a correction of the host's clock. Timers keep the cluster's monotonic time, and dates follow the host.
 
-use super::{Cluster, backup};
+use super::{ClockSteps, Cluster, backup};
 use crate::features::Feature;
+use crate::runs::ClockStep;
 use crate::time::{Calendar, Span, Time};
 
 impl Cluster {
     /// The current date. Stored times, and those in requests and responses, are dates.
     pub fn date(&self) -> Time {
         self.runtime.date()
+    }
+
+    /// The date by which stream records expire.
+    pub fn retention_date(&self) -> Time {
+        self.runtime.retention_date()
+    }
+
+    /// The steps that delay that date.
+    pub fn clock_steps(&self) -> &ClockSteps {
+        &self.runtime.clock_steps
+    }
+
+    /// Sets them, before streams are loaded.
+    pub fn load_clock_steps(&mut self, steps: ClockSteps) {
+        self.runtime.clock_steps = steps;
+    }
+
+    /// The step that has repeated the time of a restore, if one has selected the likelier state since the last call.
+    pub fn take_repeating_step(&self) -> Option<ClockStep> {
+        self.runtime.repeated_by.take()
     }
 
     /// Converts between the cluster's time and dates.
@@ -35,6 +56,13 @@ impl Cluster {
         for chain in self.consumers.shard_chains.iter_mut() {
             chain.set_back(date);
         }
+        self.step_back(before);
+    }
+
+    /// Records that the date was `before`, and is earlier now.
+    pub fn step_back(&mut self, before: Time) {
+        let date = self.date();
+        self.runtime.clock_steps.add(before, date);
         backup::step_back(self, before);
     }
 }

@@ -71,7 +71,7 @@ pub(crate) use admission::{Claim, End, Kind, end, throttled};
 pub use admission::{MinuteDemand, Replayed, Trial, replay};
 pub use changes::{ChangeCursor, ChangedTables};
 pub use consumers::propagator::Propagator;
-pub use consumers::stream::{RETENTION, ShardChain, retained_from};
+pub use consumers::stream::{RETENTION, ShardChain, has_expired, retained_from};
 pub use consumers::ttl::SWEEP_STEP;
 pub use contributors::{CONTRIBUTORS_MAX, Contributions, Contributor};
 pub use counters::Counters;
@@ -88,6 +88,7 @@ pub use message::{
 pub use restore::{RestoreError, TableBuilder};
 pub use router::Completion;
 pub use runtime::ExpiryFilter;
+pub use runtime::clock_steps::ClockSteps;
 pub use runtime::network::{InvalidNetwork, Network};
 pub use runtime::random::{Purpose, Random};
 pub use runtime::trace::{EventKind, Trace, TraceEvent, TraceLevel};

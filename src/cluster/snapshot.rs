@@ -115,7 +115,7 @@ impl Cluster {
                 history.next = record.number.next();
                 Rc::make_mut(&mut history.records).push_back(record);
             }
-            history.trim(self.date());
+            history.trim(self.retention_date());
             history
         };
         let streams = committed.streams.into_iter().map(|(stream, chains)| StreamImage {
@@ -126,7 +126,7 @@ impl Cluster {
             region: committed.region,
             tables: tables.collect(),
             streams: streams.collect(),
-            retained_from: retained_from(self.date()),
+            retained_from: retained_from(self.retention_date()),
         }
     }
 

@@ -27,7 +27,7 @@ pub(super) enum SnapshotRead {
     Item(Lookup),
     Items(Vec<Lookup>),
     Page(Page),
-    Records(Box<(History, TableName, ShardRead, Time)>),
+    Records(Box<(History, TableName, ShardRead, Time, Time)>),
 }
 
 #[derive(Debug)]
@@ -73,7 +73,13 @@ impl SnapshotRead {
                 let chain = cluster.consumers.shard_chains.get_mut(read.shard_chain)?;
                 let (history, table) = chain.snapshot(&mut cluster.runtime);
                 let read = ShardRead::clone(read);
-                Some(SnapshotRead::Records(Box::new((history, table, read, cluster.date()))))
+                Some(SnapshotRead::Records(Box::new((
+                    history,
+                    table,
+                    read,
+                    cluster.date(),
+                    cluster.retention_date(),
+                ))))
             }
             Work::Write(_) | Work::BatchWrite(_) | Work::TransactWrite(_) | Work::Control(_) | Work::Answer => None,
         }
@@ -98,8 +104,8 @@ impl SnapshotRead {
             }
             SnapshotRead::Page(page) => Some(page.run()?.map(|()| Outcome::Walked(std::mem::take(&mut page.result)))),
             SnapshotRead::Records(records) => {
-                let (history, table, read, now) = &mut **records;
-                match history.serve(read, *now) {
+                let (history, table, read, now, retention_date) = &mut **records;
+                match history.serve(read, *now, *retention_date) {
                     Ok(served) => Some(served.map(Outcome::Shard)),
                     Err(cause) => interrupted(cause, table),
                 }

@@ -137,6 +137,17 @@ impl Database {
         self.revision
     }
 
+    /// Marks the state as changed if only reads have seen a correction of the clock. The next opening may be too late to see it.
+    pub fn save_correction(&mut self, may_write_unasked: bool) {
+        let is_owner = self
+            .writer
+            .as_ref()
+            .is_some_and(|writer| writer.may_flush(may_write_unasked));
+        if is_owner && self.journal.lacks_correction(self.region.cluster()) {
+            self.revision = self.revision.wrapping_add(1);
+        }
+    }
+
     /// Whether the current state is stored.
     pub fn is_saved(&mut self) -> bool {
         self.parts().is_ok_and(|(writer, contents)| writer.is_saved(&contents))

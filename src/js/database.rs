@@ -274,6 +274,12 @@ impl Engine {
         bytes as f64
     }
 
+    /// See [`Database::save_correction`](database::Database::save_correction).
+    #[wasm_bindgen(js_name = saveCorrection)]
+    pub fn save_correction(&mut self, may_write_unasked: bool) {
+        self.database.save_correction(may_write_unasked);
+    }
+
     #[wasm_bindgen(js_name = hasBackpressure)]
     pub fn has_backpressure(&self) -> bool {
         self.database.has_backpressure()

@@ -8,7 +8,7 @@
 use super::memory::Memory;
 use super::options::EngineOptions;
 use super::{budget, heap, policy, to_js};
-use crate::cluster::{Purpose, Random, Ticket, paging};
+use crate::cluster::{Cluster, Purpose, Random, Ticket, paging};
 use crate::database::{Database, Freshness};
 use crate::error::Error;
 use crate::executor::{CallResult, Caller, Completed, HostMemory, InputKind, MemoryEstimate, Request, Response};
@@ -21,9 +21,10 @@ use crate::region::Region;
 use crate::request::Operation;
 use crate::request::respond::LiveResponse;
 use crate::request_log::RequestLog;
+use crate::runs::ClockStep;
 use crate::shard::{Input, Shard, ShardState};
 use crate::store::answer::Outcome;
-use crate::table::Origin;
+use crate::table::{Origin, Second};
 use crate::time::{CallersClock, Span, Time};
 use crate::value::flat::{Malformed, Writer};
 use std::cell::RefCell;
@@ -541,6 +542,7 @@ impl Engine {
     pub(super) fn set_flags(&mut self) {
         let is_timed = u32::from(self.database.region.next_deadline().is_some());
         let cluster = self.database.region.cluster();
+        warn_of_repeated_time(cluster);
         let has_transfer = cluster.latest_catalog().waiting_transfer().is_some();
         let paged = match paging::pager(cluster) {
             Some(_) => {
@@ -608,7 +610,26 @@ impl Engine {
                 to_js(&[step.from as f64, step.to as f64, before as f64, after as f64]).unwrap_or_default()
             },
         )?;
+        if let Some(region) = &region {
+            warn_of_repeated_time(region.cluster());
+        }
         Ok(region.map(|region| self.copy(region)))
+    }
+}
+
+#[inline]
+fn warn_of_repeated_time(cluster: &Cluster) {
+    #[cold]
+    fn warn(step: ClockStep) {
+        let (from, to) = (Second(step.from), Second(step.to));
+        let _ = policy::warn(&format!(
+            "snowglobe: the clock jumped back from {from} to {to}, so PITR history may have the requested time more than once. Using the likeliest state. To read another, call db.at() with occurrence"
+        ));
+    }
+    if Feature::Backups.is_built()
+        && let Some(step) = cluster.take_repeating_step()
+    {
+        warn(step);
     }
 }
 

@@ -10,7 +10,7 @@ use wasm_bindgen::prelude::*;
 extern "C" {
     // A replaced `console.warn` may throw, which must not unwind through the engine.
     #[wasm_bindgen(js_namespace = console, catch)]
-    fn warn(message: &str) -> Result<(), JsValue>;
+    pub(super) fn warn(message: &str) -> Result<(), JsValue>;
 }
 
 /// Warns about the policy that an accepted request attaches, if any.

@@ -16,6 +16,7 @@ use crate::ordered::OrderedMap;
 use crate::region::Region;
 use crate::request::plan::Source;
 use crate::rows::{Rows, TableSnapshot, flushed_overlay_bytes, flushed_row_bytes};
+use crate::runs::Eras;
 use crate::runs::Log;
 use crate::shard::ShardState;
 use crate::sort;
@@ -29,6 +30,9 @@ use crate::table::{
 };
 use crate::time::Time;
 use std::rc::Rc;
+
+/// The tag of the optional record with [`crate::cluster::ClockSteps`].
+pub(super) const RECENT_STEPS: u64 = 64;
 
 /// The persisted state of a region.
 #[derive(Debug, Default)]
@@ -211,10 +215,26 @@ impl Journal {
     /// Writes what every batch ends with. The caller does that for one that it stores although nothing has changed.
     pub fn end_batch(&mut self, region: &Region, out: &mut RecordWriter) {
         self.dedup.write_changes(&|ticket| region.is_queued(ticket), out);
+        self.write_clock_steps(region.cluster(), out);
         out.time(region.date());
         for stored in self.compared_streams.iter().filter_map(|id| self.streams.get(id)) {
             (stored.provisional.iter()).for_each(|record| out.coming(stored.stream.id, record));
         }
+    }
+
+    pub(super) fn write_clock_steps(&mut self, cluster: &Cluster, out: &mut RecordWriter) {
+        let content = cluster.clock_steps().encode();
+        if content != self.optional_record(RECENT_STEPS) {
+            self.write_optional_record(RECENT_STEPS, content, out);
+        }
+    }
+
+    /// Whether no batch records yet that PITR history may have been written on a clock that was ahead.
+    pub fn lacks_correction(&self, cluster: &Cluster) -> bool {
+        let backups = cluster.backups();
+        Feature::Backups.is_built()
+            && self.clock_steps != backups.steps
+            && backups.eras().any(Eras::ends_with_correction)
     }
 
     /// The committed state of the tables that may have changed since the last call.

@@ -3,10 +3,10 @@
 //! A checkpoint of formats 3 to 9 has pages instead. They are all loaded, as an overlay without runs, which the next checkpoint migrates.
 
 use super::history::{CLOCK_STEP, StoredHistory};
-use super::journal::{Journal, StoredStream, StoredTable, without_records};
+use super::journal::{Journal, RECENT_STEPS, StoredStream, StoredTable, without_records};
 use super::{Batch, Inventory, Preload, trees};
 use crate::cluster::backup::{self, PitrHistory, jobs};
-use crate::cluster::{TableBuilder, paging};
+use crate::cluster::{ClockSteps, TableBuilder, paging};
 use crate::features::Feature;
 use crate::fields::Decoder;
 use crate::global::{RecoveredVersions, StoredVersions};
@@ -302,8 +302,9 @@ impl Replay {
         for (table, recovery, history) in histories {
             backup::load_history(cluster, table, recovery, history);
         }
+        cluster.load_clock_steps(ClockSteps::decode(journal.optional_record(RECENT_STEPS)));
         if has_stepped_back {
-            backup::step_back(cluster, self.batch_time);
+            cluster.step_back(self.batch_time);
         }
         for (_, transfer) in std::mem::take(&mut self.transfers) {
             // The host that ran an unfinished job is gone.

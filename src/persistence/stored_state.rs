@@ -169,6 +169,7 @@ impl StoredState {
         paging::share_pager(cluster, live.cluster());
         cluster.set_lead(live.now(), live.cluster().calendar().lead);
         cluster.resume(&committed.region, live.now());
+        cluster.load_clock_steps(live.cluster().clock_steps().clone());
         backup::pause_ttl(cluster);
         for state in &self.tables {
             if let Some(backup) = &state.backup {

@@ -10,6 +10,8 @@ const PAUSES_MAX: usize = 16;
 /// A closed database sees no clock, so an era may have lasted beyond its last change: for this share of the step, up to a day.
 const GRACE_SHARE: u64 = 10;
 const GRACE_SECONDS_MAX: u64 = 86_400;
+/// Periods that differ by up to this share of a step count as equal.
+const TOLERANCE_SHARE: u64 = 10;
 
 /// The eras of one history, oldest first. A stream has none.
 #[derive(Clone, Debug, Default)]
@@ -65,22 +67,23 @@ impl Era {
             .find(|(from, to)| (*from..*to).contains(&second))
     }
 
-    /// Whether its pause around `second` is likelier than that of `earlier` to hold the forward step that matches its backward one.
+    /// Its pause around `second`, which lasts until `end` if no change follows.
+    fn pause_until(&self, second: u64, end: u64) -> Option<(u64, u64)> {
+        let idle = (1..=second).contains(&self.last).then_some((self.last, end));
+        self.pause_at(second).or(idle)
+    }
+
+    /// Whether its pause around `second`, and not that of `earlier`, may hold the forward step that matches its backward one.
     /// A forward step that `end` corrects in turn is no evidence.
     fn was_behind(&self, earlier: &Era, end: Option<ClockStep>, second: u64, now: u64) -> bool {
-        let idle = (1..=second)
-            .contains(&self.last)
-            .then_some((self.last, end.map_or(now, |step| step.from)));
-        let (Some((from, to)), Some((paused, resumed))) = (earlier.pause_at(second), self.pause_at(second).or(idle))
-        else {
+        let pause = self.pause_until(second, end.map_or(now, |step| step.from));
+        let (Some((from, to)), Some((paused, resumed))) = (earlier.pause_at(second), pause) else {
             return false;
         };
-        let length = self.step.from.saturating_sub(self.step.to);
-        let (before, after) = (to.saturating_sub(from), resumed.saturating_sub(paused));
-        length > 1
+        let (step, before, after) = (self.step, to.saturating_sub(from), resumed.saturating_sub(paused));
+        step.length() > 1
             && end.is_none_or(|step| step.to >= resumed)
-            && after >= length - 1
-            && (before < length - 1 || after < before && after <= length.saturating_add(length / 2))
+            && (step.is_undone(before, after) || !step.matches(before) && step.may_skip(second, (paused, resumed)))
     }
 
     /// When the clock is corrected, its forward step is longer than all later pauses. So such pauses are dropped last.
@@ -213,13 +216,19 @@ impl Eras {
             // So has one without a change since a later one began. A new history dates changes up to a second late.
             let is_superseded = self.list.iter().enumerate().skip(at + 1).any(|(index, later)| {
                 (change.saturating_sub(1)..=second).contains(&later.step.to)
-                    && (later.change_before(second) > 0 || era.last > now)
+                    && (later.change_before(second) > 0
+                        || era.last > now
+                        || self.last_before(index) > self.first_from(index, now))
                     && !later.was_behind(era, self.step_after(index), second, now)
             });
             if !is_superseded && change >= since.max(1) {
                 since = since.max(era.first);
                 likely.push((at, shown.len()));
             }
+        }
+        if let [(era, count)] = *likely.as_slice() {
+            let mut later = shown.iter().copied().zip(1..).skip(count);
+            likely.extend(later.find(|(at, _)| self.may_correct(era, *at, second, now)));
         }
         let era = match (occurrence, likely.as_slice()) {
             (Some(count), _) => shown.iter().take(count).next_back(),
@@ -240,6 +249,74 @@ impl Eras {
     pub fn locate_last(&self, second: u64, now: u64) -> Option<u64> {
         let last = |Ambiguity { occurrences, .. }| self.locate(second, now, Some(occurrences.1));
         self.locate(second, now, None).or_else(last).ok().flatten()
+    }
+
+    /// The second of the last change before an era, or 0.
+    fn last_before(&self, era: usize) -> u64 {
+        self.list
+            .iter()
+            .take(era)
+            .rfind(|era| era.last > 0)
+            .map_or(0, |era| era.last)
+    }
+
+    /// The second of the first change from an era on, or else `now`.
+    fn first_from(&self, era: usize, now: u64) -> u64 {
+        self.list
+            .iter()
+            .skip(era)
+            .find(|era| era.first > 0)
+            .map_or(now, |era| era.first)
+    }
+
+    /// Whether the era `later` has no change up to `second`, but may have corrected the clock of changes that are dated after it.
+    fn may_correct(&self, earlier: usize, later: usize, second: u64, now: u64) -> bool {
+        let (Some(earlier), Some(&Era { step, .. })) = (self.list.get(earlier), self.list.get(later)) else {
+            return false;
+        };
+        let (last, resumed) = (self.last_before(later), self.first_from(later, now));
+        second < last.min(resumed)
+            && step.length() > 1
+            && earlier
+                .pause_until(step.to.saturating_add(1), last)
+                .is_some_and(|(from, to)| {
+                    let before = to.saturating_sub(from);
+                    step.fits(before) && !step.is_undone(before, resumed.saturating_sub(step.to))
+                })
+    }
+
+    /// Whether its last changes may have been made on a clock that was ahead.
+    pub fn ends_with_correction(&self) -> bool {
+        let changed = self.list.iter().rposition(|era| era.last > 0).unwrap_or(0);
+        let mut idle = self.list.iter().enumerate().skip(changed + 1);
+        idle.any(|(at, era)| self.may_correct(changed, at, era.step.to, u64::MAX))
+    }
+
+    /// The start of the last era whose changes show that its clock has not skipped `second`.
+    pub fn confirmed_start(&self, second: u64, now: u64) -> Option<u64> {
+        let era = self.list.iter().rfind(|era| era.change_before(second) > 0)?;
+        let pause = era.pause_until(second, now);
+        pause
+            .is_none_or(|pause| !era.step.may_skip(second, pause))
+            .then_some(era.step.to)
+    }
+
+    /// Whether no change is dated between two seconds.
+    pub fn is_idle(&self, from: u64, to: u64) -> bool {
+        self.list
+            .iter()
+            .all(|era| era.change_before(to).saturating_sub(1) <= from)
+    }
+
+    /// The step after which a past date may have occurred again. The choice of [`Eras::locate`] is then only the likeliest one.
+    pub fn repeating_step(&self, second: u64, now: u64) -> Option<ClockStep> {
+        let steps = self.list.iter().map(|era| era.step).enumerate();
+        let mut retained = steps.skip(Eras::era(self.floor) + 1);
+        retained.find_map(|(at, step)| {
+            let mut later = self.list.iter().skip(at);
+            let has_passed = later.any(|era| era.change_before(second) > step.from);
+            ((step.to..now).contains(&second) && !has_passed).then_some(step)
+        })
     }
 
     /// Whether the clock was set back before an era reached `second`.
@@ -287,6 +364,35 @@ impl Eras {
 }
 
 impl ClockStep {
+    /// In seconds.
+    pub fn length(self) -> u64 {
+        self.from.saturating_sub(self.to)
+    }
+
+    fn tolerance(self) -> u64 {
+        self.length() / TOLERANCE_SHARE + 1
+    }
+
+    /// Whether a pause can hold a forward step of the same length.
+    fn fits(self, pause: u64) -> bool {
+        pause.saturating_add(1) >= self.length()
+    }
+
+    /// Whether it holds little else.
+    fn matches(self, pause: u64) -> bool {
+        self.fits(pause) && pause.saturating_sub(self.length()) <= self.tolerance()
+    }
+
+    /// Whether that forward step is likelier in the pause after this one than in the pause before it.
+    fn is_undone(self, before: u64, after: u64) -> bool {
+        self.fits(after) && !self.fits(before) || after < before && self.matches(after)
+    }
+
+    /// Whether it may have skipped a second in a pause. A second shortly after a change refers to that change.
+    fn may_skip(self, second: u64, (from, to): (u64, u64)) -> bool {
+        self.fits(to.saturating_sub(from)) && second.saturating_sub(from) > self.tolerance()
+    }
+
     /// Reads its two seconds.
     ///
     /// # Errors
@@ -327,6 +433,7 @@ mod tests {
         });
         assert_eq!(era_after(&[600, 720, 660, 725], 5000), ambiguous);
         assert_eq!(era_after(&[600, 720, 660], 725), ambiguous);
+        assert_eq!(era_after(&[600, 720, 660, 3000], 5000), ambiguous);
         assert_eq!(era_after(&[650, 700, 720, 660, 3000], 5000), ambiguous);
     }
 
@@ -334,7 +441,7 @@ mod tests {
     fn a_correction_selects_the_later_era() {
         assert_eq!(era_after(&[600, 720, 660, 700], 5000), Ok(Some(1)));
         assert_eq!(era_after(&[659, 720, 660, 725], 5000), Ok(Some(1)));
-        assert_eq!(era_after(&[600, 720, 660, 3000], 5000), Ok(Some(1)));
+        assert_eq!(era_after(&[659, 720, 660, 3000], 5000), Ok(Some(1)));
         assert_eq!(era_after(&[600, 720, 660, 740, 695], 5000), Ok(Some(1)));
     }
 }

@@ -7,11 +7,11 @@ use super::publication::{self, published};
 use super::report;
 use super::retry::{REQUEST_TIMEOUT, unconfirmed};
 use crate::cluster::backup::{archived, jobs};
-use crate::cluster::{Cluster, ClusterOptions, RETENTION};
+use crate::cluster::{Cluster, ClusterOptions, has_expired};
 use crate::error::Error;
 use crate::replica::{Canary, is_in};
 use crate::request::plan::{Control, Outcome, TableAsk, Work};
-use crate::table::{Catalog, ChangeStream, IndexId, IndexStatus, StreamStatus, Table, TableName, TableStatus};
+use crate::table::{Catalog, ChangeStream, IndexId, IndexStatus, Table, TableName, TableStatus};
 use crate::time::{Span, Time};
 use std::rc::Rc;
 
@@ -100,14 +100,6 @@ fn apply(
     }
     let next = Definitions::new(current.version + 1, &committed.region, tables, streams, &rest)?;
     Ok((outcome, Some((next, name))))
-}
-
-/// Whether a stream was disabled longer ago than its retention period.
-pub fn has_expired(stream: &ChangeStream, now: Time) -> bool {
-    match stream.status {
-        StreamStatus::Disabling(at) | StreamStatus::Disabled(at) => Time::from_whole_ms(at) + RETENTION <= now,
-        StreamStatus::Enabling | StreamStatus::Enabled => false,
-    }
 }
 
 /// Executes a table operation in the root. It responds once all shards have the change.

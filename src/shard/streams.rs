@@ -1,10 +1,10 @@
 //! Streams. Each shard records the changes of its own rows, with sequence numbers in a lane of its own.
 
-use super::control::has_expired;
 use super::map::{ROOT, ShardNumber};
 use super::message::Reply;
 use super::node::Node;
 use super::report::{self, Inspect};
+use crate::cluster::has_expired;
 use crate::cluster::local;
 use crate::error::{Error, Missing};
 use crate::executor::Request;

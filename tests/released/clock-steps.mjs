@@ -1,5 +1,5 @@
 // A database and its archive after two backward steps of the clock: one in a checkpoint, and one in the journal.
-// `node tests/released/clock-steps.mjs` wrote clock-steps.json, and with `window` or `readings` the file of that name. None is written again.
+// `node tests/released/clock-steps.mjs` wrote clock-steps.json, and with `window`, `readings` or `records` the file of that name. None is written again.
 
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,6 +13,8 @@ import { writeFixture } from './shared.mjs';
 export const CLOCK_STEPS = fileURLToPath(new URL('clock-steps.json', import.meta.url));
 export const CLOCK_WINDOW = fileURLToPath(new URL('clock-window.json', import.meta.url));
 export const CLOCK_READINGS = fileURLToPath(new URL('clock-readings.json', import.meta.url));
+export const CLOCK_RECORDS = fileURLToPath(new URL('clock-records.json', import.meta.url));
+export const STREAM_TABLE = { ...ID_TABLE, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } };
 export const minute = (count) => Date.UTC(2029, 0, 1) + count * 60_000;
 
 /** Each write stores its minute. */
@@ -57,15 +59,28 @@ async function writeReadings(directory, storage) {
   await storage.put('primary/archive', new Uint8Array(await readFile(join(directory, 'entries/snowglobe/archive'))));
 }
 
+/** Stream records around two steps: one in a checkpoint, and one in the journal. Each key is its minute. */
+async function writeRecords(storage) {
+  let id = 0;
+  Date.now = () => minute(id);
+  await withDatabase({ storage, template: STREAM_TABLE }, async (db) => {
+    for (id of [1, -2880, -5760]) {
+      await db.documentClient().put({ TableName, Item: { id } });
+      if (id === -2880) await db.compact();
+    }
+  });
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [store, directory] = [new Store(), await mkdtemp(join(tmpdir(), 'snowglobe-'))];
   const kind = process.argv[2];
   if (kind === 'window') await writeWindow(directory, store.adapter());
   else if (kind === 'readings') await writeReadings(directory, store.adapter());
+  else if (kind === 'records') await writeRecords(LAYOUTS.fenced(store));
   else {
     await write({ storage: LAYOUTS.fenced(store) });
     await write({ name: 'archived', storage: { directory }, archive: { storage: store.adapter() } });
   }
   await rm(directory, { recursive: true });
-  await writeFixture({ window: CLOCK_WINDOW, readings: CLOCK_READINGS }[kind] ?? CLOCK_STEPS, store);
+  await writeFixture({ window: CLOCK_WINDOW, readings: CLOCK_READINGS, records: CLOCK_RECORDS }[kind] ?? CLOCK_STEPS, store);
 }

@@ -3,6 +3,7 @@
 
 use super::{Admin, BackupEffect, CREATING, Effect, Output, Step, take};
 use crate::cluster::message::{ActorId, ControlMessage, RequestId};
+use crate::cluster::runtime::Runtime;
 use crate::error::Error;
 use crate::error::backup::NoBackup;
 use crate::features::Feature;
@@ -331,13 +332,19 @@ pub fn resolve_source(catalog: &Catalog, source: &mut RestoreSource, now: Time) 
 
 /// The error for a second that a table's history does not have exactly once.
 pub(super) fn ambiguity(table: TableId, second: u64, out: &Output<'_>) -> Option<NoBackup> {
-    check_second(&(out.eras)(table)?, second, out.runtime.date()).err()
+    check_second(&(out.eras)(table)?, second, out.runtime).err()
 }
 
 /// Checks that a second within the PITR window stands for one state.
-pub fn check_second(eras: &Eras, second: u64, now: Time) -> Result<(), NoBackup> {
-    let step = match eras.locate(second, now.whole_ms() / 1000, None) {
-        Ok(Some(_)) => return Ok(()),
+pub fn check_second(eras: &Eras, second: u64, runtime: &Runtime) -> Result<(), NoBackup> {
+    let now = runtime.date().whole_ms() / 1000;
+    let step = match eras.locate(second, now, None) {
+        Ok(Some(_)) => {
+            runtime
+                .repeated_by
+                .update(|step| step.or(eras.repeating_step(second, now)));
+            return Ok(());
+        }
         Ok(None) => eras.step_after(Eras::era(eras.floor)).unwrap_or_default(),
         Err(ambiguity) => ambiguity.step,
     };

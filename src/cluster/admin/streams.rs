@@ -2,7 +2,7 @@
 
 use super::{Admin, Effect, Output, Step, shard_succession, take};
 use crate::cluster::consumers::stream::boundary::ShardChainEnd;
-use crate::cluster::consumers::stream::{RETENTION, Recording, ShardChain};
+use crate::cluster::consumers::stream::{RETENTION, Recording, ShardChain, has_expired};
 use crate::cluster::message::StreamMessage;
 use crate::cluster::message::{ActorId, ShardChainId};
 use crate::cluster::topology::{Partition, Route, TableOrIndex};
@@ -12,6 +12,9 @@ use crate::table::{
 };
 use crate::time::{Span, Time};
 use std::rc::Rc;
+
+/// The interval at which a disabled stream is checked while a step of the clock delays its expiry.
+const RECHECK: Span = Span::from_ms(15 * 60 * 1000);
 
 impl Admin {
     /// Takes in what a shard chain says.
@@ -282,6 +285,14 @@ impl Admin {
     /// Forgets a stream that was disabled a day ago.
     pub(super) fn forget_stream(&mut self, id: StreamId, out: &mut Output<'_>) {
         let gone = self.catalog.streams().iter().filter(|stream| stream.id == id);
+        let date = out.runtime.retention_date();
+        // The timer is early if the clock has returned from a backward step.
+        if date < out.runtime.date() && gone.clone().any(|stream| !has_expired(stream, date)) {
+            return out.set_timer(
+                Span::from_micros(out.runtime.lag().micros().saturating_add(RECHECK.micros())),
+                Step::StreamExpired(id),
+            );
+        }
         let shard_chains = gone.flat_map(|stream| stream.shards.iter().map(|shard| shard.shard_chain));
         for shard_chain in shard_chains.collect::<Vec<_>>() {
             out.effects.push(Effect::DropShardChain(shard_chain));

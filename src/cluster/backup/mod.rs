@@ -107,7 +107,7 @@ pub fn source_rows(cluster: &mut Cluster, source: &mut RestoreSource) -> Result<
     if let RestoreSource::Table(table, Some(second)) = source
         && let Some(history) = cluster.backups.history(table.id).filter(|_| !is_latest)
     {
-        check_second(history.eras(), *second, cluster.date()).map_err(Error::InvalidRestoreTimeException)?;
+        check_second(history.eras(), *second, &cluster.runtime).map_err(Error::InvalidRestoreTimeException)?;
     }
     Ok(with_store(cluster, |store, cluster| store.restore_source(cluster, source)).unwrap_or_default())
 }
@@ -177,13 +177,30 @@ pub fn rewind(cluster: &mut Cluster, second: u64, occurrence: Option<usize>) -> 
     let now_ms = cluster.date().whole_ms();
     let tables: Vec<Rc<Table>> = cluster.latest_catalog().after(None).cloned().collect();
     let mut has_tables = false;
+    let now = now_ms / 1000;
+    let confirmed: Vec<u64> = cluster
+        .backups
+        .eras()
+        .filter_map(|eras| eras.confirmed_start(second, now))
+        .collect();
+    if occurrence.is_none() {
+        let step = cluster.backups.eras().find_map(|eras| eras.repeating_step(second, now));
+        cluster.runtime.repeated_by.set(step);
+    }
     pause_ttl(cluster);
     for table in tables {
         let recovery = cluster.latest_catalog().recovery(table.id);
         let is_retained = recovery.is_some_and(|recovery| recovery.earliest(now_ms) <= second);
         let history = cluster.backups.history(table.id).filter(|_| is_retained);
         let tick = history.map_or(Ok(None), |history| {
-            history.eras().locate(second, now_ms / 1000, occurrence)
+            let eras = history.eras();
+            match eras.locate(second, now, occurrence) {
+                // The writes to another table have confirmed the correction.
+                Err(Ambiguity { step, .. }) if confirmed.contains(&step.to) && eras.is_idle(step.to, second) => {
+                    Ok(eras.locate_last(second, now))
+                }
+                located => located,
+            }
         })?;
         let rows = history.zip(tick).map(|(history, tick)| match history.is_closed(tick) {
             true => history.at(tick),

@@ -142,6 +142,11 @@ impl BackupStore {
         self.second = Some(now_ms / 1000);
     }
 
+    /// The dates of each history.
+    pub fn eras(&self) -> impl Iterator<Item = &Eras> {
+        self.histories.values().map(PitrHistory::eras)
+    }
+
     /// Starts an era in each history: the date was `before`, and is earlier now.
     pub(super) fn step_back(&mut self, cluster: &Cluster, before: Time) {
         let to = cluster.date().whole_ms() / 1000;

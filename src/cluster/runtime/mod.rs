@@ -4,6 +4,7 @@
 //! queue; delayed messages and timers wait in a heap. The runtime knows no actors: its owner dequeues and delivers.
 
 pub mod budget;
+pub mod clock_steps;
 pub mod link_faults;
 pub mod network;
 mod outbox;
@@ -17,12 +18,15 @@ use crate::features::Feature;
 use crate::limits;
 use crate::metrics::Metrics;
 use crate::replica::{HEARTBEAT, Timing};
+use crate::runs::ClockStep;
 use crate::store::token::Tokens;
 use crate::time::{Calendar, CallersClock, Span, Time};
 use budget::{CallKind, WorkBudget};
+use clock_steps::ClockSteps;
 use link_faults::LinkFaults;
 use network::{Links, Network};
 use random::{Purpose, Random};
+use std::cell::Cell;
 use std::cmp::Ordering;
 use std::collections::{BinaryHeap, VecDeque};
 use std::rc::Rc;
@@ -33,7 +37,12 @@ use traffic::TrafficLog;
 #[derive(Clone, Debug)]
 pub struct Runtime {
     now: Time,
+    /// The time up to which delayed messages were last delivered. It is later than `now` while the cluster catches up.
+    target: Time,
     pub calendar: Calendar,
+    pub clock_steps: ClockSteps,
+    /// The step that has repeated the time of an accepted restore, until the host has logged it.
+    pub repeated_by: Cell<Option<ClockStep>>,
     callers_clock: CallersClock,
     /// Number of messages sent; breaks ties between equal arrival times.
     sent: u64,
@@ -130,7 +139,10 @@ impl Runtime {
     pub fn new(seed: u64, network: Network, is_paced: bool) -> Self {
         Runtime {
             now: Time::default(),
+            target: Time::default(),
             calendar: Calendar::default(),
+            clock_steps: ClockSteps::default(),
+            repeated_by: Cell::new(None),
             callers_clock: CallersClock::default(),
             sent: 0,
             due: VecDeque::new(),
@@ -176,6 +188,15 @@ impl Runtime {
     #[inline]
     pub fn date(&self) -> Time {
         self.calendar.date(self.now)
+    }
+    /// How far the cluster has yet to catch up with the host's clock.
+    pub fn lag(&self) -> Span {
+        self.target.since(self.now)
+    }
+    /// The date by which stream records expire. Timers fire at the dates that a returning clock has skipped, so the host's date decides.
+    pub fn retention_date(&self) -> Time {
+        let host_date = self.calendar.date(self.now + self.lag());
+        self.clock_steps.subtract_from(host_date).min(self.date())
     }
     /// The callers' clock, relative to the region's.
     pub fn callers_clock(&self) -> CallersClock {
@@ -425,6 +446,7 @@ impl Runtime {
             (Some(_), None) => self.due.pop_front()?.envelope,
             (_, Some(delayed)) if delayed.at <= until.max(self.now) => {
                 self.now = self.now.max(delayed.at);
+                self.target = until;
                 let envelope = self.delayed.pop()?.envelope;
                 self.in_transit -= usize::from(envelope.from != envelope.to);
                 envelope

@@ -185,6 +185,7 @@ impl Journal {
         }
         records.time(region.date());
         records.unknown_fields();
+        self.write_clock_steps(cluster, &mut records);
         for transfer in &self.transfers {
             records.transfer(transfer)?;
         }
@@ -222,7 +223,13 @@ impl Journal {
             let chains = chains.into_iter().map(|chain| {
                 let History { stored, records, .. } = &chain.history;
                 let count = records.partition_point(|record| record.number < chain.recorded);
-                let mut job = LogJob::of_stream(stored, records, count, retained_from(region.date()).micros(), &pager);
+                let mut job = LogJob::of_stream(
+                    stored,
+                    records,
+                    count,
+                    retained_from(cluster.retention_date()).micros(),
+                    &pager,
+                );
                 if options.mode == Mode::Salvage {
                     job.salvage();
                 }

@@ -63,6 +63,11 @@ class Subject extends Site {
     assert.deepEqual(found, { history: value, archive: value });
   }
 
+  async expectAmbiguous(time, message) {
+    await assert.rejects(this.db.at(minute(time)), { name: 'RangeError', message });
+    await assert.rejects(this.archived(time), { name: 'InvalidRestoreTimeException', message });
+  }
+
   async restoreTable(time) {
     await this.db.restoreTableToPointInTime({
       SourceTableName: TableName,
@@ -124,18 +129,40 @@ for (const mode of ['one opening', 'restarts', 'checkpoints', 'restarts and chec
       assert.deepEqual([await site.archived(2), await site.archived(4)], [1, 62]);
       await site.write(10);
       await site.goTo(DAY);
-      assert.deepEqual([await site.archived(2), await site.archived(4), await site.archived(11)], [1, 62, 10]);
+      await site.expect(2, 1);
+      await site.expect(4, 62);
+      await site.expect(11, 10);
+    });
+
+    test('db.at() does not omit that write if the clock passes its date before the next one', async (t) => {
+      const site = await Subject.start(t, mode);
+      await site.write(1, 62);
+      await site.goTo(3);
+      for (const request of ['goTo', 'write']) {
+        await site[request](DAY);
+        await assert.rejects(site.db.at(minute(4)), /jumped back from 2029-01-01T01:02.* to 2029-01-01T00:03/);
+        await site.expect(4, 1, { occurrence: 1 });
+        await site.expect(4, 62, { occurrence: 2 });
+      }
+    });
+
+    test('with long pauses around a step, each write is restored by its own time', async (t) => {
+      const site = await Subject.start(t, mode);
+      await site.write(600, 720, 660, 2 * DAY);
+      await site.expect(601, 600);
+      await site.expect(661, 660);
     });
 
     for (const [name, ...times] of [
       ['returns by the same amount', 600, 720, 660, 725],
+      ['may have returned in a long pause', 600, 720, 660, 2 * DAY],
       ['cannot have skipped the time before', 650, 700, 720, 660, 2 * DAY],
     ]) {
       test(`a write on a clock that is behind makes a time ambiguous if the clock ${name}`, async (t) => {
         const site = await Subject.start(t, mode);
         await site.write(...times);
         const message = /jumped back from 2029-01-01T12:00.* to 2029-01-01T11:00/;
-        await assert.rejects(site.archived(690), { name: 'InvalidRestoreTimeException', message });
+        await site.expectAmbiguous(690, message);
         await site.expect(690, times[0], { occurrence: 1 });
         await site.expect(690, 660, { occurrence: 2 });
       });
@@ -200,6 +227,52 @@ test('a correction that no write has confirmed in time is ambiguous', async (t) 
   await site.write(DAY);
   await assert.rejects(site.archived(4), /jumped back from 2029-01-01T01:02.* to 2029-01-01T00:03/);
   assert.deepEqual([await site.archived(4, { occurrence: 1 }), await site.archived(4, { occurrence: 2 })], [1, 62]);
+});
+
+test('so is a time between two writes that were dated ahead', async (t) => {
+  const site = await Subject.start(t, 'one opening');
+  await site.write(1, 62, 70);
+  await site.goTo(11);
+  await site.write(DAY);
+  await site.expectAmbiguous(65, /jumped back from 2029-01-01T01:10.* to 2029-01-01T00:11/);
+  await site.expect(65, 70, { occurrence: 2 });
+});
+
+test('a write to another table confirms a correction', async (t) => {
+  const site = await Subject.start(t, 'one opening');
+  await site.db.createTable({ ...ID_TABLE, TableName: 'Other' });
+  await site.write(1, 62);
+  await site.goTo(3);
+  await site.db.documentClient().put({ TableName: 'Other', Item: Key });
+  await site.goTo(DAY);
+  await site.expect(4, 62);
+});
+
+test('a reader without a lock stores no correction', async () => {
+  const store = new Store();
+  const visit = (time, use) => {
+    now = minute(time);
+    return withDatabase({ storage: LAYOUTS.fenced(store), template: ID_TABLE, history: 35 }, use);
+  };
+  for (const value of [1, 62]) await visit(value, (db) => db.documentClient().put({ TableName, Item: { ...Key, value } }));
+  const stored = new Map(store.values);
+  await visit(3, read);
+  assert.deepEqual(store.values, stored);
+});
+
+test('a restore that selects the likeliest state logs the jump', async (t) => {
+  const site = await Subject.start(t, 'one opening');
+  const warnings = () => site.logged.splice(0).filter((line) => /jumped back from \S+T12:00\S+ to \S+T11:00/.test(line)).length;
+  await site.write(600, 720, 660, 700, 900, DAY);
+  await site.expect(690, 660);
+  assert.equal(warnings(), 2);
+  assert.deepEqual([await site.restoreTable(690), warnings()], [660, 1]);
+  await site.expect(800, 700);
+  assert.equal(warnings(), 2);
+  await site.expect(690, 660, { occurrence: 2 });
+  await site.expect(650, 600);
+  await site.expect(901, 900);
+  assert.equal(warnings(), 0);
 });
 
 test('a read on a clock that is behind and returns by the same amount changes no restore', async (t) => {

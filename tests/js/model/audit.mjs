@@ -216,7 +216,7 @@ async function createBackup(world, instance, { name: TableName, home }) {
   return (await instance.must('create a backup', () => instance.db(home).createBackup(input))).BackupDetails.BackupArn;
 }
 
-/** One of the states at a date that the clock has repeated must be the noted one. */
+/** One of the states at a date that the clock has repeated must be the noted one. No other may be selected silently. */
 async function auditOccurrences(world, instance, { name: TableName, home }, { ms, items }, what) {
   const byId = (list) => new Map(list.map((item) => [item.id, item]));
   let found;
@@ -228,6 +228,15 @@ async function auditOccurrences(world, instance, { name: TableName, home }, { ms
   }
   sameItems(world, `every occurrence of ${what}`, found, items);
   world.count('repeated times');
+  // The current second is the present.
+  if (host.now - ms < 1_000) return;
+  const warnings = host.jumpWarnings;
+  const unlessNamed = (error) => (error.message.includes('the clock jumped back') ? undefined : Promise.reject(error));
+  const past = await instance.must(`open ${what}`, () => instance.db(home).at(ms).catch(unlessNamed));
+  if (past === undefined) return;
+  if (host.jumpWarnings === warnings)
+    sameItems(world, what, await scan(instance, past.documentClient(), { TableName, ConsistentRead: true }), items);
+  await instance.must(`close ${what}`, () => past.close());
 }
 
 /** Restores earlier backups and points in time, and notes the present ones. */

@@ -13,6 +13,8 @@ const idle = () => new Promise((resolve) => setImmediate(resolve));
 class Host {
   /** Whether the wall clock was ever set back. */
   wasSetBack = false;
+  /** How often a restore has logged that. */
+  jumpWarnings = 0;
   /** The ranges of dates that it may have shown twice. */
   #overlaps = [];
   #elapsed = 0;

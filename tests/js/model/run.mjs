@@ -178,6 +178,7 @@ export function intercept(world) {
   console.warn = console.error = (...parts) => {
     const line = parts.join(' ');
     world.detail(`log: ${line}`);
+    if (line.includes('the clock jumped back')) host.jumpWarnings += 1;
     // No fault damages stored bytes, so the fallback would hide a bug.
     if (/latest checkpoint .* cannot be read/.test(line)) world.report(line);
   };

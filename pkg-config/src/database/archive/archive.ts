@@ -194,6 +194,12 @@ export class Archive {
       );
     }
     if (isDuringRestore(choice)) throw invalidRestoreTime(`At that time, ${name} was being restored: choose another time`);
+    if (choice.jump !== undefined) {
+      console.warn(
+        `snowglobe: the clock jumped back from ${isoTime(choice.jump.from)} to ${isoTime(choice.jump.to)}, so the archive of ${name} ` +
+          `may have ${isoTime(at)} more than once. Using the likeliest state. To restore another, pass occurrence`,
+      );
+    }
     return choice.cut;
   }
 

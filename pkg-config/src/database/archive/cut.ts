@@ -2,7 +2,7 @@
 
 import type { Ambiguity } from '../../base/restore-point.js';
 import { mapConcurrently } from './bucket.js';
-import { locate, type TimeRule } from './eras.js';
+import { type Jump, locate, type TimeRule } from './eras.js';
 import { ignoreDamage } from './errors.js';
 import { revisionAt, timeAt } from './headers.js';
 import type { Point, Timeline } from './timeline.js';
@@ -18,6 +18,8 @@ export interface Choice {
   /** Set if a gap has kept it from reaching the time. */
   readonly gap: Gap | undefined;
   readonly ambiguity: Ambiguity | undefined;
+  /** Set if the clock has repeated the time, and the cut is only the likeliest one. */
+  readonly jump: Jump | undefined;
 }
 
 /** The position of one shard. */
@@ -27,6 +29,7 @@ class Cursor {
   revision = -1;
   gap: Gap | undefined;
   ambiguity: Ambiguity | undefined;
+  jump: Jump | undefined;
   /** The time of the earliest batch that it has given up. */
   excludedSince = Number.POSITIVE_INFINITY;
 
@@ -37,11 +40,12 @@ class Cursor {
 
   async seek(time: number, rule: TimeRule): Promise<void> {
     if (this.timeline === undefined) return;
-    const { point, ambiguity, gap: laterGap } = await locate(this.timeline, time, this.floor, rule);
+    const { point, ambiguity, jump, gap: laterGap } = await locate(this.timeline, time, this.floor, rule);
     const next = point && (await this.timeline.next(point, time));
     const gap = next?.followsGap ? next.gaps.at(-1) : laterGap;
     if (gap !== undefined && gap.from <= time) this.gap = gap;
     this.ambiguity = ambiguity;
+    this.jump = jump;
     this.#moveTo(point);
   }
 
@@ -56,6 +60,7 @@ class Cursor {
     const [from, to] = [timeAt(point.header, point.group), Math.min(timeAt(dependent.header, dependent.group), time)];
     if (from <= to + SKEW_MS) return false;
     const isAmbiguous = this.point !== undefined && timeAt(this.point.header, this.point.group) > to + SKEW_MS;
+    if (occurrence === undefined) this.jump = { from, to };
     if (isAmbiguous && occurrence === undefined) this.ambiguity = [from, to, 1, 2];
     this.#moveTo(point);
     return true;
@@ -154,5 +159,6 @@ export async function chooseCut(
     positions: [...points].map(([shard, { log, group }]) => ({ shard, log, group })),
   };
   const ambiguity = [...members].map((shard) => cursors.get(shard)!.ambiguity).find(Boolean);
-  return { cut, points, lastCommit, ambiguity, gap: [...cursors.values()].find(({ gap }) => gap !== undefined)?.gap };
+  const jump = [...members].map((shard) => cursors.get(shard)!.jump).find(Boolean);
+  return { cut, points, lastCommit, ambiguity, jump, gap: [...cursors.values()].find(({ gap }) => gap !== undefined)?.gap };
 }

@@ -10,6 +10,8 @@ import { type Gap, isAtOrBefore } from './types.js';
 /** An era may have lasted beyond its last commit: for this share of the step, up to a day. */
 const GRACE_SHARE = 0.1;
 const GRACE_MS_MAX = 86_400_000;
+/** Periods that differ by up to this share of a step count as equal. */
+const TOLERANCE_SHARE = 0.1;
 
 /** How to read a time that the clock has shown more than once. */
 export interface TimeRule {
@@ -19,10 +21,14 @@ export interface TimeRule {
   readonly retainsUntil?: number;
 }
 
+export type Jump = Pick<ClockStep, 'from' | 'to'>;
+
 export interface Located {
   readonly point: Point | undefined;
   /** If set, the point is that of the last occurrence. */
   readonly ambiguity?: Ambiguity;
+  /** The jump that may have repeated the time, if the point is only the likeliest one. */
+  readonly jump?: Jump | undefined;
   /** A gap that has the time, although batches with later dates lie between it and the point. */
   readonly gap?: Gap | undefined;
 }
@@ -63,22 +69,32 @@ export async function locate(timeline: Timeline, time: number, floor: number, ru
   const isLater = (gap: Gap): boolean => commit <= gap.from && !point?.header.gaps.some(({ to }) => to === gap.to);
   const gap = last.header.gaps.find((one) => one.from <= time && time < one.to && isLater(one));
   if (gap !== undefined) return { point, gap };
-  return (await afterCorrection(search, point, last)) ?? located;
+  // A step from a later date than the commit leaves open when that was made, and what followed it by then.
+  const repeats = ({ from, to }: Jump): boolean => to <= time && commit <= from && from - to > OVERLAP_MS;
+  const jump = rule.occurrence === undefined ? search.steps.find(repeats) : undefined;
+  return { point, jump, ...(await afterCorrection(search, point, last)) };
 }
 
 /** Between a correction and the next commit, the database has all the batches that are dated in the future, which follow `point`. */
-async function afterCorrection(search: Search, point: Point | undefined, last: Point): Promise<Located | undefined> {
+async function afterCorrection(search: Search, point: Point | undefined, last: Point): Promise<Partial<Located>> {
   const { timeline, time, rule } = search;
   const commit = point === undefined ? 0 : timeOf(point);
+  let jump: Jump | undefined;
   for await (const { end, seenAt, resumed } of idlePeriods(search, last)) {
-    if (time < seenAt || commit > seenAt + OVERLAP_MS || (point && isAtOrBefore(end, point))) continue;
-    if (resumed < timeOf(end) || rule.occurrence !== undefined) return { point: end };
+    if (time < seenAt || (point && isAtOrBefore(end, point))) continue;
+    if (rule.occurrence !== undefined) return { point: end };
+    jump = { from: timeOf(end), to: seenAt };
+    const isIdle = commit <= seenAt + OVERLAP_MS;
+    if (isIdle && resumed < jump.from) return { point: end, jump };
     // No later date confirms the reading, so it may be the one that was wrong.
-    const next = point && (await timeline.after(point));
-    if (next !== undefined && !isUndone(timeOf(end) - seenAt, timeOf(next) - commit, resumed - seenAt))
-      return { point: end, ambiguity: [timeOf(end), seenAt, 1, 2] };
+    const paused = isIdle ? point : (await locateByCommits({ ...search, time: seenAt + OVERLAP_MS })).point;
+    const next = paused && (await timeline.after(paused));
+    if (paused === undefined || next === undefined) continue;
+    const [length, before] = [jump.from - seenAt, timeOf(next) - timeOf(paused)];
+    if (fits(length, before) && !isUndone(length, before, resumed - seenAt))
+      return { point: end, ambiguity: [jump.from, seenAt, 1, 2] };
   }
-  return undefined;
+  return jump === undefined ? {} : { jump };
 }
 
 /** The periods from a correction to the next commit, or to the present, that follow a batch with a later date than `time`. */
@@ -117,26 +133,39 @@ async function locateByCommits({ timeline, steps, time, floor, rule }: Search): 
   }
   const shown = begun.filter(({ end }, at) => begun.slice(at + 1).every(({ commit }) => commit <= end!.from));
   if (rule.occurrence !== undefined) return { point: shown.slice(0, rule.occurrence).at(-1)?.point };
-  return likeliest(shown, ({ end }) => steps.slice(end ? steps.indexOf(end) : steps.length).filter(({ to }) => to <= time));
+  return likeliest(shown, time, ({ end }) =>
+    steps.slice(end ? steps.indexOf(end) : steps.length).filter(({ to }) => to <= time),
+  );
 }
+
+const tolerance = (length: number): number => length * TOLERANCE_SHARE + OVERLAP_MS;
+
+/** Whether a pause can hold a forward step of this length. */
+const fits = (length: number, pause: number): boolean => pause + OVERLAP_MS >= length;
+
+/** Whether it holds little else. */
+const matches = (length: number, pause: number): boolean => fits(length, pause) && pause - length <= tolerance(length);
 
 /** A backward step has a forward one in the pause before or after it. Returns whether the latter fits better. */
 const isUndone = (length: number, before: number, after: number): boolean =>
-  after + OVERLAP_MS >= length && (before + OVERLAP_MS < length || (after < before && after <= 1.5 * length));
+  (fits(length, after) && !fits(length, before)) || (after < before && matches(length, after));
 
-/** Whether the clock of `later` was probably the wrong one. A forward step that is corrected in turn is no evidence. */
-function wasBehind(earlier: Candidate, later: Candidate): boolean {
+/** Whether the clock of `later` may have been the wrong one. A forward step that is corrected in turn is no evidence. */
+function wasBehind(earlier: Candidate, later: Candidate, time: number): boolean {
   const length = later.step!.from - later.step!.to;
   const resumed = later.next ?? later.end?.from ?? Date.now();
   if (earlier.next === undefined || length <= OVERLAP_MS || (later.end && later.end.to < resumed)) return false;
-  return isUndone(length, earlier.next - earlier.commit, resumed - later.commit);
+  const [before, after] = [earlier.next - earlier.commit, resumed - later.commit];
+  // A time shortly after a commit refers to that commit.
+  const maySkip = fits(length, after) && time - later.commit > tolerance(length);
+  return isUndone(length, before, after) || (maySkip && !matches(length, before));
 }
 
 /** An era that has no commit since another one began has skipped the time. */
-function likeliest(shown: readonly Candidate[], stepsAfter: (era: Candidate) => ClockStep[]): Located {
+function likeliest(shown: readonly Candidate[], time: number, stepsAfter: (era: Candidate) => ClockStep[]): Located {
   const likely: Candidate[] = [];
   for (const era of shown) {
-    const isError = (step: ClockStep): boolean => shown.some((later) => later.step === step && wasBehind(era, later));
+    const isError = (step: ClockStep): boolean => shown.some((later) => later.step === step && wasBehind(era, later, time));
     const isSuperseded = stepsAfter(era).some((step) => era.commit <= step.to + OVERLAP_MS && !isError(step));
     if (!isSuperseded && likely.every(({ start }) => start <= era.commit)) likely.push(era);
   }

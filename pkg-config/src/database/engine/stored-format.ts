@@ -93,6 +93,8 @@ export interface StoredEngine {
   attach(ownership: 'locked' | 'fenced' | 'shared', layout: 'segments' | 'pages' | 'foreign', options: StorageOptions): void;
   revision(): number;
   isSaved(): boolean;
+  /** Marks the state as unsaved if only reads have seen a correction of the clock. */
+  saveCorrection(mayWriteUnasked: boolean): void;
   /** For `status()`: see src/js/health.rs. */
   lacksSpace(probes: boolean): boolean;
   awaits(kind: 'write' | 'read' | 'state', isBehind: boolean): number;

@@ -391,6 +391,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (isTaken(this.#outage?.error) && this.#engine.isSaved()) return;
     const { running } = this.#cleanup.job;
     if (running !== undefined) await running.catch(() => {});
+    if (!isCore) this.#driver.use((engine) => engine.saveCorrection(this.mayWriteUnasked));
     void this.#driver.request('close');
     await this.save().catch(async (error) => {
       if (!isCore && this.#log.observer) await this.#log.observer.close();

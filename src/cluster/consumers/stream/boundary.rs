@@ -47,7 +47,7 @@ impl ShardChain {
         }
         let recorded = self.history.records.len() - before;
         self.history.close(out.date());
-        self.history.trim(out.date());
+        self.history.trim(out.retention_date());
         if let Some(subscription) = self.subscription.take() {
             subscription.send(ActorId::ShardChain(self.id), ToLeader::Unsubscribe, out);
         }

@@ -15,16 +15,25 @@ use crate::cluster::runtime::Runtime;
 use crate::error::Error;
 use crate::replica::{Entry, Feed, Reply, ToLeader};
 use crate::runs::{Log, Unread};
-use crate::table::{ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamView, TableId, TableName};
+use crate::table::{
+    ChangeStream, History, KeySchema, Shard, StreamId, StreamRecord, StreamStatus, StreamView, TableId, TableName,
+};
 use crate::time::{Span, Time};
 use record_times::RecordTimes;
 use std::rc::Rc;
 
 /// The retention period of stream records.
-pub const RETENTION: Span = Span::from_ms(24 * 60 * 60 * 1000);
+pub const RETENTION: Span = Span::from_ms(crate::limits::STREAM_RETENTION_SECONDS * 1000);
 /// The time of the oldest record that is retained at `now`.
 pub fn retained_from(now: Time) -> Time {
     Time::from_micros((now.micros() + 1).saturating_sub(RETENTION.micros()))
+}
+/// Whether a stream was disabled longer ago than its retention period.
+pub fn has_expired(stream: &ChangeStream, now: Time) -> bool {
+    match stream.status {
+        StreamStatus::Disabling(at) | StreamStatus::Disabled(at) => Time::from_whole_ms(at) + RETENTION <= now,
+        StreamStatus::Enabling | StreamStatus::Enabled => false,
+    }
 }
 /// The lifetime of a shard iterator.
 const ITERATOR_LIFE_MS: u64 = 15 * 60 * 1000;
@@ -168,7 +177,7 @@ impl ShardChain {
                     history.record(&self.recording, entry, self.times.take(entry, now))
                 });
                 let recorded = history.records.len() - records;
-                if history.trim(now) || history.shards.len() != shards {
+                if history.trim(out.retention_date()) || history.shards.len() != shards {
                     self.report_shards(out);
                 }
                 return recorded;
@@ -179,10 +188,10 @@ impl ShardChain {
                 out.send(own, ActorId::Replica(route.leader), ToLeader::Unsubscribe.into())
             }
             (Message::Stream(StreamMessage::Ask { request, read }), _) => {
-                if self.history.trim(now) {
+                if self.history.trim(out.retention_date()) {
                     self.report_shards(out);
                 }
-                let served = match self.history.serve(&read, now) {
+                let served = match self.history.serve(&read, now, out.retention_date()) {
                     Ok(served) => served,
                     Err(Unread::Failed) => Err(Error::unreadable(&self.recording.table)),
                     Err(Unread::Miss) => {
@@ -203,7 +212,7 @@ impl ShardChain {
 
     /// A snapshot of its shards and records, and the name of the table.
     pub(in crate::cluster) fn snapshot(&mut self, out: &mut Runtime) -> (History, TableName) {
-        if self.history.trim(out.date()) {
+        if self.history.trim(out.retention_date()) {
             self.report_shards(out);
         }
         (self.history.clone(), self.recording.table.clone())

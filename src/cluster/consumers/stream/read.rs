@@ -21,6 +21,7 @@ impl History {
         &mut self,
         read: &ShardRead,
         now: Time,
+        retention_date: Time,
     ) -> Result<Result<ShardTold, Error>, Unread> {
         let Some(shard) = self.shards.iter().find(|shard| shard.id == read.shard).copied() else {
             // The shard expired after the request was planned.
@@ -34,7 +35,7 @@ impl History {
             ShardAsk::Records { from, .. } => from.next,
         };
         if stream_log::has_stored(self, first) {
-            stream_log::trim(self, retained_from(now))?;
+            stream_log::trim(self, retained_from(retention_date))?;
         }
         Ok(match read.ask {
             ShardAsk::Place(starting) => {
@@ -42,7 +43,8 @@ impl History {
                     // Readers see whole seconds.
                     Starting::AtTimestamp { epoch_ms } => stream_log::first_at(
                         self,
-                        Time::from_whole_ms(epoch_ms.div_ceil(1000).saturating_mul(1000)).max(retained_from(now)),
+                        Time::from_whole_ms(epoch_ms.div_ceil(1000).saturating_mul(1000))
+                            .max(retained_from(retention_date)),
                     )?,
                     Starting::TrimHorizon | Starting::Latest | Starting::At(_) | Starting::After(_) => None,
                 };
