@@ -6,9 +6,8 @@ import { DatabaseClosedError } from '../base/errors.js';
 import { deadlineTimer } from '../base/host-timers.js';
 import { CWD, workingDirectory } from '../base/paths.js';
 import { Handle, queuedMethods, withOwnBytes } from '../database/client/handle.js';
-import { observerOf } from '../database/client/observer.js';
-
 import { orMemoryError } from '../database/client/http.js';
+import { observerOf } from '../database/client/observer.js';
 import { isReadinessCheck, readinessResponse } from '../database/client/readiness.js';
 import { withStatusRoute } from '../database/client/status-route.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
