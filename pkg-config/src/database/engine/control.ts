@@ -1,19 +1,37 @@
 // Control methods: everything that a database offers besides requests and live queries. They run where the engine is.
+
+import { hasEngine } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 
 /** The methods that `snowglobe serve` offers below `/_snowglobe/cluster/` and `/_snowglobe/metrics/`. */
 export const httpControlMethods = {
   cluster: [
-    ...(['kill', 'restart', 'pause', 'resume', 'loseZone', 'corrupt', 'cut', 'slow', 'skewClock', 'heal', 'promote'] as const),
-    ...(['split', 'shake', 'recovered', 'leaderOf', 'contributors', 'setNetwork'] as const),
+    'kill',
+    'restart',
+    'pause',
+    'resume',
+    'loseZone',
+    'corrupt',
+    'cut',
+    'slow',
+    'skewClock',
+    'heal',
+    'promote',
+    'split',
+    'shake',
+    'recovered',
+    'leaderOf',
+    'contributors',
+    'setNetwork',
   ],
   metrics: ['describe', 'get', 'snapshot', 'heat', 'replay'],
 } as const;
 
 /** The methods that a client of `db.serve()` or another tab may call. Each one validates its own arguments. */
 export const controlMethods = {
-  cluster: [...httpControlMethods.cluster, 'advance'],
-  metrics: [...httpControlMethods.metrics, 'read', 'prometheus', 'requests', 'closeRequests'],
+  // A bundler keeps any spread, so `snowglobe/connect` would download these lists.
+  cluster: [...(hasEngine ? httpControlMethods.cluster : []), 'advance'],
+  metrics: [...(hasEngine ? httpControlMethods.metrics : []), 'read', 'prometheus', 'requests', 'closeRequests'],
   faults: ['next', 'loseKey', 'strikes', 'clearOne', 'clear'],
   /** These are asynchronous on every backend, and idempotent: they are retried if the session is superseded. */
   database: [

@@ -209,6 +209,7 @@ export abstract class SwitchingBackend extends Backend {
 
   /** Runs a task. If the session is superseded first, the task stays pending and `interrupted` decides what becomes of it. */
   protected runTask(session: Session, task: Task, interrupted: (error: SupersededError) => void, onStart?: () => void): void {
+    if (!hasEngine) return;
     task.pending.adopt(
       () => this.startTask(session, task, onStart),
       (error) => {
@@ -264,6 +265,7 @@ export abstract class SwitchingBackend extends Backend {
 
   /** Opens a live query on a session. Its first update is the whole result. */
   protected subscribeOn(session: Session, query: LiveQuery): void {
+    if (!hasEngine) return;
     try {
       query.close = session.subscribe(query.operation, query.bytes, query.subscriber);
     } catch (error) {
