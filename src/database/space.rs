@@ -438,7 +438,12 @@ impl Space {
         if self.probed > 0 && held >= Some(asked) {
             contents.region.executor.gate.rejected.0 = 0;
         }
-        let asked = asked - std::mem::take(&mut self.probed);
+        let is_released = self.held == 0 || self.held == self.step_bytes();
+        let asked = match std::mem::take(&mut self.probed) {
+            // Only the refill after a reclamation shows that the storage has become full.
+            1.. if !self.is_full && !is_released => self.held,
+            probed => asked - probed,
+        };
         if self.phase == Phase::Refilling {
             contents.region.executor.gate.holder = largest_holder(contents.region);
         }
