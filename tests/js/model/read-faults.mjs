@@ -6,6 +6,9 @@ import { DiskError } from './disk.mjs';
 const READS_MAX = 10_000;
 const SEGMENT_KEY = /\/segment\/\w+-\w+-/;
 
+/** The name of the other databases in the process, whose storages have no faults. */
+export const NEIGHBOUR = 'neighbour';
+
 /** On a timer of the tab, request or object that calls it. */
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -31,7 +34,7 @@ export class ReadFaults {
   read(key, start, isCheck) {
     // Before it commits, a Durable Object reads its latest value, which may be a segment. The reference for call order has no write outages.
     const isSpared = isCheck && this.#world.has.callOrder;
-    return SEGMENT_KEY.test(key) && !isSpared ? this.#read(key, start) : start();
+    return SEGMENT_KEY.test(key) && !isSpared && !key.startsWith(`${NEIGHBOUR}/`) ? this.#read(key, start) : start();
   }
 
   async #read(key, start) {

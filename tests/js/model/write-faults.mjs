@@ -1,6 +1,7 @@
 // Makes storage writes fail, or never settle. patches.mjs puts it between the write deadline and any adapter.
 
 import { DiskError } from './disk.mjs';
+import { NEIGHBOUR } from './read-faults.mjs';
 
 export class WriteFaults {
   hits = 0;
@@ -14,7 +15,7 @@ export class WriteFaults {
 
   write(key, start) {
     const { keys, fails, applies, once } = this.#plan;
-    if (!keys.test(key) || (once && this.hits > 0)) return start();
+    if (!keys.test(key) || key.startsWith(`${NEIGHBOUR}/`) || (once && this.hits > 0)) return start();
     this.hits += 1;
     if (fails) return Promise.reject(new DiskError('the write failed'));
     const applied = applies ? start() : undefined;

@@ -4,6 +4,7 @@ import { capabilitiesOf } from '../config.mjs';
 import { host } from '../host.mjs';
 import { ObjectDeployment } from '../objects/object-deployment.mjs';
 import { PRODUCTS } from '../objects/template.mjs';
+import { switches } from '../patches.mjs';
 import { clientOf } from '../steps.mjs';
 
 export default class DurableObject extends ObjectDeployment {
@@ -47,6 +48,8 @@ export default class DurableObject extends ObjectDeployment {
     if (host.elapsed - this.faults.storageFaultMs <= 250) return;
     // Injected delays of reads and aborts use the object's timers.
     if (this.world.has.callOrder || this.world.hasReadFaults) return;
+    // A write that hangs has a deadline.
+    if (switches.writeFaults !== undefined) return;
     if (object.isIdle && object.timers > 0) this.world.report('an idle object has a timer, and cannot hibernate');
   }
 }

@@ -7,6 +7,7 @@ import { TenantStorage } from '../../support/tenant-storage.mjs';
 import { SCENARIOS } from '../config.mjs';
 import { DiskDeployment } from '../disk-deployment.mjs';
 import { host } from '../host.mjs';
+import { NEIGHBOUR } from '../read-faults.mjs';
 
 const { engineModule } = await load('database/engine/engine.js');
 const { TableName } = ID_TABLE;
@@ -52,7 +53,13 @@ export default class Tenants extends DiskDeployment {
     (await engineModule()).traps.noteTrap();
     this.#memory = (await engineModule()).memory;
     const open = async (storage) => ({
-      db: await this.constructor.entry.Snowglobe.open({ storage, template: ID_TABLE, memoryLimitBytes, seed: 1 }),
+      db: await this.constructor.entry.Snowglobe.open({
+        name: NEIGHBOUR,
+        storage,
+        template: ID_TABLE,
+        memoryLimitBytes,
+        seed: 1,
+      }),
       items: Array(ITEMS).fill({ bytes: ITEM_BYTES, version: 0 }),
     });
     const storage = new TenantStorage();
