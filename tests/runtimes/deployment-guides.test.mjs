@@ -88,7 +88,8 @@ const PROGRAMS = {
 };
 
 test('every deployment has a page that starts with a program', async () => {
-  const names = [...(await page('deployments')).matchAll(/^\|[^|]+\|[^|]*\]\(([\w-]+)\.md\)/gm)].map(([, name]) => name);
+  const [table] = /(^\|.*\n)+/m.exec(await page('deployments'));
+  const names = [...table.matchAll(/^\|[^|]+\|[^|]*\]\(([\w-]+)\.md\)/gm)].map(([, name]) => name);
   // Browsers run that of web.md: see tests/support/web-guide.mjs.
   assert.deepEqual(names, ['web', ...Object.keys(PROGRAMS)]);
   for (const name of names) {

@@ -30,6 +30,8 @@ export function fakeModule() {
     settleReceipt() {}
     holdReceipt() {}
     releaseReceipt() {}
+    releaseRequest() {}
+    releaseResponse() {}
 
     constructor(options) {
       this.options = options;
