@@ -141,7 +141,7 @@ test('prune moves the window of an idle database, and verify names a damaged val
     .at(-1);
   await truncate(join(bucket, log), 20);
   const report = await check(archive('verify'), 1, /idle .* checked.*latest time that can be restored.*1 of 2 archives/s);
-  assert.ok(report.includes(`"${log}" is damaged`), report);
+  assert.ok(report.includes(`"${log.replaceAll('\\', '/')}" is damaged`), report);
   await check(['archive', 'verify', '--archive', data], 1, /has no archived database/);
 });
 
