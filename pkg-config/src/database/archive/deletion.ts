@@ -35,7 +35,9 @@ export async function deleteArchived(
       return;
     }
     if (isCopy)
-      throw new Error("this directory was copied or moved. If the original is gone too, run 'snowglobe archive remove'");
+      throw new Error(
+        "this directory was copied or moved. If the original is gone too, run 'snowglobe archive remove --force'",
+      );
     const extent = await history.extent();
     if (extent[ROOT_SHARD]! > state.progress.log) throw new Error('it has later uploads, so a copy may be in use');
     if (diverged?.copies) {
