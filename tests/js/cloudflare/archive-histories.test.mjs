@@ -11,6 +11,7 @@ import { range, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
 const { openBucket, prune } = await load('api/archive-module.js');
 const { Slices } = await load('integrations/cloudflare/archive/slices.js');
+const { progressOf } = await load('integrations/cloudflare/archive/rollback-guard.js');
 const { polled } = await load('integrations/cloudflare/archive/calls.js');
 
 const RESTART = JSON.parse(readFileSync(new URL('../../released/archive-restart.json', import.meta.url)));
@@ -117,6 +118,24 @@ test('the shards that a rollback has not changed do not add later writes to the 
   assert.deepEqual([await codes(shop), await archived(shop)], [[], 50]);
 });
 
+test('a busy child that could not reach the root after a rollback stops once it can', async () => {
+  const shop = await shopOf(2_000);
+  await shop.deploy({ splitBytes: 1e6 });
+  const rollBack = bookmark(shop);
+  await shop.put([30]);
+  await shop.untilAsleep();
+  rollBack();
+  const logsAfter = async (seconds) => {
+    for (const _ of range(0, seconds / 5))
+      await shop.put(range(100, 120), { at: Date.now() }).then(() => shop.root.advance(5_000));
+    return shop.bucket.keys.filter((key) => key.includes('/log/')).length;
+  };
+  shop.fault = (operation) => (operation === '#archiveProgress' ? 'lose request' : undefined);
+  assert.ok((await logsAfter(0)) < (await logsAfter(15)));
+  shop.fault = () => undefined;
+  assert.equal(await logsAfter(45), await logsAfter(15));
+});
+
 test('the alarm completes the stored plan of a restart, and a new restart replaces one that has diverged', async () => {
   for (const [name, record] of Object.entries(RESTART.upkeep)) {
     const shop = await shopOf(SPLIT_BYTES);
@@ -129,6 +148,10 @@ test('the alarm completes the stored plan of a restart, and a new restart replac
     const { incarnation } = (await statusOf(shop)).archive;
     assert.ok(name === 'diverged' ? incarnation > record.incarnation : incarnation === record.incarnation);
     assert.equal(await archived(shop), 30);
+    const progress = await shop.inside(shop.root, ({ instance }) =>
+      progressOf(instance.database.backend.session, record.incarnation),
+    );
+    assert.deepEqual(progress, RESTART.progress);
   }
 });
 

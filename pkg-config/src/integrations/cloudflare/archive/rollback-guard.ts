@@ -23,17 +23,18 @@ export function progressOf(session: Session, incarnation: string): RootProgress 
   return { incarnation, log: shipper.lastLog, isStopped: shipper.status().isStopped === true };
 }
 
-/** @throws a conflict if the bucket has commits that the root lacks */
-export async function checkRoot(host: ServiceHost, archive: Archive): Promise<void> {
-  const response = host.callShard(ROOT, 'archiveProgress', NO_BYTES).then(decodeJson<RootProgress>, () => null);
-  const root = await within(ROOT_TIMEOUT_MS, response, () => null);
-  if (root?.incarnation !== archive.id.incarnation) return;
+/** Returns whether the root has responded. @throws a conflict if the bucket has commits that the root lacks */
+export async function checkRoot(host: ServiceHost, archive: Archive): Promise<boolean> {
+  const response = host.callShard(ROOT, 'archiveProgress', NO_BYTES).then(decodeJson<RootProgress>, () => undefined);
+  const root = await within(ROOT_TIMEOUT_MS, response, () => undefined);
+  if (root?.incarnation !== archive.id.incarnation) return root !== undefined;
   const { archiveConflict, logKey } = await lazyModule('archive');
   const nextKey = logKey({ ...archive.id, shard: ROOT }, (root.log ?? -1) + 1);
   if (root.isStopped) throw archiveConflict(nextKey);
-  if (await archive.timeline(ROOT).endsWith(root.log ?? -1)) return;
+  if (await archive.timeline(ROOT).endsWith(root.log ?? -1)) return true;
   // The root may have uploaded since its response, and only its journal can tell.
   await poll(host, ROOT, 'archiveUpload').catch((error) => {
     throw error instanceof StorageError && error.reason === 'taken' ? archiveConflict(nextKey) : error;
   });
+  return true;
 }

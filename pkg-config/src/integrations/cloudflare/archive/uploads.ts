@@ -3,6 +3,7 @@ import type { Archive } from '../../../database/archive/archive.js';
 import type { Position } from '../../../database/archive/types.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { Shipping } from '../../../database/engine/shipping.js';
+import { NEVER } from '../../../database/jobs/job.js';
 import type { ArchiveHost } from '../../../database/options/options.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import type { ObjectService, ServiceHost } from '../service.js';
@@ -12,6 +13,9 @@ import { encodeJson } from '../spread/peers.js';
 import { poll, polled } from './calls.js';
 import { checkRoot, progressOf } from './rollback-guard.js';
 import { inUploadSlot } from './upload-slots.js';
+
+/** Each check of an unreachable root can delay an upload by its timeout. */
+const ROOT_RETRY_MS = 30_000;
 
 export class Uploads implements ObjectService, ArchiveHost {
   readonly shardOperations = {
@@ -25,8 +29,8 @@ export class Uploads implements ObjectService, ArchiveHost {
   };
   readonly admit = inUploadSlot;
   #session: Session | undefined;
-  /** A rollback resets the object, so one check for each instance suffices. */
-  #hasCheckedRoot = false;
+  /** A rollback resets the object, so one response for each instance suffices. */
+  #rootCheckAt = 0;
 
   /** `afterUpload` also follows a failure: retention may make room in a full bucket. */
   constructor(
@@ -40,9 +44,9 @@ export class Uploads implements ObjectService, ArchiveHost {
   }
 
   async beforeUpload(): Promise<void> {
-    if (this.#hasCheckedRoot || this.host.isRoot()) return;
-    await checkRoot(this.host, await this.archive());
-    this.#hasCheckedRoot = true;
+    if (this.host.waker.now() < this.#rootCheckAt || this.host.isRoot()) return;
+    const hasResponded = await checkRoot(this.host, await this.archive());
+    this.#rootCheckAt = hasResponded ? NEVER : this.host.waker.now() + ROOT_RETRY_MS;
   }
 
   #upload(incarnation: string | undefined): Promise<Position> {
