@@ -3,6 +3,7 @@ import { failureCodeOf } from '../../base/failure-code.js';
 
 export const PROTOCOL = 1;
 export const SUBSCRIPTIONS_MAX = 100;
+export const RECEIPTS_MAX = 16;
 /** In UTF-8. Only a message with a single write or item may be larger. */
 export const MESSAGE_BYTES_MAX = 1024 * 1024;
 /** It bounds the rejections in a receipt. */
@@ -65,7 +66,10 @@ export interface Envelope {
 export interface Push {
   /** Random, with at most 64 characters. */
   readonly writer: string;
-  /** In ascending order of `seq`, which is from 1 to {@link WRITER_WRITES_MAX}. `version` is that of the replica that made the write. */
+  /**
+   * In ascending order of `seq`, which is from 1 to {@link WRITER_WRITES_MAX}. `version` is that of the replica that made the write.
+   * One without actions is a withdrawal: every release rejects it, unless the receipt already has an outcome for that `seq`.
+   */
   readonly writes: readonly { readonly seq: number; readonly version: number; readonly actions: readonly Action[] }[];
 }
 
@@ -88,14 +92,36 @@ export interface Page {
   readonly deleted?: readonly WireItem[];
 }
 
-export interface PullResult {
-  /** In the order of the request. Null if neither the items nor the cursor have changed. */
-  readonly pages: readonly (Page | null)[];
-  /** `complete`: the pages so far are one state of the server. `more`: the message was full. `busy`: a head has changed meanwhile. */
-  readonly state: 'complete' | 'more' | 'busy';
+/** Requests a writer's receipt, with its rejections from this `seq` on. */
+export interface ReceiptRequest {
+  readonly writer: string;
+  readonly from: number;
 }
 
-export type SyncRequest = Envelope & ({ readonly push: Push } | { readonly pull: Pull });
+export interface PullRequest {
+  readonly pull: Pull;
+  /** At most {@link RECEIPTS_MAX}. Earlier clients omit it, and get neither failed pages nor the optional fields of the result. */
+  readonly writers?: readonly ReceiptRequest[];
+}
+
+export interface PullResult {
+  /** In the order of the request. Null if neither the items nor the cursor have changed. A failed partition has made no progress. */
+  readonly pages: readonly (Page | { readonly error: SyncError } | null)[];
+  /**
+   * It ignores the failed partitions. `complete`: the pages so far are one state of the server. `more`: the message was full, or the database
+   * allowed only a part. `busy`: a head has changed meanwhile.
+   */
+  readonly state: 'complete' | 'more' | 'busy';
+  /**
+   * For the first of `writers`, as many as fit; `through` is 0 without a receipt. A `complete` state has exactly the writes that they accept.
+   * Earlier servers omit it.
+   */
+  readonly receipts?: readonly PushResult[];
+  /** The positions of the partitions that the user may read but not write, if there are any. */
+  readonly readOnly?: readonly number[];
+}
+
+export type SyncRequest = Envelope & ({ readonly push: Push } | PullRequest);
 
 /** An error of a request that could not be read has no `id`. */
 export type SyncResponse = { readonly id?: string | undefined } & (
