@@ -25,7 +25,7 @@ export interface SnowglobeConnection
   ready(): Promise<this>;
 }
 
-const syncMethods = ['subscribe', 'unsubscribe', 'now', 'status', 'pending', 'rejected', 'dismiss'];
+const syncMethods = ['subscribe', 'unsubscribe', 'now', 'status', 'pending', 'rejected', 'dismiss', 'withdraw', 'signOut'];
 /** As `SHARD_TIMEOUT_MS`, whose module would add to the download. */
 const STATUS_TIMEOUT_MS = 10_000;
 

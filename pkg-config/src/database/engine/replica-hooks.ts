@@ -25,6 +25,16 @@ export interface ReplicaOwner {
   stop(reason: Error): void;
 }
 
+/** Keeps calls away from the partitions that a replica is changing in several commits. `request` is in DynamoDB JSON. */
+export interface CallGate {
+  /** Whether a call would see those partitions. */
+  covers(operation: string | undefined, request: unknown): boolean;
+  /** Returns whether a call has to wait. If so, `resume` runs it later, or fails it. */
+  holds(operation: string | undefined, request: unknown, resume: (error?: unknown) => void): boolean;
+  /** Resolves when the calls that are waiting have been resumed; undefined without any. */
+  whenEmpty(): Promise<void> | undefined;
+}
+
 /** The operation of the live query that reports a replica's status. As such, it reaches other tabs and survives a failover. */
 export const SYNC_STATUS = 'SyncStatus';
 

@@ -4,7 +4,7 @@
 import { withCause } from '../../base/cause.js';
 import type { Clock } from '../../base/clock.js';
 import { Decoder } from '../../base/codec/decoder.js';
-import { BUFFER_BYTES_KEPT } from '../../base/codec/host-buffers.js';
+import { BUFFER_BYTES_KEPT, responseWindow } from '../../base/codec/host-buffers.js';
 import { MemoryWindow } from '../../base/codec/memory.js';
 import { failed } from '../../base/deferred.js';
 import { isCore } from '../../base/edition.js';
@@ -33,7 +33,7 @@ import type { ControlName } from './control.js';
 import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
 import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
-import { type ReplicaOwner, SYNC_STATUS } from './replica-hooks.js';
+import { type CallGate, type ReplicaOwner, SYNC_STATUS } from './replica-hooks.js';
 import { Responder } from './responder.js';
 import type { ResponseKind, SessionPersistence } from './session-persistence.js';
 import { SessionTenant } from './session-tenant.js';
@@ -74,6 +74,15 @@ function instanceOf({ memory, operations }: EngineModule) {
   return instances.get(memory)!;
 }
 
+/** Undefined for bytes that are no request, which the engine rejects. */
+function decodeRequest(bytes: Uint8Array): unknown {
+  try {
+    return bytes.length > 0 && new Decoder(responseWindow(bytes), 'json').decodeTree(0);
+  } catch {
+    return undefined;
+  }
+}
+
 /** @deprecated Internal, and not part of the API. Use the methods of `Snowglobe`. */
 export class Session extends Backend implements EncodedResponse {
   declare rejection: Error | undefined;
@@ -109,6 +118,7 @@ export class Session extends Backend implements EncodedResponse {
   queue: SliceQueue | undefined;
   /** Set by `openReplica()`. */
   replica: ReplicaOwner | undefined;
+  private gate: CallGate | undefined;
   /** Created by the first live query. */
   subscribers: Subscribers | undefined;
   /** Called when exports or imports wait for the host. */
@@ -249,7 +259,7 @@ export class Session extends Backend implements EncodedResponse {
     length: number,
     reader: ResponseReader<Result>,
   ): Result | Pending<Result> {
-    if (this.queue?.isBlocked) return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
+    if (this.gate || this.queue?.isBlocked) return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
     const operation = number ?? UNKNOWN;
     const startedAt = this.responder.startTime();
     const status = this.run(operation, length);
@@ -284,6 +294,16 @@ export class Session extends Backend implements EncodedResponse {
     onStart?: () => void,
   ): Result | Pending<Result> {
     if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt, onStart));
+    const held = this.gate && this.hold(request, (this.executeNow<Result>).bind(this, request, reader, startedAt, onStart));
+    return held ?? this.executeNow(request, reader, startedAt, onStart);
+  }
+
+  private executeNow<Result>(
+    request: EncodedRequest,
+    reader: ResponseReader<Result>,
+    startedAt: number,
+    onStart?: () => void,
+  ): Result | Pending<Result> {
     onStart?.();
     const { operation: name, bytes, id } = request;
     if (!isCore && reader.onUnits !== undefined) this.use((engine) => engine.measureUnits());
@@ -404,14 +424,39 @@ export class Session extends Backend implements EncodedResponse {
       return () => (close === undefined ? opened.cancel(CLOSED) : close());
     }
     this.subscribers ??= new Subscribers(this);
-    return this.subscribers.open(this.numbers.get(operation) ?? UNKNOWN, request, subscriber);
+    return this.subscribers.open(this.numbers.get(operation) ?? UNKNOWN, { operation, bytes: request }, subscriber);
   }
 
   control<Result>(name: ControlName, _args: readonly unknown[], run: (session: Session) => Result): Result {
     // Only the methods of `database` are asynchronous.
     if (!name.startsWith('database.')) this.runQueue();
-    else if (this.queue?.isBlocked) return this.queue.add(() => run(this)).promise() as Result;
-    return run(this);
+    else if (this.queue?.isBlocked) return this.queue.add(() => this.control(name, _args, run)).promise() as Result;
+    const held = this.gate && this.hold({ operation: name, bytes: new Uint8Array() }, () => run(this));
+    return held ? (held.promise() as Result) : run(this);
+  }
+
+  /** The live queries that a gate covers pause, and get a whole result afterwards. */
+  setGate(gate: CallGate | undefined): void {
+    this.gate = gate;
+    this.subscribers?.applyGate();
+  }
+
+  isGated({ operation, bytes }: EncodedRequest): boolean {
+    return this.gate?.covers(operation, decodeRequest(bytes)) === true;
+  }
+
+  /** Undefined if the call need not wait at the gate. */
+  private hold<Result>({ operation, bytes }: EncodedRequest, run: () => Result | Pending<Result>): Pending<Result> | undefined {
+    const pending = new Pending<Result>();
+    let isCancelled = false;
+    pending.onCancel = () => (isCancelled = true);
+    const resume = (error?: unknown): void => {
+      if (isCancelled) return;
+      if (this.isSuperseded) pending.reject(new SupersededError(this.rejection!.message, false));
+      else if (error) pending.reject(this.rejection ?? this.unavailable(error));
+      else pending.adopt(run);
+    };
+    return this.gate!.holds(operation, decodeRequest(bytes), resume) ? pending : undefined;
   }
 
   /** Queues new calls until `work` has ended, which must have a deadline. */
@@ -821,6 +866,8 @@ export class Session extends Backend implements EncodedResponse {
 
   async drain(mayWait: boolean): Promise<void> {
     this.runQueue();
+    const held = mayWait && this.gate?.whenEmpty();
+    if (held) await held;
     this.rejection ??= CLOSED;
     this.replica?.stop(this.rejection);
     this.subscribers?.closeAll(this.rejection);

@@ -7,7 +7,7 @@ import { responseWindow } from '../../base/codec/host-buffers.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { nextSlice } from '../../base/time-slice.js';
-import type { Subscriber } from './backend.js';
+import type { EncodedRequest, Subscriber } from './backend.js';
 import { type LargeUpdate, Status } from './engine.js';
 import type { Session } from './session.js';
 
@@ -23,6 +23,9 @@ interface Query {
   readonly operation: number;
   /** Its request, until the first result or error is delivered; only if the storage may fail before that. */
   request: Uint8Array | undefined;
+  /** In a replica, whose gate may pause it. */
+  readonly original: EncodedRequest | undefined;
+  isPaused: boolean;
   /** Its id in the engine, while it is open there. */
   id: number | undefined;
   /** Resolves when the held updates have been delivered. Replaced when the query is reopened. */
@@ -46,12 +49,15 @@ export class Subscribers {
   }
 
   /** Opens a query, and returns the function that closes it. @throws DynamoDBServiceException if the engine rejects it */
-  open(operation: number, request: Uint8Array, subscriber: Subscriber): () => void {
+  open(operation: number, original: EncodedRequest, subscriber: Subscriber): () => void {
     const session = this.#session;
+    const request = original.bytes;
     const query: Query = {
       subscriber,
       operation,
       request: session.persistence === undefined || session.isStorageFailing ? undefined : request,
+      original: session.replica && original,
+      isPaused: session.isGated(original),
       id: undefined,
       queue: { delivered: undefined },
       backlog: 0,
@@ -63,6 +69,15 @@ export class Subscribers {
     // A shard that has just loaded has a message for its witness.
     if (session.hasShardWork) session.tickInBackground();
     return () => this.#close(query);
+  }
+
+  applyGate(): void {
+    for (const query of [...this.#queries]) {
+      const { isPaused, original } = query;
+      query.isPaused = this.#session.isGated(original!);
+      if (query.isPaused !== isPaused) this.#restart(query, original!.bytes);
+    }
+    this.#deliverSoon();
   }
 
   /** Whether a subscriber may lack an update. */
@@ -85,6 +100,7 @@ export class Subscribers {
   }
 
   #openInEngine(query: Query, request: Uint8Array): void {
+    if (query.isPaused) return;
     const session = this.#session;
     const length = session.writeRequest(request);
     if (session.use((engine) => engine.openLive(query.operation, length)) !== Status.Failed) {
@@ -105,12 +121,16 @@ export class Subscribers {
       if (request === undefined) continue;
       query.request = undefined;
       query.queue = { delivered: undefined };
-      try {
-        this.#closeInEngine(query);
-        this.#openInEngine(query, request);
-      } catch (error) {
-        this.#fail(query, error);
-      }
+      this.#restart(query, request);
+    }
+  }
+
+  #restart(query: Query, request: Uint8Array): void {
+    try {
+      this.#closeInEngine(query);
+      this.#openInEngine(query, request);
+    } catch (error) {
+      this.#fail(query, error);
     }
   }
 

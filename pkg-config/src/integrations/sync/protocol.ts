@@ -80,7 +80,11 @@ export interface PushResult {
 }
 
 /** Only the server reads a cursor. Without one, it reloads the partition. */
-export type Pull = readonly (WirePartition & { readonly cursor?: string | undefined })[];
+export type Pull = readonly (WirePartition & {
+  readonly cursor?: string | undefined;
+  /** The replica has no space for its pages, and only needs to know whether it is denied. */
+  readonly isPaused?: boolean;
+})[];
 
 /** The changes of a partition. No key is in both lists, and a later page replaces what an earlier one has for a key. */
 export interface Page {

@@ -65,6 +65,9 @@ pub(in crate::request) fn describe(
     })
 }
 
+/// The table in which a replica of `snowglobe/sync` stores the pages of a long pull. It is not the application's.
+const SYNC_PAGES_TABLE: &str = "snowglobe.sync.pages";
+
 /// ListTables, answered from the catalog.
 pub(in crate::request) fn list(input: &ListTables<'_>, catalog: &Catalog) -> Result<Vec<u8>, Error> {
     let limit = input
@@ -73,7 +76,8 @@ pub(in crate::request) fn list(input: &ListTables<'_>, catalog: &Catalog) -> Res
         .unwrap_or(limits::LIST_TABLES_PAGE_MAX);
     let mut names = catalog
         .after(input.exclusive_start_table_name)
-        .map(|table| table.name.as_str());
+        .map(|table| table.name.as_str())
+        .filter(|name| *name != SYNC_PAGES_TABLE);
     let page: Vec<&str> = names.by_ref().take(limit).collect();
     answer_tables(&page, names.next().is_some())
 }

@@ -24,7 +24,24 @@ export interface SyncStatus {
   rejected: number;
   /** The error of the last round, if it has failed. */
   error: { name: string; message: string } | undefined;
-  subscriptions: (Partition & { state: 'loading' | 'loaded' | 'denied' })[];
+  subscriptions: SubscriptionStatus[];
+  /** The pending write that fails although the server is reachable. The later ones wait for it. */
+  stuckWrite?: { id: string; error: { name: string; message: string } };
+  /** When a pull was last complete, in epoch milliseconds. A change of this field alone causes no event. */
+  pulledAt?: number;
+}
+
+/** A subscribed partition. It is current if it is `loaded` and not stale. */
+export interface SubscriptionStatus extends Partition {
+  state: 'loading' | 'loaded' | 'denied';
+  /** Set if its items are not from the same state of the server as those of the current partitions. */
+  isStale?: boolean;
+  /** Set if the user may read it, but not write it. */
+  isReadOnly?: boolean;
+  /** The changes that a long pull has stored and that are not visible yet, and their bytes as JSON. */
+  progress?: { items: number; bytes: number };
+  /** Why its last pull failed, while the server was reachable. */
+  error?: { name: string; message: string };
 }
 
 /** A local write that no round has settled. */
@@ -32,6 +49,8 @@ export interface PendingWrite {
   id: string;
   /** In plain values. A single write has one action. */
   TransactItems: { Put?: Attributes; Update?: Attributes; Delete?: Attributes; ConditionCheck?: Attributes }[];
+  /** Set on a pending write after `withdraw()`. */
+  isWithdrawn?: boolean;
 }
 
 /** A local write that the server has not applied. */
@@ -45,7 +64,7 @@ export interface Sync {
   subscribe(partition: Partition): Promise<void>;
   /** Removes a partition. Its items leave once it has no pending writes. */
   unsubscribe(partition: Partition): Promise<void>;
-  /** Runs a whole round that starts after the call. Rejects at the first failure of the transport or the server. */
+  /** Runs a whole round that starts after the call. Unless everything is pushed and pulled, it rejects, and keeps its progress. */
   now(): Promise<void>;
   status(): Promise<SyncStatus>;
   /** The pending writes, oldest first. */
@@ -54,11 +73,18 @@ export interface Sync {
   rejected(): Promise<RejectedWrite[]>;
   /** Deletes a rejected write. */
   dismiss(id: string): Promise<void>;
+  /** Stops sending a pending write. A round then rejects it with WithdrawnException, unless the server has already applied it. */
+  withdraw(id: string): Promise<void>;
+  /**
+   * Pushes the pending writes, closes the replica in all tabs, and deletes it. With `discard`, it deletes it without pushing.
+   *
+   * @throws UnsavedWritesException if a write is pending or rejected; nothing is deleted then
+   */
+  signOut(options?: { discard?: boolean }): Promise<void>;
 }
 
-const plainStatus = ({ pending, rejected, error, subscriptions }: ReturnType<Methods['status']>): SyncStatus => ({
-  pending,
-  rejected,
+const plainStatus = ({ error, subscriptions, ...others }: ReturnType<Methods['status']>): SyncStatus => ({
+  ...others,
   error: error && { ...error },
   subscriptions: subscriptions.map((subscription) => ({ ...subscription, Key: plainKey(subscription.Key) })),
 });
@@ -66,8 +92,8 @@ const plainStatus = ({ pending, rejected, error, subscriptions }: ReturnType<Met
 function wirePartition(partition: Partition): WirePartition {
   const { TableName, Key } = Object(partition);
   expect(typeof TableName === 'string' && isRecord(Key), 'The partition', partition, '{ TableName, Key }');
-  // A subscription of `status()` has a state.
-  rejectUnknown('field', partition, ['TableName', 'Key', 'state']);
+  // A subscription of `status()` has more fields.
+  rejectUnknown('field', partition, ['TableName', 'Key', 'state', 'isStale', 'isReadOnly', 'progress', 'error']);
   return { TableName, Key: toWire(Key) };
 }
 
@@ -86,15 +112,16 @@ export const serveSync =
   };
 
 /** `tables` are those of the template. */
-export function syncOf(backend: Backend, tables: readonly string[]): Sync {
+export function syncOf(backend: Backend, tables: readonly string[], deleteReplica: () => Promise<void>): Sync {
   const call = async <Name extends keyof Methods>(method: Name, argument?: Parameters<Methods[Name]>[0]) =>
     (await callOwner(backend, method, argument)) as Awaited<ReturnType<Methods[Name]>>;
   // The caller may change the result, and the outbox must not see that.
   const writes = async (isRejected: boolean) =>
-    structuredClone(await call('writes', isRejected)).map(({ id, actions, error }) => ({
+    structuredClone(await call('writes', isRejected)).map(({ id, actions, error, isWithdrawn }) => ({
       id,
       TransactItems: actions.map(plainAction),
       ...(error && { error }),
+      ...(isWithdrawn && { isWithdrawn }),
     }));
   return {
     async subscribe(partition) {
@@ -111,6 +138,20 @@ export function syncOf(backend: Backend, tables: readonly string[]): Sync {
     async dismiss(id) {
       expect(typeof id === 'string', 'id', id, 'the id of a rejected write');
       return call('dismiss', id);
+    },
+    async withdraw(id) {
+      expect(typeof id === 'string', 'id', id, 'the id of a pending write');
+      return call('withdraw', id);
+    },
+    async signOut(options = {}) {
+      expect(isRecord(options), 'options', options, 'an object');
+      rejectUnknown('option', options, ['discard']);
+      const { discard = false } = options;
+      expect(typeof discard === 'boolean', 'discard', discard, 'true or false');
+      // The name of a closed replica may be that of a new one.
+      backend.check();
+      if (!discard) await call('seal');
+      await deleteReplica();
     },
   };
 }

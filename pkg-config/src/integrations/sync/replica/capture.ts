@@ -2,6 +2,7 @@
 import { itemId, randomId } from '../keys.js';
 import { type Action, type ActionKind, syncError, type WireItem, WRITE_ACTIONS_MAX, WRITER_WRITES_MAX } from '../protocol.js';
 import type { Outbox } from './outbox.js';
+import { PAGES_TABLE } from './pages.js';
 
 const OUTBOX_BYTES_MAX = 32 * 1024 * 1024;
 /** The server's limit, less room for the rest of the message. */
@@ -65,9 +66,11 @@ export class Capture {
   admit(json: Uint8Array): (() => void) | undefined {
     const [operation, input, ...oldItems]: Request = JSON.parse(decoder.decode(json));
     if (operation === 'UpdateTimeToLive') throw invalid('A replica has no TTL: enable it on the server');
+    if (input.TableName === PAGES_TABLE && oldItems.length + this.outbox.activeDownloads.length === 0) return undefined;
     // If only pending writes prevented it, an upgrade that passes its tests would lock out the users who have some.
     if (operation === 'DeleteTable') throw invalid('A replica cannot delete a table: unsubscribe from its partitions instead');
     if (oldItems.length === 0) return undefined;
+    if (this.outbox.times.has('signOut')) throw syncError('NotSubscribedException', 'The replica is signing out');
     if (this.isOpening) throw invalid('An upgrade cannot write the items of a replica: migrate them on the server');
     if (json.length > WRITE_BYTES_MAX) throw invalid('A write to a replica and its old items may take at most 16 MB as JSON');
     const writes = writesOf(operation, input);

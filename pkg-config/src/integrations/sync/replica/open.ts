@@ -1,5 +1,5 @@
 // `snowglobe/sync`: opens a `snowglobe/core` database as a replica.
-import { type OpenOptions, Snowglobe } from 'snowglobe/core';
+import { type DeleteOptions, type OpenOptions, Snowglobe } from 'snowglobe/core';
 import { expect, isRecord } from '../../../base/checks.js';
 import { REPLICA_PROBE } from '../../../base/replica-probe.js';
 import type { Session } from '../../../database/engine/session.js';
@@ -10,7 +10,7 @@ import { onStatus, type Sync, type SyncStatus, serveSync, syncOf } from './api.j
 import { Owner } from './owner.js';
 import { type LinkOptions, linkOf } from './transport.js';
 
-export type { Partition, PendingWrite, RejectedWrite, Sync, SyncStatus } from './api.js';
+export type { Partition, PendingWrite, RejectedWrite, SubscriptionStatus, Sync, SyncStatus } from './api.js';
 export type { SyncTransport } from './transport.js';
 
 /** The options of {@link openReplica}. */
@@ -79,22 +79,29 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
     extend(db: Snowglobe) {
       const backend = Object.assign(db['backend'], { [REPLICA_PROBE]: async () => {} });
       const on = db.on.bind(db) as (event: string, handler: unknown) => () => void;
+      const deleteReplica = async (): Promise<void> => {
+        const { name, storage, readTimeoutMs } = others;
+        // Otherwise this handle would get the event `versionchange`, whose handler may reload the page.
+        await db.close().catch(() => {});
+        await Snowglobe.delete({ name, storage, readTimeoutMs } as DeleteOptions);
+      };
       Object.assign(db, {
         sync: syncOf(
           backend,
           tables.map(({ TableName }) => TableName as string),
+          deleteReplica,
         ),
         on: (event: string, handler: never) => (event === 'sync' ? onStatus(backend, handler) : on(event, handler)),
       });
       return (session: Session) => {
-        session.replica = owner = new Owner(session, db, { auto, pollMs, link, envelope });
-        if (isOpen) owner.start();
+        session.replica = owner = new Owner(session, db, { auto, pollMs, link, envelope, deleteReplica });
+        if (isOpen) owner.start(true);
       };
     },
     serve: (db: Replica) => serveSync(db['backend'], db.sync),
     onOpen() {
       isOpen = true;
-      owner?.start();
+      owner?.start(false);
     },
   };
   const settings = { ...others, persistentStorage, template: tables, [Symbol.for('snowglobe.replica')]: replica };

@@ -9,7 +9,36 @@ export interface Subscription extends WirePartition {
   /** Undefined before the first pull, and null while the partition is denied. */
   readonly cursor?: string | null | undefined;
   /** Set if it has ended, and stays only for its pending writes. */
-  readonly isLeaving?: boolean;
+  readonly isLeaving?: boolean | undefined;
+  /** Set if its items may be from another state of the server than those of the other partitions. */
+  readonly isStale?: boolean | undefined;
+  readonly isReadOnly?: boolean | undefined;
+  /** The accepted writes that its items reflect, and that stay pending for another partition. */
+  readonly includes?: readonly string[] | undefined;
+  /** The id of its {@link Download}. */
+  readonly download?: string | undefined;
+}
+
+/** The stored pages of a partition that are not installed yet. One that no subscription names is garbage. */
+export interface Download {
+  readonly id: string;
+  /** The subscription's cursor. An earlier release changes that without discarding the download. */
+  readonly base: Subscription['cursor'];
+  /** That of the last page. */
+  readonly cursor: Subscription['cursor'];
+  /** Whether the pages are the whole partition. */
+  readonly isReset: boolean;
+  /** Its parts in the table of pages. */
+  readonly first: number;
+  readonly end: number;
+  /** The items and deletions so far, and their bytes as JSON. */
+  readonly items: number;
+  readonly bytes: number;
+  /** Set once the partition's items have begun to change; `isEmptied` once the earlier ones of a reset are deleted. */
+  readonly isStarted?: boolean;
+  readonly isEmptied?: boolean;
+  /** Set if it is complete, and the partition is hidden until all of it is installed. */
+  readonly isInstalling?: boolean;
 }
 
 export interface Write {
@@ -17,7 +46,12 @@ export interface Write {
   readonly seq: number;
   readonly version: number;
   readonly actions: readonly Action[];
+  /** Set if it is to be sent without its actions. */
+  readonly isWithdrawn?: boolean;
 }
+
+/** Null accepts. */
+export type Outcome = SyncError | null;
 
 /** The item of an action. */
 export interface Target {
@@ -35,11 +69,14 @@ export class Outbox {
   readonly subscriptions: Section<Subscription>;
   /** The pending and the rejected writes, oldest first. */
   readonly writes: Section<Write>;
-  /** The server's verdicts on pending writes; null accepts. The next rebase applies them. */
-  readonly outcomes: Section<SyncError | null>;
+  /** The server's verdicts on pending writes. The next rebase applies them. */
+  readonly outcomes: Section<Outcome>;
   readonly rejections: Section<SyncError>;
   /** By item id, for every item that a pending write uses. Null if the server has none. */
   readonly images: Section<WireItem | null>;
+  readonly downloads: Section<Download>;
+  /** In epoch milliseconds: `pull`, the last complete one; `signOut`, after which no write is admitted. */
+  readonly times: Section<number>;
   /** By table, for every table with a subscription. */
   readonly keyNames = new Map<string, KeyNames>();
   readonly #targets = new WeakMap<object, Target[]>();
@@ -54,6 +91,8 @@ export class Outbox {
     this.outcomes = section('o');
     this.rejections = section('r');
     this.images = section('i');
+    this.downloads = section('d');
+    this.times = section('t');
     for (const { TableName, names } of this.subscriptions.values()) this.keyNames.set(TableName, names);
   }
 
@@ -63,6 +102,26 @@ export class Outbox {
 
   get activeSubscriptions(): Subscription[] {
     return [...this.subscriptions.values()].filter(({ isLeaving }) => !isLeaving);
+  }
+
+  downloadOf(subscription: Subscription | undefined): Download | undefined {
+    const download = this.downloads.get(subscription?.download ?? '');
+    return download?.base === subscription?.cursor ? download : undefined;
+  }
+
+  /** The downloads that are not garbage, by partition id. */
+  get activeDownloads(): [partition: string, download: Download][] {
+    return [...this.subscriptions].flatMap(([id, subscription]) => {
+      const download = this.downloadOf(subscription);
+      return download ? [[id, download]] : [];
+    });
+  }
+
+  /** Stores a subscription if these fields change it. */
+  update(id: string, fields: Partial<Subscription>): void {
+    const old = this.subscriptions.get(id);
+    const next = { ...old!, ...fields };
+    if (old && JSON.stringify(next) !== JSON.stringify(old)) this.subscriptions.set(id, next);
   }
 
   targets(actions: readonly Action[]): Target[] {
@@ -81,7 +140,7 @@ export class Outbox {
   }
 
   /** Divides the pending writes by their outcomes. One without an outcome is rejected if it uses an item that a rejected one wrote. */
-  classify() {
+  classify(otherwise?: (write: Write, id: string) => Outcome | undefined) {
     const [accepted, open] = [new Map<string, Write>(), new Map<string, Write>()];
     const rejected = new Map<string, SyncError>();
     const tainted = new Set<string>();
@@ -89,6 +148,7 @@ export class Outbox {
       const targets = this.targets(write.actions);
       let outcome = this.outcomes.get(id);
       if (outcome === undefined && targets.some((target) => tainted.has(target.id))) outcome = DEPENDENCY_REJECTED;
+      if (outcome === undefined) outcome = otherwise?.(write, id);
       if (outcome) {
         rejected.set(id, outcome);
         for (const target of targets) if (target.isWritten) tainted.add(target.id);

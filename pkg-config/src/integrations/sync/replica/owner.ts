@@ -1,37 +1,49 @@
 // A replica in the thread that has its engine: runs the rounds and the methods of `db.sync`, and reports the status. Arguments and results
 // are wire values, because they may come from another tab.
-import { hostMicrotask } from '../../../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, hostMicrotask } from '../../../base/host-timers.js';
 import type { Operations } from '../../../database/client/operations.js';
 import type { EncodedResponse, Subscriber } from '../../../database/engine/backend.js';
 import type { ReplicaOwner } from '../../../database/engine/replica-hooks.js';
 import type { Session } from '../../../database/engine/session.js';
 import { partitionId } from '../keys.js';
 import { type Envelope, SUBSCRIPTIONS_MAX, type SyncError, syncError, type WirePartition } from '../protocol.js';
+import { exchangeOf, plainError } from './exchange.js';
+import { Failures } from './failures.js';
+import { Installer, InstallFailure } from './installer.js';
 import type { Subscription } from './outbox.js';
-import { deletionsOf } from './rebase.js';
-import { Rounds } from './round.js';
+import { Round, type RoundContext } from './round.js';
 import { Scheduler } from './scheduler.js';
 import { ReplicaStore, settledOrTimedOut } from './store.js';
 import type { Link } from './transport.js';
+
+/** If the tab that signs out has not deleted the replica by then, the owner does. */
+const SIGN_OUT_MS = 10_000;
 
 export interface OwnerOptions {
   readonly auto: boolean;
   readonly pollMs: number;
   readonly link: Link;
   readonly envelope: () => Envelope;
+  readonly deleteReplica: () => Promise<void>;
 }
 
 export type Methods = Owner['methods'];
 
 export class Owner implements ReplicaOwner {
   readonly #store: ReplicaStore;
-  readonly #rounds: Rounds;
+  readonly #installer: Installer;
+  readonly #failures = new Failures();
+  readonly #context: RoundContext;
   readonly #stopped = new AbortController();
   /** Each with the last status that it has received. */
   readonly #subscribers = new Map<Subscriber, string>();
   #scheduler: Scheduler | undefined;
   #error: SyncError | undefined;
+  #pulledAt: number | undefined;
   #isReportDue = false;
+  /** Called after each commit and write, within the engine. */
+  readonly #watchers = new Set<() => void>();
+  #signOutTimer: ReturnType<typeof backgroundTimeout> | undefined;
 
   constructor(
     session: Session,
@@ -41,40 +53,74 @@ export class Owner implements ReplicaOwner {
     this.#store = new ReplicaStore(session, db, options.envelope(), (isWrite) => {
       if (isWrite) this.#scheduler?.wake();
       else this.#watch();
+      for (const watcher of this.#watchers) watcher();
       this.#reportSoon();
     });
-    this.#rounds = new Rounds(this.#store, options.envelope, (text) => options.link.send(text, this.#stopped.signal));
+    const resume = () => hostMicrotask(() => this.#resume());
+    this.#installer = new Installer(this.#store, resume, () => this.#reportSoon());
+    this.#context = {
+      store: this.#store,
+      installer: this.#installer,
+      failures: this.#failures,
+      envelope: options.envelope,
+      exchange: exchangeOf(options.envelope, (text) => options.link.send(text, this.#stopped.signal)),
+      onPull: (time) => (this.#pulledAt = time),
+    };
   }
 
-  /** Ends the opening. */
-  start(): void {
+  /** Ends the opening. A sign-out that a crash has interrupted is cancelled by the next opening, and continued after a failover. */
+  start(isFailover: boolean): void {
     if (this.#stopped.signal.aborted) return;
-    this.#store.capture.isOpening = false;
-    this.#scheduler ??= new Scheduler({ ...this.options, round: () => this.#round() });
+    const store = this.#store;
+    store.capture.isOpening = false;
+    if (store.outbox.times.has('signOut')) {
+      if (isFailover) this.#deleteLater();
+      else store.changeState(() => store.outbox.times.delete('signOut'));
+    }
+    const retryDelayMs = () => this.#failures.delayMs;
+    this.#scheduler ??= new Scheduler({ ...this.options, round: (isForced) => this.#round(isForced), retryDelayMs });
     this.#watch();
+    this.#resume();
   }
 
   stop(reason: Error): void {
     this.#stopped.abort(reason);
     this.#scheduler?.stop();
+    this.#installer.stop(reason);
     this.#subscribers.clear();
+    clearHostTimeout(this.#signOutTimer);
+  }
+
+  /** An interrupted installation needs no network. Paused live queries make no call that would retry it. */
+  #resume(): void {
+    const store = this.#store;
+    if (this.#installer.hidden.size === 0) return;
+    store.exclusive(() => this.#installer.resume()).catch(async () => (await store.session.whenRecovered()) && this.#resume());
   }
 
   #watch(): void {
     this.#scheduler?.watch(this.#store.outbox.activeSubscriptions);
   }
 
-  async #round(): Promise<void> {
+  async #round(isForced: boolean): Promise<unknown> {
+    this.#failures.beginRound(isForced);
     try {
-      await this.#rounds.run();
-      this.#error = undefined;
+      await new Round(this.#context).run();
+      const [failure] = this.#failures.values();
+      this.#error = failure && plainError(failure.error);
+      return failure?.error;
     } catch (error) {
-      const { name = 'Error', message = error } = Object(error);
-      this.#error = { name: String(name), message: String(message) };
+      this.#error = plainError(error);
+      void this.#store.session.whenRecovered().then((isRecovered) => isRecovered && this.#resume());
       throw error;
     } finally {
       this.#reportSoon();
     }
+  }
+
+  #errorOf(id: string): { error?: SyncError } {
+    const failure = this.#failures.get(id);
+    return failure ? { error: plainError(failure.error) } : {};
   }
 
   async control(method: string, argument: unknown): Promise<unknown> {
@@ -93,24 +139,84 @@ export class Owner implements ReplicaOwner {
     unsubscribe: (partition: WirePartition) => this.#store.exclusive(() => this.#unsubscribe(partition)),
     now: () => this.#scheduler?.now() ?? Promise.reject(new TypeError('sync.now() cannot run during an upgrade')),
     status: () => {
-      const { writes, rejections, activeSubscriptions } = this.#store.outbox;
-      const subscriptions = activeSubscriptions.map(({ TableName, Key, cursor }) => {
-        const state = cursor === undefined ? 'loading' : cursor === null ? 'denied' : 'loaded';
-        return { TableName, Key, state } as const;
+      const { outbox } = this.#store;
+      const { writes, rejections, outcomes, times } = outbox;
+      const subscriptions = [...outbox.subscriptions].flatMap(([id, stored]) => {
+        const { TableName, Key, cursor, isStale, isReadOnly } = this.#installer.hidden.get(id) ?? stored;
+        const { items, bytes } = outbox.downloadOf(stored) ?? {};
+        const state = cursor === undefined ? ('loading' as const) : cursor === null ? ('denied' as const) : ('loaded' as const);
+        const optional = {
+          ...(isStale && cursor !== null && { isStale }),
+          ...(isReadOnly && cursor !== null && { isReadOnly }),
+          ...(items && bytes ? { progress: { items, bytes } } : {}),
+          ...this.#errorOf(id),
+        };
+        return stored.isLeaving ? [] : [{ TableName, Key, state, ...optional }];
       });
-      return { pending: writes.size - rejections.size, rejected: rejections.size, error: this.#error, subscriptions };
+      const id = [...this.#failures.keys()].find((id) => writes.has(id) && !outcomes.has(id) && !rejections.has(id));
+      const pulledAt = this.#pulledAt ?? times.get('pull');
+      return {
+        pending: writes.size - rejections.size,
+        rejected: rejections.size,
+        error: this.#error,
+        subscriptions,
+        ...(id && { stuckWrite: { id, error: this.#errorOf(id).error! } }),
+        ...(pulledAt && { pulledAt }),
+      };
     },
     writes: async (isRejected: boolean) => {
       await this.#store.session.whenExecuted();
       const { writes, rejections } = this.#store.outbox;
       const listed = [...writes].filter(([id]) => rejections.has(id) === isRejected);
-      return listed.map(([id, { actions }]) => ({ id, actions, error: rejections.get(id) }));
+      return listed.map(([id, { actions, isWithdrawn }]) => ({
+        id,
+        actions,
+        error: rejections.get(id),
+        isWithdrawn: !isRejected && isWithdrawn,
+      }));
     },
+    withdraw: async (id: string) => {
+      const { writes, outcomes, rejections } = this.#store.outbox;
+      const isOpen = () => writes.has(id) && !outcomes.has(id) && !rejections.has(id);
+      const mark = () => isOpen() && writes.set(id, { ...writes.get(id)!, isWithdrawn: true });
+      await this.#store.exclusive(() => this.#store.commit(mark));
+      this.#failures.delete(id);
+      this.#scheduler?.wake();
+      this.#reportSoon();
+    },
+    seal: () => this.#seal(),
     dismiss: (id: string) => {
       const { writes, rejections } = this.#store.outbox;
       return this.#store.exclusive(() => this.#store.commit(() => rejections.delete(id) && writes.delete(id)));
     },
   };
+
+  /** Stops all writes for good. @throws UnsavedWritesException if the server lacks an acknowledged one */
+  async #seal(): Promise<void> {
+    const store = this.#store;
+    const { outbox } = store;
+    const isSaved = (): boolean => [...outbox.writes.keys()].every((id) => outbox.outcomes.get(id) === null);
+    await store.session.whenExecuted();
+    let cause: unknown;
+    if (!isSaved()) {
+      let watcher!: () => void;
+      // The pull may take long, and is not needed.
+      cause = await new Promise<unknown>((resolve) => {
+        watcher = () => isSaved() && resolve(undefined);
+        this.#watchers.add(watcher);
+        this.methods.now().then(resolve, resolve);
+      });
+      this.#watchers.delete(watcher);
+    }
+    await store.exclusive(() => store.commit(() => isSaved() && outbox.times.set('signOut', Date.now())));
+    if (outbox.times.has('signOut')) return this.#deleteLater();
+    const message = 'The replica has pending or rejected writes: synchronize and dismiss them, or pass { discard: true }';
+    throw Object.assign(syncError('UnsavedWritesException', message), cause ? { cause } : {});
+  }
+
+  #deleteLater(): void {
+    this.#signOutTimer ??= backgroundTimeout(() => void this.options.deleteReplica().catch(() => {}), SIGN_OUT_MS);
+  }
 
   /** @throws ValidationException unless the key is a partition key of the table */
   async #identify({ TableName, Key }: WirePartition): Promise<[id: string, subscription: Subscription]> {
@@ -139,7 +245,7 @@ export class Owner implements ReplicaOwner {
     }
     const apply = (): void => {
       keyNames.set(subscription.TableName, subscription.names);
-      subscriptions.set(id, { ...subscription, cursor: known?.cursor });
+      subscriptions.set(id, { ...known, ...subscription, isLeaving: undefined });
     };
     await store.commit(apply);
   }
@@ -150,12 +256,17 @@ export class Owner implements ReplicaOwner {
     const [id] = await this.#identify(partition);
     const known = outbox.subscriptions.get(id);
     if (!known) return store.session.flush();
-    const deletions = await deletionsOf(store, known);
-    await store.commitRows(() =>
-      outbox.partitionsOf(outbox.pending).has(id)
-        ? { apply: () => outbox.subscriptions.set(id, { ...known, isLeaving: true }) }
-        : { rows: deletions.values(), apply: () => outbox.subscriptions.delete(id) },
-    );
+    await store.commit(() => outbox.update(id, { isLeaving: true }));
+    this.#failures.delete(id);
+    // Its pages may be what has filled the storage.
+    if (known.download && !outbox.downloadOf(known)?.isInstalling)
+      await store.commit(() => outbox.update(id, { download: undefined }));
+    await this.#installer.pages.collectGarbage();
+    if (outbox.partitionsOf(outbox.pending).has(id)) return;
+    await this.#installer
+      .install({ pulled: new Map() })
+      .catch((error) => Promise.reject(error instanceof InstallFailure ? error.cause : error));
+    await this.#installer.pages.collectGarbage();
   }
 
   subscribe(subscriber: Subscriber): () => void {
@@ -172,12 +283,15 @@ export class Owner implements ReplicaOwner {
 
   #report(): void {
     this.#isReportDue = false;
-    const json = JSON.stringify(this.methods.status());
+    const status = this.methods.status();
+    const json = JSON.stringify(status);
+    // A handler that starts a round would otherwise never stop.
+    const key = JSON.stringify({ ...status, pulledAt: undefined });
     const bytes = new TextEncoder().encode(json);
     const update = { window: { current: (): Uint8Array => bytes }, address: 0, length: bytes.length } as EncodedResponse;
     for (const [subscriber, last] of this.#subscribers) {
-      this.#subscribers.set(subscriber, json);
-      if (json !== last) subscriber.read(update)();
+      this.#subscribers.set(subscriber, key);
+      if (key !== last) subscriber.read(update)();
     }
   }
 }

@@ -1,78 +1,74 @@
-// Moves a replica to the server's state of a pull, and replays the newer writes on it, in one commit.
-import { itemId } from '../keys.js';
-import type { Subscription } from './outbox.js';
+// Moves partitions to the server's state of a pull, and replays the newer writes on them, in one commit.
+import type { Outbox, Subscription, Target } from './outbox.js';
 import type { Commit, ReplicaStore, Row } from './store.js';
 
-/** The pages of one partition. */
-export interface Staged {
-  readonly subscription: Subscription;
-  cursor: Subscription['cursor'];
-  /** Whether `rows` is the whole partition. */
-  isReset: boolean;
-  /** By item id. */
-  readonly rows: Map<string, Row>;
+/** What a rebase does to a partition. */
+export interface Change {
+  /** Undefined if the partition leaves the replica. */
+  readonly fields: Partial<Subscription> | undefined;
+  /** Whether it now reflects all accepted writes. */
+  readonly isPulled?: boolean;
+  /** Whether the server has only the items of `rows`. */
+  readonly isReset?: boolean;
+  /** By item id. For a reset, they include the deletions of the local items. */
+  readonly rows?: ReadonlyMap<string, Row>;
 }
 
-/** The deletions that empty a partition, by item id. */
-export async function deletionsOf(store: ReplicaStore, subscription: Subscription): Promise<Map<string, Row>> {
-  const { TableName: table, names } = subscription;
-  return new Map((await store.keysOf(subscription)).map((key) => [itemId(table, names, key), { table, key, item: null }]));
-}
+/** The ids of the accepted writes that write a partition. */
+export const acceptedIn = (outbox: Outbox, partition: string): string[] =>
+  [...outbox.classify().accepted]
+    .filter(([, { actions }]) => outbox.targets(actions).some((target) => target.isWritten && target.partition === partition))
+    .map(([id]) => id);
 
-/** `pulled` is by partition id. Returns false, and changes nothing, if the subscriptions have changed so that it lacks a partition. */
-export async function rebase(store: ReplicaStore, pulled: Map<string, Staged>): Promise<boolean> {
+/** `changes` is by partition id. */
+export function rebase(store: ReplicaStore, changes: ReadonlyMap<string, Change>): Commit {
   const { outbox } = store;
-  const { accepted, open } = outbox.classify();
-  const [written, inUse] = [outbox.partitionsOf(accepted), outbox.partitionsOf(open)];
-  const changed = new Map<string, Staged | undefined>();
+  const { accepted, rejected } = outbox.classify();
   const rows = new Map<string, Row>();
-  for (const [id, subscription] of outbox.subscriptions) {
-    const staged = pulled.get(id);
-    if (subscription.isLeaving && !inUse.has(id)) changed.set(id, undefined);
-    else if (!staged || staged.subscription.cursor !== subscription.cursor) {
-      // It was subscribed again during the pull.
-      if (written.has(id) || typeof subscription.cursor === 'string') return false;
-    } else if (staged.cursor !== subscription.cursor || staged.rows.size > 0 || (staged.isReset && staged.cursor !== null))
-      changed.set(id, staged);
-    if (isEmptied(changed, id)) for (const [key, row] of await deletionsOf(store, subscription)) rows.set(key, row);
-  }
-  if (changed.size + outbox.outcomes.size > 0) await store.commitRows(() => prepare(store, changed, rows));
-  return true;
-}
-
-/** By partition id. One without pages leaves the replica. */
-type Changed = ReadonlyMap<string, Staged | undefined>;
-
-const isEmptied = (changed: Changed, id: string): boolean => changed.has(id) && changed.get(id)?.isReset !== false;
-
-/** `rows` starts with the deletions of the partitions that are emptied. */
-function prepare(store: ReplicaStore, changed: Changed, rows: Map<string, Row>): Commit {
-  const { outbox } = store;
-  const { accepted, rejected, open } = outbox.classify();
-  for (const [, { actions }] of outbox.pending) {
+  const { pending } = outbox;
+  for (const [, { actions }] of pending) {
     for (const { id, partition, table, key } of outbox.targets(actions))
-      rows.set(id, { table, key, item: isEmptied(changed, partition) ? null : outbox.images.get(id)! });
+      rows.set(id, { table, key, item: changes.get(partition)?.isReset ? null : outbox.images.get(id)! });
   }
-  for (const staged of changed.values()) for (const [id, row] of staged?.rows ?? []) rows.set(id, row);
+  for (const change of changes.values()) for (const [id, row] of change.rows ?? []) rows.set(id, row);
+
+  const included = new Map([...outbox.subscriptions].map(([id, { includes }]) => [id, new Set(includes)]));
+  const isReflected = (write: string, { partition, isWritten }: Target): boolean =>
+    !isWritten || changes.get(partition)?.isPulled || included.get(partition)?.has(write) !== false;
+  const settled: string[] = [];
+  const includes = new Map<string, Set<string>>();
   const images = new Map<string, Row['item']>();
-  for (const { actions } of open.values()) {
-    const ids = outbox.targets(actions).map(({ id }) => id);
-    for (const id of ids) if (!images.has(id)) images.set(id, rows.get(id)!.item);
-    const results = actions.map((action, at) => store.evaluate(action, rows.get(ids[at]!)!));
+  for (const [write, { actions }] of pending) {
+    if (rejected.has(write)) continue;
+    const targets = outbox.targets(actions);
+    // An accepted write is replayed only on the partitions that were not pulled since.
+    const replayed = [...targets.keys()].filter((at) => !accepted.has(write) || !isReflected(write, targets[at]!));
+    if (replayed.length === 0) {
+      settled.push(write);
+      continue;
+    }
+    for (const [at, { id, partition, isWritten }] of targets.entries()) {
+      if (!images.has(id)) images.set(id, rows.get(id)!.item);
+      if (isWritten && !replayed.includes(at)) includes.set(partition, (includes.get(partition) ?? new Set()).add(write));
+    }
+    const results = replayed.map((at) => store.evaluate(actions[at]!, rows.get(targets[at]!.id)!));
     // Otherwise it stays pending without effect: only the server rejects.
-    if (results.every(Boolean)) for (const [at, id] of ids.entries()) rows.set(id, results[at]!);
+    if (results.every(Boolean)) for (const [index, at] of replayed.entries()) rows.set(targets[at]!.id, results[index]!);
   }
   const apply = (): void => {
-    for (const id of accepted.keys()) outbox.writes.delete(id);
-    for (const id of outbox.outcomes.keys()) outbox.outcomes.delete(id);
-    for (const [id, error] of rejected) outbox.rejections.set(id, error);
+    for (const id of settled) for (const section of [outbox.writes, outbox.outcomes]) section.delete(id);
+    for (const [id, error] of rejected) {
+      outbox.outcomes.delete(id);
+      outbox.rejections.set(id, error);
+    }
     for (const [id, old] of outbox.images) {
       const image = images.get(id);
       if (image === undefined) outbox.images.delete(id);
       else if (image !== old) outbox.images.set(id, image);
     }
-    for (const [id, staged] of changed) {
-      if (staged) outbox.subscriptions.set(id, { ...outbox.subscriptions.get(id)!, cursor: staged.cursor });
+    for (const id of [...outbox.subscriptions.keys()]) {
+      const { fields } = changes.get(id) ?? { fields: {} };
+      if (fields) outbox.update(id, { ...fields, includes: includes.get(id) && [...includes.get(id)!] });
       else outbox.subscriptions.delete(id);
     }
   };
@@ -81,18 +77,17 @@ function prepare(store: ReplicaStore, changed: Changed, rows: Map<string, Row>):
 
 /**
  * If the outbox has filled the storage or the memory, the rebase that would empty it may never fit. So this drops the accepted writes alone. Their items
- * stay as they are, and a reload replaces them. Returns false if there are none.
+ * stay as they are, and a reload replaces them.
  */
-export async function dropAccepted(store: ReplicaStore): Promise<boolean> {
+export function dropAccepted(store: ReplicaStore): Promise<void> {
   const { outbox } = store;
-  const { writes, outcomes, images, subscriptions } = outbox;
+  const { writes, outcomes, images } = outbox;
   const { accepted } = outbox.classify();
-  const apply = (): void => {
-    for (const id of outbox.partitionsOf(accepted)) subscriptions.set(id, { ...subscriptions.get(id)!, cursor: undefined });
+  return store.commit(() => {
+    for (const id of outbox.partitionsOf(accepted))
+      outbox.update(id, { cursor: undefined, download: undefined, isStale: true });
     for (const id of accepted.keys()) for (const section of [writes, outcomes]) section.delete(id);
     const inUse = new Set(outbox.pending.flatMap(([, { actions }]) => outbox.targets(actions).map(({ id }) => id)));
     for (const id of images.keys()) if (!inUse.has(id)) images.delete(id);
-  };
-  if (accepted.size > 0) await store.commit(apply);
-  return accepted.size > 0;
+  });
 }

@@ -1,169 +1,252 @@
-// The rounds of a replica: push, pull, rebase. No response is used before it is checked, because a malformed one must not cost a write.
-import { itemId } from '../keys.js';
-import {
-  byteLength,
-  type Envelope,
-  isOutOfSpace,
-  MESSAGE_BYTES_MAX,
-  type Page,
-  type Pull,
-  type PullResult,
-  type Push,
-  type PushResult,
-  type SyncError,
-  type SyncRequest,
-  syncError,
-  VERDICTS,
-  type WireItem,
-} from '../protocol.js';
-import type { Write } from './outbox.js';
-import { dropAccepted, rebase, type Staged } from './rebase.js';
+// A round: push, pull and install, until every write and partition is synchronized or has failed. Each step keeps its progress.
+import { type Envelope, isOutOfSpace, MESSAGE_BYTES_MAX, syncError } from '../protocol.js';
+import type { Exchange } from './exchange.js';
+import type { Failures } from './failures.js';
+import { type Installation, type Installer, InstallFailure } from './installer.js';
+import { continues, isDamage, type Pulled } from './pages.js';
+import { Puller, type Response } from './puller.js';
+import { Pusher } from './pusher.js';
+import { dropAccepted } from './rebase.js';
 import type { ReplicaStore } from './store.js';
 
-const STAGED_BYTES_MAX = 32 * 1024 * 1024;
-const BUSY_RESPONSES_MAX = 8;
-const PULL_RESPONSES_MAX = 1000;
+/** Consecutive responses that bring a round no closer to its end. */
+const SETBACKS_MAX = 8;
+/** The pages that stay in memory, so that a small change needs no download. A crash repeats them. */
+const BUFFERED_BYTES_MAX = MESSAGE_BYTES_MAX / 4;
+/** An outbox takes about this many times its size in the storage. */
+const OUTBOX_OVERHEAD = 10;
 
-const malformed = (): Error =>
-  syncError('ServiceUnavailable', "The sync response is malformed, or its keys do not match the replica's template");
-
-function check(isValid: boolean): void {
-  if (!isValid) throw malformed();
+export interface RoundContext {
+  readonly store: ReplicaStore;
+  readonly installer: Installer;
+  readonly failures: Failures;
+  readonly envelope: () => Envelope;
+  readonly exchange: Exchange;
+  /** Receives the time of each complete pull. */
+  onPull(time: number): void;
 }
 
-export class Rounds {
-  /** The size of the current pull's responses. */
-  #stagedBytes = 0;
-  /** The pages of a pull whose next request has failed. Otherwise a long one might never end on a poor link or a throttled table. */
-  #interrupted: [string, Staged][] | undefined;
+export class Round {
+  readonly #pusher: Pusher;
+  readonly #puller: Puller;
+  /** The partitions that have filled a message and are not current, in the order of their next turn. */
+  readonly #backlog = new Set<string>();
+  /** The partitions that the next request omits, so that the others can complete. */
+  readonly #deferred = new Set<string>();
+  /** Those with pages that the next round would otherwise repeat. */
+  readonly #unfinished = new Set<string>();
+  #setbacks = 0;
 
-  constructor(
-    private readonly store: ReplicaStore,
-    private readonly envelope: () => Envelope,
-    private readonly send: (text: string) => Promise<string>,
-  ) {}
+  constructor(private readonly context: RoundContext) {
+    const { store, envelope, exchange, failures } = context;
+    this.#pusher = new Pusher(store, envelope, exchange, failures);
+    this.#puller = new Puller(store.outbox, exchange, failures);
+  }
 
+  /** Failures of single writes and partitions are in `failures`. @throws any other error */
   async run(): Promise<void> {
-    const { store } = this;
-    await this.#push();
-    for (let isDone = false; !isDone; ) {
-      const pulled = await this.#pull();
-      isDone = await store.exclusive(() =>
-        rebase(store, pulled).catch(async (error) => {
-          if (isOutOfSpace(error) && (await dropAccepted(store))) return false;
-          throw error;
-        }),
-      );
-    }
-  }
-
-  /** `read` may throw anything for a malformed response. */
-  async #exchange<Result>(
-    body: { push: Push } | { pull: Pull },
-    read: (response: { push: PushResult; pull: PullResult }, text: string) => Result,
-  ): Promise<Result> {
-    const envelope = this.envelope();
-    const text = await this.send(JSON.stringify({ ...envelope, ...body } satisfies SyncRequest));
-    let error: SyncError | undefined;
+    const { store, installer } = this.context;
     try {
-      const response = JSON.parse(text);
-      error = response.error;
-      check(!error && response.id === envelope.id);
-      return read(response, text);
-    } catch {
-      throw typeof error?.name === 'string' ? syncError(error.name, String(error.message)) : malformed();
+      await this.#withSpace(() => installer.resume());
+      for (let isDone = false; !isDone; ) {
+        if (this.#setbacks >= SETBACKS_MAX)
+          throw syncError('PartitionBusyException', 'A subscribed partition changes faster than it can be read');
+        isDone = await this.#step();
+      }
+      await this.#authorizePaused();
+    } finally {
+      for (const id of this.#unfinished) await this.#store(id).catch(() => {});
+      await store.exclusive(() => installer.pages.collectGarbage()).catch(() => {});
+      this.#forgetResolved();
     }
+    if (this.#pusher.lostResponse) throw this.#pusher.lostResponse;
   }
 
-  /** Gets an outcome for every write that exists now, and so for every write that was ever sent. */
-  async #push(): Promise<void> {
-    const { store } = this;
-    const { outbox, session } = store;
-    await session.whenExecuted();
-    let due = [...outbox.classify().open];
-    // The server must not apply a write that a crash could still remove here.
-    await session.flush();
-    while (due.length > 0) {
-      const { writer } = due[0]![1];
-      let bytes = byteLength(JSON.stringify({ ...this.envelope(), push: { writer, writes: [] } }));
-      const end = due.findIndex(([id, write], at) => {
-        bytes += outbox.writes.bytesOf(id);
-        return write.writer !== writer || (at > 0 && bytes > MESSAGE_BYTES_MAX);
-      });
-      const sent = end < 0 ? due : due.slice(0, end);
-      const writes = sent.map(([, { seq, version, actions }]) => ({ seq, version, actions }));
-      const outcomes = await this.#exchange({ push: { writer, writes } }, ({ push }) => outcomesOf(sent, push));
-      const apply = () => outcomes.map((outcome, at) => outbox.outcomes.set(sent[at]![0], outcome));
-      await store.exclusive(() => store.commit(apply));
-      due = due.slice(outcomes.length);
-      const open = outcomes.some(Boolean) && outbox.classify().open;
-      if (open) due = due.filter(([id]) => open.has(id));
-    }
+  #forgetResolved(): void {
+    const { store, failures } = this.context;
+    if (failures.size === 0) return;
+    const { open } = store.outbox.classify();
+    for (const id of failures.keys()) if (!open.has(id) && !store.outbox.subscriptions.has(id)) failures.delete(id);
   }
 
-  /** Stages pages until they are one state of the server. */
-  async #pull(): Promise<Map<string, Staged>> {
-    const { outbox } = this.store;
+  #isPaused(id: string): boolean {
+    const { failures } = this.context;
+    return failures.isWaiting(id) && isOutOfSpace(failures.get(id)!.error);
+  }
+
+  #isCurrent(id: string): boolean {
+    const { cursor, isStale } = this.context.store.outbox.subscriptions.get(id) ?? {};
+    return typeof cursor === 'string' && !isStale;
+  }
+
+  /** The server fills a message in this order. */
+  #partitions(): string[] {
+    const { outbox } = this.context.store;
     const inUse = outbox.partitionsOf(outbox.classify().open);
-    let pulled = [...outbox.subscriptions]
-      .filter(([id, { isLeaving }]) => !isLeaving || inUse.has(id))
-      .map(([id, subscription]): [string, Staged] => [
-        id,
-        { subscription, cursor: subscription.cursor, isReset: typeof subscription.cursor !== 'string', rows: new Map() },
-      ]);
-    const interrupted = this.#interrupted;
-    const isSame = ([, { subscription }]: [string, Staged], at: number) => subscription === pulled[at]![1].subscription;
-    if (interrupted?.length === pulled.length && interrupted.every(isSame)) pulled = interrupted;
-    else this.#stagedBytes = 0;
-    for (let responses = 0, busy = 0; responses < PULL_RESPONSES_MAX && busy < BUSY_RESPONSES_MAX; responses++) {
-      const pull = pulled.map(([, { subscription, cursor }]) => ({
-        TableName: subscription.TableName,
-        Key: subscription.Key,
-        cursor: cursor ?? undefined,
-      }));
-      this.#interrupted = pulled;
-      const state = await this.#exchange({ pull }, ({ pull: { pages, state } }, text) => {
-        this.#interrupted = undefined;
-        this.#stagedBytes += byteLength(text);
-        check(pages.length === pulled.length && ['complete', 'more', 'busy'].includes(state));
-        for (const [at, page] of pages.entries()) if (page !== null) stage(...pulled[at]!, page);
-        check(state !== 'complete' || pulled.every(([, { cursor }]) => cursor !== undefined));
-        return state;
-      });
-      if (this.#stagedBytes > STAGED_BYTES_MAX)
-        throw syncError('LimitExceededException', 'The changes of one round exceed 32 MB: subscribe to less data');
-      if (state === 'complete') return new Map(pulled);
-      if (state === 'busy') busy += 1;
+    const ids = [...outbox.subscriptions].flatMap(([id, { isLeaving }]) => (isLeaving && !inUse.has(id) ? [] : id));
+    const ordered = new Set([
+      ...ids.filter((id) => this.#isCurrent(id)),
+      ...ids.filter((id) => !this.#backlog.has(id)),
+      ...this.#backlog,
+    ]);
+    return [...ordered].filter((id) => ids.includes(id) && !this.#deferred.has(id) && !this.#isPaused(id));
+  }
+
+  /** Pushes, and pulls one message. Returns whether the round is over. */
+  async #step(): Promise<boolean> {
+    const { failures } = this.context;
+    const [pusher, puller] = [this.#pusher, this.#puller];
+    await pusher.push();
+    const requested = this.#partitions();
+    const response = await puller.pull(requested, pusher.writers());
+    const ids = requested.filter((id) => !failures.hasFailedNow(id) && puller.pulled.has(id));
+    const hasLostWrites = await pusher.apply(response.receipts);
+    if (response.state !== 'complete' || hasLostWrites) {
+      if (response.state !== 'more' || response.advanced.length === 0) this.#setbacks += 1;
+      await this.#installDenied(ids);
+      if (response.state === 'more') this.#planNext(ids, response);
+      await this.#limitBuffers();
+      return false;
     }
-    throw syncError('PartitionBusyException', 'A subscribed partition changes faster than it can be read');
+    const uncertain = pusher.uncertainPartitions(response.receipts);
+    const certain = ids.filter((id) => !uncertain.has(id) || puller.pulled.get(id)!.cursor === null);
+    const time = Date.now();
+    const isInstalled = await this.#install(certain, { time, isReadOnly: puller.isReadOnly });
+    const isLast = isInstalled && this.#deferred.size === 0 && !this.#hasUnsentWrites;
+    if (isInstalled) {
+      this.context.onPull(time);
+      this.#setbacks = 0;
+      this.#deferred.clear();
+    }
+    return isLast;
   }
-}
 
-/** The outcomes of the first writes that were sent. */
-function outcomesOf(sent: readonly [string, Write][], { through, rejected }: PushResult): (SyncError | null)[] {
-  const errors = new Map(rejected.map(({ seq, name, message }) => [seq, { name, message }]));
-  const count = sent.findIndex(([, { seq }]) => seq === through) + 1;
-  const outcomes = sent.slice(0, count).map(([, { seq }]) => errors.get(seq) ?? null);
-  check(count > 0 && outcomes.filter(Boolean).length === rejected.length);
-  check(rejected.every(({ name, message }) => VERDICTS.includes(name) && typeof message === 'string'));
-  return outcomes;
-}
-
-function stage(partition: string, staged: Staged, { cursor, isReset, items = [], deleted = [] }: Page): void {
-  const { TableName: table, names } = staged.subscription;
-  check(Array.isArray(items) && Array.isArray(deleted) && (cursor === null ? items.length === 0 : typeof cursor === 'string'));
-  if (isReset || cursor === null) {
-    staged.isReset = true;
-    staged.rows.clear();
+  /** A receipt, or a withdrawal, has released a stuck write. */
+  get #hasUnsentWrites(): boolean {
+    const [first] = this.#pusher.isStuck ? this.context.store.outbox.classify().open.keys() : [];
+    return first !== undefined && !this.context.failures.isWaiting(first);
   }
-  staged.cursor = cursor;
-  // Ids are JSON arrays, so that of an item continues that of its partition.
-  const prefix = partition.slice(0, -1);
-  const add = (key: WireItem, item: WireItem | null): void => {
-    const id = itemId(table, names, key);
-    check(id.startsWith(prefix));
-    staged.rows.set(id, { table, key, item });
-  };
-  for (const key of deleted) add(key, null);
-  for (const item of items) add(item, item);
+
+  /** The partitions before the one that has filled the message are probably complete. If they have changes, the next request has only them. */
+  #planNext(ids: readonly string[], { advanced }: Response): void {
+    const { outbox } = this.context.store;
+    for (const id of advanced) this.#unfinished.add(id);
+    const last = ids.findLastIndex((id) => advanced.includes(id));
+    const rest = ids.slice(Math.max(last, 0)).filter((id) => !this.#isCurrent(id));
+    for (const id of [...rest.slice(1), ...rest.slice(0, 1)]) {
+      this.#backlog.delete(id);
+      this.#backlog.add(id);
+    }
+    const hasChanges = (id: string): boolean => {
+      const { cursor, isStale } = outbox.subscriptions.get(id) ?? {};
+      const pulled = this.#puller.pulled.get(id);
+      return pulled !== undefined && (pulled.cursor !== cursor || isStale === true);
+    };
+    const hasRejections = [...outbox.outcomes.values()].some(Boolean);
+    if (hasRejections || ids.some((id) => !rest.includes(id) && hasChanges(id))) for (const id of rest) this.#deferred.add(id);
+    else this.#deferred.clear();
+  }
+
+  /** A revocation does not wait for the other partitions. */
+  async #installDenied(ids: readonly string[]): Promise<void> {
+    const { subscriptions } = this.context.store.outbox;
+    const denied = ids.filter((id) => this.#puller.pulled.get(id)?.cursor === null && subscriptions.get(id)?.cursor !== null);
+    if (denied.length > 0) await this.#install(denied, {});
+  }
+
+  async #authorizePaused(): Promise<void> {
+    const { store, failures } = this.context;
+    const paused = [...store.outbox.subscriptions.keys()].filter((id) => this.#isPaused(id) && !failures.hasFailedNow(id));
+    if (paused.length === 0 || !this.#puller.isServerCurrent) return;
+    await this.#puller.authorize(paused);
+    await this.#installDenied(paused);
+  }
+
+  /** Returns false if the pull has to continue. */
+  async #install(ids: readonly string[], more: Omit<Installation, 'pulled'>): Promise<boolean> {
+    const { installer, failures } = this.context;
+    const all = this.#puller.pulled;
+    const pulled = new Map(ids.map((id) => [id, all.get(id)!]));
+    if (!(await this.#withSpace(() => installer.install({ pulled, ...more }), ids))) return false;
+    for (const id of ids) for (const collection of [all, failures, this.#backlog, this.#unfinished]) collection.delete(id);
+    return true;
+  }
+
+  async #limitBuffers(): Promise<void> {
+    const buffers = [...this.#puller.pulled].sort(([, a], [, b]) => a.bytes - b.bytes);
+    let bytes = 0;
+    for (const [id, pulled] of buffers) {
+      bytes += pulled.bytes;
+      if (bytes > BUFFERED_BYTES_MAX) await this.#store(id);
+    }
+  }
+
+  /** Moves a partition's pages to its download. */
+  async #store(id: string): Promise<void> {
+    const { store, installer } = this.context;
+    const { outbox } = store;
+    const append = async (pulled = this.#puller.pulled.get(id)): Promise<true> => {
+      const subscription = outbox.subscriptions.get(id);
+      const { cursor } = outbox.downloadOf(subscription) ?? subscription ?? {};
+      if (pulled && continues(pulled, subscription) && typeof pulled.cursor === 'string' && pulled.cursor !== cursor)
+        await installer.pages.append(id, pulled);
+      return true;
+    };
+    while (!(await this.#withSpace(append, [id])));
+  }
+
+  /** Runs a change of the replica. If it does not fit, this frees space or fails the partition that is to blame, and returns undefined. */
+  #withSpace<Result>(change: () => Promise<Result>, ids: readonly string[] = []): Promise<Result | undefined> {
+    const { store, installer, failures } = this.context;
+    return store.exclusive(async () => {
+      try {
+        return await change();
+      } catch (error) {
+        if (error instanceof InstallFailure) {
+          const [id, { bytes }] = error.downloads.reduce((a, b) => (b[1].bytes > a[1].bytes ? b : a));
+          if (!(await this.#dropAccepted(error.cause, bytes))) failures.add(id, error.cause, bytes);
+        } else if (isOutOfSpace(error) || isDamage(error)) await this.#relieve(error, ids);
+        else throw error;
+        await installer.pages.collectGarbage();
+        return undefined;
+      }
+    });
+  }
+
+  /** Returns false unless the accepted writes take more space than a pull of `bytes`. */
+  async #dropAccepted(error: unknown, bytes: number): Promise<boolean> {
+    const { store } = this.context;
+    const { outbox } = store;
+    const accepted = [...outbox.classify().accepted.keys()];
+    const acceptedBytes = accepted.reduce((sum, id) => sum + outbox.writes.bytesOf(id), 0);
+    if (!isOutOfSpace(error) || OUTBOX_OVERHEAD * acceptedBytes <= bytes) return false;
+    await dropAccepted(store);
+    return true;
+  }
+
+  async #relieve(error: unknown, ids: readonly string[]): Promise<void> {
+    const { store, installer, failures } = this.context;
+    const { outbox } = store;
+    const all = this.#puller.pulled;
+    const storedBytes = (id: string) => outbox.downloadOf(outbox.subscriptions.get(id))?.bytes ?? 0;
+    const bytesOf = (id: string) => storedBytes(id) + (all.get(id)?.bytes ?? 0);
+    // The download of another partition may have taken the space.
+    const candidates = new Set([...ids, ...(isOutOfSpace(error) ? outbox.activeDownloads.map(([id]) => id) : [])]);
+    const [id] = [...candidates].sort((a, b) => bytesOf(b) - bytesOf(a));
+    const bytes = id === undefined ? 0 : bytesOf(id);
+    if (await this.#dropAccepted(error, bytes)) return;
+    if (id === undefined || (bytes === 0 && failures.hasFailedNow(id))) throw error;
+    const pulled: Pulled | undefined = all.get(id);
+    const isContinued = pulled && continues(pulled, outbox.subscriptions.get(id));
+    if (
+      isOutOfSpace(error) &&
+      (await installer.installEarly(id).catch((cause) => (isOutOfSpace(cause) ? false : Promise.reject(cause))))
+    ) {
+      if (isContinued) pulled.base = outbox.subscriptions.get(id)!;
+      return;
+    }
+    failures.add(id, error, bytes);
+    all.delete(id);
+    if (outbox.subscriptions.get(id)?.download) await store.commit(() => outbox.update(id, { download: undefined }));
+  }
 }

@@ -1,13 +1,11 @@
 // Decides when a replica's owner runs a round. See docs/internals/sync-transport.md.
 import { backgroundTimeout, clearHostTimeout, hostTimeout } from '../../../base/host-timers.js';
-import { isOutOfSpace, type WirePartition } from '../protocol.js';
-import { type Link, retryMs } from './transport.js';
+import type { WirePartition } from '../protocol.js';
+import { BACKOFF_MS_MAX, type Link, retryMs } from './transport.js';
 
 /** Collects a burst of writes or hints into one round. */
 const WAKE_MS = 10;
-const BACKOFF_MS_MAX = 15_000;
-/** For a pull that does not fit: each retry downloads all of it again. */
-const OVERSIZED_BACKOFF_MS_MAX = 3_600_000;
+const RETRY_MS_MIN = 500;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const EVENTS = ['online', 'pagehide', 'pageshow'];
 
@@ -15,7 +13,10 @@ interface SchedulerOptions {
   readonly auto: boolean;
   readonly pollMs: number;
   readonly link: Link;
-  readonly round: () => Promise<void>;
+  /** Resolves to the error of a write or partition that has failed while the rest was synchronized. A forced round retries them all. */
+  readonly round: (isForced: boolean) => Promise<unknown>;
+  /** Until the first of those is due for a retry. */
+  readonly retryDelayMs: () => number;
 }
 
 export class Scheduler {
@@ -27,7 +28,7 @@ export class Scheduler {
   /** The requested round that has not started. */
   #next: Promise<void> | undefined;
   #failures = 0;
-  #isOversized = false;
+  #isForced = false;
   /** Whether there was a wake-up, or a reconnection, since the last round started. */
   #isWoken = false;
   #isReconnected = false;
@@ -45,7 +46,8 @@ export class Scheduler {
   }
 
   /** A whole round that starts after the call, regardless of the backoff. */
-  now(): Promise<void> {
+  now(isForced = true): Promise<void> {
+    this.#isForced ||= isForced;
     if (!this.#next) {
       clearHostTimeout(this.#timer);
       this.#next = Promise.resolve(this.#tail).then(() => this.#run());
@@ -63,7 +65,7 @@ export class Scheduler {
   wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;
-    if (this.#failures === 0 || this.#isOversized) this.#schedule();
+    if (this.#failures === 0) this.#schedule();
   }
 
   /** Takes effect when the next round starts, so a burst of subscriptions opens one socket. */
@@ -85,29 +87,30 @@ export class Scheduler {
   async #run(): Promise<void> {
     if (this.#isWatchStale) this.#startWatch();
     this.#next = undefined;
-    this.#isWoken = this.#isReconnected = false;
+    const isForced = this.#isForced;
+    this.#isWoken = this.#isReconnected = this.#isForced = false;
+    let failure: unknown;
     try {
-      await this.#options.round();
+      failure = await this.#options.round(isForced);
       // The server is back, and the socket's own backoff can last minutes.
       if (this.#failures > 0 && this.#isSocketOpen === false) this.#startWatch();
       this.#failures = 0;
     } catch (error) {
-      const { name } = Object(error);
-      this.#isOversized = name === 'LimitExceededException' || isOutOfSpace(error);
       // A busy partition is not an outage: pushes must continue.
-      this.#failures = name === 'PartitionBusyException' ? 1 : this.#failures + 1;
+      this.#failures = Object(error).name === 'PartitionBusyException' ? 1 : this.#failures + 1;
       throw error;
     }
+    if (failure) throw failure;
   }
 
   #schedule(): void {
     if (!this.#isAuto || this.#tail) return;
     clearHostTimeout(this.#timer);
-    const start = (): void => void this.now();
+    const start = (): void => void this.now(false);
     const pollMs = Math.min(this.#options.pollMs * (this.#isSocketOpen ? 10 : 1), TIMER_MS_MAX);
-    const maxMs = this.#isOversized && !this.#isWoken ? OVERSIZED_BACKOFF_MS_MAX : BACKOFF_MS_MAX;
+    const idleMs = Math.min(pollMs, Math.max(this.#options.retryDelayMs(), RETRY_MS_MIN));
     if (this.#isReconnected || (this.#isWoken && this.#failures === 0)) this.#timer = hostTimeout(start, WAKE_MS);
-    else this.#timer = backgroundTimeout(start, this.#failures > 0 ? retryMs(this.#failures, maxMs) : pollMs);
+    else this.#timer = backgroundTimeout(start, this.#failures > 0 ? retryMs(this.#failures, BACKOFF_MS_MAX) : idleMs);
   }
 
   #reconnected(): void {

@@ -3,7 +3,6 @@
 import { fromBase64, toBase64 } from '../../../base/codec/base64-json.js';
 import { deadlineTimer } from '../../../base/host-timers.js';
 import { Queue } from '../../../base/queue.js';
-import type { QueryInput } from '../../../base/types/api.js';
 import type { Operations } from '../../../database/client/operations.js';
 import type { Engine } from '../../../database/engine/engine.js';
 import type { OutboxHooks, ReplicaEngine } from '../../../database/engine/replica-hooks.js';
@@ -11,10 +10,13 @@ import type { Session } from '../../../database/engine/session.js';
 import { keyOf } from '../keys.js';
 import type { Action, WireItem } from '../protocol.js';
 import { Capture } from './capture.js';
+import { OWN_PLACEHOLDER } from './gate.js';
 import { Outbox, type Subscription } from './outbox.js';
 
 /** See src/js/engine.rs. */
 const SYNC_COMMIT = 1200;
+/** The rows of one commit, which bound its memory and the length of its task. */
+export const STEP_ROWS_MAX = 2000;
 
 export interface Row {
   readonly table: string;
@@ -26,6 +28,8 @@ export interface Row {
 
 export interface Commit {
   readonly rows?: Iterable<Row>;
+  /** More rows of one other table, as the JSON of its requests without brackets. */
+  readonly requests?: readonly [table: string, json: string];
   /** Changes the outbox. It runs if and when the rows are written. */
   apply(): unknown;
 }
@@ -48,12 +52,18 @@ export class ReplicaStore implements OutboxHooks {
   /** `onChange` is called within the engine. */
   constructor(
     readonly session: Session,
-    private readonly db: Operations,
+    readonly db: Operations,
     { user, version }: { user: string; version: number },
     private readonly onChange: (isWrite: boolean) => void,
   ) {
     this.outbox = new Outbox(decode(this.#use((engine) => engine.replicaState())), user);
     this.capture = new Capture(this.outbox, version);
+    this.changeState(() => {});
+  }
+
+  /** Changes the outbox at once, without waiting for the storage. */
+  changeState(change: () => unknown): void {
+    change();
     this.#use((engine) => engine.attachOutbox(this, this.outbox.state.takeChanges()));
   }
 
@@ -93,16 +103,16 @@ export class ReplicaStore implements OutboxHooks {
       if (waits++ > 0) session.holdCalls(settledOrTimedOut(queued));
       await queued;
     }
-    const { apply, rows } = prepare();
-    await this.commit(apply, rows);
+    const { apply, rows, requests } = prepare();
+    await this.commit(apply, rows, requests);
   }
 
   /** The same for a change that does not depend on the writes before it. */
-  async commit(apply: Commit['apply'], rows: Commit['rows'] = []): Promise<void> {
+  async commit(apply: Commit['apply'], rows: Commit['rows'] = [], requests?: Commit['requests']): Promise<void> {
     this.#apply = apply;
     try {
       await this.session
-        .executeOnce(SYNC_COMMIT, new TextEncoder().encode(this.#batchOf(rows)), { read: () => undefined })
+        .executeOnce(SYNC_COMMIT, new TextEncoder().encode(this.#batchOf(rows, requests)), { read: () => undefined })
         ?.promise();
     } finally {
       this.#apply = undefined;
@@ -110,15 +120,19 @@ export class ReplicaStore implements OutboxHooks {
     await this.session.flush();
   }
 
-  #batchOf(rows: Iterable<Row>): string {
+  requestOf({ table, key, item }: Row): object {
+    return item ? { PutRequest: { Item: item } } : { DeleteRequest: { Key: keyOf(this.outbox.keyNames.get(table)!, key) } };
+  }
+
+  #batchOf(rows: Iterable<Row>, requests?: Commit['requests']): string {
     const RequestItems: Record<string, object[]> = Object.create(null);
-    for (const { table, key, item } of rows) {
-      RequestItems[table] ??= [];
-      RequestItems[table].push(
-        item ? { PutRequest: { Item: item } } : { DeleteRequest: { Key: keyOf(this.outbox.keyNames.get(table)!, key) } },
-      );
+    for (const row of rows) {
+      RequestItems[row.table] ??= [];
+      RequestItems[row.table]!.push(this.requestOf(row));
     }
-    return JSON.stringify({ RequestItems });
+    const others = JSON.stringify(RequestItems).slice(1, -1);
+    const own = requests?.[1] ? `${JSON.stringify(requests[0])}:[${requests[1]}]` : '';
+    return `{"RequestItems":{${own}${own && others && ','}${others}}}`;
   }
 
   /** The row after an action; undefined if that fails. */
@@ -127,22 +141,22 @@ export class ReplicaStore implements OutboxHooks {
     return json && { ...row, item: JSON.parse(decode(json)) };
   }
 
-  /** The keys of a partition's local items. @throws ValidationException if its key is invalid */
-  async keysOf({ TableName, Key, names }: Subscription): Promise<WireItem[]> {
-    const query: QueryInput = {
+  /** The next keys of a partition's local items, and the bytes that were read. @throws ValidationException if its key is invalid */
+  async keysOf({ TableName, Key, names }: Subscription, after?: WireItem) {
+    const placeholders = names.map((_, at) => (at === 0 ? OWN_PLACEHOLDER : '#1'));
+    const decoded = (value: object) => JSON.parse(JSON.stringify(value), fromBase64);
+    const { Items, LastEvaluatedKey, ConsumedCapacity } = await this.db.query({
       TableName,
       ConsistentRead: true,
-      KeyConditionExpression: '#0 = :key',
-      ProjectionExpression: names.map((_, at) => `#${at}`).join(),
-      ExpressionAttributeNames: Object.fromEntries(names.map((name, at) => [`#${at}`, name])),
-      ExpressionAttributeValues: JSON.parse(JSON.stringify({ ':key': Key[names[0]!] }), fromBase64),
-    };
-    const pages: WireItem[][] = [];
-    for (;;) {
-      const { Items, LastEvaluatedKey } = await this.db.query(query);
-      pages.push(JSON.parse(JSON.stringify(Items, toBase64)));
-      if (!LastEvaluatedKey) return pages.flat();
-      query.ExclusiveStartKey = LastEvaluatedKey;
-    }
+      Limit: STEP_ROWS_MAX,
+      ReturnConsumedCapacity: 'TOTAL',
+      KeyConditionExpression: `${OWN_PLACEHOLDER} = :key`,
+      ProjectionExpression: placeholders.join(),
+      ExpressionAttributeNames: Object.fromEntries(names.map((name, at) => [placeholders[at], name])),
+      ExpressionAttributeValues: decoded({ ':key': Key[names[0]!] }),
+      ...(after && { ExclusiveStartKey: decoded(after) }),
+    });
+    const keys: WireItem[] = JSON.parse(JSON.stringify(Items, toBase64));
+    return { keys, hasMore: Boolean(LastEvaluatedKey), bytes: 4096 * ConsumedCapacity!.CapacityUnits! };
   }
 }

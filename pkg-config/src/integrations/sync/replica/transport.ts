@@ -44,6 +44,8 @@ const RESPONSE_LENGTH_MAX = 32 * MESSAGE_BYTES_MAX;
 /** The silence after which a socket is probed, and the longest wait before a reconnection. */
 const SOCKET_IDLE_MS = 300_000;
 
+export const BACKOFF_MS_MAX = 15_000;
+
 /** Up to a second after the first failure. The jitter spreads out the clients of a restarted server. */
 export const retryMs = (failures: number, maxMs: number): number =>
   (backoffMs({ first: 500, max: maxMs }, failures) * (1 + Math.random())) / 2;

@@ -1,0 +1,146 @@
+// Stores the pages of long pulls in a table of the replica, which exists only while there are any. See docs/internals/sync.md.
+import { randomId } from '../keys.js';
+import type { Download, Subscription } from './outbox.js';
+import { type ReplicaStore, type Row, STEP_ROWS_MAX } from './store.js';
+
+/** ListTables omits it: see src/request/plan/table/mod.rs. */
+export const PAGES_TABLE = 'snowglobe.sync.pages';
+/** In UTF-16 units, so that a part fits an item. */
+const PART_LENGTH_MAX = 128 * 1024;
+/** A step ends with the row that reaches this length. */
+const STEP_LENGTH = 3 * PART_LENGTH_MAX - 8192;
+const GARBAGE_PARTS_MAX = 8;
+
+/** The pages of a partition that are neither stored nor visible yet. */
+export interface Pulled {
+  /** The subscription that they continue. */
+  base: Subscription;
+  cursor: Subscription['cursor'];
+  /** Whether they replace the partition's items and its download. */
+  isReset: boolean;
+  /** By item id. */
+  readonly rows: Map<string, Row>;
+  /** Estimated from the lengths of their responses. */
+  bytes: number;
+}
+
+/** False if the partition was unsubscribed or reset after its pages were requested. */
+export const continues = ({ base }: Pulled, subscription: Subscription | undefined): boolean =>
+  subscription !== undefined && base.cursor === subscription.cursor && base.download === subscription.download;
+
+const partKey = (id: string, number: number) => ({ download: { S: id }, part: { N: String(number) } });
+
+export class Pages {
+  constructor(private readonly store: ReplicaStore) {
+    store.outbox.keyNames.set(PAGES_TABLE, ['download', 'part']);
+  }
+
+  /** Moves pages to the partition's download. */
+  async append(partition: string, pulled: Pulled): Promise<void> {
+    const { store } = this;
+    const { outbox } = store;
+    const { base, cursor, isReset } = pulled;
+    const empty = { id: randomId(), base: base.cursor, isReset, first: 0, end: 0, items: 0, bytes: 0 };
+    const old = (isReset ? undefined : outbox.downloadOf(base)) ?? empty;
+    const parts: Row[] = [];
+    let { bytes } = old;
+    for (let text of this.#stepsOf(pulled.rows)) {
+      bytes += text.length;
+      while (text) {
+        const length = PART_LENGTH_MAX - Number(/[\ud800-\udbff]/.test(text.charAt(PART_LENGTH_MAX - 1)));
+        const key = partKey(old.id, old.end + parts.length);
+        parts.push({
+          table: PAGES_TABLE,
+          key,
+          item: { ...key, text: { S: text.slice(0, length) }, isLast: { BOOL: text.length <= length } },
+        });
+        text = text.slice(length);
+      }
+    }
+    if (parts.length > 0) await this.#createTable();
+    await store.commit(() => {
+      const items = old.items + pulled.rows.size;
+      outbox.downloads.set(old.id, { ...old, cursor, end: old.end + parts.length, items, bytes });
+      outbox.update(partition, { download: old.id });
+      pulled.rows.clear();
+      Object.assign(pulled, { base: outbox.subscriptions.get(partition), isReset: false, bytes: 0 });
+    }, parts);
+  }
+
+  /** The requests of each commit that will install the rows. */
+  *#stepsOf(rows: Pulled['rows']): Generator<string> {
+    let [requests, length] = [[] as string[], 0];
+    for (const row of rows.values()) {
+      length += requests[requests.push(JSON.stringify(this.store.requestOf(row))) - 1]!.length + 1;
+      if (length < STEP_LENGTH && requests.length < STEP_ROWS_MAX) continue;
+      yield requests.join();
+      [requests, length] = [[], 0];
+    }
+    yield requests.join();
+  }
+
+  async #createTable(): Promise<void> {
+    const { db } = this.store;
+    if (await db.describeTable({ TableName: PAGES_TABLE }).catch(ignoreMissing)) return;
+    await db.createTable({
+      TableName: PAGES_TABLE,
+      BillingMode: 'PAY_PER_REQUEST',
+      AttributeDefinitions: [
+        { AttributeName: 'download', AttributeType: 'S' },
+        { AttributeName: 'part', AttributeType: 'N' },
+      ],
+      KeySchema: [
+        { AttributeName: 'download', KeyType: 'HASH' },
+        { AttributeName: 'part', KeyType: 'RANGE' },
+      ],
+    });
+  }
+
+  /** The requests of a download's next step, and the deletions of its parts. Undefined if a part is lost, as it can be in a salvage. */
+  async nextStep({ id, first }: Download): Promise<{ requests: string; deletions: Row[] } | undefined> {
+    const step = { requests: '', deletions: [] as Row[] };
+    for (;;) {
+      const key = partKey(id, first + step.deletions.length);
+      const found = await this.store.db
+        .getItem({ TableName: PAGES_TABLE, Key: key, ConsistentRead: true })
+        .catch(ignoreMissing);
+      if (!found?.Item) return undefined;
+      step.requests += found.Item.text!.S;
+      step.deletions.push({ table: PAGES_TABLE, key, item: null });
+      if (found.Item.isLast!.BOOL) return step;
+    }
+  }
+
+  /** Frees the downloads that no subscription names. With the last one, it deletes the table, which frees its space without a merge. */
+  async collectGarbage(): Promise<void> {
+    const { store } = this;
+    const { downloads, activeDownloads } = store.outbox;
+    if (downloads.size === activeDownloads.length) return;
+    const isUnused = activeDownloads.length === 0;
+    if (isUnused) await store.db.deleteTable({ TableName: PAGES_TABLE }).catch(ignoreMissing);
+    for (let download of [...downloads.values()]) {
+      const { id, end } = download;
+      if (activeDownloads.some(([, active]) => active.id === id)) continue;
+      while (!isUnused && download.first < end) {
+        const { first } = download;
+        const length = Math.min(end - first, GARBAGE_PARTS_MAX);
+        const rows = Array.from({ length }, (_, at) => ({ table: PAGES_TABLE, key: partKey(id, first + at), item: null }));
+        download = { ...download, first: first + length };
+        // If its pages are damaged, they stay until the table is deleted.
+        if (!(await store.commit(() => downloads.set(id, download), rows).then(() => true, isTolerable))) return;
+      }
+      await store.commit(() => downloads.delete(id));
+    }
+  }
+}
+
+function ignoreMissing(error: Error): undefined {
+  if (error.name !== 'ResourceNotFoundException') throw error;
+}
+
+export const isDamage = (error: unknown): boolean => Object(error).cause?.reason === 'damaged';
+
+function isTolerable(error: Error): false {
+  if (!isDamage(error)) ignoreMissing(error);
+  return false;
+}

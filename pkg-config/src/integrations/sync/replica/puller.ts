@@ -1,0 +1,134 @@
+// Requests the next pages of partitions, and collects them in memory.
+import { itemId } from '../keys.js';
+import { type Page, type PullResult, type ReceiptRequest, syncError, type WireItem } from '../protocol.js';
+import { check, type Exchange, plainError } from './exchange.js';
+import type { Failures } from './failures.js';
+import type { Outbox } from './outbox.js';
+import { continues, type Pulled } from './pages.js';
+import { type Receipts, receiptsOf } from './pusher.js';
+import type { Row } from './store.js';
+
+export interface Response {
+  readonly state: PullResult['state'];
+  /** The partitions whose cursors have moved, in the order of the request. */
+  readonly advanced: string[];
+  readonly receipts?: Receipts | undefined;
+}
+
+/** The pulls of one round. */
+export class Puller {
+  /** By partition id. */
+  readonly pulled = new Map<string, Pulled>();
+  readonly isReadOnly = new Map<string, boolean>();
+  /** Whether the server is of a release that knows receipts and paused partitions. */
+  isServerCurrent = false;
+  #partitionsMax = Number.POSITIVE_INFINITY;
+  #isReachable = false;
+
+  constructor(
+    private readonly outbox: Outbox,
+    private readonly exchange: Exchange,
+    private readonly failures: Failures,
+  ) {}
+
+  /** A refused request is halved. The halves are one state if the first is unchanged after the second was read. */
+  async pull(partitions: readonly string[], writers: readonly ReceiptRequest[]): Promise<Response> {
+    const ids = partitions.filter((id) => !this.failures.hasFailedNow(id) && this.outbox.subscriptions.has(id));
+    if (ids.length <= this.#partitionsMax) {
+      try {
+        return await this.#request(ids, writers);
+      } catch (error) {
+        if (ids.length === 0 || Object(error).name !== 'ServiceUnavailable') throw error;
+        if (!this.#isReachable) await this.#request([], []).catch(() => Promise.reject(error));
+        if (ids.length > 1) this.#partitionsMax = ids.length - 1;
+        else {
+          this.failures.add(ids[0]!, error);
+          return writers.length > 0 ? this.#request([], writers) : { state: 'complete', advanced: [] };
+        }
+      }
+    }
+    const half = ids.slice(0, ids.length >> 1);
+    const first = await this.pull(half, []);
+    if (first.state !== 'complete') return first;
+    const second = await this.pull(ids.slice(half.length), writers);
+    const advanced = [...first.advanced, ...second.advanced];
+    if (second.state !== 'complete') return { ...second, advanced };
+    const again = await this.pull(half, []);
+    const isUnchanged = again.state === 'complete' && again.advanced.length === 0;
+    return { ...second, advanced, state: isUnchanged ? 'complete' : 'busy' };
+  }
+
+  /** Finds those that are denied among partitions for whose pages there is no space. */
+  async authorize(ids: readonly string[]): Promise<void> {
+    const pull = ids.map((id) => ({ ...this.#partitionOf(id), isPaused: true }));
+    const pulled = ids.map((id) => this.pulled.get(id)!);
+    const denied = await this.exchange({ pull, writers: [] }, ({ pull: { pages } }) =>
+      pulled.filter((_, at) => Object(pages[at]).cursor === null),
+    );
+    for (const pages of denied) stage(pages, { cursor: null }, []);
+  }
+
+  #partitionOf(id: string) {
+    const base = this.outbox.subscriptions.get(id)!;
+    let pulled = this.pulled.get(id);
+    if (!pulled || !continues(pulled, base)) {
+      const { cursor } = this.outbox.downloadOf(base) ?? base;
+      pulled = { base, cursor, isReset: typeof cursor !== 'string', rows: new Map(), bytes: 0 };
+      this.pulled.set(id, pulled);
+    }
+    return { TableName: base.TableName, Key: base.Key, cursor: pulled.cursor ?? undefined };
+  }
+
+  async #request(ids: readonly string[], writers: readonly ReceiptRequest[]): Promise<Response> {
+    const pull = ids.map((id) => this.#partitionOf(id));
+    const pulled = ids.map((id) => this.pulled.get(id)!);
+    const { result, rows, receipts, length } = await this.exchange({ pull, writers }, ({ pull: result }, { length }) => {
+      const { pages, state, readOnly = [] } = result;
+      check(pages.length === ids.length && ['complete', 'more', 'busy'].includes(state) && Array.isArray(readOnly));
+      check(state !== 'complete' || pages.every((page, at) => page !== null || pulled[at]!.cursor !== undefined));
+      const rows = pages.map((page, at) => (page === null || 'error' in page ? [] : rowsOf(ids[at]!, pulled[at]!, page)));
+      return { result, rows, receipts: receiptsOf(writers, result), length };
+    });
+    this.#isReachable = true;
+    this.isServerCurrent = receipts !== undefined;
+    const rowBytes = length / rows.reduce((count, { length }) => count + length, 1);
+    const advanced: string[] = [];
+    for (const [at, page] of result.pages.entries()) {
+      const [id, pages] = [ids[at]!, pulled[at]!];
+      if (page && 'error' in page) {
+        const { name, message } = plainError(page.error);
+        this.failures.add(id, syncError(name, message));
+        continue;
+      }
+      if (receipts) this.isReadOnly.set(id, result.readOnly?.includes(at) === true);
+      if (!page) continue;
+      if (page.cursor !== pages.cursor) advanced.push(id);
+      stage(pages, page, rows[at]!);
+      pages.bytes += rowBytes * rows[at]!.length;
+    }
+    return { state: result.state, advanced, receipts };
+  }
+}
+
+function rowsOf(partition: string, { base }: Pulled, { cursor, items = [], deleted = [] }: Page): [string, Row][] {
+  const { TableName: table, names } = base;
+  check(Array.isArray(items) && Array.isArray(deleted) && (cursor === null ? items.length === 0 : typeof cursor === 'string'));
+  // Ids are JSON arrays, so that of an item continues that of its partition.
+  const prefix = partition.slice(0, -1);
+  const rowOf = (key: WireItem, item: WireItem | null): [string, Row] => {
+    const id = itemId(table, names, key);
+    check(id.startsWith(prefix));
+    return [id, { table, key, item }];
+  };
+  return [...deleted.map((key) => rowOf(key, null)), ...items.map((item) => rowOf(item, item))];
+}
+
+function stage(pulled: Pulled, { cursor, isReset }: Page, rows: readonly [string, Row][]): void {
+  if (isReset || cursor === null) {
+    pulled.isReset = true;
+    pulled.bytes = 0;
+    pulled.rows.clear();
+  }
+  pulled.cursor = cursor;
+  for (const [id, row] of rows) pulled.rows.set(id, row);
+}
