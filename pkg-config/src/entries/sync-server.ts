@@ -5,13 +5,24 @@ import { createServer } from '../integrations/sync/server/server.js';
 import type { SyncServer, SyncServerOptions, SyncUser } from '../integrations/sync/server/types.js';
 
 export { syncTable } from '../integrations/sync/server/tables.js';
-export type { SyncChange, SyncPartition, SyncServer, SyncServerOptions, SyncUser } from '../integrations/sync/server/types.js';
+export type {
+  SyncAction,
+  SyncChange,
+  SyncCondition,
+  SyncDocumentClient,
+  SyncPartition,
+  SyncServer,
+  SyncServerOptions,
+  SyncUser,
+} from '../integrations/sync/server/types.js';
 
 /** Creates the server for replicas of `snowglobe/sync` (preview). The database must have {@link syncTable}. */
 export function createSyncServer<User extends SyncUser = SyncUser & Attributes>(
   options: SyncServerOptions<User>,
 ): SyncServer<User> {
   const openScratch = async () => (await import('snowglobe/core')).Snowglobe.open({ storage: 'memory' });
-  const { handle, fetch, transactWrite, onStream, onChange } = createServer(options as SyncServerOptions, { openScratch });
-  return { handle, fetch, transactWrite, onStream, onChange };
+  const { handle, fetch, transactWrite, onStream, onGap, onChange } = createServer(options as SyncServerOptions, {
+    openScratch,
+  });
+  return { handle, fetch, transactWrite, onStream, onGap, onChange };
 }

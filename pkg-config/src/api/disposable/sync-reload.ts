@@ -43,14 +43,15 @@ export async function invalidateCursors(session: Session): Promise<void> {
     ExpressionAttributeValues: { ':head': { N: '-1' } },
     ConsistentRead: true,
   };
-  const update = {
+  // With a shared token, the cursor of one partition would open the log of another.
+  const update = () => ({
     UpdateExpression: 'SET #token = :token',
     ExpressionAttributeValues: { ':token': { S: crypto.randomUUID() } },
-  };
+  });
   let page: ScanOutput | undefined;
   do {
     page = await call<ScanOutput>('Scan', { ...heads, ExclusiveStartKey: page?.LastEvaluatedKey });
-    await Promise.all(page.Items!.map((Key) => call('UpdateItem', { ...update, Key })));
+    await Promise.all(page.Items!.map((Key) => call('UpdateItem', { ...update(), Key })));
   } while (page.LastEvaluatedKey !== undefined);
 }
 

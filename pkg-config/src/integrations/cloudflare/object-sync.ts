@@ -88,10 +88,11 @@ export class ObjectSync {
     const forward = (name: keyof SyncServerOptions['db']) => async (input: never) => {
       // Work that began before `destroy()` must not create the database again.
       if (host.isEmpty()) throw new RequestError(503, DELETED.name, DELETED.message!);
-      return (host.instance().db as SyncServerOptions['db'])[name](input);
+      return (host.instance().db as SyncServerOptions['db'])[name]!(input);
     };
     const db = {
       query: forward('query'),
+      scan: forward('scan'),
       transactGetItems: forward('transactGetItems'),
       transactWriteItems: forward('transactWriteItems'),
     };

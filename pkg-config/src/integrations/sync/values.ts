@@ -19,12 +19,13 @@ function wireValue(value: unknown): WireValue {
   if (typeof value === 'bigint' || (typeof value === 'number' && Math.abs(value) < 2 ** 53)) return { N: String(value) };
   if (Array.isArray(value)) return { L: value.map(wireValue) };
   if (typeof value === 'object') {
-    const [bytes, N] = [binaryBytes(value), wrappedNumber(value)];
     // By name, because the value may come from another realm.
     const kind = Object.getPrototypeOf(value)?.constructor?.name ?? 'Object';
+    // A stored map can have the fields of a wrapped number, but not its methods.
+    if (kind === 'Object' && !Object.values(value).some((field) => typeof field === 'function')) return { M: toWire(value) };
+    const [bytes, N] = [binaryBytes(value), wrappedNumber(value)];
     if (bytes) return { B: base64(bytes) };
     if (N) return { N };
-    if (kind === 'Object') return { M: toWire(value) };
     if (kind === 'Map') return { M: toWire(Object.fromEntries(value as Map<string, unknown>)) };
     const members = kind === 'Set' ? [...(value as Set<unknown>)].map(wireValue) : [];
     const type = members[0] && ['S', 'N', 'B'].find((name) => members.every((member) => name in member));
@@ -46,21 +47,23 @@ function exactNumber(text: string): number | bigint | NumberValue {
     : BigInt((number < 0 ? '-' : '') + digits.padEnd(exponent + 1, '0'));
 }
 
-function plainValue(value: WireValue): unknown {
+function plainValue(value: WireValue, isExact: boolean): unknown {
   const [type, content] = Object.entries(value)[0]!;
-  if (type === 'N') return Math.abs(Number(content)) < 2 ** 53 ? Number(content) : exactNumber(content as string);
+  if (type === 'N') return !isExact && Math.abs(Number(content)) < 2 ** 53 ? Number(content) : exactNumber(content as string);
   if (type === 'B') return decodeBase64(content as string);
-  if (type === 'M') return fromWire(content as WireItem);
-  if (type === 'L') return (content as WireValue[]).map(plainValue);
-  if (Array.isArray(content)) return new Set(content.map((member) => plainValue({ [type[0]!]: member })));
+  if (type === 'M') return mapValues(content as WireItem, (field) => plainValue(field, isExact));
+  if (type === 'L') return (content as WireValue[]).map((element) => plainValue(element, isExact));
+  if (Array.isArray(content)) return new Set(content.map((member) => plainValue({ [type[0]!]: member }, isExact)));
   return type === 'NULL' ? null : content;
 }
 
-export const fromWire = (item: WireItem): Attributes => mapValues(item, plainValue);
+export const fromWire = (item: WireItem): Attributes => mapValues(item, (value) => plainValue(value, false));
 
-/** Like {@link fromWire}, but a number that would be rounded to another key becomes a NumberValue. */
-export const plainKey = (key: WireItem): Attributes =>
-  mapValues(key, (value) => (value.N ? exactNumber(value.N as string) : plainValue(value)));
+/** Like {@link fromWire}, but a number that would be rounded becomes a NumberValue. */
+export const exactItem = (item: WireItem): Attributes => mapValues(item, (value) => plainValue(value, true));
+
+/** A rounded number would be another key. */
+export const plainKey = exactItem;
 
 /** Converts the attribute values of an action. */
 export function mapAction(action: Action, convert: (item: WireItem) => Attributes): Record<string, Attributes> {

@@ -126,7 +126,7 @@ export class Rounds {
         this.#interrupted = undefined;
         this.#stagedBytes += byteLength(text);
         check(pages.length === pulled.length && ['complete', 'more', 'busy'].includes(state));
-        for (const [at, page] of pages.entries()) if (page !== null) stage(...pulled[at]!, page);
+        for (const [at, page] of pages.entries()) if (page !== null) stage(...pulled[at]!, page as Page);
         check(state !== 'complete' || pulled.every(([, { cursor }]) => cursor !== undefined));
         return state;
       });

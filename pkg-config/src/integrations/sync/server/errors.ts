@@ -37,11 +37,15 @@ const VISIBLE_ERRORS: [name: string, code?: string][] = [
   ['ResourceNotFoundException'],
 ];
 
-export function unavailable(cause: unknown): RequestError {
+function visibleName(cause: unknown): string {
   const names = [Object(cause).name, ...reasonsOf(cause).map(({ Code }) => Code)];
-  const name = VISIBLE_ERRORS.find((aliases) => aliases.some((alias) => names.includes(alias)))?.[0] ?? 'ServiceUnavailable';
-  return new RequestError(503, name, 'The sync server could not complete the request; its log has the cause');
+  return VISIBLE_ERRORS.find((aliases) => aliases.some((alias) => alias && names.includes(alias)))?.[0] ?? 'ServiceUnavailable';
 }
+
+export const isThrottling = (error: unknown): boolean => /^(?:Thrott|Provisioned|RequestLimit)/.test(visibleName(error));
+
+export const unavailable = (cause: unknown) =>
+  new RequestError(503, visibleName(cause), 'The sync server could not complete the request; its log has the cause');
 
 /** The verdict in a transaction's error, if there is one. Only its first `count` actions are the client's. */
 export function verdictOf(error: unknown, count: number): SyncError | undefined {
@@ -59,6 +63,19 @@ export function verdictOf(error: unknown, count: number): SyncError | undefined 
 
 const ATTEMPTS_MAX = 16;
 const BACKOFF_MS = { first: 1, max: 200 };
+
+const THROTTLED_MS = 1000;
+
+/** For a long job that would otherwise start again. */
+export async function retryThrottled<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  for (let count = 1; ; count++, await delay(THROTTLED_MS)) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (count === ATTEMPTS_MAX || !isThrottling(error)) throw error;
+    }
+  }
+}
 
 /** Repeats `attempt` while it resolves to undefined, which stands for a conflict. */
 export async function retryConflicts<Result>(attempt: () => Promise<Result | undefined>): Promise<Result> {

@@ -2,23 +2,37 @@
 import { randomId } from '../keys.js';
 import type { Action } from '../protocol.js';
 import { toWire } from '../values.js';
-import { isConditionFailure, isConflict, reasonsOf, retryConflicts } from './errors.js';
+import { isConditionFailure, isConflict, reasonsOf, retryConflicts, retryThrottled } from './errors.js';
 import { Locks } from './locks.js';
-import { type Entry, entryOf, type Head, headKey, headOf, putEntry, putHead, slotKey } from './records.js';
-import type { Store } from './store.js';
+import {
+  type Entry,
+  entryOf,
+  type Head,
+  headKey,
+  headOf,
+  putEntry,
+  putHead,
+  renewToken,
+  scanHeads,
+  slotKey,
+} from './records.js';
+import { type Store, shrinking } from './store.js';
 import { distinct, type ItemKey, type Partition } from './tables.js';
 
 export type Heads = ReadonlyMap<string, Head | undefined>;
 
 const COMMITTED_TOKENS_MAX = 4096;
+const ALLOWANCE_MAX = 2 ** 20;
 
 const partitionsOf = (keys: readonly ItemKey[]) => distinct(keys.map(({ partition }) => partition));
 
 export class Log {
   /** Passes a head on to the next commit in the queue, which saves it a read. A stale one causes a conflict. */
   readonly #recent = new Map<string, Head>();
-  /** The tokens of entries whose transactions are known to have finished. */
-  readonly #committed = new Set<string>();
+  /** By the token of an entry, how many of its keys its transaction is known to have reached. */
+  readonly #committed = new Map<string, number>();
+  /** The entries that one pull may read. */
+  allowance = ALLOWANCE_MAX;
   readonly locks = new Locks((id) => this.#recent.delete(id));
 
   constructor(
@@ -26,6 +40,12 @@ export class Log {
     readonly length: number,
     private readonly onAppend: (partitions: Partition[]) => void,
   ) {}
+
+  /** A pull is lost if its entries leave no read capacity for its last read of the heads. */
+  adaptAllowance(entriesRead: number, wasLost: boolean): void {
+    if (wasLost && entriesRead > 0) this.allowance = Math.ceil(entriesRead / 4);
+    else if (entriesRead >= this.allowance) this.allowance = Math.min(2 * this.allowance, ALLOWANCE_MAX);
+  }
 
   async heads(partitions: readonly Partition[]): Promise<(Head | undefined)[]> {
     return (await this.store.get(partitions.map(headKey))).map(headOf);
@@ -50,23 +70,22 @@ export class Log {
   /** Reads the entries' items in transactions, but only once: that can take all the read capacity, and leave none for the reload. */
   async awaitCommitted(partition: Partition, entries: readonly Entry[]): Promise<void> {
     if (this.#committed.size > COMMITTED_TOKENS_MAX) this.#committed.clear();
-    const sortKeys = new Set<string>();
-    const ends = new Map<string, number>();
-    for (const { token, keys } of entries) {
-      if (this.#committed.has(token)) continue;
-      for (const sortKey of keys) sortKeys.add(sortKey);
-      ends.set(token, sortKeys.size);
-    }
-    // An invalid or repeated key only delays the marking of an entry.
-    const keys = distinct([...sortKeys].flatMap((sortKey) => partition.table.keyIn(partition, sortKey) ?? []));
-    let count = 0;
+    const pending = entries.flatMap(({ token, keys }) =>
+      keys
+        .map((sortKey, index) => ({ token, index, key: partition.table.keyIn(partition, sortKey) }))
+        .slice(this.#committed.get(token)),
+    );
+    const keys = distinct(pending.flatMap(({ key }) => key ?? []));
+    const read = new Set<string>();
     for await (const images of this.store.read(keys)) {
-      count += images.length;
-      for (const [token, end] of ends) if (end <= count) this.#committed.add(token);
+      for (const { id } of keys.slice(read.size, read.size + images.length)) read.add(id);
+      for (const { token, index, key } of pending) {
+        if (index === (this.#committed.get(token) ?? 0) && (!key || read.has(key.id))) this.#committed.set(token, index + 1);
+      }
     }
   }
 
-  /** The entries after `from`, up to `head` or about 1 MB. Undefined if there is a gap or a foreign token. */
+  /** The entries after `from`, up to `head`, the allowance or about 1 MB. Undefined if there is a gap or a foreign token. */
   async since(partition: Partition, from: Head, head: Head): Promise<Entry[] | undefined> {
     if (head.number - from.number > this.length) return undefined;
     const entries: Entry[] = [];
@@ -83,11 +102,9 @@ export class Log {
       const end = last.number + count;
       const { TableName, Key } = headKey(partition);
       const values = toWire({ ':pk': Key.pk.S, ':first': first, ':last': first + count - 1 });
-      const page = await this.store.query(
-        { TableName, KeyConditionExpression: 'pk = :pk AND sk BETWEEN :first AND :last' },
-        values,
-      );
-      if (page.items.map(entryOf).every(follow) && page.hasMore && last.number < end) return entries;
+      const query = { TableName, KeyConditionExpression: 'pk = :pk AND sk BETWEEN :first AND :last' };
+      const page = await shrinking(Math.min(count, this.allowance), (Limit) => this.store.query({ ...query, Limit }, values));
+      if (page.items.map(entryOf).every(follow) && page.last && page.items.length > 0 && last.number < end) return entries;
       // Query can miss the entry of a transaction that is still committing.
       if (last.number < end && !(await this.slots(partition, [last.number + 1])).some(follow)) return undefined;
     }
@@ -126,6 +143,14 @@ export class Log {
     for (const [index, { id }] of partitions.entries()) this.#recent.set(id, next[index]!);
     if (partitions.length > 0) this.onAppend(partitions);
     return true;
+  }
+
+  /** Gives the head of each of a table's logs a token to which no cursor leads. */
+  async invalidate(table: string): Promise<void> {
+    for await (const { pk, sk } of this.store.scan(scanHeads(table))) {
+      const renew = () => this.#write([], [renewToken({ pk: pk!, sk: sk! }, randomId())]);
+      await retryThrottled(() => retryConflicts(async () => (await renew()) || undefined));
+    }
   }
 
   async #write(actions: readonly Action[], puts: readonly Action[], requestToken?: string): Promise<boolean> {

@@ -5,6 +5,8 @@ import {
   type Action,
   byteLength,
   MESSAGE_BYTES_MAX,
+  RECEIPTS_MAX,
+  type ReceiptRequest,
   SUBSCRIPTIONS_MAX,
   type SyncError,
   WRITE_ACTIONS_MAX,
@@ -109,6 +111,15 @@ export function readSubscriptions(list: unknown, tables: Tables): Subscription[]
   return subscriptions;
 }
 
+export function readWriters(list: unknown): ReceiptRequest[] | undefined {
+  if (list === undefined) return undefined;
+  if (!Array.isArray(list) || !list.every((one) => isId(one?.writer) && isCount(one.from)))
+    throw malformed('The writers must be an array, each with a writer and a sequence number');
+  if (list.length > RECEIPTS_MAX) throw overLimit(`A message can have at most ${RECEIPTS_MAX} writers`);
+  if (new Set(list.map(({ writer }) => writer)).size < list.length) throw malformed('The writers must be distinct');
+  return list;
+}
+
 const isString = (value: unknown) => isScalar('S', value);
 const isMapOf = (map: unknown, isValid: (value: unknown) => boolean) =>
   isRecord(map) && Object.keys(map).every((name) => isString(name) && isValid(map[name]));
@@ -146,6 +157,14 @@ function hasValidFields(input: object, required: readonly string[]): boolean {
   return required.every((name) => name in input) && Object.entries(input).every(isValid);
 }
 
+export function isAction(action: unknown): action is Action {
+  const [kind, input] = onlyField(action);
+  const required = REQUIRED_FIELDS.get(kind);
+  return required !== undefined && isRecord(input) && hasValidFields(input, required);
+}
+
+export const INVALID_ACTION = invalid('An action has a missing, unknown or invalid field');
+
 export function sizeError(actions: number, written: readonly ItemKey[]): SyncError | undefined {
   if (actions > 0 && actions + 2 * new Set(written.map((key) => key.partition.id)).size <= WRITE_ACTIONS_MAX) return undefined;
   return invalid(`A write's actions plus twice its written partitions must be from 1 to ${WRITE_ACTIONS_MAX}`);
@@ -158,9 +177,9 @@ function readActions(actions: readonly unknown[], tables: Tables): Pick<Write, '
   for (const action of actions.slice(0, WRITE_ACTIONS_MAX + 1)) {
     const [kind, content] = onlyField(action);
     const input = isRecord(content) ? content : {};
-    const [required, table] = [REQUIRED_FIELDS.get(kind), tables.get(input.TableName)];
+    const table = tables.get(input.TableName);
     const key = table?.keyOf(kind === 'Put' ? input.Item : input.Key);
-    if (!required || !hasValidFields(input, required)) error ??= invalid('An action has a missing, unknown or invalid field');
+    if (!isAction(action)) error ??= INVALID_ACTION;
     else if (!table) error ??= ACCESS_DENIED;
     else if (!key || (input.Key && Object.keys(input.Key).length > table.keyNames.length))
       error ??= invalid("A key does not match the server's schema");

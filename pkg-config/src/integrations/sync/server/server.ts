@@ -6,9 +6,9 @@ import { malformed, RequestError, unauthorized, unavailable } from './errors.js'
 import { Log } from './log.js';
 import { pull } from './pull.js';
 import { push } from './push.js';
-import { isCount, isId, readBody, readMessage, readPush, readSubscriptions } from './reader.js';
+import { isCount, isId, readBody, readMessage, readPush, readSubscriptions, readWriters } from './reader.js';
 import { receiptKey } from './records.js';
-import { type Host, Rules } from './rules.js';
+import { type Host, type RuleContext, Rules } from './rules.js';
 import { Store } from './store.js';
 import { type Partition, plainPartition, tablesOf } from './tables.js';
 import { logStream, transactWrite } from './trusted.js';
@@ -26,12 +26,22 @@ export interface InternalServer extends SyncServer {
 
 export function createServer(options: SyncServerOptions, host: Host): InternalServer {
   expect(isRecord(options), 'options', options, 'an object');
-  rejectUnknown('option', options, ['db', 'template', 'authorize', 'validate', 'epoch', 'minVersion', 'logLength']);
-  const { db, template, authorize, validate, epoch = '', minVersion = 0, logLength = 4096 } = options;
+  rejectUnknown('option', options, [
+    'db',
+    'template',
+    'authorize',
+    'transform',
+    'validate',
+    'epoch',
+    'minVersion',
+    'logLength',
+  ]);
+  const { db, template, authorize, transform, validate, epoch = '', minVersion = 0, logLength = 4096 } = options;
   for (const name of ['query', 'transactGetItems', 'transactWriteItems'] as const) {
     expect(typeof db?.[name] === 'function', `db.${name}`, db?.[name], "a method, as in Snowglobe or the AWS SDK's DynamoDB");
   }
   expect(typeof authorize === 'function', 'authorize', authorize, 'a function');
+  expect(transform === undefined || typeof transform === 'function', 'transform', transform, 'a function');
   expect(validate === undefined || typeof validate === 'function', 'validate', validate, 'a function');
   expect(typeof epoch === 'string' && epoch.length <= 256, 'epoch', epoch, 'a string of at most 256 characters');
   expect(isCount(minVersion), 'minVersion', minVersion, 'a non-negative integer');
@@ -56,6 +66,8 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
     if (!warnings.has(message)) console.warn('Snowglobe sync server:', message);
     warnings.add(message);
   }
+
+  const context: RuleContext = { options, host, store: log.store, tables, warn: warnOnce, hasRead: false };
 
   function visibleError(error: unknown): RequestError {
     if (error instanceof RequestError) return error;
@@ -83,13 +95,14 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
       if (isId(message.id)) id = message.id;
       checkEnvelope(message, user);
       if ('push' in message === 'pull' in message) throw malformed('A message must have either push or pull');
-      const rules = new Rules(options, host, user, warnOnce);
+      const rules = new Rules(context, user);
       if ('pull' in message) {
-        const result = await pull(log, rules, epoch, readSubscriptions(message.pull, tables));
+        const [subscriptions, writers] = [readSubscriptions(message.pull, tables), readWriters(message.writers)];
+        const result = await pull(log, rules, { id: id!, epoch, subscriptions, writers }, visibleError);
         return [200, `{"id":${JSON.stringify(id)},"pull":${result}}`];
       }
       const { writer, writes } = readPush(message.push, tables);
-      const result = await push(log, rules, receiptKey(user.id, writer), writes).finally(() => rules.close());
+      const result = await push(log, rules, receiptKey(user.id, writer), writes, visibleError).finally(() => rules.close());
       return [200, JSON.stringify({ id, push: result } satisfies SyncResponse)];
     } catch (error) {
       const { status, name, message } = user ? visibleError(error) : unauthorized();
@@ -116,6 +129,11 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
     },
     transactWrite: (input) => transactWrite(log, tables, input),
     onStream: (event) => logStream(log, tables, event),
+    async onGap(gap) {
+      expect(typeof gap?.TableName === 'string', 'TableName', gap?.TableName, 'a string');
+      expect(typeof db.scan === 'function', 'db.scan', db.scan, 'a method');
+      if (tables.has(gap.TableName)) await log.invalidate(gap.TableName);
+    },
     onChange(handler) {
       expect(typeof handler === 'function', 'handler', handler, 'a function');
       return onCommit((partitions) => handler(partitions.map(plainPartition)));
@@ -126,6 +144,6 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
       checkEnvelope(message, user);
       return readSubscriptions(message.watch, tables).flatMap(({ partition }) => partition?.id ?? []);
     },
-    mayRead: async (user, partition) => Boolean(await new Rules(options, host, user, warnOnce).access(partition)),
+    mayRead: async (user, partition) => Boolean(await new Rules(context, user).access(partition)),
   };
 }

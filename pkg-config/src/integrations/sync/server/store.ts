@@ -1,18 +1,31 @@
-// The three DynamoDB operations that the server uses. Binary values are bytes in the API, and base64 everywhere else.
+// The DynamoDB operations that the server uses. Binary values are bytes in the API, and base64 everywhere else.
 import { base64 } from '../../../base/bytes.js';
 import { decodeBase64 } from '../../../base/codec/base64-json.js';
-import type { QueryInput } from '../../../base/types/api.js';
+import type { GetItemInput, QueryInput, QueryOutput } from '../../../base/types/api.js';
 import { actionParts } from '../keys.js';
 import type { Action, WireItem, WireValue } from '../protocol.js';
 import { mapAction, mapValues } from '../values.js';
-import { isConflict, RequestError, retryConflicts, verdictOf } from './errors.js';
+import { isConflict, isThrottling, RequestError, retryConflicts, retryThrottled, verdictOf } from './errors.js';
 import type { SyncServerOptions } from './types.js';
 
 export const TRANSACTION_ITEMS_MAX = 100;
 
 export type Image = WireItem | undefined;
-type Get = { readonly TableName: string; readonly Key: WireItem };
+type Projection = Pick<GetItemInput, 'ProjectionExpression' | 'ExpressionAttributeNames'>;
+type Get = { readonly TableName: string; readonly Key: WireItem; readonly projection?: Projection };
 type Query = Omit<QueryInput, 'ExpressionAttributeValues' | 'ExclusiveStartKey'>;
+type QueryPage = Pick<QueryOutput, 'Count' | 'ScannedCount'> & { items: WireItem[]; last: WireItem | undefined };
+type RawPage = Pick<QueryOutput, 'Count' | 'ScannedCount'> & { Items?: WireItem[]; LastEvaluatedKey?: WireItem };
+
+/** A throttled read may never fit the capacity. */
+const shrunk = (limit: number) => Math.ceil(limit / 10);
+
+/** Repeats a throttled `read` with ever lower limits. */
+export function shrinking<Result>(limit: number, read: (limit: number) => Promise<Result>): Promise<Result> {
+  return read(limit).catch((error) =>
+    limit > 1 && isThrottling(error) ? shrinking(shrunk(limit), read) : Promise.reject(error),
+  );
+}
 
 function hasBinary(values: WireItem): boolean {
   for (const name in values) {
@@ -43,7 +56,7 @@ export class Store {
   /** DynamoDB's error for a missing table does not name it. */
   async #call(operation: keyof SyncServerOptions['db'], input: object, targets: readonly Pick<Query, 'TableName'>[]) {
     try {
-      return await this.db[operation](input as never);
+      return await this.db[operation]!(input as never);
     } catch (error) {
       if (Object(error).name === 'ResourceNotFoundException' && !(error instanceof RequestError)) {
         const tables = [...new Set(targets.map(({ TableName }) => TableName))].join(' or ');
@@ -55,12 +68,12 @@ export class Store {
     }
   }
 
-  /** Reads distinct items in order, with one transaction for as many as fit. */
+  /** Reads distinct items in order, with one transaction for as many as fit. Only the first transaction shrinks if it is throttled. */
   async *read(keys: readonly Get[]): AsyncGenerator<Image[]> {
     for (let start = 0, limit = TRANSACTION_ITEMS_MAX; start < keys.length; ) {
       const TransactItems = keys
         .slice(start, start + limit)
-        .map(({ TableName, Key }) => ({ Get: { TableName, Key: withBytes(Key) } }));
+        .map(({ TableName, Key, projection }) => ({ Get: { TableName, Key: withBytes(Key), ...projection } }));
       const images = await retryConflicts(async () => {
         try {
           const { Responses } = (await this.#call('transactGetItems', { TransactItems }, keys)) as {
@@ -69,14 +82,15 @@ export class Store {
           return TransactItems.map((_, index) => Responses[index]?.Item && withBase64(Responses[index].Item));
         } catch (error) {
           if (isConflict(error)) return undefined;
+          if (start === 0 && TransactItems.length > 1 && isThrottling(error)) limit = shrunk(TransactItems.length);
           // More than ten items can exceed 4 MB.
-          if (TransactItems.length <= 10 || !verdictOf(error, limit)) throw error;
-          limit = 10;
+          else if (TransactItems.length > 10 && verdictOf(error, limit)) limit = 10;
+          else throw error;
           return [];
         }
       });
       start += images.length;
-      yield images;
+      if (images.length > 0) yield images;
     }
   }
 
@@ -86,11 +100,25 @@ export class Store {
     return all;
   }
 
-  async query(query: Query, values: WireItem, after?: WireItem): Promise<{ items: WireItem[]; hasMore: boolean }> {
+  async query(query: Query, values: WireItem, after?: WireItem): Promise<QueryPage> {
     const start = after && { ExclusiveStartKey: withBytes(after) };
-    const input = { ...query, ...start, ExpressionAttributeValues: withBytes(values), ConsistentRead: true };
-    const page = (await this.#call('query', input, [query])) as { Items: WireItem[]; LastEvaluatedKey?: WireItem };
-    return { items: page.Items.map(withBase64), hasMore: Boolean(page.LastEvaluatedKey) };
+    const input = {
+      ...query,
+      ...start,
+      ExpressionAttributeValues: withBytes(values),
+      ConsistentRead: query.ConsistentRead ?? true,
+    };
+    const { Items = [], LastEvaluatedKey, Count, ScannedCount } = (await this.#call('query', input, [query])) as RawPage;
+    return { items: Items.map(withBase64), last: LastEvaluatedKey && withBase64(LastEvaluatedKey), Count, ScannedCount };
+  }
+
+  async *scan(scan: Pick<Query, 'TableName'> & Record<string, unknown>): AsyncGenerator<WireItem> {
+    let page: RawPage | undefined;
+    do {
+      const input = { ...scan, ConsistentRead: true, ExclusiveStartKey: page?.LastEvaluatedKey };
+      page = (await retryThrottled(() => this.#call('scan', input, [scan]))) as RawPage;
+      yield* page.Items ?? [];
+    } while (page.LastEvaluatedKey);
   }
 
   async write(actions: readonly Action[], ClientRequestToken?: string): Promise<void> {

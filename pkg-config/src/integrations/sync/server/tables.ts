@@ -43,6 +43,8 @@ export interface ItemKey {
 
 export const plainPartition = ({ TableName, Key }: WirePartition): SyncPartition => ({ TableName, Key: plainKey(Key) });
 
+export const tableName = (nameOrArn: string): string => /:table\/([^/]+)/.exec(nameOrArn)?.[1] ?? nameOrArn;
+
 export const distinct = <Element extends { readonly id: string }>(list: readonly Element[]): Element[] => [
   ...new Map(list.map((element) => [element.id, element])).values(),
 ];

@@ -7,13 +7,11 @@ import { reasonsOf } from './errors.js';
 import type { Log } from './log.js';
 import { sizeError } from './reader.js';
 import { TRANSACTION_ITEMS_MAX, withBase64 } from './store.js';
-import { distinct, type Tables } from './tables.js';
+import { distinct, type Tables, tableName } from './tables.js';
 import type { SyncServer } from './types.js';
 
 /** With the longest sort keys, an entry then has 140 KB. */
 const ENTRY_KEYS_MAX = 100;
-
-const tableName = (nameOrArn: string) => /:table\/([^/]+)/.exec(nameOrArn)?.[1] ?? nameOrArn;
 
 export async function transactWrite(
   log: Log,
