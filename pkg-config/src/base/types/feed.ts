@@ -33,3 +33,9 @@ export function positionOf(iterator: string): bigint {
   const record = Uint8Array.from(atob(iterator.slice(iterator.lastIndexOf('|') + 1)), (byte) => byte.charCodeAt(0));
   return new DataView(record.buffer).getBigUint64(POSITION_OFFSET, true);
 }
+
+/** The distance between consecutive record numbers of a shard: see `RecordNumber` in `src/table/stream.rs`. */
+const LANES = 100000n;
+
+/** The sequence number that precedes an iterator's next record. */
+export const sequenceNumberBefore = (iterator: string): string => `1${String(positionOf(iterator) - LANES).padStart(20, '0')}`;

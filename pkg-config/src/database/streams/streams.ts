@@ -58,6 +58,8 @@ export interface SubscribeOptions extends DeliverySettings<StreamEventRecord> {
   filterCriteria?: { Filters?: readonly { Pattern?: string }[] };
   /** Enables partial batch responses: the handler returns `{ batchItemFailures: [{ itemIdentifier }] }`. */
   reportBatchItemFailures?: boolean;
+  /** Called when records have expired unread, before later ones are delivered. It is retried until it succeeds. */
+  onGap?: (gap: { TableName: string }) => unknown;
 }
 
 /** The options of {@link Streams.kinesis}. */
@@ -77,7 +79,7 @@ const deliveryNames = [
   'onFailure',
   'startingPosition',
 ];
-const subscribeNames = [...deliveryNames, 'filters', 'filterCriteria', 'reportBatchItemFailures'];
+const subscribeNames = [...deliveryNames, 'filters', 'filterCriteria', 'reportBatchItemFailures', 'onGap'];
 
 /** `db.streams`: delivers stream records to handlers. */
 export class Streams {
@@ -237,12 +239,14 @@ function batching<Item>(
 export function lambdaDelivery(
   handler: StreamHandler,
   options: SubscribeOptions,
-): Pick<Plan<StreamEventRecord>, 'batchSize' | 'delivery' | 'render' | 'fit'> {
+): Pick<Plan<StreamEventRecord>, 'batchSize' | 'delivery' | 'render' | 'fit' | 'onGap'> {
   checkOptions(options, subscribeNames);
+  expect(options.onGap === undefined || typeof options.onGap === 'function', 'onGap', 'a function');
   const accepts = acceptance(options);
   return {
     ...batching((Records) => handler({ Records }), handler.name, options),
     fit: recordsThatFit,
+    onGap: options.onGap,
     render: (record: ChangeRecord, feed: Feed) => {
       const rendered = lambdaRecord(record, feed);
       return accepts(rendered) ? rendered : undefined;

@@ -7,7 +7,7 @@ import { DatabaseClosedError, EngineFailedError } from '../../base/errors.js';
 // biome-ignore lint/style/noRestrictedImports: retries belong to the subscriber, which may be in another thread.
 import { hostMicrotask, hostTimeout } from '../../base/host-timers.js';
 import type { StorageError } from '../../base/storage-error.js';
-import { type Feed, positionOf } from '../../base/types/feed.js';
+import { type Feed, positionOf, sequenceNumberBefore } from '../../base/types/feed.js';
 import type { ChangeRecord, GetRecordsOutput } from '../../base/types/streams.js';
 import type { Caller, Operation } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
@@ -30,6 +30,8 @@ export interface Plan<Item> {
   readonly position: Position | undefined;
   /** Set if other instances share that position, and must not run the handler at the same time. */
   readonly mutex?: Mutex | undefined;
+  /** Called when records have expired unread. */
+  readonly onGap?: ((gap: { TableName: string }) => unknown) | undefined;
   readonly batchSize: number;
   /** What a change is handed over as; undefined if it is not wanted. */
   render(record: ChangeRecord, feed: Feed): Item | undefined;
@@ -77,6 +79,7 @@ const NEW_SHARD_MS = 20;
 
 const STORAGE_RETRY_MS = 250;
 const MUTEX_RETRY_MS = 1_000;
+const GAP_RETRY_MS = 1_000;
 
 /** One shard, being read. */
 interface Reading {
@@ -439,15 +442,33 @@ export class StreamSubscription {
         return this.stopped ? { Records: [] } : this.page(reading, limit, isKnown);
       }
       if (name === 'ResourceNotFoundException') throw error;
+      if (this.plan.onGap && this.plan.mutex && (await this.skipHandled(reading))) return this.page(reading, limit);
       // Nobody has read for a day: continue at the oldest record that is left.
       if (this.plan.position !== undefined) {
         console.warn(
           `snowglobe: a subscription missed records of ${reading.feed.arn} that are older than the 24-hour retention period, or that compact() has dropped`,
         );
       }
+      if (this.plan.onGap && !(await this.reportGap(reading, shard.oldest))) return { Records: [] };
       reading.next = shard.oldest;
       return this.page(reading, limit);
     }
+  }
+
+  /** The position passes the gap only after `onGap` has succeeded. Resolves with false if the subscription is closed first. */
+  private async reportGap(reading: Reading, oldest: string): Promise<boolean> {
+    for (let isFirst = true; !this.stopped; isFirst = false) {
+      try {
+        await this.plan.onGap!({ TableName: reading.feed.table });
+        reading.last = sequenceNumberBefore(oldest);
+        if (!this.stopped) this.advance(reading, reading.last);
+        break;
+      } catch (error) {
+        if (isFirst) console.error('snowglobe: onGap has failed, and will be retried', error);
+        await this.pause(GAP_RETRY_MS);
+      }
+    }
+    return !this.stopped;
   }
 
   /** Waits before another attempt; the wait keeps no process alive unless somebody waits for the subscription. */

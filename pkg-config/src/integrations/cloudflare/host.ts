@@ -197,9 +197,13 @@ export class ObjectHost {
         skipsRecord: (record, feed) => this.sync?.owns(record, feed) === true,
       });
     // The filters and failures of `onStream()` must not affect replicas. Nor does the order of keys matter, so a split needs no handover.
+    const syncStream: SubscribeOptions = {
+      ...SYNC_STREAM,
+      onGap: (gap) => initialised.then(() => this.sync!.server.onGap(gap)),
+    };
     const syncTrigger =
       application.syncOptions &&
-      new StreamTrigger(ctx.storage, waker, (event) => this.sync!.server.onStream(event), SYNC_STREAM, initialised, {
+      new StreamTrigger(ctx.storage, waker, (event) => this.sync!.server.onStream(event), syncStream, initialised, {
         retriesKey: 'snowglobe/sync-retries',
         functionName: SYNC_STREAM.name,
         skipsTable: (table) => !this.sync?.tables.includes(table),

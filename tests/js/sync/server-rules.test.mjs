@@ -1,0 +1,59 @@
+// The rules' document client, `transform`, and the guide's recipes for them.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { filesOf, page } from '../../support/manual.mjs';
+import { add, IF_EXISTS, key, pushOf, put, range, setUp, template, verdicts } from './server-support.mjs';
+
+const recipe = async (name, file) => import(`data:text/javascript,${encodeURIComponent(filesOf(await page(name))[file])}`);
+
+test('a rule that reads sees the earlier writes of its push', async (t) => {
+  const query = { TableName: 'Tasks', KeyConditionExpression: '#l = :l', ExpressionAttributeNames: { '#l': 'list' } };
+  const validate = async ({ doc }) => (await doc.query({ ...query, ExpressionAttributeValues: { ':l': 'a' } })).Count < 3;
+  const world = await setUp(t, { validate });
+  assert.equal(verdicts(await world.push(range(20, (id) => put(id)))).length, 17);
+});
+
+test("the guide's counter has no duplicates under concurrent writers, and keeps conditions", async (t) => {
+  const world = await setUp(t, await recipe('sync', 'rules.mjs'));
+  await Promise.all(range(4, (id) => world.send(pushOf([put(id)], `writer ${id}`), world.instance())));
+  assert.deepEqual((await world.items()).flatMap(({ number }) => number?.N ?? []).sort(), ['1', '2', '3', '4']);
+  const response = await world.push([put(9, {}, IF_EXISTS), put(8, { set: { SS: [] } })]);
+  assert.deepEqual(verdicts(response), ['1 ConditionalCheckFailed', '2 Validation']);
+});
+
+test('values round-trip, conditions merge, and a bug is no verdict', async (t) => {
+  t.mock.method(console, 'error', () => {});
+  const condition = (one) => ({
+    ConditionExpression: '(attribute_not_exists(n) OR n = :n)',
+    ExpressionAttributeValues: { ':n': one },
+  });
+  const transform = ({ actions: [{ Put }] }) => [
+    Put ? { Put: { ...Put, ...condition(1) } } : { Update: { TableName: 'Tasks' } },
+  ];
+  const world = await setUp(t, { transform, validate: () => true });
+  const values = { n: { N: '1' }, x: { NS: ['0.10000000000000000001'] }, y: { N: '9'.repeat(38) } };
+  const response = await world.push([put(1, values), put(1, values, condition({ N: '1' })), put(1, {}, condition({ N: '2' }))]);
+  assert.deepEqual([verdicts(response), await world.items()], [['3 ConditionalCheckFailed'], [{ ...key(1), ...values }]]);
+  assert.equal((await world.push([add(2)])).error.name, 'ServiceUnavailable');
+});
+
+test("the guide's migration translates an old write", async (t) => {
+  const Movie = { ...template[0], TableName: 'Movie' };
+  const world = await setUp(t, { template: [Movie], ...(await recipe('schema', 'migration.mjs')) });
+  await world.db.createTable(Movie);
+  const update = { TableName: 'Movie', UpdateExpression: 'ADD rating :one', ConditionExpression: 'rating = :one' };
+  await world.push([put(1, { rating: { N: '1' } }, { TableName: 'Movie' }), add(1, update)]);
+  assert.deepEqual(await world.items('Movie'), [{ ...key(1), score: { N: '2' } }]);
+});
+
+test("the guide's erasure leaves no state, and replicas reload", async (t) => {
+  const [world, { eraseLog, eraseReceipts }] = [await setUp(t), await recipe('sync', 'erase.mjs')];
+  const reader = world.reader();
+  await world.push([put(1)]);
+  await reader.sync();
+  await eraseLog(world.db.documentClient(), 'Tasks', 'a');
+  await eraseReceipts(world.db.documentClient(), 'ann');
+  assert.deepEqual(await world.items('SnowglobeSync'), []);
+  await reader.sync();
+  assert.equal(reader.resets, 2);
+});
