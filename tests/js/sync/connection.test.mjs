@@ -41,7 +41,8 @@ for (const [type, list] of [
     await db.sync.dismiss(write.id);
     await db.sync.unsubscribe((await db.sync.status()).subscriptions[0]);
     await assert.rejects(db.sync.subscribe('Tasks'), TypeError);
-    assert.deepEqual(await db.sync.status(), { pending: 0, rejected: 0, error: undefined, subscriptions: [] });
+    const { pulledAt } = await replica.sync.status();
+    assert.deepEqual(await db.sync.status(), { pending: 0, rejected: 0, error: undefined, subscriptions: [], pulledAt });
     assert.deepEqual([events.length, events], [5, expected]);
     await db.close();
     await assert.rejects(db.sync.now(), { name: 'DatabaseClosedError' });

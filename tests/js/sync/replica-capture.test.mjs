@@ -63,7 +63,7 @@ test('a request that fails changes neither the items nor the outbox', async (t) 
   assert.equal((await client.ids()).length, 97);
 });
 
-test('a full outbox rejects writes until it has drained, and a pull above the limit fails', async (t) => {
+test('a full outbox rejects writes until it has drained', async (t) => {
   const site = await startSite(t, { hasStream: false });
   const client = await openClient(t, site);
   const text = 'é'.repeat(200_000);
@@ -71,13 +71,8 @@ test('a full outbox rejects writes until it has drained, and a pull above the li
   await assert.rejects(client.put('a', { text }), { name: 'LimitExceededException' });
   await client.sync.now();
   assert.ok(client.network.log.every(({ request }) => Buffer.byteLength(request) <= 2 ** 20));
-  for (const id of range(85)) await site.put(`${id}`, { list: 'large', text });
-  await client.sync.subscribe(partition('large'));
-  await client.put('b', { list: 'large' });
-  await assert.rejects(client.sync.now(), { name: 'LimitExceededException' });
-  await client.sync.unsubscribe(partition('large'));
-  await client.sync.now();
-  assert.deepEqual([await client.ids(), await actionsOf(client), (await site.ids()).length], [['a'], [], 87]);
+  await client.put('b', { text });
+  assert.deepEqual([await site.ids(), (await actionsOf(client)).length], [['a'], 1]);
 });
 
 test('subscriptions are validated, idempotent and limited', async (t) => {
@@ -94,7 +89,9 @@ test('subscriptions are validated, idempotent and limited', async (t) => {
   await sync.now();
   assert.deepEqual((await db.scan({ TableName: '123' })).Items, [{ n: { N: '10' } }]);
   const loaded = range(100).map((n) => ({ TableName: '123', Key: { n }, state: 'loaded' }));
-  assert.deepEqual(await sync.status(), { pending: 0, rejected: 0, error: undefined, subscriptions: loaded });
+  const { pulledAt, ...status } = await sync.status();
+  assert.deepEqual(status, { pending: 0, rejected: 0, error: undefined, subscriptions: loaded });
+  assert.ok(pulledAt <= Date.now());
 });
 
 test('the event reports each new status, and a fork is an ordinary database', async (t) => {

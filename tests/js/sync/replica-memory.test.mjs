@@ -13,8 +13,8 @@ test('an outbox that has filled the memory drains', async (t) => {
     },
     { message: /Not enough memory/, failureCode: 'memoryFull' },
   );
-  await assert.rejects(client.sync.now(), /Not enough memory/);
-  assert.deepEqual([await client.sync.pending(), (await site.ids()).length], [[], count]);
+  await client.sync.now();
+  assert.deepEqual([await client.sync.pending(), (await site.ids()).length, (await client.ids()).length], [[], count, count]);
   await client.sync.unsubscribe(partition());
   await client.sync.now();
   assert.deepEqual(await client.ids(), []);

@@ -79,7 +79,7 @@ function start({ round = () => {}, lists = [], ...options } = {}) {
   const run = { rounds: [], round };
   const recorded = async () => {
     run.rounds.push(now);
-    await run.round();
+    return run.round();
   };
   run.scheduler = new Scheduler({ auto: true, pollMs: 30 * SECOND, link: link(), round: recorded, ...options });
   run.scheduler.watch(lists.map(partition));
@@ -281,16 +281,11 @@ describe('transport and scheduler', () => {
     assert.ok(await roundsAfter(run, () => run.scheduler.wake(), SECOND));
   });
 
-  test('a pull that does not fit is rarely repeated, but writes are still pushed', async () => {
-    for (const error of [
-      { name: 'LimitExceededException' },
-      { name: 'ServiceUnavailable', cause: { reason: 'full' } },
-      { name: 'ServiceUnavailable', message: 'Not enough memory for this request' },
-    ]) {
-      const run = start({ round: () => Promise.reject(error) });
-      assert.ok((await roundsAfter(run, () => {}, HOUR)) < 15);
-      assert.equal(await roundsAfter(run, () => run.scheduler.wake(), 15 * SECOND), 1);
-    }
+  test('a write or partition that fails is retried when it is due, and delays no other change', async () => {
+    const run = start({ round: async () => new Error('Stuck'), pollMs: HOUR, retryDelayMs: () => MINUTE });
+    await assert.rejects(run.scheduler.now(), /Stuck/);
+    assert.equal(await roundsAfter(run, () => {}, 10 * MINUTE), 10);
+    assert.equal(await roundsAfter(run, () => run.scheduler.wake()), 1);
   });
 
   test('the online event ends the backoff, also during a round that then fails', async () => {

@@ -71,6 +71,8 @@ export interface Push {
    * One without actions is a withdrawal: every release rejects it, unless the receipt already has an outcome for that `seq`.
    */
   readonly writes: readonly { readonly seq: number; readonly version: number; readonly actions: readonly Action[] }[];
+  /** The last accepted write that is still pending. If a restore has lost it, the push fails, so that it can be sent again in order. */
+  readonly after?: { readonly writer: string; readonly seq: number } | undefined;
 }
 
 export interface PushResult {

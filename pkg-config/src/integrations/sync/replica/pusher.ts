@@ -4,6 +4,7 @@ import {
   type Envelope,
   MESSAGE_BYTES_MAX,
   type PullResult,
+  type Push,
   type PushResult,
   RECEIPTS_MAX,
   type ReceiptRequest,
@@ -46,7 +47,9 @@ export class Pusher {
   /** The error of a request that the server has processed. */
   lostResponse: unknown;
   #bytesMax = MESSAGE_BYTES_MAX;
-  #isVerified = false;
+  #hasLostWrites = false;
+  /** The last accepted write that is pending. */
+  #accepted: Write | undefined;
 
   constructor(
     private readonly store: ReplicaStore,
@@ -63,12 +66,14 @@ export class Pusher {
     const { accepted, open } = outbox.classify();
     let due = [...open.keys()];
     const known = new Set([...accepted.keys(), ...due]);
-    const refresh = () => [...outbox.classify().open.keys()].filter((id) => known.has(id));
+    this.#accepted = [...accepted.values()].at(-1);
+    const refresh = (): string[] => {
+      const { accepted, open } = outbox.classify();
+      this.#accepted = [...accepted.values()].at(-1);
+      return [...open.keys()].filter((id) => known.has(id));
+    };
     // The server must not apply a write that a crash could still remove here.
     await session.flush();
-    // A later write would hide that a restore of the server has lost an accepted one.
-    if (!this.#isVerified && accepted.size > 0 && due.length > 0 && (await this.#probe(false))) due = refresh();
-    this.#isVerified = true;
     while (due.length > 0 && !failures.isWaiting(due[0]!)) {
       const sent = this.#nextMessage(due);
       let outcomes: Outcome[];
@@ -83,16 +88,21 @@ export class Pusher {
         store.commit(() => outcomes.map((outcome, at) => outbox.outcomes.set(sent[at]![0], outcome))),
       );
       failures.delete(due[0]!);
+      this.#accepted = sent[outcomes.length - 1]![1];
       due = outcomes.some(Boolean) ? refresh() : due.slice(outcomes.length);
     }
     this.isStuck = due.length > 0;
+  }
+
+  get #after(): Push['after'] {
+    return this.#accepted && { writer: this.#accepted.writer, seq: this.#accepted.seq };
   }
 
   #nextMessage(due: readonly string[]): Entry[] {
     const { writes } = this.store.outbox;
     const sent: Entry[] = [];
     const { writer } = writes.get(due[0]!)!;
-    let bytes = byteLength(JSON.stringify({ ...this.envelope(), push: { writer, writes: [] } }));
+    let bytes = byteLength(JSON.stringify({ ...this.envelope(), push: { writer, writes: [], after: this.#after } }));
     for (const id of due) {
       const write = writes.get(id)!;
       const [last, { isWithdrawn }] = sent.at(-1) ?? ['', write];
@@ -112,7 +122,7 @@ export class Pusher {
       version,
       actions: isWithdrawn ? [] : actions,
     }));
-    return this.exchange({ push: { writer: sent[0]![1].writer, writes } }, ({ push }) => {
+    return this.exchange({ push: { writer: sent[0]![1].writer, writes, after: this.#after } }, ({ push }) => {
       checkResult(push);
       const count = sent.findIndex(([, { seq }]) => seq === push.through) + 1;
       const outcomeOf = outcomesOf(push);
@@ -125,7 +135,14 @@ export class Pusher {
   /** If a small request passes, the message was refused: it is halved, down to the write that is stuck. @throws `error` otherwise */
   async #diagnose(sent: readonly Entry[], error: unknown): Promise<void> {
     if (['UnauthorizedException', 'UpgradeRequiredException'].includes(Object(error).name)) throw error;
-    await this.#probe(true).catch(() => Promise.reject(error));
+    const writers = this.writers(true);
+    const probe = this.exchange({ pull: [], writers }, ({ pull }) => receiptsOf(writers, pull));
+    if (await this.apply(await probe.catch(() => Promise.reject(error)))) {
+      // A server that keeps losing writes must not keep the round busy.
+      if (this.#hasLostWrites) throw error;
+      this.#hasLostWrites = true;
+      return;
+    }
     const { outbox } = this.store;
     const { open } = outbox.classify();
     const [[first], [last]] = [sent[0]!, sent.at(-1)!];
@@ -136,11 +153,6 @@ export class Pusher {
     else this.#bytesMax = sent.reduce((sum, [id]) => sum + outbox.writes.bytesOf(id), 0) / 2;
   }
 
-  async #probe(isInDoubt: boolean): Promise<boolean> {
-    const writers = this.writers(isInDoubt);
-    return this.apply(await this.exchange({ pull: [], writers }, ({ pull }) => receiptsOf(writers, pull)));
-  }
-
   /** The receipts to request: for the writes that may have been sent, and to confirm the accepted ones. */
   writers(isInDoubt = this.isStuck): ReceiptRequest[] {
     const { accepted, open } = this.store.outbox.classify();
@@ -148,7 +160,7 @@ export class Pusher {
     // A writer is sent only after the earlier ones have their outcomes.
     for (const { writer, seq } of isInDoubt ? open.values() : [])
       if (!from.has(writer) && from.size < RECEIPTS_MAX / 2) from.set(writer, seq);
-    for (const { writer } of accepted.values()) if (!from.has(writer)) from.set(writer, WRITER_WRITES_MAX);
+    for (const { writer } of [...accepted.values()].reverse()) if (!from.has(writer)) from.set(writer, WRITER_WRITES_MAX);
     return [...from].slice(0, RECEIPTS_MAX).map(([writer, from]) => ({ writer, from }));
   }
 

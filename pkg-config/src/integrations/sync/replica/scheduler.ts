@@ -16,7 +16,7 @@ interface SchedulerOptions {
   /** Resolves to the error of a write or partition that has failed while the rest was synchronized. A forced round retries them all. */
   readonly round: (isForced: boolean) => Promise<unknown>;
   /** Until the first of those is due for a retry. */
-  readonly retryDelayMs: () => number;
+  readonly retryDelayMs?: () => number;
 }
 
 export class Scheduler {
@@ -108,7 +108,7 @@ export class Scheduler {
     clearHostTimeout(this.#timer);
     const start = (): void => void this.now(false);
     const pollMs = Math.min(this.#options.pollMs * (this.#isSocketOpen ? 10 : 1), TIMER_MS_MAX);
-    const idleMs = Math.min(pollMs, Math.max(this.#options.retryDelayMs(), RETRY_MS_MIN));
+    const idleMs = Math.min(pollMs, Math.max(this.#options.retryDelayMs?.() ?? pollMs, RETRY_MS_MIN));
     if (this.#isReconnected || (this.#isWoken && this.#failures === 0)) this.#timer = hostTimeout(start, WAKE_MS);
     else this.#timer = backgroundTimeout(start, this.#failures > 0 ? retryMs(this.#failures, BACKOFF_MS_MAX) : idleMs);
   }

@@ -58,13 +58,12 @@ export async function pull(
       return partition && rules.access(partition).catch((error) => (writers ? visibleError(error) : Promise.reject(error)));
     }),
   );
-  const slots = subscriptions.map(({ partition, cursor }, index) =>
-    typeof access[index] === 'string' ? newPage(partition!, cursor, epoch) : undefined,
+  const slots = subscriptions.map(({ partition, cursor, isPaused }, index) =>
+    typeof access[index] === 'string' && !isPaused ? newPage(partition!, cursor, epoch) : undefined,
   );
-  const pages = rotated(
-    slots.flatMap((page) => page ?? []),
-    id,
-  );
+  const allowed = slots.flatMap((page) => page ?? []);
+  // Later clients choose the order themselves.
+  const pages = writers ? allowed : rotated(allowed, id);
   const partitionsOf = (some: readonly Page[]) => some.map(({ partition }) => partition);
   const reader = new PageReader(
     log,
@@ -108,6 +107,7 @@ export async function pull(
 
   const errorText = ({ name, message }: SyncError) => JSON.stringify({ error: { name, message } });
   const texts = slots.map((page, index) => {
+    if (!page && typeof access[index] === 'string') return 'null';
     if (!page) return access[index] ? errorText(access[index] as SyncError) : '{"cursor":null}';
     if (page.lastHead) return pageText(page, page.lastHead, epoch);
     return writers ? errorText(visibleError(page.failure!.error)) : 'null';

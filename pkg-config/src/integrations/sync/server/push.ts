@@ -3,8 +3,8 @@ import { elapsedMs } from '../../../base/host-timers.js';
 import { type Action, DEPENDENCY_REJECTED, type PushResult, type SyncError, WRITE_ACTIONS_MAX } from '../protocol.js';
 import { isConditionFailure, isConflict, RequestError, reasonsOf, retryConflicts, verdictOf } from './errors.js';
 import type { Heads, Log } from './log.js';
-import type { Write } from './reader.js';
-import { type receiptKey, receiptOf, rejectionOf, updateReceipt } from './records.js';
+import type { readPush, Write } from './reader.js';
+import { receiptKey, receiptOf, rejectionOf, updateReceipt } from './records.js';
 import type { Decision, Rules } from './rules.js';
 import type { Image } from './store.js';
 import type { ItemKey } from './tables.js';
@@ -26,15 +26,18 @@ const changesOf = ({ written, foreign }: Transformed): string[] => [
 export async function push(
   log: Log,
   rules: Rules,
-  key: ReturnType<typeof receiptKey>,
-  writes: Write[],
+  { writer, writes, after }: ReturnType<typeof readPush>,
   report: (error: unknown) => void,
 ): Promise<PushResult> {
   const deadline = elapsedMs() + DURATION_MS_MAX;
+  const key = receiptKey(rules.user.id, writer);
+  const keys = after && after.writer !== writer ? [key, receiptKey(rules.user.id, after.writer)] : [key];
   for (let attempt = 0; ; attempt++) {
     try {
-      const [receipt] = await log.store.get([key]);
-      return await new Push(log, rules, key, receiptOf(receipt)).run(writes, deadline, report);
+      const receipts = (await log.store.get(keys)).map(receiptOf);
+      if (after && receipts.at(-1)!.through < after.seq)
+        throw new RequestError(409, 'ServiceUnavailable', 'The server has lost an earlier write of the replica');
+      return await new Push(log, rules, key, receipts[0]!).run(writes, deadline, report);
     } catch (error) {
       if (!(error instanceof StaleReceipt) || attempt > writes.length) throw error;
     }

@@ -5,6 +5,7 @@ import {
   type Action,
   byteLength,
   MESSAGE_BYTES_MAX,
+  type Push,
   RECEIPTS_MAX,
   type ReceiptRequest,
   SUBSCRIPTIONS_MAX,
@@ -29,6 +30,7 @@ export interface Subscription {
   /** Undefined if it does not match the template. */
   readonly partition: Partition | undefined;
   readonly cursor: unknown;
+  readonly isPaused: boolean;
 }
 
 /** DynamoDB's limit for an operand. */
@@ -102,9 +104,13 @@ export function readSubscriptions(list: unknown, tables: Tables): Subscription[]
   if (!Array.isArray(list)) throw malformed('The partitions must be an array');
   if (list.length > SUBSCRIPTIONS_MAX) throw overLimit(`A message can have at most ${SUBSCRIPTIONS_MAX} partitions`);
   const subscriptions = list.map((element) => {
-    const { TableName, Key, cursor } = Object(element);
+    const { TableName, Key, cursor, isPaused } = Object(element);
     if (typeof TableName !== 'string' || !isRecord(Key)) throw malformed('A partition must have a TableName and a Key');
-    return { partition: Object.keys(Key).length === 1 ? tables.get(TableName)?.partitionOf(Key) : undefined, cursor };
+    return {
+      partition: Object.keys(Key).length === 1 ? tables.get(TableName)?.partitionOf(Key) : undefined,
+      cursor,
+      isPaused: isPaused === true,
+    };
   });
   const partitions = subscriptions.flatMap(({ partition }) => partition ?? []);
   if (distinct(partitions).length < partitions.length) throw malformed('The partitions must be distinct');
@@ -190,8 +196,10 @@ function readActions(actions: readonly unknown[], tables: Tables): Pick<Write, '
   return { used, written, error: error ?? sizeError(actions.length, written) };
 }
 
-export function readPush(push: unknown, tables: Tables): { writer: string; writes: Write[] } {
-  const { writer, writes } = Object(push);
+export function readPush(push: unknown, tables: Tables): Pick<Push, 'writer' | 'after'> & { writes: Write[] } {
+  const { writer, writes, after } = Object(push);
+  if (after !== undefined && !(isId(after?.writer) && isCount(after.seq)))
+    throw malformed('after must have a writer and a sequence number');
   if (!isId(writer) || !Array.isArray(writes) || writes.length === 0) throw malformed('A push must have a writer and writes');
   const readWrite = (write: unknown, index: number): Write => {
     const { seq, version, actions } = Object(write);
@@ -200,5 +208,5 @@ export function readPush(push: unknown, tables: Tables): { writer: string; write
     if (!isCount(version) || !Array.isArray(actions)) throw malformed('A write must have a version and actions');
     return { seq, version, actions, ...readActions(actions, tables) };
   };
-  return { writer, writes: writes.map(readWrite) };
+  return { writer, after, writes: writes.map(readWrite) };
 }

@@ -7,7 +7,6 @@ import { Log } from './log.js';
 import { pull } from './pull.js';
 import { push } from './push.js';
 import { isCount, isId, readBody, readMessage, readPush, readSubscriptions, readWriters } from './reader.js';
-import { receiptKey } from './records.js';
 import { type Host, type RuleContext, Rules } from './rules.js';
 import { Store } from './store.js';
 import { type Partition, plainPartition, tablesOf } from './tables.js';
@@ -101,8 +100,7 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
         const result = await pull(log, rules, { id: id!, epoch, subscriptions, writers }, visibleError);
         return [200, `{"id":${JSON.stringify(id)},"pull":${result}}`];
       }
-      const { writer, writes } = readPush(message.push, tables);
-      const result = await push(log, rules, receiptKey(user.id, writer), writes, visibleError).finally(() => rules.close());
+      const result = await push(log, rules, readPush(message.push, tables), visibleError).finally(() => rules.close());
       return [200, JSON.stringify({ id, push: result } satisfies SyncResponse)];
     } catch (error) {
       const { status, name, message } = user ? visibleError(error) : unauthorized();
