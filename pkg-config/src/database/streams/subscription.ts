@@ -449,19 +449,21 @@ export class StreamSubscription {
           `snowglobe: a subscription missed records of ${reading.feed.arn} that are older than the 24-hour retention period, or that compact() has dropped`,
         );
       }
-      if (this.plan.onGap && !(await this.reportGap(reading, shard.oldest))) return { Records: [] };
+      if (this.plan.onGap && !(await this.reportGap(reading))) return { Records: [] };
       reading.next = shard.oldest;
-      return this.page(reading, limit);
+      const page = await this.page(reading, limit);
+      const isEmpty = page.Records?.length === 0 && backend.storageState()?.fault === undefined;
+      // No record moves the stored position past the gap, so each restart would report it again.
+      if (this.plan.onGap && isEmpty && shard.newest) reading.last = sequenceNumberBefore(shard.newest);
+      return page;
     }
   }
 
   /** The position passes the gap only after `onGap` has succeeded. Resolves with false if the subscription is closed first. */
-  private async reportGap(reading: Reading, oldest: string): Promise<boolean> {
+  private async reportGap(reading: Reading): Promise<boolean> {
     for (let isFirst = true; !this.stopped; isFirst = false) {
       try {
         await this.plan.onGap!({ TableName: reading.feed.table });
-        reading.last = sequenceNumberBefore(oldest);
-        if (!this.stopped) this.advance(reading, reading.last);
         break;
       } catch (error) {
         if (isFirst) console.error('snowglobe: onGap has failed, and will be retried', error);
