@@ -452,17 +452,9 @@ export class StreamSubscription {
       if (this.plan.onGap && !(await this.reportGap(reading))) return { Records: [] };
       reading.next = shard.oldest;
       const page = await this.page(reading, limit);
-<<<<<<< HEAD
-      if (this.plan.onGap && !page.Records?.length && page.NextShardIterator && page.NextShardIterator !== shard.oldest) {
-        // No record moves the stored position past the gap, so each restart would report it again.
-        reading.next = page.NextShardIterator;
-        reading.last = sequenceNumberBefore(reading.next);
-      }
-=======
       const isEmpty = page.Records?.length === 0 && backend.storageState()?.fault === undefined;
       // No record moves the stored position past the gap, so each restart would report it again.
       if (this.plan.onGap && isEmpty && shard.newest) reading.last = sequenceNumberBefore(shard.newest);
->>>>>>> server
       return page;
     }
   }
