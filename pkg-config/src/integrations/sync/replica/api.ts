@@ -24,24 +24,22 @@ export interface SyncStatus {
   rejected: number;
   /** The error of the last round, if it has failed. */
   error: { name: string; message: string } | undefined;
-  subscriptions: SubscriptionStatus[];
+  /** A partition is current if it is `loaded` and not stale. */
+  subscriptions: (Partition & {
+    state: 'loading' | 'loaded' | 'denied';
+    /** Set if its items are not from the same state of the server as those of the current partitions. */
+    isStale?: boolean;
+    /** Set if the user may read it, but not write it. */
+    isReadOnly?: boolean;
+    /** The changes that a long pull has stored and that are not visible yet, and their bytes as JSON. */
+    progress?: { items: number; bytes: number };
+    /** Why its last pull failed, while the server was reachable. */
+    error?: { name: string; message: string };
+  })[];
   /** The pending write that fails although the server is reachable. The later ones wait for it. */
   stuckWrite?: { id: string; error: { name: string; message: string } };
   /** When a pull was last complete, in epoch milliseconds. A change of this field alone causes no event. */
   pulledAt?: number;
-}
-
-/** A subscribed partition. It is current if it is `loaded` and not stale. */
-export interface SubscriptionStatus extends Partition {
-  state: 'loading' | 'loaded' | 'denied';
-  /** Set if its items are not from the same state of the server as those of the current partitions. */
-  isStale?: boolean;
-  /** Set if the user may read it, but not write it. */
-  isReadOnly?: boolean;
-  /** The changes that a long pull has stored and that are not visible yet, and their bytes as JSON. */
-  progress?: { items: number; bytes: number };
-  /** Why its last pull failed, while the server was reachable. */
-  error?: { name: string; message: string };
 }
 
 /** A local write that no round has settled. */

@@ -10,7 +10,7 @@ import { onStatus, type Sync, type SyncStatus, serveSync, syncOf } from './api.j
 import { Owner } from './owner.js';
 import { type LinkOptions, linkOf } from './transport.js';
 
-export type { Partition, PendingWrite, RejectedWrite, SubscriptionStatus, Sync, SyncStatus } from './api.js';
+export type { Partition, PendingWrite, RejectedWrite, Sync, SyncStatus } from './api.js';
 export type { SyncTransport } from './transport.js';
 
 /** The options of {@link openReplica}. */
