@@ -196,8 +196,10 @@ export class Upkeep {
   async #recover(): Promise<void> {
     const { log, space } = this.store;
     await log.sync();
-    for (let poll = 0; this.#hasRival; poll += 1) {
-      if (poll === RIVAL_POLLS) return;
+    for (let poll = 0, { generation } = log; this.#hasRival; poll += 1) {
+      if (this.#blockedSince === undefined) generation = log.generation;
+      // Each root is a step of the rival. As in its own instance, a deletion waits for only one, unless the database is small.
+      if (poll === RIVAL_POLLS || (log.generation > generation && this.#isLong)) return;
       await delay(RIVAL_POLL_MS);
       await log.sync();
     }
@@ -242,9 +244,13 @@ export class Upkeep {
     return Date.now() < until * 1000 && until <= reclaimingUntil() + RECLAIMING_SECONDS;
   }
 
+  get #isLong(): boolean {
+    return this.host.loaded().engine.resources()[0]! > UNINTERRUPTED_BYTES;
+  }
+
   async #reclaim(compaction: Compaction): Promise<void> {
     const { log, space } = this.store;
-    const isLong = this.host.loaded().engine.resources()[0]! > UNINTERRUPTED_BYTES;
+    const isLong = this.#isLong;
     this.#compaction = compaction;
     while (!compaction.isDone) {
       await log.notices!.raise(Notice.Reclaiming, reclaimingUntil());
