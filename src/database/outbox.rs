@@ -92,6 +92,13 @@ impl Outbox {
         Ok(())
     }
 
+    /// Forgets the root of this action, which is not stored.
+    pub fn withdraw_root(&mut self, id: Id) -> Result<(), Violation> {
+        let is_root = |(own, effect): &(Id, Effect)| *own == id && matches!(effect, Effect::Root(_));
+        self.roots.pop();
+        ensure(self.in_flight.iter().any(is_root), "an outcome fits its action")
+    }
+
     pub fn send(&mut self, action: Action) -> Result<Id, Violation> {
         let (effect, id) = (self.check(&action)?, self.new_id());
         self.in_flight.push((id, effect));

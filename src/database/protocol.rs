@@ -175,6 +175,8 @@ pub enum Outcome {
     Appended,
     /// The load is still in flight, and another outcome may follow. Nothing waits for it any more.
     Slow,
+    /// The root is not stored, and no write of it is in flight. The action's failure follows.
+    Absent,
     /// More garbage is left.
     Partial,
     /// The segments of this checkpoint and earlier ones were not deleted, because a reader in another process may need them.

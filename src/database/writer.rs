@@ -528,6 +528,10 @@ impl Writer {
             self.maintenance.note_slow_load(id);
             return Ok(());
         }
+        if matches!(outcome, Outcome::Absent) {
+            self.maintenance.withdraw_root(&mut contents.journal.inventory);
+            return self.out.withdraw_root(id);
+        }
         self.out.complete(id, !matches!(outcome, Outcome::Failed(..)))?;
         self.maintenance.space.is_unloading = false;
         if self.maintenance.space.is_own(id) {

@@ -29,6 +29,8 @@ struct Known {
     segment: Weak<Segment>,
     /// The last checkpoint that lists it.
     listed: Option<u64>,
+    /// The same before the last root, in case that is withdrawn.
+    listed_before: Option<u64>,
     /// Whether the last catalogue lists it. That counts only once its root is written, because the checkpoint may be abandoned.
     is_in_catalogue: bool,
     /// Whether it is retained only because a late root of an earlier owner may list it.
@@ -74,6 +76,7 @@ impl Inventory {
             location,
             segment: segment.map(Rc::downgrade).unwrap_or_default(),
             listed: is_listed.then_some(self.current),
+            listed_before: None,
             is_in_catalogue: false,
             is_doubtful: false,
         };
@@ -142,7 +145,15 @@ impl Inventory {
     pub(super) fn begin_root(&mut self) {
         self.latest = self.next_checkpoint();
         for (_, known) in self.entries.iter_mut().filter(|(_, known)| known.is_in_catalogue) {
-            known.listed = Some(self.latest);
+            known.listed_before = known.listed.replace(self.latest);
+        }
+    }
+
+    /// Records that this root is not stored. The next checkpoint reuses its number, because a gap would hide leftovers.
+    pub fn withdraw_root(&mut self) {
+        self.latest = self.current;
+        for (_, known) in self.entries.iter_mut().filter(|(_, known)| known.is_in_catalogue) {
+            known.listed = known.listed_before;
         }
     }
 

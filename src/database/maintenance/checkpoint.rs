@@ -8,7 +8,7 @@ use crate::database::merger::{Goal, Room};
 use crate::database::outbox::{Outbox, ensure};
 use crate::database::protocol::{Action, JournalSize, RootId, Violation};
 use crate::database::space::Phase;
-use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Mode};
+use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Inventory, Mode};
 use crate::store::Corrupt;
 
 /// How long a flush waits for a read that it can do without.
@@ -160,6 +160,15 @@ impl Maintenance {
         self.root_failures() > 0
     }
 
+    /// Lets a root that is not stored fail like a segment, so that its checkpoint is abandoned. A retry would keep the segments, and
+    /// they may have taken the space that the root needs.
+    pub fn withdraw_root(&mut self, inventory: &mut Inventory) {
+        if let Some((root, _)) = self.running.as_mut().and_then(|running| running.root.take()) {
+            self.withdrawn = root.generation;
+            inventory.withdraw_root();
+        }
+    }
+
     pub(super) fn awaits_merges(&self) -> bool {
         self.running.as_ref().is_some_and(|running| running.awaits_merges)
     }
@@ -254,8 +263,9 @@ impl Maintenance {
             (Err(cause), _) => return Err(unencodable(cause)),
             (Ok(CheckpointStep::Commit), Some(root)) => root.clone(),
             (Ok(CheckpointStep::Commit), None) => {
+                let last = self.current.map_or(0, |current| current.generation);
                 let root = RootId {
-                    generation: self.current.map_or(first, |current| first.max(current.generation + 1)),
+                    generation: first.max(last.max(self.withdrawn) + 1),
                     batch: self.checkpointed,
                 };
                 out.add_root(root, commits, std::mem::take(&mut running.checkpoint.listed))?;

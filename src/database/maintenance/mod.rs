@@ -70,6 +70,8 @@ pub(super) struct Maintenance {
     current: Option<RootId>,
     /// The retained root before it. `Some(None)` stands for the journal alone, before the first one.
     spare: Option<Option<RootId>>,
+    /// The generation of the last root that was withdrawn. It is not reused, so a late write cannot replace a later root.
+    withdrawn: u64,
     running: Option<Running>,
     /// The memory of the last checkpoint, until its merges end.
     reservation: Option<Rc<Reservation>>,
@@ -113,6 +115,7 @@ impl Maintenance {
             idle_trims: 0,
             current: options.root,
             spare: None,
+            withdrawn: 0,
             running: None,
             reservation: None,
             is_checkpoint_requested: false,

@@ -401,8 +401,14 @@ impl Node {
         match action {
             // Every other process has a storage whose failed calls take effect.
             _ if self.is_failing && self.epoch.is_multiple_of(2) => {}
-            Action::WriteSegment { value, .. } | Action::CommitRoot { value, .. } if !self.storage.fits(&value) => {
+            Action::WriteSegment { ref value, .. } | Action::CommitRoot { ref value, .. }
+                if !self.storage.fits(value) =>
+            {
                 coverage.hit("checkpoint that exceeds the quota");
+                if matches!(action, Action::CommitRoot { .. }) {
+                    coverage.hit("root that exceeds the quota");
+                    self.database.complete(id, Outcome::Absent)?;
+                }
                 outcome = full();
             }
             Action::Reserve { bytes } if self.storage.quota.is_some() => {

@@ -68,6 +68,28 @@ for (const [name, { itemBytes = 10_000, table, puts = [], isShared }] of Object.
   });
 }
 
+test('in a shared store, a delete stops waiting for another instance once that has completed a step', async (t) => {
+  const storage = new SharedStorage(14 * MB, false);
+  const rival = await openOn(t, storage, { compression: false });
+  await rival.create('Things');
+  await rival.fill('Things', 0, 200_000);
+  // The notice that an instance is reclaiming space.
+  const [head] = (await storage.list('')).flatMap((key) => /^.*\/head\/\w+-/.exec(key) ?? []);
+  const numbers = [3, Math.floor(Date.now() / 1000) + 60, 0, 0].map((number) => number.toString(16).padStart(12, '0'));
+  storage.entries.set(head + numbers.join('-'), Uint8Array.of(0));
+  const view = new SharedStorage(storage.quota, false, storage.entries);
+  const own = await openOn(t, view, { compression: false });
+  let polls = 0;
+  view.list = async (prefix) => {
+    // In a full store, a delete is committed by a root.
+    if (prefix.includes('/head/') && ++polls === 3) await rival.remove('Things', 1);
+    return storage.list(prefix);
+  };
+  await Promise.all([assert.rejects(own.put('Things', -1, 200_000), isFull), own.remove('Things', 0)]);
+  assert.ok(polls < 15, `${polls} polls`);
+  storage.entries.delete(head + numbers.join('-'));
+});
+
 test('the flush fits in the reserve if the storage rounds each value up to a block', async (t) => {
   const blocks = ({ length }) => Math.ceil(length / 4096) * 4096;
   for (const count of range(12, 44)) {
@@ -86,6 +108,47 @@ test('the flush fits in the reserve if the storage rounds each value up to a blo
       `${count} items`,
     );
   }
+});
+
+for (const isExclusive of [true, false]) {
+  test(`${isExclusive ? 'with' : 'without'} a lock, a root that does not fit frees the segments of its checkpoint`, async (t) => {
+    const { storage, owner } = await unflushed(t, 22);
+    await owner.db.close();
+    Object.assign(storage, { isExclusive, quota: 2 * storage.bytes() });
+    for (const key of await storage.list('')) if (key.includes('/reserve/')) await storage.delete(key);
+    const { db, ids, put, remove } = await openOn(t, storage);
+    const batch = storage.batch.bind(storage);
+    storage.batch = (operations) => {
+      if (operations[0].value !== undefined && /\/manifest\/\w+$/.test(operations[0].key)) {
+        storage.quota = storage.bytes();
+        storage.batch = batch;
+      }
+      return batch(operations);
+    };
+    await db.compact().catch((error) => assert.equal(error.reason, 'full'));
+    for (const id of range(20)) await remove('Things', id);
+    await put('Things', 22, 100);
+    assert.deepEqual([await ids('Things'), await db.verify()], [[20, 21, 22], []]);
+    await db.close();
+    assert.deepEqual(await (await openOn(t, storage)).ids('Things'), [20, 21, 22]);
+  });
+}
+
+test('a root that is stored although the storage reports that it is full keeps its segments', async (t) => {
+  const { storage, owner } = await unflushed(t, 22);
+  storage.quota *= 2;
+  const [batch, crashes] = [storage.batch.bind(storage), []];
+  storage.batch = async (operations) => {
+    await batch(operations);
+    const isFirstRoot = crashes.length === 0 && operations[0].value !== undefined && operations[0].key.includes('/manifest/');
+    if (isFirstRoot || crashes.length > 0) crashes.push(storage.copy());
+    if (isFirstRoot) throw new StorageError('full', 'the quota is exceeded');
+  };
+  const warn = t.mock.method(console, 'warn', () => {});
+  await owner.db.compact().catch(() => {});
+  await owner.db.close();
+  for (const crash of crashes) assert.deepEqual(await (await openOn(t, crash)).ids('Things'), range(22));
+  assert.equal(warn.mock.callCount(), 0);
 });
 
 test('a database stays ready if another process takes the space of its reserve', async (t) => {

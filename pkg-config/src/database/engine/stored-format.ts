@@ -71,7 +71,7 @@ export type DatabaseEvent =
   | { kind: 'unblocked' }
   | { kind: 'trimDue' };
 
-export type Outcome = 'done' | 'appended' | 'slow' | 'partial' | 'pinned' | 'claimed' | 'reserved' | 'leftovers';
+export type Outcome = 'done' | 'appended' | 'slow' | 'absent' | 'partial' | 'pinned' | 'claimed' | 'reserved' | 'leftovers';
 
 export interface OutputDecoder {
   action(kind: Action['kind'], id: number, figures: Float64Array, value: Uint8Array): [number, Action];

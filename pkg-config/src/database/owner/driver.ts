@@ -34,6 +34,8 @@ export interface CommitLog {
   listGarbage(retained: Retained | undefined): Promise<void>;
   /** A number is the last checkpoint whose segments a pin has retained. */
   deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial' | number>;
+  /** Whether the last root that has failed is known not to be stored. */
+  readonly isRootAbsent?: boolean;
   /** Adds a remedy to the error of an action. */
   explain?(error: unknown): unknown;
 }
@@ -230,6 +232,7 @@ export class Driver {
     };
     const fail = (cause: unknown): void => {
       const error = this.log.explain?.(cause) ?? cause;
+      if (action.kind === 'commitRoot' && this.log.isRootAbsent) this.use((engine) => engine.complete(id, 'absent'));
       end(() => (action.kind === 'writeSegment' ? this.#failSegment(error, id) : this.fail(error, id)));
     };
     const succeed = (result?: Result): void =>
@@ -269,7 +272,7 @@ export class Driver {
 }
 
 type StorageAction = Exclude<Action, { kind: 'load' | 'yield' }>;
-type Result = Awaited<ReturnType<Required<CommitLog>[Exclude<keyof CommitLog, 'explain'>]>>;
+type Result = Awaited<ReturnType<Required<CommitLog>[Exclude<keyof CommitLog, 'explain' | 'isRootAbsent'>]>>;
 
 function outcomeOf({ kind }: Action, result: Result): [Outcome, Float64Array?] {
   if (typeof result === 'number')

@@ -39,6 +39,7 @@ export class OwnerLog implements CommitLog {
   /** Resolves when the last change of the reserve has ended. */
   whenReserved: Promise<unknown> | undefined;
   observer: LogObserver | undefined;
+  isRootAbsent = false;
   readonly #journal: Journal;
   readonly #reserve: Reserve;
   #hasFailedRelease = false;
@@ -140,8 +141,18 @@ export class OwnerLog implements CommitLog {
     if (this.#hasFailedRelease) await this.#retryRelease();
     if (!isCore && root.commits) this.observer?.beforeWrite(batch);
     const key = manifestKey(this.format.manifestPrefix(this.database), generation);
+    // Without a lock, an earlier attempt may still arrive, and another process may then open it.
+    const mayArriveLate = this.fencing.isNeeded && this.#roots.has(key);
     this.#roots.add(key);
-    await this.storage.put(key, value);
+    this.isRootAbsent = false;
+    try {
+      await this.storage.put(key, value);
+    } catch (error) {
+      // A storage may also report that it is full after the write has taken effect.
+      if (reasonOf(error) === 'full' && !mayArriveLate)
+        this.isRootAbsent = (await this.storage.get(key).catch(() => value)) === undefined;
+      throw error;
+    }
     this.#rootBatch = batch;
     this.#rootKey = key;
     if (!isCore) this.observer?.onRoot(root);
