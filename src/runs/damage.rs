@@ -151,16 +151,15 @@ impl Runs {
         }
     }
 
-    /// After a forward scan has failed with `rest` left: the end of the damage. `None` if the storage has failed instead.
-    pub fn end_of_damage(&self, rest: &KeyRange) -> Option<OrderedBytes> {
+    /// After a forward scan has failed with `rest` left: the end of the unreadable range, and whether the storage has returned wrong bytes,
+    /// as opposed to none.
+    pub fn end_of_failure(&self, rest: &KeyRange) -> Option<(OrderedBytes, bool)> {
         let pager = &self.segments().next()?.pager;
-        if !pager.attempt.borrow().failed.iter().all(|read| read.is_damaged) {
-            return None;
-        }
+        let is_damaged = pager.attempt.borrow().failed.iter().all(|read| read.is_damaged);
         let mut scan = self.scan(rest, true, 0).skipping_damage();
         // Only the gap before that entry matters.
         let _ = scan.next_entry();
-        scan.gaps().last()?.range.to.clone()
+        Some((scan.gaps().last()?.range.to.clone()?, is_damaged))
     }
 
     /// For salvage: the keys from `from` to the end of the next segment of the largest run. That segment comes with them if it is intact,

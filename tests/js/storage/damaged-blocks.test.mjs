@@ -155,21 +155,27 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
   });
 }
 
-/** Fails the reads that include one byte of a value. `failures` counts down. */
+/** Fails the reads that include one byte of a value, or lets them hang. `failures` counts down. */
 function withBadSector(storage, store, sector) {
   const getRange = async (key, offset, length) => {
     if (key === sector.key && offset <= sector.at && sector.at < offset + length && sector.failures-- > 0)
-      throw new StorageError('failed', 'I/O error');
+      await (sector.hangs ? new Promise(() => {}) : Promise.reject(new StorageError('failed', 'I/O error')));
     return store.values.get(key)?.subarray(offset, offset + length);
   };
   return Object.assign(storage, { getRange, supportsGetRange: true, maxValueBytes: 4_000_000 });
 }
 
 for (const layout of ['locked', 'shared']) {
-  for (const isLasting of [false, true]) {
-    test(`${layout}: a merge ${isLasting ? 'passes a lasting' : 'retries a brief'} I/O error`, async () => {
-      const [store, sector] = [new Store(), { at: 100_000, failures: isLasting ? Number.POSITIVE_INFINITY : 3 }];
-      const options = { storage: withBadSector(LAYOUTS[layout](store), store, sector), cacheBytes: 0 };
+  for (const [title, failures, hangs] of [
+    ['retries a brief I/O error', 3, false],
+    ['passes a lasting I/O error', Number.POSITIVE_INFINITY, false],
+    ['retries a read that times out', 2, true],
+    ['passes a block whose reads always time out', Number.POSITIVE_INFINITY, true],
+  ]) {
+    test(`${layout}: a merge ${title}`, async () => {
+      const [store, sector, isLasting] = [new Store(), { at: 100_000, failures, hangs }, failures > 3];
+      // All other calls settle within microtasks, so they cannot time out.
+      const options = { storage: withBadSector(LAYOUTS[layout](store), store, sector), cacheBytes: 0, readTimeoutMs: 50 };
       await fill(options, 2_400, 0);
       await withDatabase(options, (db) => failing(range(250), (id) => remove(db, id)));
       const inputs = keysIn(store, 'segment').filter((key) => store.values.get(key).length > sector.at);
@@ -198,6 +204,19 @@ for (const layout of ['locked', 'shared']) {
     });
   }
 }
+
+test('a merge passes nothing in a storage that is too slow for all reads of segments', async () => {
+  const store = new Store();
+  const storage = LAYOUTS.locked(store);
+  await fill({ storage }, 600, 1);
+  await withDatabase({ storage, cacheBytes: 0, readTimeoutMs: 50 }, async (db) => {
+    storage.before = (name, key) =>
+      name === 'get' && key.includes('/segment/') && store.values.has(key) && new Promise(() => {});
+    await assert.rejects(db.compact(), { reason: 'failed' });
+    storage.before = undefined;
+  });
+  assert.deepEqual(await withDatabase({ storage }, codes), []);
+});
 
 test('shared: the wrong bytes of concurrent reads are all evicted from the cache', async () => {
   const store = new Store();
@@ -265,6 +284,39 @@ test('TTL continues after a damaged block of its index, and returns to it', asyn
     });
   }
 });
+
+for (const offsets of [[6_000], [6_000, 16_000, 26_000]]) {
+  test(`TTL continues after ${offsets.length} unreadable blocks of its index, and returns to them`, async () => {
+    const [store, clock] = [new Store(), { now: Date.UTC(2030, 0) }];
+    const sectors = [...offsets];
+    const storage = withBadSector(LAYOUTS.locked(store), store, {});
+    const options = { storage, clock: () => clock.now, template: ID_TABLE, compression: false, cacheBytes: 0 };
+    await withDatabase(options, async (db) => {
+      await db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expiry' } });
+      await Promise.all(range(4_000).map((id) => put(db, id, { text: 'a row', expiry: clock.now / 1000 + 600 + (id >> 1) })));
+      await db.compact();
+    });
+    // A smaller segment would be read whole.
+    const isIndex = (value) => value.length > 70_000 && !Buffer.from(value).includes('a row');
+    const index = keysIn(store, 'segment').find((name) => isIndex(store.values.get(name)));
+    storage.getRange = async (key, offset, length) => {
+      if (key === index && sectors.some((at) => offset <= at && at < offset + length)) throw new Error('I/O error');
+      return store.values.get(key)?.subarray(offset, offset + length);
+    };
+    clock.now += 3_600_000;
+    await withDatabase(options, async (db) => {
+      const sweepUntil = (leftMax) =>
+        until(async () => {
+          clock.now += 60_000;
+          return (await ids(db)).length <= leftMax;
+        });
+      await sweepUntil(250 * offsets.length);
+      assert.ok((await ids(db)).length > 0);
+      sectors.length = 0;
+      await sweepUntil(0);
+    });
+  });
+}
 
 const releasedStore = (file) =>
   new Store(new Map(JSON.parse(readFileSync(file)).map(({ key, value }) => [key, Buffer.from(value, 'base64')])));

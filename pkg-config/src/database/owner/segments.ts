@@ -27,6 +27,8 @@ const RETRY_SLICES = 16;
 const SLICE_BYTES_MIN = 4096;
 const RETRY_MS_FIRST = 10;
 const RETRY_MS_LAST = 1280;
+/** It stops earlier once this many attempts have timed out, including the first. */
+const TIMEOUTS_MAX = 3;
 
 const LOCATION_FIGURES = 5;
 
@@ -40,9 +42,10 @@ export const locations = (figures: Float64Array): Location[] =>
 export const locationAt = (figures: Float64Array, start = 0): Location =>
   [...figures.subarray(start, start + LOCATION_FIGURES)] as unknown as Location;
 
-/** A timeout or a takeover proves nothing about a block. */
-function rethrowUnlessIoError(error: unknown): void {
-  if ((error as { cause?: Error } | undefined)?.cause?.name === 'TimeoutError' || reasonOf(error) !== 'failed') throw error;
+/** Whether a read has timed out. @throws other errors than those of I/O, such as a takeover, which prove nothing about a block */
+function isTimeout(error: unknown): boolean {
+  if (reasonOf(error) !== 'failed') throw error;
+  return (error as { cause?: Error } | undefined)?.cause?.name === 'TimeoutError';
 }
 
 /** The segments of one database in one storage. */
@@ -107,7 +110,7 @@ export class Segments implements SegmentSource {
   }
 
   async readAround(read: Float64Array, error: unknown): Promise<Uint8Array> {
-    rethrowUnlessIoError(error);
+    let timeouts = Number(isTimeout(error));
     const [location, bytes, known] = [locationAt(read), new Uint8Array(read[6]!), this.health?.badSegments];
     const sliceBytes = Math.max(Math.ceil(bytes.length / RETRY_SLICES), SLICE_BYTES_MIN);
     const unread = new Set(Array.from({ length: Math.ceil(bytes.length / sliceBytes) }, (_, at) => at * sliceBytes));
@@ -115,12 +118,17 @@ export class Segments implements SegmentSource {
       bytes.set(await this.read(Float64Array.of(...location, read[5]! + at, Math.min(sliceBytes, bytes.length - at))), at);
       unread.delete(at);
     };
-    for (let ms = RETRY_MS_FIRST; ms <= RETRY_MS_LAST && unread.size > 0; ms *= 2) {
+    const partAt = (offset: number): number => (read[5]! + offset) / (location[4] || location[3]);
+    const keys = this.keys(location).slice(partAt(0), Math.ceil(partAt(bytes.length)));
+    for (let ms = RETRY_MS_FIRST; ms <= RETRY_MS_LAST && timeouts < TIMEOUTS_MAX && unread.size > 0; ms *= 2) {
       // Only an outage fails the read of a missing key.
       await this.#probe(segmentKey(this.database, 0, 0, 0), 0, 1);
       if (!known?.has(location.join())) await delay(ms);
-      for (const result of await Promise.allSettled([...unread].map(retry)))
-        if (result.status === 'rejected') rethrowUnlessIoError(result.reason);
+      // A storage that is merely slow also times out a concurrent read of other data.
+      const other = timeouts > 0 && this.#probeOther(location[0], keys, sliceBytes);
+      const results = await Promise.allSettled([other, ...[...unread].map(retry)]);
+      await other;
+      if (results.filter((result) => result.status === 'rejected' && isTimeout(result.reason)).length > 0) timeouts += 1;
     }
     if (unread.size > 0) known?.add(location.join());
     return bytes;
@@ -158,7 +166,7 @@ export class Segments implements SegmentSource {
         kind: 'block',
         id: this.#readRange === undefined ? key : `${key} ${start}`,
         retry: () => this.#probe(key, start, length),
-        readOther: () => this.#probeOther(checkpoint, key),
+        readOther: () => this.#probeOther(checkpoint, [key]),
       },
       reading,
     );
@@ -176,10 +184,12 @@ export class Segments implements SegmentSource {
   }
 
   /** Reads another value of the same checkpoint, a different one each time. If there is none, it reads a missing key. */
-  async #probeOther(checkpoint: number, failed: string): Promise<unknown> {
+  async #probeOther(checkpoint: number, failed: string[], length = 1): Promise<unknown> {
     const { storage, database } = this;
-    const others = (await storedKeys(storage, database, segmentPrefix(database, checkpoint))).filter((key) => key !== failed);
-    return this.#probe(others[this.#probes++ % others.length] ?? segmentKey(database, 0, 0, 0), 0, 1);
+    const others = (await storedKeys(storage, database, segmentPrefix(database, checkpoint))).filter(
+      (key) => !failed.includes(key),
+    );
+    return this.#probe(others[this.#probes++ % others.length] ?? segmentKey(database, 0, 0, 0), 0, length);
   }
 
   #part(key: string): Promise<Uint8Array | undefined> {

@@ -41,6 +41,8 @@ pub(super) struct ExpiryQueue {
     sweep: Option<Sweep>,
     /// The first entry that a checkpoint has stored during that sweep, which may have passed its key before it was written.
     overlooked: Option<OrderedBytes>,
+    /// The end of the last unreadable range that has stopped a sweep. The next one continues there if the first range still fails.
+    resume: Option<OrderedBytes>,
     /// Whether the last sweep could not read the stored entries.
     pub is_unreadable: bool,
 }
@@ -61,8 +63,10 @@ struct Sweep {
     rest: KeyRange,
     due: Vec<Row>,
     examined: usize,
-    /// The start of the first damaged range that it has skipped.
-    damaged: Option<OrderedBytes>,
+    /// The start of the first damaged or unreadable range that it has skipped.
+    skipped: Option<OrderedBytes>,
+    /// Whether the storage has failed one of its reads. A second failure ends it, because an outage would fail every block.
+    has_failed: bool,
 }
 
 /// A row with a TTL.
@@ -98,6 +102,7 @@ impl ExpiryQueue {
             conversion: None,
             sweep: None,
             overlooked: None,
+            resume: None,
             is_unreadable: false,
         }
     }
@@ -185,7 +190,7 @@ impl ExpiryQueue {
     /// The rows to delete now.
     ///
     /// # Errors
-    /// [`Unread::Miss`]. Repeating the call continues the sweep. Entries in a damaged block wait for a later sweep.
+    /// [`Unread::Miss`]. Repeating the call continues the sweep. Entries in a damaged or unreadable block wait for a later sweep.
     pub fn due(&mut self, now: Time, rows_max: usize) -> Result<Vec<Due>, Unread> {
         let is_backfilling = self.rows.base().is_some_and(|base| base.is_backfilling());
         let skips_stored = is_backfilling || self.floor.is_none();
@@ -199,13 +204,13 @@ impl ExpiryQueue {
         self.is_unreadable |= !skips_stored && matches!(stored, Err(Unread::Failed));
         let due = match stored {
             Err(Unread::Miss) => return Err(Unread::Miss),
-            Err(Unread::Failed) => self.scan(self.rows.added().clone().into(), now, rows_max)?.0,
-            Ok((due, next)) => {
+            Ok((due, next)) if !due.is_empty() || !self.is_unreadable => {
                 let first = due.first().map(|entry| OrderedBytes::new(entry.key())).or(next);
                 let first = first.into_iter().chain(self.overlooked.take()).min();
                 self.floor = first.zip(self.floor.take()).map(|(first, floor)| first.max(floor));
                 due
             }
+            Ok(_) | Err(Unread::Failed) => self.scan(self.rows.added().clone().into(), now, rows_max)?.0,
         };
         let due = due.iter().filter_map(|entry| {
             let (at, key) = split(entry.key());
@@ -228,7 +233,8 @@ impl ExpiryQueue {
                 .map_or_else(KeyRange::nothing, |from| KeyRange { from, to: None }),
             due: Vec::new(),
             examined: 0,
-            damaged: None,
+            skipped: None,
+            has_failed: false,
         });
         let mut next = None;
         let scanned = rows.scan(
@@ -246,27 +252,31 @@ impl ExpiryQueue {
             },
         );
         match scanned {
-            Ok(_) => {
-                // The next sweep tries that range again.
-                if let Some(damaged) = sweep.damaged {
-                    self.is_unreadable = true;
-                    self.overlooked = self.overlooked.take().into_iter().chain([damaged]).min();
-                }
-                Ok((sweep.due, next))
-            }
+            Ok(_) if rows.base().is_some() && sweep.due.len() < rows_max => self.resume = None,
+            Ok(_) => {}
             Err(interrupted) => {
                 let failed = rows.base().filter(|_| interrupted.cause == Unread::Failed);
-                if let Some(end) = failed.and_then(|base| base.parts().0.end_of_damage(&interrupted.rest)) {
-                    sweep.damaged.get_or_insert(interrupted.rest.from);
-                    sweep.rest.from = end;
+                let Some((end, is_damaged)) = failed.and_then(|base| base.parts().0.end_of_failure(&interrupted.rest))
+                else {
+                    sweep.rest = interrupted.rest;
+                    self.sweep = (interrupted.cause == Unread::Miss).then_some(sweep);
+                    return Err(interrupted.cause);
+                };
+                sweep.skipped.get_or_insert(interrupted.rest.from);
+                if is_damaged || !std::mem::replace(&mut sweep.has_failed, true) {
+                    sweep.rest.from = self.resume.clone().filter(|resume| *resume > end).unwrap_or(end);
                     self.sweep = Some(sweep);
                     return self.scan(rows, now, rows_max);
                 }
-                sweep.rest = interrupted.rest;
-                self.sweep = (interrupted.cause == Unread::Miss).then_some(sweep);
-                Err(interrupted.cause)
+                self.resume = Some(end);
             }
         }
+        // The next sweep tries that range again.
+        if let Some(skipped) = sweep.skipped {
+            self.is_unreadable = true;
+            self.overlooked = self.overlooked.take().into_iter().chain([skipped]).min();
+        }
+        Ok((sweep.due, next))
     }
 
     /// Converts the expiry of the stored entries that were there at the start.
