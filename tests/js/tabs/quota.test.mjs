@@ -117,3 +117,35 @@ test('followers get the error and the events of a full database, also across a f
     for (const seen of events.slice(1)) assert.deepEqual(seen.splice(0), ['full', 'saved']);
   }
 });
+
+/** A leader and a follower of a full database. The follower sends a put that waits for space, and a delete behind it. */
+async function waitingWrites(steps) {
+  const browser = Object.assign(browserOf(1), { quotaBytes: 300_000 });
+  const open = async (tab) => {
+    const db = await browser.until(tab.run(() => Snowglobe.open({ name: 'shop', template: NOTES })));
+    db.on('storage', () => {});
+    return { tab, run: (use) => tab.run(async () => use(db)) };
+  };
+  const [leader, follower] = [await open(browser.tab('leader')), await open(browser.tab('follower'))];
+  const fill = async (db) => {
+    for (let id = 0; ; id += 1) await put(db, String(id), { data: randomBytes(20_000) });
+  };
+  await assert.rejects(browser.until(leader.run(fill)), { name: 'ServiceUnavailable' });
+  await browser.pass(2_000);
+  const remove = (db) => db.documentClient().delete({ TableName: NOTES.TableName, Key: { id: '0' } });
+  const writes = follower.run((db) => Promise.allSettled([put(db, 'large', { data: randomBytes(100_000) }), remove(db)]));
+  let isSettled = false;
+  void writes.then(() => (isSettled = true));
+  for (let step = 0; step < steps && !isSettled; step += 1) await browser.step();
+  const outcomes = async () => (await browser.until(writes)).map(({ reason }) => reason?.cause?.reason ?? reason?.name);
+  return { leader, isSettled, outcomes };
+}
+
+test('a write that has waited for space has a known outcome after a failover', async () => {
+  for (let steps = 0, isLast = false; !isLast; steps += 1) {
+    const { leader, isSettled, outcomes } = await waitingWrites(steps);
+    leader.tab.kill();
+    assert.deepEqual(await outcomes(), ['full', undefined], `${steps} steps`);
+    isLast = isSettled;
+  }
+});

@@ -349,6 +349,15 @@ test('a connection is lost at any moment of a write: it is stored once', async (
   }
 });
 
+test('a write that is resent while its leader still executes it gets its response', async () => {
+  const { browser, pages } = await openAll(1, 2, { cluster: { network: { latencyMs: [500, 500] } } });
+  const added = pages[1].add('n');
+  await browser.pass(100);
+  await pages[1].tab.hide();
+  await pages[1].tab.show();
+  assert.deepEqual([await browser.until(added), await browser.until(pages[0].add('n'))], [1, 2]);
+});
+
 for (const fault of ['cannot open the database', 'cannot write']) {
   test(`a write whose response was lost is not reported as rejected if the next leader ${fault}`, async () => {
     const { browser, pages } = await openAll(1, 3);

@@ -24,6 +24,8 @@ interface Execution<Result> {
   bytes: Uint8Array | undefined;
   /** Set if another shard may have executed it as a write, whatever the response says. It is never executed again. */
   isForwarded?: boolean;
+  /** Set once the deduplication cache has it. A queued write that is rejected must then replace its entry, whose outcome is unknown. */
+  isCached?: boolean;
   /** Set if the response is that of an earlier write, from the deduplication cache. */
   readonly isReplay?: boolean;
 }
@@ -57,7 +59,7 @@ export class Responder {
     const session = this.#session;
     const { reader, id } = execution;
     const isWrite = session.register(Register.IsWrite) !== 0;
-    if (id !== undefined && isWrite) this.#cacheResponse(id);
+    if (id !== undefined && (isWrite || execution.isCached)) this.#cacheResponse(id, execution);
     if (status === Status.Pending) return this.#respondLater(execution, isWrite, order);
     if (!isCore) reader.onUnits?.(session.engine.consumedUnits());
     const error = status === Status.Failed ? session.readError() : undefined;
@@ -92,7 +94,8 @@ export class Responder {
     }
   }
 
-  #cacheResponse(id: RequestId): void {
+  #cacheResponse<Result>(id: RequestId, execution: Execution<Result>): void {
+    execution.isCached = true;
     this.#session.useStored((engine) => engine.keepAnswer(id.client, id.number, id.acknowledged));
   }
 

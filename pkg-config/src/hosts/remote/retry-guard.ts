@@ -10,9 +10,16 @@ const WRITERS = '#writers';
 /** Half of `SENDERS_MAX` in src/persistence/dedup.rs. */
 const RECENT_MAX = 50;
 
+export interface InFlight {
+  readonly response: Uint8Array | Promise<Uint8Array>;
+  cancel?(reason: unknown): void;
+}
+
 export interface RetryGuard {
   /** The stored number of writes by a client that was not among the recent ones. */
   writers: number;
+  /** The clients' requests in flight, by client and number. The cache has no response yet for a retry after a reconnection. */
+  readonly inFlight: Map<string, InFlight>;
   /** @throws InternalServerError if the request may have been executed, and evicted from the cache since */
   check(request: EncodedRequest): void;
 }
@@ -22,6 +29,7 @@ export function retryGuard({ engine, persistence }: StoredDatabase, backend: Bac
   let count = Number(namesOf(engine, WRITERS)[0] ?? 0);
   const guard: RetryGuard = {
     writers: count,
+    inFlight: new Map(),
     check(request) {
       const { id } = request;
       if (!id?.isRetry || count - (id.writers ?? count) < RECENT_MAX || !mayWrite(request)) return;

@@ -25,7 +25,7 @@ import {
   type Status,
   type StoredIdentity,
 } from './protocol.js';
-import type { RetryGuard } from './retry-guard.js';
+import type { InFlight, RetryGuard } from './retry-guard.js';
 import { SlicedTransport } from './sliced-transport.js';
 import { isCurrent, statusOf } from './status.js';
 import { type Port, PortTransport } from './transport.js';
@@ -90,7 +90,7 @@ export class DatabaseServer {
   #describeTimer: ReturnType<typeof backgroundTimeout> | undefined;
   /** The functions that close the client's live queries, by number, and that remove this server's listeners. */
   readonly #cleanups = new Map<number | 'change' | 'storage' | 'view', () => void>();
-  readonly #requests = new Map<number, Pick<Pending<unknown>, 'cancel'>>();
+  readonly #requests = new Map<number, InFlight>();
 
   constructor(served: Served, port: Port, options: ServerOptions) {
     this.#served = served;
@@ -213,7 +213,7 @@ export class DatabaseServer {
       case 'subscribe':
         return this.#subscribe(message);
       case 'unsubscribe':
-        this.#requests.get(message.number)?.cancel(new Error('the request was aborted'));
+        this.#requests.get(message.number)?.cancel?.(new Error('the request was aborted'));
         return this.#cleanUp(message.number);
       case 'observe':
         this.#clients.set(message.from, message.isObserved);
@@ -230,16 +230,24 @@ export class DatabaseServer {
     // A port of the application's own may deliver a message while a request is being encoded.
     while (backend.busy) await undefined;
     const id = this.#options.hasFailover ? { writers, client, number, acknowledged, isRetry } : undefined;
-    const request = { operation, bytes, id };
-    const result = (backend as Session).execute(request, { read: copyOf }, undefined, () =>
-      this.#options.retries?.check(request),
-    );
-    if (result instanceof Pending) this.#requests.set(number, result);
+    const { retries } = this.#options;
+    const [request, key] = [{ operation, bytes, id }, `${client} ${number}`];
+    let result = retries?.inFlight.get(key);
+    if (result === undefined) {
+      const started = (backend as Session).execute(request, { read: copyOf }, undefined, () => retries?.check(request));
+      result =
+        started instanceof Pending
+          ? { response: started.promise(), cancel: started.cancel.bind(started) }
+          : { response: started };
+      retries?.inFlight.set(key, result);
+    }
+    this.#requests.set(number, result);
     let value: Uint8Array;
     try {
-      value = await (result instanceof Pending ? result.promise() : result);
+      value = await result.response;
     } finally {
       this.#requests.delete(number);
+      retries?.inFlight.delete(key);
     }
     // The status goes first, so that the caller sees the effects of its request.
     this.#sendStatus();
