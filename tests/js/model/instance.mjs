@@ -20,6 +20,8 @@ export class Instance {
   opening;
   /** Live queries and subscriptions. */
   observers = [];
+  /** By region: the versions and labels of the writes that have failed in its current write outage, if it is a single owner. */
+  #failedWrites = new Map();
   #world;
   #opened = [];
   #documents = new Map();
@@ -45,13 +47,26 @@ export class Instance {
       for (const [at, db] of this.#opened.entries()) {
         this.databases.set(names[at], db);
         this.#documents.set(names[at], db.documentClient());
-        db.on?.('storage', ({ state, error }) =>
-          this.#world.detail(`${this.name} ${names[at]} ${state} ${error?.message ?? ''}`),
-        );
+        db.on?.('storage', ({ state, error }) => {
+          this.#world.detail(`${this.name} ${names[at]} ${state} ${error?.message ?? ''}`);
+          if (state === 'saved') this.#failedWrites.delete(names[at]);
+          else if (state === 'failing' && !deployment.isConcurrent && deployment.maxInstances > 1)
+            this.#failedWrites.set(names[at], this.#failedWrites.get(names[at]) ?? new Set());
+        });
       }
       if (!this.isAlive) this.#release();
       // A template reports a table that it cannot create as a plain error.
     }, ['StorageError', 'Error']);
+  }
+
+  /** Takes in writes whose outcome is unknown. */
+  noteFailed(region, writes) {
+    for (const write of writes) this.#failedWrites.get(region)?.add(write);
+  }
+
+  /** Whether its reads omit this write even if another process has read it: see "Failed writes" in docs/errors.md. */
+  omits(region, write) {
+    return this.#failedWrites.get(region)?.has(write) === true;
   }
 
   setLatency(latencyMs) {

@@ -26,13 +26,14 @@ export class Ledger {
 
   async append(instance) {
     const [label, start] = [this.#world.label(), tick()];
-    const { value, isRejected } = await this.#send(instance, `append ${label}`, 'update', {
+    const { value, error, isRejected } = await this.#send(instance, `append ${label}`, 'update', {
       ...LIST,
       UpdateExpression: 'SET labels = list_append(if_not_exists(labels, :none), :label)',
       ExpressionAttributeValues: { ':none': [], ':label': [label] },
       ReturnValues: 'ALL_NEW',
     });
     if (isRejected) this.#rejected.add(label);
+    else if (error) instance.noteFailed(this.#region, [label]);
     if (value === undefined) return;
     const { labels } = value.Attributes;
     this.#world.check(labels.at(-1) === label, `the append of ${label} returned a list that ends with ${labels.at(-1)}`);
@@ -40,7 +41,8 @@ export class Ledger {
   }
 
   async read(instance) {
-    const start = tick();
+    const omitted = this.#shown.find(({ labels }) => labels.some((label) => instance.omits(this.#region, label)));
+    const start = Math.min(tick(), omitted?.at ?? Number.POSITIVE_INFINITY);
     const { value } = await this.#send(instance, 'read', 'get', { ...LIST, ConsistentRead: true });
     if (value) this.#observe(value.Item?.labels ?? [], start);
     return value !== undefined;

@@ -135,7 +135,10 @@ export class Client {
   }
 
   async get(ConsistentRead = this.world.chance(0.75), id = this.key()) {
-    const start = tick();
+    const { instance, region, table } = this;
+    const omitted = table.items.get(id)?.versions.filter((version) => instance.omits(region, version)) ?? [];
+    // It counts as earlier than the first observation of such a write.
+    const start = Math.min(tick(), ...omitted.map(({ applied }) => applied[table.view(region)] - 1));
     // A stale read may precede the table's creation.
     const mayBeAbsent = !ConsistentRead && (this.instance.needsReopening || this.table.isAdministered);
     const rejections = mayBeAbsent ? [NOT_FOUND] : [];
@@ -189,6 +192,7 @@ export class Client {
     const rejections = ['ConditionalCheckFailedException', 'TransactionInProgressException'];
     for (const version of versions) version.isInTransaction = what.includes('transaction');
     const outcome = await this.#request(`${what} ${writes}`, send, rejections);
+    if (outcome.error && !outcome.isRejected) this.instance.noteFailed(this.region, versions);
     const mayBeLost = this.world.has.relaxed && !this.instance.isAlive;
     for (const version of versions) {
       if (version.isShownLive && !mayBeLost) this.table.observe('a live query', this.region, version.item);
