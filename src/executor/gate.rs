@@ -76,7 +76,8 @@ pub struct Gate {
     pub admitted: Cost,
     /// The space that a write has asked for in vain.
     pub demand: Cell<Option<u64>>,
-    /// The space of the largest recent write that was rejected, and its time. Smaller ones may pass, so the storage need not be full.
+    /// The space of the largest write that was rejected and has not fitted since, and the time of the last rejection.
+    /// Smaller ones may pass, so the storage need not be full.
     pub rejected: (u64, Time),
     /// That space, if `status()` has asked whether it is free.
     pub probed: Cell<u64>,
@@ -174,15 +175,14 @@ impl Gate {
         Ok(!self.is_holding)
     }
 
-    /// See [`Gate::rejected`].
-    pub fn rejected_bytes(&self, now: Time) -> u64 {
-        let (bytes, at) = self.rejected;
-        u64::from(now < at + Span::from_ms(REJECTION_MS.into())) * bytes
+    /// Whether the last rejection is recent.
+    pub fn has_recent_rejection(&self, now: Time) -> bool {
+        now < self.rejected.1 + Span::from_ms(REJECTION_MS.into())
     }
 
     #[cold]
     fn note_rejection(&mut self, now: Time, bytes: u64) {
-        self.rejected = (bytes.max(self.rejected_bytes(now)), now);
+        self.rejected = (bytes.max(self.rejected.0), now);
     }
 
     /// Takes the last write, which has not completed at once.

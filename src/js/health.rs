@@ -10,7 +10,8 @@ const WRITE_BYTES: usize = 2 << 20;
 
 #[wasm_bindgen]
 impl Engine {
-    /// The stored bytes, 1 if the storage is full, the memory limit, 1 if the memory is full, and 1 if it is too full for a recent request.
+    /// The stored bytes, 1 if the storage is full, the memory limit, 1 if the memory is full, 1 if it is too full for a recent request,
+    /// and 1 if the last rejection for lack of space is recent.
     pub fn resources(&self) -> Vec<f64> {
         let executor = &self.database.region.executor;
         vec![
@@ -19,18 +20,18 @@ impl Engine {
             executor.memory().limit_bytes() as f64,
             (!executor.memory().has_free(MemoryEstimate::Grow(WRITE_BYTES))).into(),
             self.memory.repeats_rejection().into(),
+            executor.gate.has_recent_rejection(executor.now()).into(),
         ]
     }
 
-    /// Whether a recent write lacked space, and none has been found since. If it `probes`, the next poll tries to reserve that space.
+    /// Whether a write has lacked space, and none has been found since. If it `probes`, the next poll tries to reserve that space.
     #[wasm_bindgen(js_name = lacksSpace)]
     pub fn lacks_space(&self, probes: bool) -> bool {
-        let region = &self.database.region;
-        let bytes = region.executor.gate.rejected_bytes(region.now());
+        let gate = &self.database.region.executor.gate;
         if probes {
-            region.executor.gate.probed.set(bytes);
+            gate.probed.set(gate.rejected.0);
         }
-        bytes > 0
+        gate.rejected.0 > 0
     }
 
     /// See [`largest_holder`].

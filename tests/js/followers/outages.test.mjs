@@ -38,6 +38,16 @@ describe('followers that cannot create the lock', { concurrency: true }, () => {
     assert.deepEqual([await add(followers[0]), await add(followers[1])], [2, 3]);
   });
 
+  test('status() reports a full disk before any write has failed', async (t) => {
+    const { followers, repair } = await followersWithoutOwner(t, 'ENOSPC');
+    const codes = async (db) => (await db.status()).problems.map(({ code }) => code);
+    assert.deepEqual(await Promise.all(followers.map((db) => read(db))), [1, 1]);
+    for (const db of followers) assert.deepEqual(await codes(db), ['spaceLow']);
+    repair();
+    for (const db of followers) await until(async () => (await codes(db)).length === 0);
+    assert.deepEqual([await add(followers[0]), await add(followers[1])], [2, 3]);
+  });
+
   async function afterFullDisk(t) {
     const { followers, repair } = await followersWithoutOwner(t, 'ENOSPC');
     assert.deepEqual(await Promise.all(followers.map((db) => read(db))), [1, 1]);

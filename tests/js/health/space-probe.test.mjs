@@ -1,9 +1,14 @@
-// `status()` probes the space for a write that was rejected.
+// `status()` probes the space for a write that was rejected, and for an owner that has not written yet.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleBytes } from '../../support/incompressible.mjs';
-import { isFull, MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
+
+// The package binds this function when it is loaded.
+let skippedMs = 0;
+const now = performance.now.bind(performance);
+performance.now = () => now() + skippedMs;
+const { isFull, MB, openOn, QuotaStorage, range } = await import('../support/quota-storage.mjs');
 
 const Drafts = range(10).map((id) => ({ PutRequest: { Item: { id, data: incompressibleBytes(390_000, id) } } }));
 
@@ -26,4 +31,67 @@ test('the probe reports a rejected large write, and does not stop the small ones
   const undisturbed = await capacity(t);
   // The reserve grows in other steps, which can decide the last write.
   assert.ok(undisturbed > 10 && probed >= undisturbed - 1, `${probed} of ${undisturbed}`);
+});
+
+const codes = async (db) => (await db.status()).problems.map(({ code }) => code);
+
+class SharedStorage extends QuotaStorage {
+  isExclusive = false;
+
+  async create(key, value) {
+    return !this.entries.has(key) && this.put(key, value).then(() => true);
+  }
+}
+
+for (const [name, Storage] of Object.entries({ 'one owner': QuotaStorage, 'a shared store': SharedStorage })) {
+  test(`${name}: a rejected large write stays a warning until there is space for it`, async (t) => {
+    const storage = new Storage(3 * MB);
+    const { db, create, put } = await openOn(t, storage, { clock: () => Date.UTC(2030, 0) + skippedMs });
+    await create('Drafts');
+    await assert.rejects(db.documentClient().batchWrite({ RequestItems: { Drafts } }), isFull);
+    skippedMs += 10_000;
+    await put('Drafts', 0, 100);
+    assert.deepEqual(await codes(db), ['storageFull']);
+    skippedMs += 3_600_000;
+    assert.deepEqual(await codes(db), ['spaceLow']);
+    storage.quota = 100 * MB;
+    assert.deepEqual(await codes(db), []);
+  });
+}
+
+/** What a crash leaves of a database that has filled its storage. */
+async function filledStorage(t, isExclusive = true) {
+  const storage = new QuotaStorage(4 * MB, isExclusive);
+  const { create, fill } = await openOn(t, storage);
+  await create('Drafts');
+  await fill('Drafts');
+  return storage.copy();
+}
+
+test('a new owner reports a full storage before its first write, and leaves the storage as it was', async (t) => {
+  const storage = await filledStorage(t);
+  const { db } = await openOn(t, storage);
+  const entries = new Map(storage.entries);
+  assert.deepEqual(await codes(db), ['spaceLow']);
+  storage.quota = 100 * MB;
+  assert.deepEqual(await codes(db), []);
+  assert.deepEqual(storage.entries, entries);
+  storage.onChange = t.mock.fn();
+  assert.deepEqual([await codes(db), storage.onChange.mock.callCount()], [[], 0]);
+});
+
+test('a new owner reports a storage whose writes fail', async (t) => {
+  const storage = await filledStorage(t);
+  const { db } = await openOn(t, storage);
+  storage.onChange = () => assert.fail('the disk is gone');
+  assert.deepEqual(await codes(db), ['storageFailing']);
+});
+
+test('status() writes nothing in a read-only database, or without a lock', async (t) => {
+  for (const readOnly of [true, false]) {
+    const storage = await filledStorage(t, readOnly);
+    storage.onChange = t.mock.fn();
+    await (await openOn(t, storage, { readOnly })).db.status();
+    assert.equal(storage.onChange.mock.callCount(), 0);
+  }
 });

@@ -5,6 +5,9 @@ import type { StorageOption } from '../../database/options/options.js';
 import { DurableObjectStorage, hostStorageOf } from '../../hosts/durable-object/durable-object.js';
 import { LIMIT_BYTES } from '../../hosts/durable-object/durable-object-space.js';
 
+/** An object is loaded for most calls of `status()`, and its writes are billed. Its size and limit are known without them. */
+export const isObjectStorage = (storage: StorageOption): boolean => !isPageBuild && storage instanceof DurableObjectStorage;
+
 /** Undefined for a storage without a known limit. @throws if the host lacks the API */
 export async function hostSpace(storage: StorageOption): Promise<{ usedBytes: number; limitBytes: number } | undefined> {
   if (typeof storage === 'string') {

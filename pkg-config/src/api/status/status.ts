@@ -20,7 +20,7 @@ import {
   unreachable,
   withTimeout,
 } from './report.js';
-import { hostSpace } from './space.js';
+import { hostSpace, isObjectStorage } from './space.js';
 import type { DatabaseStatus, ResourceUsage } from './types.js';
 
 const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnations in an archive may need it: see docs/archive.md#encryption'}`;
@@ -30,7 +30,11 @@ const FREE_MEMORY = 'Delete data, or raise memoryLimitBytes';
 const STREAM_LAG_MS = 5 * 60_000;
 /** A tenth of a large disk is plenty for a small database. */
 const AMPLE_BYTES = 2 ** 28;
+/** It exceeds the largest item. With a share of the stored data, it also exceeds what a full database leaves free for its journal. */
+const TRIAL_BYTES = 2 ** 19;
 const FREE_SPACE = 'Provide more space, or delete data that no backup, PITR or stream retains';
+
+type Shortage = 'full' | 'low' | undefined;
 
 export interface StatusSource {
   readonly opened: OpenDatabase;
@@ -111,42 +115,62 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
   const probed = withTimeout(CHECK_TIMEOUT_MS, backend.probeStorage());
   // The probe may find that a failure is limited to one block.
   const probeBlocks = () => session.persistence!.probeBlocks();
-  const [host, probeError, blockError, isFull] = await Promise.all([
+  const trialBytes = TRIAL_BYTES + Math.min(Math.floor(report.shard.storedBytes! / 128), 7 * TRIAL_BYTES);
+  const mayWrite = session.persistence!.mayWriteUnasked && !isObjectStorage(settings.storage);
+  const [host, probeError, blockError, shortage, trial] = await Promise.all([
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
     probed.catch(describeError),
     withTimeout(CHECK_TIMEOUT_MS, probed.then(probeBlocks)).catch(describeError),
-    isStillFull(opened, session),
+    findShortage(opened, session),
+    mayWrite &&
+      withTimeout(CHECK_TIMEOUT_MS, session.persistence!.hasFreeSpace(trialBytes)).then((fits) => !fits, describeError),
   ]);
   report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
   const { fault, error, readError, isTaken, writingSince = Number.NaN } = backend.storageState()!;
   const writingMs = elapsedMs() - writingSince;
+  const trialError = typeof trial === 'string' ? trial : undefined;
   const failure =
-    fault ?? readError ?? (writingMs >= SHARD_TIMEOUT_MS ? `No response within ${seconds(writingMs)}` : probeError);
+    fault ??
+    readError ??
+    (writingMs >= SHARD_TIMEOUT_MS ? `No response within ${seconds(writingMs)}` : (probeError ?? trialError));
   const space = Object.assign(report.shard.space!, host) as Draft<ResourceUsage>;
   const isLost = isTaken || reasonOf(error) === 'emptied';
   const isOverflow = isFullError(error);
-  space.isFull = isFull || isOverflow;
+  space.isFull = shortage === 'full' || isOverflow;
   if (failure !== undefined && !isOverflow)
     report.add('critical', 'storageFailing', describeError(failure), isLost ? 'Open the database again' : 'Check the storage');
   else if (blockError !== undefined) report.add('warning', 'blockUnreadable', blockError, 'Check the storage');
   if (events.growth) report.add('warning', 'checkpointFailing', describeError(events.growth), 'Check the storage');
   const { remedy = FREE_SPACE } = (error ?? events.growth ?? {}) as { remedy?: string };
   if (space.isFull) report.add('critical', 'storageFull', `The storage is full${holder}`, remedy);
-  else if (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
+  else if (
+    shortage ||
+    trial === true ||
+    (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
+  )
     report.add('warning', 'spaceLow', `The storage is almost full${holder}`, FREE_SPACE);
 }
 
-/** A storage also counts as full if it has space only for smaller writes than a recent one. Only a probe or a write notices new space. */
-async function isStillFull({ shared }: OpenDatabase, session: Session): Promise<boolean> {
+/**
+ * A storage also counts as full if it has space only for smaller writes than a recent one, and later as low. Only a probe or a write notices
+ * new space.
+ */
+async function findShortage({ shared }: OpenDatabase, session: Session): Promise<Shortage> {
   const isFull = (current: Session): boolean => current.use((engine) => engine.resources()[1] === 1);
-  const lacksSpace = (current: Session): boolean => shared?.lacksSpace ?? current.use((engine) => engine.lacksSpace(false));
-  if (!isFull(session) && !lacksSpace(session)) return false;
-  const probe = async (current: Session): Promise<boolean> => {
+  const lacksSpace = (current: Session): boolean =>
+    shared?.space.lacksSpace ?? current.use((engine) => engine.lacksSpace(false));
+  const shortageOf = (current: Session): Shortage => {
+    const isRecent = shared?.space.hasRecentRejection ?? current.use((engine) => engine.resources()[5] === 1);
+    return isFull(current) ? 'full' : lacksSpace(current) ? (isRecent ? 'full' : 'low') : undefined;
+  };
+  const known = shortageOf(session);
+  if (known === undefined) return undefined;
+  const probe = async (current: Session): Promise<Shortage> => {
     if (isFull(current)) await current.persistence!.probeSpace();
     if (!isFull(current) && lacksSpace(current)) await current.persistence!.probeSpace();
-    return isFull(current) || lacksSpace(current);
+    return shortageOf(current);
   };
-  return withTimeout(CHECK_TIMEOUT_MS, shared?.control('database.status', [], probe) ?? probe(session)).catch(() => true);
+  return withTimeout(CHECK_TIMEOUT_MS, shared?.control('database.status', [], probe) ?? probe(session)).catch(() => known);
 }
 
 async function checkStreams(report: Report, { opened, deliveringSince }: StatusSource, session: Session): Promise<void> {

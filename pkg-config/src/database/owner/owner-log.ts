@@ -119,6 +119,13 @@ export class OwnerLog implements CommitLog {
     return resized;
   }
 
+  /** A write that fails meanwhile is repeated after the reserve's release, which waits for this trial. */
+  hasFreeSpace(bytes: number): Promise<boolean> {
+    const fits = Promise.resolve(this.whenReserved).then(() => this.#reserve.hasFreeSpace(bytes));
+    this.whenReserved = fits.catch(() => {});
+    return fits;
+  }
+
   /** The engine releases the reserve only once for each reclamation, and no checkpoint fits until that has succeeded. */
   #retryRelease(): Promise<unknown> {
     return Promise.allSettled([this.reserve(0)]);

@@ -117,6 +117,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   /** Resolves when the last call of {@link compact} has ended. */
   #compacted: Promise<void> = Promise.resolve();
   #isCompactionUnfinished = false;
+  /** Whether {@link hasFreeSpace} has to write. */
+  #needsTrial: boolean | undefined;
   #isTrimDue = false;
   /** Whether a root of the current format is stored. */
   #hasRoot: boolean;
@@ -318,6 +320,13 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     return this.#spaceProbe.failures > 0 ? this.#spaceProbe.runIfDue() : this.#tryReserve(true).catch(() => {});
   }
 
+  async hasFreeSpace(bytes: number): Promise<boolean> {
+    this.#needsTrial ??= this.#savedAt === undefined;
+    if (!this.#needsTrial || this.#outage !== undefined || this.#closing !== undefined) return true;
+    this.#needsTrial = !(await this.#log.hasFreeSpace(bytes));
+    return !this.#needsTrial;
+  }
+
   /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
   async save(): Promise<void> {
     if (this.#closing === undefined) void this.#driver.request('probe');
@@ -425,6 +434,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.jobs.close();
     const abandoning = isCore ? undefined : this.#log.observer?.abandon();
     await this.#writes.unlessHung(this.#driver.stop(new DatabaseClosedError()).then(() => abandoning)).catch(() => {});
+    if (this.#needsTrial) await this.#writes.unlessHung(this.#log.whenReserved).catch(() => {});
     this.#log.segments.close();
     await release(this.#storage);
   }

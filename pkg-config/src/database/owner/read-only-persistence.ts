@@ -76,6 +76,8 @@ export class ReadOnlyPersistence implements SessionPersistence {
   cleanUp(): void {}
   whenReserved(): undefined {}
   probeSpace(): undefined {}
+
+  hasFreeSpace(): undefined {}
   whenStored(): undefined {}
   async save(): Promise<void> {}
 

@@ -68,6 +68,19 @@ export class Reserve {
     return this.resize(marked || Math.max(this.bytes - Math.max(2 * STEP_BYTES, this.bytes >>> 4), 0));
   }
 
+  /** Whether `bytes` fit beside it. No marker counts the pieces of this trial. */
+  async hasFreeSpace(bytes: number): Promise<boolean> {
+    const last = Math.ceil(this.bytes / this.#pieceBytes);
+    let [piece, fits] = [last, true];
+    try {
+      for (let left = bytes; fits && left > 0; left -= this.#pieceBytes)
+        fits = await this.#put(++piece, randomBytes(Math.min(left, this.#pieceBytes)));
+    } finally {
+      for (; piece > last; piece -= 1) await this.storage.delete(this.#key(piece));
+    }
+    return fits;
+  }
+
   /** Keeps the whole pieces within `bytes`. */
   async #truncate(bytes: number): Promise<void> {
     const { storage } = this;

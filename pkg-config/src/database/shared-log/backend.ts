@@ -134,9 +134,9 @@ export class SharedBackend extends SwitchingBackend {
     return this.#rounds.state();
   }
 
-  /** Whether a recent write of this instance lacked space, and none has been found since. */
-  get lacksSpace(): boolean {
-    return this.#rounds.store.space.lacksSpace;
+  /** Whether a write of this instance has lacked space and none has been found since, and whether that was recently. */
+  get space(): { readonly lacksSpace: boolean; readonly hasRecentRejection: boolean } {
+    return this.#rounds.store.space;
   }
 
   override async probeStorage(): Promise<void> {

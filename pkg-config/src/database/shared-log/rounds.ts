@@ -221,6 +221,7 @@ export class Rounds {
       probe: () => this.probeWrites(),
       probeBlocks: () => this.store.health.retryBadBlocks(),
       probeSpace: () => this.upkeep.probeSpace(),
+      hasFreeSpace: () => undefined,
       whenStored: (kind, order) => this.#whenStored(kind, order),
       // A failed commit replaces the engine, so a session never serves an outage.
       state: () =>

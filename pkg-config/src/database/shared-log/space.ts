@@ -17,7 +17,7 @@ const TIGHT_MS = 3_600_000;
 const TIGHT_BATCH_BYTES = 128 * 1024;
 /** Writes resume once this much is free beside the reserve, and half of its size. */
 const HEADROOM_BYTES = 64 * 1024;
-/** How long `status()` remembers a rejected write, as in the engine. */
+/** For how long a rejected write counts as recent in `status()`, as in the engine. */
 const REJECTION_MS = 600_000;
 
 /** For a write that the database can do without. */
@@ -43,7 +43,7 @@ export class Space {
   #known = { generation: 0, bytes: 0 };
   /** The reserve for a write that did not fit although batches were small, and the length of the log before it. */
   #demand: { readonly bytes: number; readonly groupBytes: number } | undefined;
-  /** The space beside the reserve for the largest recent write that was rejected. Smaller writes may end the shortage. */
+  /** The space beside the reserve for the largest write that was rejected and has not fitted since. Smaller writes may end the shortage. */
   #rejected = { bytes: 0, until: 0 };
   /** The size that the last refill has tried. */
   #asked = 0;
@@ -65,6 +65,10 @@ export class Space {
   }
 
   get lacksSpace(): boolean {
+    return this.#rejected.bytes > 0;
+  }
+
+  get hasRecentRejection(): boolean {
     return elapsedMs() < this.#rejected.until;
   }
 
@@ -187,7 +191,7 @@ export class Space {
     const bytes = Math.floor(this.#asked - HEADROOM_BYTES - 1.5 * this.#target(loaded));
     this.#asked = 0;
     if (bytes <= 0) return;
-    this.#rejected = { bytes: Math.max(bytes, this.lacksSpace ? this.#rejected.bytes : 0), until: elapsedMs() + REJECTION_MS };
+    this.#rejected = { bytes: Math.max(bytes, this.#rejected.bytes), until: elapsedMs() + REJECTION_MS };
   }
 
   /** Reserves the space for the rejected write, and returns it. Unlike a failed refill, this stops no other write. */
@@ -198,7 +202,7 @@ export class Space {
     await this.log!.sync();
     if (this.isFull) return;
     try {
-      if (held >= asked || (await reserve.resize(asked)) >= asked) this.#rejected.until = 0;
+      if (held >= asked || (await reserve.resize(asked)) >= asked) this.#rejected.bytes = 0;
     } finally {
       // A commit may have resized or released it meanwhile.
       if (held < asked) await reserve.resize(this.isFull ? 0 : held);

@@ -80,6 +80,10 @@ class FencedPersistence implements SessionPersistence {
     return this.local.persistence.probeSpace();
   }
 
+  hasFreeSpace(bytes: number): Promise<boolean> | undefined {
+    return this.local.persistence.hasFreeSpace(bytes);
+  }
+
   whenStored(kind: ResponseKind): Promise<void> | undefined {
     const { persistence, ownership } = this.local;
     const stored = persistence.whenStored(kind);
