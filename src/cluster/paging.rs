@@ -1,5 +1,7 @@
 //! A cluster on stored rows: delivery that waits for blocks, loading for writes, and the cluster's part in a checkpoint.
 
+pub use super::snapshot_read::ReadBound;
+
 use super::changes::has_prepared;
 use super::message::{ActorId, ControlMessage, Envelope, Message, Step, Ticket};
 use super::runtime::budget::WorkBudget;
@@ -205,9 +207,9 @@ pub fn is_job_loading(cluster: &Cluster) -> bool {
 }
 
 /// Lets a BatchGetItem that waits for blocks end early if it runs out of memory.
-pub fn bound_read(cluster: &mut Cluster, ticket: Ticket, memory: Rc<dyn ResponseMemory>) {
+pub fn bound_read(cluster: &mut Cluster, ticket: Ticket, bound: ReadBound) {
     if let Some(suspended) = &mut cluster.suspended {
-        suspended.bound_read(ticket, memory);
+        suspended.bound_read(ticket, bound);
     }
 }
 
@@ -333,9 +335,15 @@ pub fn attempt(
 }
 
 /// Loads and pins what a write or a table's description reads. Returns whether each block is in memory or has failed.
-pub fn load(cluster: &Cluster, work: &Work, reader: &mut Reader) -> bool {
-    pager(cluster).iter().for_each(|pager| pager.begin_request());
-    let loaded = attempt(cluster, reader, &mut || {
+///
+/// # Errors
+/// ServiceUnavailable if there is no memory for the large items that it replaces or checks.
+pub fn load(cluster: &Cluster, work: &Work, reader: &mut Reader, memory: &dyn ResponseMemory) -> Result<bool, Error> {
+    let Some(paging) = &cluster.runtime.paging else {
+        return Ok(true);
+    };
+    paging.pager.begin_request();
+    let loaded = reader.attempt(&paging.pager, || {
         let mut result = Ok(());
         work.for_each_write(&mut |write| {
             if let Some((leader, _)) = leader(cluster, TableOrIndex::table(write.table.id), write.key.hash) {
@@ -365,8 +373,17 @@ pub fn load(cluster: &Cluster, work: &Work, reader: &mut Reader) -> bool {
         }
         result
     });
-    pager(cluster).iter().for_each(|pager| pager.end_request());
-    loaded.is_ok()
+    paging.pager.end_request();
+    if loaded == Err(Unread::Miss) {
+        let bytes = reader.bytes();
+        // A round holds both its reads and their blocks.
+        if bytes > crate::limits::PAGE_BYTES_MAX && !memory.has_blocks(bytes.saturating_mul(2)) {
+            *reader = Reader::default();
+            return Err(memory.shortage(bytes));
+        }
+        paging.load(reader);
+    }
+    Ok(loaded.is_ok())
 }
 
 /// Fails if the stored row of a write cannot be read.

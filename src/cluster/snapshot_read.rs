@@ -19,7 +19,18 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 /// A batch of large items takes several rounds, so that its blocks are not all in memory beside its items.
-const ROUND_BYTES_MAX: u64 = 4 << 20;
+const ROUND_BYTES_MAX: usize = 4 << 20;
+/// Above this size, a round grows only while there is memory for it.
+const ROUND_BYTES_MIN: usize = 512 << 10;
+
+/// Ends a batch of reads whose items outgrow the memory.
+#[derive(Debug)]
+pub struct ReadBound {
+    /// The host's memory.
+    pub memory: Box<dyn ResponseMemory>,
+    /// Whether the response may leave keys unprocessed. Otherwise the request is rejected.
+    pub may_shorten: bool,
+}
 
 /// A read request, with the state that it sees and its progress.
 #[derive(Debug)]
@@ -113,23 +124,31 @@ impl SnapshotRead {
         }
     }
 
-    /// After a miss: ends a large batch with the items that it has, if there is no memory for another round.
-    pub fn stop_early(&mut self, memory: &dyn ResponseMemory) -> Option<Outcome> {
+    /// After a miss: ends a large batch if there is no memory for another round.
+    pub fn stop_early(&mut self, bound: &ReadBound) -> Option<Result<Outcome, Error>> {
         let SnapshotRead::Items(lookups) = self else {
             return None;
         };
         let items = lookups.iter().filter_map(|lookup| lookup.item.as_ref());
         let bytes: usize = items.map(|item| item.bytes().len()).sum();
-        // A round holds its reads, their blocks and their items.
-        if bytes < crate::limits::PAGE_BYTES_MAX || memory.has_buffer(3 * ROUND_BYTES_MAX) {
+        // A round holds its reads, their blocks and their items. Rather than fail, a batch continues in small rounds.
+        let round_bytes = if bound.may_shorten {
+            ROUND_BYTES_MAX
+        } else {
+            ROUND_BYTES_MIN
+        };
+        if bytes < crate::limits::PAGE_BYTES_MAX || bound.memory.has_range(3 * round_bytes) {
             return None;
+        }
+        if !bound.may_shorten {
+            return Some(Err(bound.memory.shortage(bytes)));
         }
         // The response lists the keys with an error as unprocessed.
         let results = lookups.iter_mut().map(|lookup| match lookup.unread {
             Some(_) => Err(Error::InternalServerError),
             None => Ok(lookup.item.take()),
         });
-        Some(Outcome::BatchGotSome(results.collect()))
+        Some(Ok(Outcome::BatchGotSome(results.collect())))
     }
 
     /// The size of the rows that a page has evaluated, up to the most that it retains.
@@ -166,7 +185,10 @@ impl Lookup {
 
     fn fills_round(&self) -> bool {
         let base = self.unread.as_ref().and_then(|(_, rows)| rows.base());
-        base.is_some_and(|base| base.pager.requested_bytes() > ROUND_BYTES_MAX)
+        base.is_some_and(|base| {
+            let bytes = base.pager.requested_bytes() as usize;
+            bytes > ROUND_BYTES_MAX || bytes > ROUND_BYTES_MIN && !base.pager.has_room(3 * bytes)
+        })
     }
 
     fn run(&mut self) -> Option<Result<(), Error>> {

@@ -2,11 +2,10 @@
 
 use super::Cluster;
 use super::message::{Envelope, Ticket};
-use super::snapshot_read::SnapshotRead;
+use super::snapshot_read::{ReadBound, SnapshotRead};
 use crate::error::Error;
 use crate::ordered::OrderedQueue;
 use crate::request::plan::{Outcome, Work};
-use crate::request::respond::ResponseMemory;
 use crate::runs::{Reader, Reservation, Round};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -41,8 +40,8 @@ struct SuspendedRead {
     bytes: usize,
     /// Needed only in a full memory.
     reservation: Option<Rc<Reservation>>,
-    /// Set if it may leave keys unprocessed.
-    memory: Option<Rc<dyn ResponseMemory>>,
+    /// Set for a batch.
+    bound: Option<ReadBound>,
 }
 
 /// Completes or suspends a read. Returns false if the work has to be routed instead.
@@ -56,7 +55,7 @@ pub(super) fn start_read(cluster: &mut Cluster, ticket: Ticket, work: &Work) -> 
         reader: Reader::default(),
         bytes: 0,
         reservation: None,
-        memory: None,
+        bound: None,
     });
     match attempt(cluster, ticket, read) {
         // An observer expects its messages.
@@ -76,14 +75,14 @@ fn attempt(cluster: &mut Cluster, ticket: Ticket, mut own: Box<SuspendedRead>) -
         reader,
         bytes,
         reservation,
-        memory,
+        bound,
     } = &mut *own;
     suspended.bytes -= *bytes;
     if let Some(result) = reader.attempt(&paging.pager, || read.run()) {
         return Some(result);
     }
-    if let Some(outcome) = memory.as_deref().and_then(|memory| read.stop_early(memory)) {
-        return Some(Ok(outcome));
+    if let Some(result) = bound.as_ref().and_then(|bound| read.stop_early(bound)) {
+        return Some(result);
     }
     Reservation::renew(reservation.as_deref());
     let is_large = read.page_bytes() > 0 || reader.bytes() > SMALL_READ_BYTES;
@@ -148,9 +147,9 @@ pub(super) fn resume_reads(cluster: &mut Cluster, round: &Round, bytes_max: usiz
 }
 
 impl Suspended {
-    pub fn bound_read(&mut self, ticket: Ticket, memory: Rc<dyn ResponseMemory>) {
+    pub fn bound_read(&mut self, ticket: Ticket, bound: ReadBound) {
         if let Some(read) = self.reads.get_mut(&ticket) {
-            read.memory = Some(memory);
+            read.bound = Some(bound);
         }
     }
 

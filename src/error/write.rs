@@ -67,6 +67,18 @@ impl Error {
         writer.close(tree);
     }
 
+    /// The approximate size of the reasons of a cancelled transaction, with their items; 0 for other errors.
+    pub fn reason_bytes(&self) -> usize {
+        const REASON_BYTES: usize = 256;
+        let Error::TransactionCanceledException { reasons } = self else {
+            return 0;
+        };
+        let sizes = reasons
+            .iter()
+            .map(|reason| reason.item().map_or(0, |item| item.bytes().len()));
+        sizes.map(|bytes| bytes + REASON_BYTES).sum()
+    }
+
     /// True when the exception carries a member beside its sentence.
     pub fn has_members(&self) -> bool {
         self.extra().is_some()
@@ -117,9 +129,8 @@ enum Extra<'a> {
 }
 
 impl CancellationReason {
-    fn write_flat(&self, writer: &mut Writer) {
-        let message = self.message();
-        let item = match self {
+    fn item(&self) -> Option<&Item> {
+        match self {
             CancellationReason::ConditionalCheckFailed { item } => item.as_ref(),
             CancellationReason::None
             | CancellationReason::ValidationError(_)
@@ -128,7 +139,11 @@ impl CancellationReason {
             | CancellationReason::ThrottlingError(_)
             | CancellationReason::DuplicateItem
             | CancellationReason::ItemCollectionSizeLimitExceeded => None,
-        };
+        }
+    }
+
+    fn write_flat(&self, writer: &mut Writer) {
+        let (message, item) = (self.message(), self.item());
         let count = 1 + usize::from(message.is_some()) + usize::from(item.is_some());
         let reason = writer.open(Tag::M, count);
         writer.text(b"Code");

@@ -13,7 +13,7 @@ use crate::value::vector;
 use std::fmt;
 use std::rc::Rc;
 
-/// How long `status()` remembers a request that lacked memory or space.
+/// For how long a request that lacked memory or space counts as recent in `status()`.
 pub const REJECTION_MS: u32 = 600_000;
 
 /// The memory that work needs.
@@ -78,6 +78,10 @@ pub trait HostMemory: fmt::Debug {
     fn has_buffer(&self, _bytes: u64) -> bool {
         true
     }
+    /// The same for temporary blocks of at most one item each.
+    fn has_temporary_blocks(&self, _bytes: u64) -> bool {
+        true
+    }
     /// Records the needs of a rejected request.
     fn note_rejection(&self, _growth: u64, _buffer: u64) {}
     /// The total size, in bytes.
@@ -124,21 +128,18 @@ impl dyn HostMemory {
     }
 }
 
-/// The memory for the response to one request.
-#[derive(Debug)]
-pub(super) struct ResponseBudget {
-    pub memory: Rc<dyn HostMemory>,
-    pub is_http: bool,
-}
-
-impl ResponseMemory for ResponseBudget {
-    fn fits(&self, bytes: usize) -> bool {
-        // Over HTTP, the tree becomes JSON, which is copied into another tree.
-        self.memory.has_buffer(bytes as u64 * if self.is_http { 5 } else { 1 })
+impl ResponseMemory for Rc<dyn HostMemory> {
+    fn has_range(&self, bytes: usize) -> bool {
+        self.has_buffer(bytes as u64)
     }
 
-    fn has_buffer(&self, bytes: u64) -> bool {
-        self.memory.has_buffer(bytes)
+    fn has_blocks(&self, bytes: usize) -> bool {
+        self.has_temporary_blocks(bytes as u64)
+    }
+
+    fn shortage(&self, bytes: usize) -> Error {
+        // `status()` has to allow for the other copies of the items too.
+        self.reject(MemoryEstimate::Grow(bytes.saturating_mul(3)))
     }
 }
 

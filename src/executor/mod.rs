@@ -235,9 +235,7 @@ impl Executor {
 
         let ticket = self.cluster.submit(now, work);
         if let Reply::BatchGet(reply) = &mut reply {
-            let (memory, is_http) = (Rc::clone(&self.memory), request.caller.is_some());
-            let budget = reply.memory.insert(Rc::new(memory::ResponseBudget { memory, is_http }));
-            paging::bound_read(&mut self.cluster, ticket, Rc::clone(budget));
+            reply.is_http = request.caller.is_some();
         }
         let is_watched = watch.map(|watch| *watch = Some(ticket)).is_some();
         let response = loop {
@@ -253,7 +251,10 @@ impl Executor {
                         self.report(&completion);
                     }
                     self.collect();
-                    break match completion.result.and_then(|outcome| respond(reply, outcome)) {
+                    break match completion
+                        .result
+                        .and_then(|outcome| respond(reply, outcome, &self.memory))
+                    {
                         Ok(tree) => Response::Done(tree),
                         Err(error) => Response::Failed(with_arns(error, self.origin_of(request))),
                     };
@@ -290,6 +291,15 @@ impl Executor {
     fn keep_in_flight(&mut self, mut request: InFlight) {
         if request.is_write {
             request.cost = self.gate.begin_flight();
+        } else if matches!(
+            request.reply,
+            Reply::BatchGet(_) | Reply::TransactGet(_) | Reply::StatementBatch(_)
+        ) {
+            let bound = paging::ReadBound {
+                memory: Box::new(Rc::clone(&self.memory)),
+                may_shorten: matches!(request.reply, Reply::BatchGet(_)),
+            };
+            paging::bound_read(&mut self.cluster, request.ticket, bound);
         }
         self.pending.in_flight.insert(request.ticket, Box::new(request));
     }
@@ -336,7 +346,9 @@ impl Executor {
         if request.is_watched {
             self.report(&completion);
         }
-        let result = completion.result.and_then(|outcome| respond(request.reply, outcome));
+        let result = completion
+            .result
+            .and_then(|outcome| respond(request.reply, outcome, &self.memory));
         let response = Completed {
             ticket: request.ticket,
             result: result.map_err(|error| with_arns(error, &request.origin)),

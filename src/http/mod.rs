@@ -17,8 +17,8 @@ use crate::checksum::crc32;
 use crate::error::Error;
 use crate::features::Feature;
 use crate::request::policy::{Environment, Principal};
-use crate::request::respond::endpoints_at;
-use crate::request::wire::{BODY_BYTES_MAX, read_body, write_body, write_error};
+use crate::request::respond::{ResponseMemory, endpoints_at};
+use crate::request::wire::{BODY_BYTES_MAX, body_bytes_max, read_body, write_body, write_error};
 use crate::request::{Operation, Service};
 use crate::sigv4::{self, Credentials, Signed};
 use crate::value::flat::{Malformed, Map, ValueRef, View};
@@ -436,6 +436,20 @@ impl Exchange {
                 self.fail(&Error::InternalServerError)
             }
         }
+    }
+
+    /// As [`Exchange::succeed`] for a large tree, in buffers of the exact size.
+    ///
+    /// # Errors
+    /// ServiceUnavailable if they do not fit.
+    #[cold]
+    pub fn succeed_within(&self, tree: Vec<u8>, memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
+        let mut body = memory.buffer(body_bytes_max(&tree).map_err(|_| Error::InternalServerError)?)?;
+        write_body(&tree, &mut body).map_err(|_| Error::InternalServerError)?;
+        drop(tree);
+        // The response is a copy of the body.
+        core::hint::black_box(memory.buffer(body.len() + response::HEAD_BYTES)?);
+        Ok(self.respond(200, self.content_type, &body))
     }
 
     /// The response tree of a refusal or failure.

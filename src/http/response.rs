@@ -2,6 +2,9 @@
 
 use crate::value::flat::{Tag, Writer};
 
+/// Room for the status and the headers.
+pub(super) const HEAD_BYTES: usize = 512;
+
 /// Status, headers and body. The length is for the host to say.
 pub(super) struct Response<'a> {
     /// The HTTP status.
@@ -15,7 +18,7 @@ pub(super) struct Response<'a> {
 impl Response<'_> {
     /// The response tree: M {status, headers, body}.
     pub fn write_flat(&self) -> Vec<u8> {
-        let mut writer = Writer::appending(Vec::with_capacity(self.body.len() + 512));
+        let mut writer = Writer::appending(Vec::with_capacity(self.body.len() + HEAD_BYTES));
         let tree = writer.open(Tag::M, 3);
         writer.text(b"status");
         writer.scalar(Tag::N, self.status.to_string().as_bytes());

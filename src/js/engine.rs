@@ -19,7 +19,8 @@ use crate::ordered::OrderedQueue;
 use crate::persistence::{Journal, Preload};
 use crate::region::Region;
 use crate::request::Operation;
-use crate::request::respond::LiveResponse;
+use crate::request::respond::{LiveResponse, ResponseMemory};
+use crate::request::wire::body_bytes_max;
 use crate::request_log::RequestLog;
 use crate::runs::ClockStep;
 use crate::shard::{Input, Shard, ShardState};
@@ -200,7 +201,7 @@ impl Engine {
     /// Parsing and planning copy a request before it is admitted. Returns the status of its rejection if there is no memory for that.
     #[cold]
     fn reject_copies(&mut self, bytes: usize) -> Option<u32> {
-        if self.memory.has_buffer(bytes as u64) {
+        if self.memory.has_buffer(bytes as u64) && heap::allocate(bytes as u64).is_some() {
             return None;
         }
         let estimate = MemoryEstimate::Grow(self.request.len() + bytes);
@@ -308,8 +309,8 @@ impl Engine {
                 let result = handle(&mut self.database, log, now, request);
                 self.is_write = result.is_write;
                 match result.response {
-                    Response::Done(tree) => self.load_response(call.exchange.succeed(&tree)),
-                    Response::Failed(error) => self.load_response(call.exchange.fail(&error)),
+                    Response::Done(tree) => self.load_exchange(&call.exchange, Ok(tree)),
+                    Response::Failed(error) => self.load_exchange(&call.exchange, Err(error)),
                     Response::Pending(ticket) => {
                         self.exchanges.insert(ticket, Box::new(call.exchange));
                         self.load(Response::Pending(ticket))
@@ -369,8 +370,7 @@ impl Engine {
         }
         self.is_write = is_write;
         let status = match (self.exchanges.remove(&ticket), result) {
-            (Some(exchange), Ok(tree)) => self.load_response(exchange.succeed(&tree)),
-            (Some(exchange), Err(error)) => self.load_response(exchange.fail(&error)),
+            (Some(exchange), result) => self.load_exchange(&exchange, result),
             (None, result) => self.load(result.into()),
         };
         self.set(Register::Ticket, ticket.0);
@@ -467,9 +467,10 @@ impl Engine {
             Response::Done(tree) => self.load_response(tree),
             Response::Failed(error) => {
                 self.is_unreadable = matches!(error, Error::Unreadable { .. });
-                let mut writer = Writer::new();
-                error.write_flat(&mut writer);
-                self.response = writer.into_bytes();
+                self.response = Vec::new();
+                self.response = self
+                    .encode_error(&error)
+                    .unwrap_or_else(|shortage| write_error(&shortage, Vec::new()));
                 Status::Failed
             }
             Response::Pending(ticket) => {
@@ -478,6 +479,44 @@ impl Engine {
                 Status::Pending
             }
         }
+    }
+
+    fn response_memory(&self) -> &dyn ResponseMemory {
+        self.database.region.executor.memory()
+    }
+
+    #[inline(never)]
+    fn encode_error(&self, error: &Error) -> Result<Vec<u8>, Error> {
+        Ok(write_error(error, self.response_memory().buffer(error.reason_bytes())?))
+    }
+
+    /// Loads the HTTP response to the result of an operation, or an error if there is no memory for its JSON.
+    fn load_exchange(&mut self, exchange: &Exchange, result: Result<Vec<u8>, Error>) -> Status {
+        let response = match result {
+            Ok(tree) if self.memory.fits_any_json(tree.len()) => exchange.succeed(&tree),
+            Ok(tree) => exchange
+                .succeed_within(tree, self.response_memory())
+                .unwrap_or_else(|shortage| {
+                    // A rejection would say that the write had no effect.
+                    exchange.fail(&if self.is_write {
+                        Error::InternalServerError
+                    } else {
+                        shortage
+                    })
+                }),
+            Err(error) => exchange.fail(&self.check_error_json(&error).err().unwrap_or(error)),
+        };
+        self.load_response(response)
+    }
+
+    #[inline(never)]
+    fn check_error_json(&self, error: &Error) -> Result<(), Error> {
+        if !self.memory.fits_any_json(error.reason_bytes()) {
+            let bytes = body_bytes_max(&self.encode_error(error)?).unwrap_or_default();
+            // The tree and the JSON both grow by doubling.
+            core::hint::black_box(self.response_memory().buffer(bytes.saturating_mul(5))?);
+        }
+        Ok(())
     }
 
     fn load_response(&mut self, tree: Vec<u8>) -> Status {
@@ -615,6 +654,13 @@ impl Engine {
         }
         Ok(region.map(|region| self.copy(region)))
     }
+}
+
+#[inline(never)]
+fn write_error(error: &Error, buffer: Vec<u8>) -> Vec<u8> {
+    let mut writer = Writer::appending(buffer);
+    error.write_flat(&mut writer);
+    writer.into_bytes()
 }
 
 #[inline]

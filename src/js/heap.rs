@@ -10,6 +10,8 @@ const PAGE_BYTES: u64 = 64 * 1024;
 pub const BYTES_MAX: u64 = 1 << 32;
 /// The largest item, which is the largest allocation that a write retains.
 const ITEM_BYTES: u64 = 400 * 1024;
+/// Enough for a page and its JSON.
+const KEPT_BYTES_MAX: u64 = 4 << 20;
 
 thread_local! {
     /// The size at which the host refused to grow the memory.
@@ -65,12 +67,16 @@ pub fn has_blocks(bytes: u64, buffers: u64, buffer_bytes: u64, size_max: u64, li
         return false;
     }
     let (mut held, mut found, size_before) = (Vec::new(), 0, size());
-    while found < bytes || (held.len() as u64) < buffers {
+    // What responses have added beyond `size_max` stays free for them. If items took it, each response would grow the memory again.
+    let kept = size_before.saturating_sub(size_max + (1 << 20)).min(KEPT_BYTES_MAX) * u64::from(bytes > 0);
+    while found < kept + bytes || (held.len() as u64) < buffers {
         let is_buffer = (held.len() as u64) < buffers;
         let block_bytes = if is_buffer {
             buffer_bytes
+        } else if found < kept {
+            bytes.clamp(PAGE_BYTES, ITEM_BYTES).min(kept - found)
         } else {
-            ITEM_BYTES.min(bytes - found)
+            ITEM_BYTES.min(kept + bytes - found)
         };
         let Some(block) = held.try_reserve(1).ok().and_then(|()| allocate(block_bytes)) else {
             return false;
@@ -79,7 +85,7 @@ pub fn has_blocks(bytes: u64, buffers: u64, buffer_bytes: u64, size_max: u64, li
         found += if is_buffer { 0 } else { block_bytes };
         if !is_buffer && size() > size_max.max(size_before) {
             let blocks_left = limit.saturating_sub(size()) / ITEM_BYTES;
-            FRAGMENTED.set((found.div_ceil(2), live - live / (blocks_left + 2)));
+            FRAGMENTED.set((found.min(bytes).div_ceil(2), live - live / (blocks_left + 2)));
             return false;
         }
     }

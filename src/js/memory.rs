@@ -3,6 +3,7 @@
 use super::budget::{self, BudgetHost};
 use super::heap;
 use crate::executor::{HostMemory, MemoryEstimate, REJECTION_MS};
+use crate::request::respond::UNCHECKED_BYTES;
 use crate::runs::Reservation;
 use std::cell::Cell;
 use std::rc::Rc;
@@ -43,8 +44,8 @@ pub struct Memory {
     target: u64,
     /// The size up to which memory grows geometrically.
     plenty: u64,
-    /// A larger buffer needs a free range within the limit. The default limits have no such bound: an isolate's has its own margin.
-    unchecked_bytes: u64,
+    /// The part of the limit that larger buffers have to leave. Under the default limits none is checked: an isolate's has its own margin.
+    margin: Option<u64>,
     /// The growth and the buffer of the largest recent request that was rejected, and its time.
     rejected: Cell<Option<(u64, u64, f64)>>,
     host: Option<BudgetHost>,
@@ -73,11 +74,7 @@ impl Memory {
             ceiling,
             target: plenty / 4 * 3,
             plenty,
-            unchecked_bytes: if budget_bytes.is_none() && limit < heap::BYTES_MAX {
-                reserve / 4
-            } else {
-                u64::MAX
-            },
+            margin: (budget_bytes.is_none() && limit < heap::BYTES_MAX).then_some(reserve / 4),
             rejected: Cell::new(None),
             host,
             waiting_since: Cell::new(None),
@@ -183,7 +180,22 @@ impl Memory {
     }
 
     fn has_range(&self, bytes: u64) -> bool {
-        bytes <= self.unchecked_bytes || heap::has_range(bytes, self.limit.saturating_sub(self.unchecked_bytes))
+        let Some(margin) = self.margin.filter(|_| bytes > UNCHECKED_BYTES as u64) else {
+            return true;
+        };
+        if bytes > margin {
+            return heap::has_range(bytes, self.limit.saturating_sub(margin));
+        }
+        // Pages may use the margin. They still work if a database with a higher limit has exceeded this one.
+        heap::size() > self.limit || heap::has_range(bytes, self.limit.saturating_sub(2 * UNCHECKED_BYTES as u64))
+    }
+
+    /// Whether the JSON of a response tree fits whatever its contents, so that it need not be measured.
+    #[inline]
+    pub fn fits_any_json(&self, tree_bytes: usize) -> bool {
+        // A NULL in a list grows to 14 bytes, in a buffer that doubles and is then copied.
+        let bytes = 48 * tree_bytes as u64;
+        bytes <= MB || tree_bytes as u64 <= 2 * MB && heap::size() + bytes < self.limit.min(heap::end())
     }
 
     fn now_ms(&self) -> f64 {
@@ -266,7 +278,14 @@ impl HostMemory for Memory {
 
     #[cold]
     fn has_buffer(&self, bytes: u64) -> bool {
-        bytes <= self.unchecked_bytes || bytes < self.limit && self.evict_until(&|| self.has_range(bytes))
+        self.margin.is_none() || bytes < self.limit.max(MB) && self.evict_until(&|| self.has_range(bytes))
+    }
+
+    #[cold]
+    fn has_temporary_blocks(&self, bytes: u64) -> bool {
+        let size_max = self.limit.saturating_sub(self.margin.unwrap_or(0));
+        let fits = || heap::live() + bytes <= size_max && heap::has_blocks(bytes, 0, 0, size_max, self.limit);
+        self.margin.is_none() || heap::size() + bytes <= size_max || self.evict_until(&fits)
     }
 
     #[cold]

@@ -5,9 +5,9 @@
 
 use super::Region;
 use super::footprints::Footprints;
-use crate::cluster::{Cluster, Ticket, paging};
+use crate::cluster::{Ticket, paging};
 use crate::error::{Error, Unavailable};
-use crate::executor::{CallResult, Completed, Freshness, MemoryEstimate, OwnedRequest, Request};
+use crate::executor::{CallResult, Completed, Executor, Freshness, MemoryEstimate, OwnedRequest, Request};
 use crate::features::Feature;
 use crate::request::Operation;
 use crate::request::plan::{Action, Plan, Work, Write};
@@ -97,11 +97,12 @@ impl Scheduler {
     }
 
     /// Loads for the first writes, within the memory limit. With `repeats`, also for those that were loaded.
-    fn load_writes(&mut self, cluster: &Cluster, repeats: bool) {
-        let mut bytes_left = paging::loading_bytes_max(cluster);
+    fn load_writes(&mut self, executor: &Executor, repeats: bool) {
+        let mut bytes_left = paging::loading_bytes_max(&executor.cluster);
         for write in self.writes.iter_mut().take(LOADING_WRITES_MAX) {
-            if repeats || !write.is_loaded {
-                write.load(cluster);
+            // A write that lacks memory tries again when it is the first.
+            if (repeats || !write.is_loaded) && write.load(executor).is_err() {
+                return;
             }
             bytes_left = bytes_left.saturating_sub(write.reader.bytes());
             if bytes_left == 0 {
@@ -118,9 +119,12 @@ impl Queued {
 }
 
 impl QueuedWrite {
-    fn load(&mut self, cluster: &Cluster) {
-        self.is_loaded = self.queued.request.is_none()
-            || !self.reader.is_waiting() && paging::load(cluster, &self.work, &mut self.reader);
+    fn load(&mut self, executor: &Executor) -> Result<(), Error> {
+        self.is_loaded = self.queued.request.is_none();
+        if !self.is_loaded && !self.reader.is_waiting() {
+            self.is_loaded = paging::load(&executor.cluster, &self.work, &mut self.reader, executor.memory())?;
+        }
+        Ok(())
     }
 }
 
@@ -213,8 +217,13 @@ impl Region {
         };
         // It pins the blocks of a write until that is executed. DescribeTable cannot use a snapshot, so it queues like one if it misses.
         let mut reader = Reader::default();
-        let mut must_load = is_write && queue_length > 0
-            || (is_write || is_control) && !paging::load(self.cluster(), &plan.work, &mut reader);
+        let mut must_load = is_write && queue_length > 0;
+        if !must_load && (is_write || is_control) {
+            match paging::load(self.cluster(), &plan.work, &mut reader, self.executor.memory()) {
+                Ok(is_loaded) => must_load = !is_loaded,
+                Err(error) => return Some(self.serve(now, request, Err(error))),
+            }
+        }
         let overlap = match &plan.work {
             _ if queue_length == 0 => None,
             Work::Shard(read) => paging::table_of_stream(self.cluster(), read)
@@ -254,7 +263,7 @@ impl Region {
                 followers: VecDeque::new(),
             }));
             if queue_length < LOADING_WRITES_MAX {
-                scheduler.load_writes(&self.executor.cluster, false);
+                scheduler.load_writes(&self.executor, false);
             }
         }
         Some(result)
@@ -413,7 +422,7 @@ impl Region {
                 break;
             }
         }
-        self.scheduler.load_writes(&self.executor.cluster, false);
+        self.scheduler.load_writes(&self.executor, false);
         if self.scheduler.is_empty() {
             self.run_shard();
         }
@@ -421,19 +430,23 @@ impl Region {
     }
 
     fn run_first_write(&mut self, pager: &Rc<Pager>) -> bool {
-        let (scheduler, cluster) = (&mut self.scheduler, &self.executor.cluster);
+        let (scheduler, executor, mut loaded) = (&mut self.scheduler, &self.executor, Ok(()));
         let was_loaded = scheduler.writes.front().is_some_and(|write| write.is_loaded);
         let Some(mut write) = scheduler.writes.pop_front_if(|write| {
-            write.load(cluster);
-            write.is_loaded
+            loaded = write.load(executor);
+            write.is_loaded || loaded.is_err()
         }) else {
             // A checkpoint has moved its rows, and probably those of the others.
             if was_loaded {
-                scheduler.load_writes(cluster, true);
+                scheduler.load_writes(executor, true);
             }
             return false;
         };
-        if write.queued.request.is_some() && !write.reader.attempt_pinned(pager, || self.start(pager, &write.queued)) {
+        if let Err(error) = loaded {
+            self.respond(write.queued.ticket, CallResult::rejected(error));
+        } else if write.queued.request.is_some()
+            && !write.reader.attempt_pinned(pager, || self.start(pager, &write.queued))
+        {
             self.scheduler.writes.push_front(write);
             return false;
         }

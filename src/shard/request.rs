@@ -7,7 +7,7 @@ use super::retry::{Retry, at_most_once};
 use super::state::Role;
 use super::{control, publication, rollback, rows, streams, support, transaction, walk};
 use crate::error::Error;
-use crate::executor::{Caller, Executor, InputKind, MemoryEstimate, OwnedRequest, Request, RequestMeter, adds_data};
+use crate::executor::{Caller, InputKind, MemoryEstimate, OwnedRequest, Request, RequestMeter, adds_data};
 use crate::request::plan::{Outcome, Plan, Work};
 use crate::request::policy::Environment;
 use crate::request::respond::respond;
@@ -259,7 +259,13 @@ async fn run(node: &Rc<Node>, request: Request<'_>, Plan { work, reply }: Plan, 
         Err(Fault::Error(error)) => Err(error),
         Err(fault) => return Err(fault),
     };
-    let Executor { pending, cluster, .. } = &mut *node.executor();
-    (pending.receipts).issue(&mut cluster.counters(), meter, None, node.now(), (&reply, &result));
-    Ok(respond(reply, result?)?)
+    let executor = &mut *node.executor();
+    (executor.pending.receipts).issue(
+        &mut executor.cluster.counters(),
+        meter,
+        None,
+        node.now(),
+        (&reply, &result),
+    );
+    Ok(respond(reply, result?, executor.memory())?)
 }

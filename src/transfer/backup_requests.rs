@@ -288,7 +288,7 @@ impl Waiting {
             Operation::DeleteTable => region.handle(now, request),
             Operation::DeleteBackup if is_local(region, request) => region.handle(now, request),
             _ => CallResult {
-                response: respond(plan.reply, self.outcome).into(),
+                response: respond(plan.reply, self.outcome, region.executor.memory()).into(),
                 is_write: !request.operation.is_read(),
                 may_be_stale: false,
             },

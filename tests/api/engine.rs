@@ -4,11 +4,13 @@
 use serde_json::Value;
 use snowglobe::cluster::{Cluster, ClusterOptions};
 use snowglobe::error::Error;
+use snowglobe::executor::{HostMemory, UnlimitedMemory};
 use snowglobe::expression::ExpressionCache;
 use snowglobe::request::respond::respond;
 use snowglobe::request::{Context, Operation, dispatch, wire};
 use snowglobe::table::Origin;
 use snowglobe::time::Time;
+use std::rc::Rc;
 
 /// A region and what calls to it need.
 pub struct Engine {
@@ -52,7 +54,8 @@ impl Engine {
         let ticket = self.cluster.submit(self.now, planned.work);
         let done = self.cluster.next_completion().expect("nothing delays an answer here");
         assert_eq!(done.ticket, ticket);
-        let tree = respond(planned.reply, done.result?)?;
+        let memory: Rc<dyn HostMemory> = Rc::new(UnlimitedMemory);
+        let tree = respond(planned.reply, done.result?, &memory)?;
         let mut json = Vec::new();
         wire::write_body(&tree, &mut json).expect("responses are well formed");
         Ok(serde_json::from_slice(&json).expect("responses are JSON"))

@@ -54,7 +54,7 @@ pub(in crate::request) fn get(batch: BatchGet<'_>, catalog: &Catalog) -> Result<
     Ok(Plan {
         work: Work::BatchGet(gets),
         reply: Reply::BatchGet(Box::new(BatchGetReply {
-            memory: None,
+            is_http: false,
             blocks,
             detail: batch.detail,
         })),

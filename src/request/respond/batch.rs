@@ -4,7 +4,7 @@ use super::capacity::{ConsumedCapacity, Detail, ItemCollectionMetrics, collectio
 use super::item::{projected, raw};
 use super::items::Items;
 use super::named::Named;
-use super::{encode, encode_items};
+use super::{ResponseMemory, UNCHECKED_BYTES, encode, encode_within};
 use crate::error::Error;
 use crate::expression::Paths;
 use crate::limits;
@@ -24,20 +24,35 @@ pub struct BatchGetReply {
     pub blocks: Vec<UnprocessedBlock>,
     /// Capacity asked for.
     pub detail: Detail,
-    /// Set by the executor.
-    pub memory: Option<Rc<dyn ResponseMemory>>,
+    /// Whether the response becomes JSON. Set by the executor.
+    pub is_http: bool,
 }
 
-/// Bounds the size of a response.
-pub trait ResponseMemory: std::fmt::Debug {
-    /// Whether there is memory for a response tree of this size.
-    fn fits(&self, bytes: usize) -> bool;
-    /// The same for any other temporary buffer.
-    fn has_buffer(&self, bytes: u64) -> bool;
+/// What is left for the items of a response.
+struct Budget<'a> {
+    memory: &'a dyn ResponseMemory,
+    /// The memory that each byte of the tree takes: over HTTP, the tree becomes JSON, which is copied into another tree.
+    factor: usize,
+    /// The item size that may be added; `None` once an item has not fitted.
+    size_left: Option<usize>,
+    encoded_bytes: usize,
 }
 
-/// A lack of memory never shortens a response below this size, which has room for any item.
-const REPLY_BYTES_MIN: usize = 1 << 20;
+impl Budget<'_> {
+    /// Takes an item if there is memory for it. The first is always taken, so that a caller makes progress.
+    fn take(&mut self, item_bytes: usize) -> bool {
+        let bytes = self.encoded_bytes + item_bytes;
+        // The margin is for the unprocessed keys.
+        let fits =
+            self.encoded_bytes == 0 || bytes <= UNCHECKED_BYTES || self.memory.has_range(bytes / 16 * 17 * self.factor);
+        if fits {
+            self.encoded_bytes = bytes;
+        } else {
+            self.size_left = None;
+        }
+        fits
+    }
+}
 
 /// One table of a BatchGetItem: what is needed to answer it, and to ask for the rest of it again.
 #[derive(Debug)]
@@ -112,32 +127,26 @@ enum Shown<'a> {
 /// Items are taken until the reply would pass 16 MB or the free memory; the keys behind them come back unprocessed and cost nothing,
 /// as do those that were throttled. If all were throttled, the batch fails as a whole.
 #[inline(never)]
-pub(super) fn got<'a>(reply: &'a BatchGetReply, items: &Items<'a>) -> Result<Vec<u8>, Error> {
+pub(super) fn got<'a>(
+    reply: &'a BatchGetReply,
+    mut items: Items<'a>,
+    memory: &dyn ResponseMemory,
+) -> Result<Vec<u8>, Error> {
     if let Some(error) = items.refusal() {
         return Err(error.clone());
     }
-    let mut bytes_max = limits::BATCH_GET_REPLY_BYTES_MAX;
-    let (answers, bytes) = loop {
-        let (mut items, mut budget) = (items.clone(), Some(bytes_max));
-        let answers: Vec<BlockAnswer<'_>> = reply
-            .blocks
-            .iter()
-            .map(|block| answer_block(block, &mut items, &mut budget))
-            .collect();
-        let shown = answers
-            .iter()
-            .flat_map(|answer| &answer.shown)
-            .map(|shown| match shown {
-                Shown::Whole(item) => item.bytes().len(),
-                Shown::Part(bytes) => bytes.len(),
-            });
-        // The margin is for the unprocessed keys: a buffer that grows would double.
-        let bytes = shown.sum::<usize>() / 16 * 17;
-        if bytes_max <= REPLY_BYTES_MIN || reply.memory.as_ref().is_none_or(|memory| memory.fits(bytes)) {
-            break (answers, bytes);
-        }
-        bytes_max /= 2;
+    let mut budget = Budget {
+        memory,
+        factor: if reply.is_http { 5 } else { 1 },
+        size_left: Some(limits::BATCH_GET_REPLY_BYTES_MAX),
+        encoded_bytes: 0,
     };
+    let blocks = reply.blocks.iter();
+    let answers: Vec<BlockAnswer<'_>> = blocks
+        .map(|block| answer_block(block, &mut items, &mut budget))
+        .collect();
+    let keys = answers.iter().flat_map(|answer| &answer.unprocessed);
+    let key_bytes: usize = keys.map(|key| key.bytes().len()).sum();
     let mut responses = Vec::with_capacity(answers.len());
     for answer in &answers {
         let shown = answer.shown.iter().map(|shown| match shown {
@@ -155,8 +164,9 @@ pub(super) fn got<'a>(reply: &'a BatchGetReply, items: &Items<'a>) -> Result<Vec
         .iter()
         .filter_map(|answer| consumed_capacity(&answer.block.shown_name, &answer.consumed, reply.detail))
         .collect();
-    encode_items(
-        bytes,
+    encode_within(
+        memory,
+        budget.encoded_bytes + key_bytes,
         &BatchGetAnswer {
             responses: Named(responses),
             unprocessed_keys: Named(unprocessed),
@@ -165,7 +175,7 @@ pub(super) fn got<'a>(reply: &'a BatchGetReply, items: &Items<'a>) -> Result<Vec
     )
 }
 
-fn answer_block<'a>(block: &'a UnprocessedBlock, items: &mut Items<'a>, budget: &mut Option<usize>) -> BlockAnswer<'a> {
+fn answer_block<'a>(block: &'a UnprocessedBlock, items: &mut Items<'a>, budget: &mut Budget<'_>) -> BlockAnswer<'a> {
     let mut answer = BlockAnswer {
         block,
         shown: Vec::with_capacity(block.keys.len()),
@@ -178,17 +188,22 @@ fn answer_block<'a>(block: &'a UnprocessedBlock, items: &mut Items<'a>, budget: 
             continue;
         };
         let bytes = item.map_or(0, Item::size_bytes);
-        *budget = budget.and_then(|left| left.checked_sub(bytes));
-        if budget.is_none() {
+        budget.size_left = budget.size_left.and_then(|left| left.checked_sub(bytes));
+        let shown = budget.size_left.and(item).map(|item| match &block.paths {
+            None => Shown::Whole(item),
+            Some(paths) => Shown::Part(projected(item, paths)),
+        });
+        let shown_bytes = match &shown {
+            None => 0,
+            Some(Shown::Whole(item)) => item.bytes().len(),
+            Some(Shown::Part(bytes)) => bytes.len(),
+        };
+        if budget.size_left.is_none() || !budget.take(shown_bytes) {
             answer.unprocessed.push(RawMap::from(key));
             continue;
         }
         answer.consumed.table += capacity::read_units(bytes, block.consistent);
-        match (item, &block.paths) {
-            (None, _) => {}
-            (Some(item), None) => answer.shown.push(Shown::Whole(item)),
-            (Some(item), Some(paths)) => answer.shown.push(Shown::Part(projected(item, paths))),
-        }
+        answer.shown.extend(shown);
     }
     answer
 }

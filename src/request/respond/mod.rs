@@ -13,6 +13,7 @@ mod item;
 mod items;
 mod kinesis;
 mod live;
+mod memory;
 mod named;
 mod scaling;
 mod search;
@@ -26,13 +27,14 @@ pub use annotation::{
     InsightsPage, answer_all_insights, answer_insights, answer_nothing, answer_policy, answer_revision, answer_tags,
 };
 pub use backup::{BackupStatus, answer_backup, answer_backups};
-pub use batch::{BatchGetReply, BatchWriteReply, ResponseMemory, SentWrite, UnprocessedBlock, WriteShape};
+pub use batch::{BatchGetReply, BatchWriteReply, SentWrite, UnprocessedBlock, WriteShape};
 pub use capacity::Detail;
 pub use control::{answer_endpoints, answer_global_tables, answer_limits, answer_tables, endpoints_at};
 pub use describe::Shown;
 pub use item::{GetReply, Returned, WriteReply};
 pub use kinesis::{KinesisAnswer, answer_destination, answer_destinations};
 pub use live::{LiveChange, LiveResponse, LiveView};
+pub use memory::{ResponseMemory, UNCHECKED_BYTES};
 pub use scaling::answer_scaling;
 pub use search::SearchReply;
 pub use statement::{BatchStatementReply, MemberReply, SelectReply, StatementReply};
@@ -121,45 +123,48 @@ pub enum TableMember {
 ///
 /// # Errors
 /// The error of a batch's member that is not a reason to try again. An outcome of another kind than the reply's is a broken
-/// invariant: InternalServerError.
+/// invariant: InternalServerError. A large response needs `memory`: without it, a read gets ServiceUnavailable, and a write that was applied
+/// InternalServerError.
 #[inline]
-pub fn respond(reply: Reply, outcome: Outcome) -> Result<Vec<u8>, Error> {
+pub fn respond(reply: Reply, outcome: Outcome, memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
     match (&reply, &outcome) {
         (Reply::Get(reply), Outcome::Got(item)) => item::got(reply, item.as_ref()),
         (Reply::Write(reply), Outcome::Wrote(written)) => item::wrote(reply, written),
-        _ => respond_to_others(reply, outcome),
+        _ => respond_to_others(reply, outcome, memory),
     }
 }
 
 /// The answer to any request but those for single items.
 #[inline(never)]
-fn respond_to_others(mut reply: Reply, mut outcome: Outcome) -> Result<Vec<u8>, Error> {
+fn respond_to_others(mut reply: Reply, mut outcome: Outcome, memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
     if let Reply::Partly(whole, refused) = reply {
         outcome.put_in(refused);
-        return respond(*whole, outcome);
+        return respond(*whole, outcome, memory);
     }
     match (&mut reply, outcome) {
-        (Reply::Walk(reply), Outcome::Walked(walked)) => walk::walked(reply, &walked),
-        (Reply::Search(reply), Outcome::Walked(walked)) => search::searched(reply, *walked),
-        (Reply::BatchGet(reply), Outcome::BatchGot(items)) => batch::got(reply, &Items::All(items.iter())),
-        (Reply::BatchGet(reply), Outcome::BatchGotSome(items)) => batch::got(reply, &Items::Some(items.iter())),
+        (Reply::Walk(reply), Outcome::Walked(walked)) => walk::walked(reply, &walked, memory),
+        (Reply::Search(reply), Outcome::Walked(walked)) => search::searched(reply, *walked, memory),
+        (Reply::BatchGet(reply), Outcome::BatchGot(items)) => batch::got(reply, Items::All(items.iter()), memory),
+        (Reply::BatchGet(reply), Outcome::BatchGotSome(items)) => batch::got(reply, Items::Some(items.iter()), memory),
         (Reply::BatchWrite(reply), Outcome::BatchWrote(written)) => batch::wrote(reply, written),
         (Reply::TransactWrite(reply), Outcome::Transacted(written)) => transaction::wrote(reply, &written),
         (Reply::TransactWrite(reply), Outcome::Replayed(images)) => transaction::replayed(reply, &images),
-        (Reply::TransactGet(reply), Outcome::BatchGot(items)) => transaction::got(reply, &items),
-        (Reply::Select(reply), Outcome::Walked(walked)) => statement::selected(reply, &walked),
+        (Reply::TransactGet(reply), Outcome::BatchGot(items)) => transaction::got(reply, &items, memory),
+        (Reply::Select(reply), Outcome::Walked(walked)) => statement::selected(reply, &walked, memory),
         (Reply::Statement(reply), Outcome::Wrote(written)) => statement::wrote(reply, &written),
-        (Reply::StatementBatch(reply), Outcome::BatchGot(items)) => statement::got(reply, Items::All(items.iter())),
-        (Reply::StatementBatch(reply), Outcome::BatchGotSome(items)) => {
-            statement::got(reply, Items::Some(items.iter()))
+        (Reply::StatementBatch(reply), Outcome::BatchGot(items)) => {
+            statement::got(reply, Items::All(items.iter()), memory)
         }
-        (Reply::StatementBatch(reply), Outcome::BatchWrote(written)) => statement::batch_wrote(reply, &written),
+        (Reply::StatementBatch(reply), Outcome::BatchGotSome(items)) => {
+            statement::got(reply, Items::Some(items.iter()), memory)
+        }
+        (Reply::StatementBatch(reply), Outcome::BatchWrote(written)) => statement::batch_wrote(reply, &written, memory),
         (Reply::Table(origin, shown, member), Outcome::Table(table, statistics)) => {
             control::table(&describe::describe(&table, &statistics, origin, *shown), *member)
         }
         (Reply::Scaling(region, is_regional), Outcome::Table(table, _)) => answer_scaling(&table, region, *is_regional),
         (Reply::Iterator(reply), Outcome::Shard(ShardTold::Place(place))) => stream::located(reply, *place),
-        (Reply::Records(reply), Outcome::Shard(ShardTold::Records(read))) => stream::records(reply, &read),
+        (Reply::Records(reply), Outcome::Shard(ShardTold::Records(read))) => stream::records(reply, &read, memory),
         (Reply::Revision(of), Outcome::Table(table, _)) => annotation::revision(&table, *of),
         (Reply::Insights(index), Outcome::Table(table, _)) => annotation::switched(&table, index.as_ref()),
         (Reply::Backup(origin), Outcome::Backup(backup)) => backup::created(&backup, origin),
@@ -207,10 +212,24 @@ fn encode<T: Serialize>(response: &T) -> Result<Vec<u8>, Error> {
     tree.map_err(|_| Error::InternalServerError)
 }
 
+/// The usual size of a response without its items.
+const OTHER_BYTES: usize = 160;
+/// A bound on what surrounds each item of a batch, with its table's name and capacity. A buffer that has to grow doubles.
+const MEMBER_BYTES: usize = 1024;
+
 /// As [`encode`], in one allocation if the response is little more than its items.
 fn encode_items<T: Serialize>(item_bytes: usize, response: &T) -> Result<Vec<u8>, Error> {
-    const OTHER_BYTES: usize = 160;
-    let mut writer = Writer::appending(Vec::with_capacity(item_bytes + OTHER_BYTES));
+    encode_into(Vec::with_capacity(item_bytes + OTHER_BYTES), response)
+}
+
+/// The same for a response that may be large.
+fn encode_within<T: Serialize>(memory: &dyn ResponseMemory, bytes: usize, response: &T) -> Result<Vec<u8>, Error> {
+    encode_into(memory.buffer(bytes + bytes / 64 + OTHER_BYTES)?, response)
+}
+
+#[inline(always)]
+fn encode_into<T: Serialize>(buffer: Vec<u8>, response: &T) -> Result<Vec<u8>, Error> {
+    let mut writer = Writer::appending(buffer);
     tree::encode_into(response, &mut writer).map_err(|_| Error::InternalServerError)?;
     Ok(writer.into_bytes())
 }

@@ -1,8 +1,8 @@
 //! Answers of SearchVectors.
 
 use super::capacity::Detail;
-use super::encode;
 use super::item::{projected, raw};
+use super::{MEMBER_BYTES, ResponseMemory, encode_within};
 use crate::error::Error;
 use crate::error::vector::VectorFault;
 use crate::expression::Paths;
@@ -54,7 +54,7 @@ struct VectorCapacity {
 
 /// The answer to SearchVectors.
 #[inline(never)]
-pub(super) fn searched(reply: &SearchReply, walked: Walked) -> Result<Vec<u8>, Error> {
+pub(super) fn searched(reply: &SearchReply, walked: Walked, memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
     Feature::Vectors.assert_built();
     let consumed_capacity = match reply.detail {
         Detail::None => None,
@@ -70,7 +70,7 @@ pub(super) fn searched(reply: &SearchReply, walked: Walked) -> Result<Vec<u8>, E
         .is_some_and(|paths| paths.top_level_names().any(|asked| asked == name));
     let mut scores = Vec::new();
     let mut items = Vec::new();
-    let mut bytes = 0;
+    let (mut bytes, mut encoded_bytes) = (0, 0);
     for (score, entry) in walked.nearest.into_sorted(&reply.query) {
         let shown = shown_entry(entry.attributes(), &reply.attribute, with_vector);
         let item = match &reply.paths {
@@ -78,6 +78,8 @@ pub(super) fn searched(reply: &SearchReply, walked: Walked) -> Result<Vec<u8>, E
             None => shown.bytes().to_vec(),
         };
         bytes += raw(&item)?.map().map(size::item_size).unwrap_or_default();
+        encoded_bytes += item.len() + MEMBER_BYTES;
+        memory.check(encoded_bytes)?;
         scores.push(score);
         items.push(item);
     }
@@ -85,15 +87,19 @@ pub(super) fn searched(reply: &SearchReply, walked: Walked) -> Result<Vec<u8>, E
         return Err(Error::invalid(VectorFault::ReplyTooLarge));
     }
     let results = scores.into_iter().zip(&items);
-    encode(&SearchAnswer {
-        consumed_capacity,
-        search_results: results
-            .map(|(score, item)| {
-                Ok(SearchResult {
-                    item: raw(item)?,
-                    score,
+    encode_within(
+        memory,
+        encoded_bytes,
+        &SearchAnswer {
+            consumed_capacity,
+            search_results: results
+                .map(|(score, item)| {
+                    Ok(SearchResult {
+                        item: raw(item)?,
+                        score,
+                    })
                 })
-            })
-            .collect::<Result<_, Error>>()?,
-    })
+                .collect::<Result<_, Error>>()?,
+        },
+    )
 }

@@ -1,11 +1,11 @@
 //! Answers of ExecuteStatement and BatchExecuteStatement.
 
 use super::capacity::{ConsumedCapacity, Detail, consumed_capacity};
-use super::encode;
 use super::item::{Returned, projected, raw, returned_item};
 use super::items::Items;
 use super::named::Named;
 use super::walk::index_schema;
+use super::{MEMBER_BYTES, ResponseMemory, encode, encode_within};
 use crate::error::Error;
 use crate::expression::Paths;
 use crate::features::Feature;
@@ -18,6 +18,7 @@ use crate::table::Table;
 use crate::value::flat::{Map, Tag, ValueRef, View, Writer};
 use crate::value::{Item, size};
 use serde::Serialize;
+use std::borrow::Cow;
 use std::rc::Rc;
 
 /// What the answer of a SELECT needs.
@@ -70,7 +71,7 @@ struct StatementAnswer<'a> {
 
 /// The answer to ExecuteStatement of a SELECT.
 #[inline(never)]
-pub(super) fn selected(reply: &SelectReply, walked: &Walked) -> Result<Vec<u8>, Error> {
+pub(super) fn selected(reply: &SelectReply, walked: &Walked, memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
     Feature::PartiQl.assert_built();
     let last =
         (walked.last.as_ref()).filter(|row| !reply.end.as_ref().is_some_and(|end| end.is_item(&reply.table, row)));
@@ -87,15 +88,20 @@ pub(super) fn selected(reply: &SelectReply, walked: &Walked) -> Result<Vec<u8>, 
         Some(columns) => walked.rows.iter().map(|row| row_of(row, columns)).collect(),
         None => Vec::new(),
     };
-    encode(&StatementAnswer {
-        items: match reply.columns {
-            Some(_) => cut.iter().map(|bytes| raw(bytes)).collect::<Result<_, _>>()?,
-            None => walked.rows.iter().map(RawMap::from).collect(),
+    let items: Vec<RawMap<'_>> = match reply.columns {
+        Some(_) => cut.iter().map(|bytes| raw(bytes)).collect::<Result<_, _>>()?,
+        None => walked.rows.iter().map(RawMap::from).collect(),
+    };
+    encode_within(
+        memory,
+        items.iter().map(|item| item.bytes().len()).sum(),
+        &StatementAnswer {
+            items,
+            next_token: last.as_ref().map(|key| next_token::write(reply.digest, key)),
+            last_evaluated_key: last.as_ref().map(RawMap::from),
+            consumed_capacity: consumed_capacity(&reply.shown_name, &consumed, reply.detail),
         },
-        next_token: last.as_ref().map(|key| next_token::write(reply.digest, key)),
-        last_evaluated_key: last.as_ref().map(RawMap::from),
-        consumed_capacity: consumed_capacity(&reply.shown_name, &consumed, reply.detail),
-    })
+    )
 }
 
 /// A row as its columns: each under its label, those that are not there left out.
@@ -231,7 +237,7 @@ enum Came<'a> {
     /// It failed at an item of this table, which may be shown.
     Failed(&'a str, &'a Error, Option<&'a Item>),
     /// It was done, and shows this.
-    Done(&'a str, Option<Vec<u8>>),
+    Done(&'a str, Option<Cow<'a, [u8]>>),
 }
 
 /// What statements consumed of a table, and whether one of them was done.
@@ -257,10 +263,14 @@ fn error<'a>(error: &Error, item: Option<&'a Item>) -> MemberError<'a> {
 
 /// Answers a batch of reads.
 #[inline(never)]
-pub(super) fn got(reply: &BatchStatementReply, mut items: Items<'_>) -> Result<Vec<u8>, Error> {
+pub(super) fn got<'a>(
+    reply: &'a BatchStatementReply,
+    mut items: Items<'a>,
+    memory: &dyn ResponseMemory,
+) -> Result<Vec<u8>, Error> {
     Feature::PartiQl.assert_built();
     let mut spent: Named<Spent> = Named::default();
-    let came = reply.members.iter().map(|member| match member {
+    let results = reply.members.iter().map(|member| match member {
         MemberReply::Failed(error) => Came::Refused(error),
         MemberReply::Read {
             shown_name,
@@ -280,15 +290,22 @@ pub(super) fn got(reply: &BatchStatementReply, mut items: Items<'_>) -> Result<V
             Came::Done(
                 shown_name,
                 item.map(|item| match paths {
-                    Some(paths) => projected(item, paths),
-                    None => item.bytes().to_vec(),
+                    Some(paths) => Cow::Owned(projected(item, paths)),
+                    None => Cow::Borrowed(item.bytes()),
                 }),
             )
         }
         MemberReply::Write { shown_name, .. } => Came::Done(shown_name, None),
     });
-    let came: Vec<Came<'_>> = came.collect();
-    answer(reply, &came, &spent)
+    let (mut came, mut copied_bytes) = (Vec::with_capacity(reply.members.len()), 0);
+    for result in results {
+        if let Came::Done(_, Some(Cow::Owned(part))) = &result {
+            copied_bytes += part.len();
+            memory.check(copied_bytes)?;
+        }
+        came.push(result);
+    }
+    answer(reply, &came, &spent, memory)
 }
 
 /// Answers a batch of writes.
@@ -296,6 +313,7 @@ pub(super) fn got(reply: &BatchStatementReply, mut items: Items<'_>) -> Result<V
 pub(super) fn batch_wrote(
     reply: &BatchStatementReply,
     written: &[Result<Box<Written>, Error>],
+    memory: &dyn ResponseMemory,
 ) -> Result<Vec<u8>, Error> {
     Feature::PartiQl.assert_built();
     let mut written = written.iter();
@@ -319,7 +337,13 @@ pub(super) fn batch_wrote(
                         spent.done = true;
                     });
                     let item = returned_item(*returned, written);
-                    Came::Done(shown_name, item.map(|item| item.bytes().to_vec()))
+                    Came::Done(
+                        shown_name,
+                        item.map(|item| match item {
+                            Cow::Borrowed(item) => Cow::Borrowed(item.bytes()),
+                            Cow::Owned(item) => Cow::Owned(item.bytes().to_vec()),
+                        }),
+                    )
                 }
                 Some(Err(error)) => {
                     // What has failed at the item has cost a write all the same; what was throttled has not come to it.
@@ -333,7 +357,8 @@ pub(super) fn batch_wrote(
             },
         });
     }
-    answer(reply, &came, &spent)
+    // A rejection would say that the writes had no effect.
+    answer(reply, &came, &spent, memory).map_err(|_| Error::InternalServerError)
 }
 
 /// The item whose condition did not hold.
@@ -355,7 +380,12 @@ fn failed(table: &Table, action: &Action, error: &Error) -> Units {
     }
 }
 
-fn answer(reply: &BatchStatementReply, came: &[Came<'_>], spent: &Named<Spent>) -> Result<Vec<u8>, Error> {
+fn answer(
+    reply: &BatchStatementReply,
+    came: &[Came<'_>],
+    spent: &Named<Spent>,
+    memory: &dyn ResponseMemory,
+) -> Result<Vec<u8>, Error> {
     let mut responses = Vec::with_capacity(came.len());
     for member in came {
         responses.push(match member {
@@ -382,8 +412,17 @@ fn answer(reply: &BatchStatementReply, came: &[Came<'_>], spent: &Named<Spent>) 
         .filter(|(_, spent)| spent.done)
         .filter_map(|(name, spent)| consumed_capacity(name, &spent.consumed, reply.detail))
         .collect();
-    encode(&BatchAnswer {
-        responses,
-        consumed_capacity: (!shown.is_empty()).then_some(shown),
-    })
+    let mut bytes = 0;
+    for member in &responses {
+        let item = member.item.or(member.error.as_ref().and_then(|error| error.item));
+        bytes += MEMBER_BYTES + item.map_or(0, |item| item.bytes().len());
+    }
+    encode_within(
+        memory,
+        bytes,
+        &BatchAnswer {
+            responses,
+            consumed_capacity: (!shown.is_empty()).then_some(shown),
+        },
+    )
 }

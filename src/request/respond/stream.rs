@@ -1,7 +1,7 @@
 //! Answers of the operations on streams, and of those on the expiry of items.
 
 use super::describe::{KeySchemaElement, key_schema, view_type};
-use super::encode;
+use super::{ResponseMemory, encode, encode_within};
 use crate::error::Error;
 use crate::request::inputs::{StreamViewType, TimeToLiveSpecification};
 use crate::request::plan::{RecordsRead, ShardIterator, ShardPlace};
@@ -199,11 +199,21 @@ struct Identity {
 
 /// The answer to GetRecords.
 #[inline(never)]
-pub(super) fn records(reply: &RecordsReply, read: &RecordsRead) -> Result<Vec<u8>, Error> {
-    encode(&RecordsAnswer {
-        next_shard_iterator: read.next.map(|next| iterator(&reply.arn, reply.shard, next)),
-        records: read.records.iter().map(|record| described(reply, record)).collect(),
-    })
+pub(super) fn records(reply: &RecordsReply, read: &RecordsRead, memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
+    const METADATA_BYTES: usize = 400;
+    let mut bytes = 0;
+    for record in &read.records {
+        let items = [Some(&record.keys), record.new.as_ref(), record.old.as_ref()];
+        bytes += METADATA_BYTES + items.iter().flatten().map(|item| item.bytes().len()).sum::<usize>();
+    }
+    encode_within(
+        memory,
+        bytes,
+        &RecordsAnswer {
+            next_shard_iterator: read.next.map(|next| iterator(&reply.arn, reply.shard, next)),
+            records: read.records.iter().map(|record| described(reply, record)).collect(),
+        },
+    )
 }
 
 fn described<'a>(reply: &'a RecordsReply, record: &'a StreamRecord) -> Record<'a> {

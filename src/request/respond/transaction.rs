@@ -4,9 +4,9 @@ use super::capacity::{
     ConsumedCapacity, Detail, ItemCollectionMetrics, Transacted, collection_key, collection_metrics,
     transacted_capacity,
 };
-use super::encode;
 use super::item::{projected, raw};
 use super::named::Named;
+use super::{MEMBER_BYTES, ResponseMemory, encode, encode_within};
 use crate::error::Error;
 use crate::expression::Paths;
 use crate::request::capacity::{self, Consumed};
@@ -155,7 +155,11 @@ struct ItemResponse<'a> {
 
 /// The answer to TransactGetItems, and to ExecuteTransaction of reads.
 #[inline(never)]
-pub(super) fn got(reply: &TransactGetReply, items: &[Option<Item>]) -> Result<Vec<u8>, Error> {
+pub(super) fn got(
+    reply: &TransactGetReply,
+    items: &[Option<Item>],
+    memory: &dyn ResponseMemory,
+) -> Result<Vec<u8>, Error> {
     let mut tally = Tally::default();
     for ((name, _), item) in reply.gets.iter().zip(items) {
         if reply.detail != Detail::None {
@@ -163,9 +167,22 @@ pub(super) fn got(reply: &TransactGetReply, items: &[Option<Item>]) -> Result<Ve
             tally.add(name, Consumed::table(capacity::transacted_read(bytes)));
         }
     }
-    let kept: Vec<Option<Vec<u8>>> = (reply.gets.iter().zip(items))
-        .map(|((_, paths), item)| Some(projected(item.as_ref()?, paths.as_ref()?)))
-        .collect();
+    let (mut kept, mut bytes) = (Vec::with_capacity(items.len()), 0);
+    for ((_, paths), item) in reply.gets.iter().zip(items) {
+        let part = item
+            .as_ref()
+            .zip(paths.as_ref())
+            .map(|(item, paths)| projected(item, paths));
+        bytes += MEMBER_BYTES
+            + part
+                .as_deref()
+                .or(item.as_ref().map(Item::bytes))
+                .map_or(0, <[u8]>::len);
+        if part.is_some() {
+            memory.check(bytes)?;
+        }
+        kept.push(part);
+    }
     check_transaction_size(items.iter().zip(&kept).map(|(item, kept)| match kept {
         Some(bytes) => Map::read(bytes).map_or(0, size::item_size),
         None => item.as_ref().map_or(0, Item::size_bytes),
@@ -179,8 +196,12 @@ pub(super) fn got(reply: &TransactGetReply, items: &[Option<Item>]) -> Result<Ve
             },
         })
     });
-    encode(&TransactGetAnswer {
-        responses: responses.collect::<Result<_, Error>>()?,
-        consumed_capacity: tally.shown(reply.detail, Transacted::Read),
-    })
+    encode_within(
+        memory,
+        bytes,
+        &TransactGetAnswer {
+            responses: responses.collect::<Result<_, Error>>()?,
+            consumed_capacity: tally.shown(reply.detail, Transacted::Read),
+        },
+    )
 }

@@ -1,8 +1,8 @@
 //! Answers of Query and Scan.
 
 use super::capacity::{ConsumedCapacity, Detail, consumed_capacity};
-use super::encode_items;
 use super::item::{projected, raw};
+use super::{ResponseMemory, encode_within};
 use crate::error::Error;
 use crate::expression::{BoundKeyConditions, Paths};
 use crate::request::capacity::{self, Consumed};
@@ -55,7 +55,7 @@ pub(super) fn index_schema(table: &Table, source: Source) -> Option<&KeySchema> 
 
 /// The answer to Query and Scan.
 #[inline(never)]
-pub(super) fn walked(reply: &WalkReply, walked: &Walked) -> Result<Vec<u8>, Error> {
+pub(super) fn walked(reply: &WalkReply, walked: &Walked, memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
     let walk = &*reply.walk;
     let last = walked.last.as_ref().filter(|row| {
         !(matches!(walk.source, Source::Table) && End::of(&walk.range, walk.forward).is_item(&walk.table, row))
@@ -79,7 +79,8 @@ pub(super) fn walked(reply: &WalkReply, walked: &Walked) -> Result<Vec<u8>, Erro
     };
     let last = last.as_ref().map(RawMap::from);
     let item_bytes = items.iter().flatten().chain(&last).map(|item| item.bytes().len()).sum();
-    encode_items(
+    encode_within(
+        memory,
         item_bytes,
         &WalkAnswer {
             items,

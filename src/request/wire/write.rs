@@ -20,6 +20,34 @@ pub fn write_body(tree: &[u8], json: &mut Vec<u8>) -> Result<(), Malformed> {
     if cursor.is_empty() { Ok(()) } else { Err(Malformed) }
 }
 
+/// A close upper bound on the length of a tree's JSON body. It holds only one item's JSON at a time.
+///
+/// # Errors
+/// As [`write_body`].
+pub fn body_bytes_max(tree: &[u8]) -> Result<usize, Malformed> {
+    measure(&mut Cursor::new(tree), &mut Vec::new(), LEVELS_MAX)
+}
+
+fn measure(cursor: &mut Cursor<'_>, json: &mut Vec<u8>, levels: usize) -> Result<usize, Malformed> {
+    let (mut inside, levels) = (*cursor, levels.checked_sub(1).ok_or(Malformed)?);
+    let tag = inside.tag()?;
+    if !matches!(tag, Tag::L | Tag::M) {
+        json.clear();
+        return write_member(cursor, json, levels).map(|()| json.len());
+    }
+    let (mut members, mut bytes) = (inside.collection()?, "[]".len());
+    for _ in 0..members.count {
+        json.clear();
+        if matches!(tag, Tag::M) {
+            write_name(members.body.text()?, json);
+        }
+        bytes += json.len() + ",".len();
+        bytes += measure(&mut members.body, json, levels)?;
+    }
+    *cursor = inside;
+    Ok(bytes)
+}
+
 /// Appends an item in DynamoDB JSON, or null.
 pub fn write_item(item: Option<&Item>, json: &mut Vec<u8>) {
     let written = write_body(item.map_or(&[Tag::Null as u8], Item::bytes), json);

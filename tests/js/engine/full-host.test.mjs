@@ -38,6 +38,13 @@ describe("the end of the host's memory", () => {
     assert.equal(Item.text, LARGE);
   });
 
+  test('rejects a response that does not fit, instead of trapping', async () => {
+    const Statements = Array.from({ length: 25 }, (_, id) => ({ Statement: `SELECT * FROM "${TableName}" WHERE id = ${id}` }));
+    const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': 'DynamoDB_20120810.BatchExecuteStatement' };
+    const response = await other.fetch('http://localhost/', { method: 'POST', headers, body: JSON.stringify({ Statements }) });
+    assert.equal(response.status, 503);
+  });
+
   test('leaves room to read and to delete, and what is deleted makes room', async () => {
     assert.ok((await bounded.documentClient().scan({ TableName })).Items.length >= 2);
     for (let id = 0; id < 100; id += 1) await bounded.documentClient().delete({ TableName, Key: { id } });

@@ -171,6 +171,107 @@ const largeBatch = {
   RequestItems: { [TableName]: range(25).map((id) => ({ PutRequest: { Item: { ...keyOf(id), largeText } } })) },
 };
 
+const putBatch = (count) => ({ RequestItems: { [TableName]: largeBatch.RequestItems[TableName].slice(0, count) } });
+
+/** Leaves most of the memory free, in holes that no large item fits. Returns the next id. */
+async function fragment(filler) {
+  const count = await fill(filler, 0, ITEM_BYTES);
+  for (const id of range(count)) if (id % 8 > 0) await filler.documentClient().delete({ TableName, Key: { id } });
+  for (const id of range(25)) await put(filler, count + id, LARGE_BYTES);
+  return count + 25;
+}
+
+const NO_MEMORY = /Not enough memory/;
+const gets = (count, more) => ({ TransactItems: range(count).map((id) => ({ Get: { TableName, Key: keyOf(id), ...more } })) });
+const statements = (count, statement) => range(count).map((id) => ({ Statement: statement(id) }));
+const select = (columns) => (id) => `SELECT ${columns} FROM "${TableName}" WHERE id = ${id}`;
+const check = (id) => ({
+  ConditionCheck: {
+    TableName,
+    Key: keyOf(id),
+    ConditionExpression: 'attribute_not_exists(id)',
+    ReturnValuesOnConditionCheckFailure: 'ALL_OLD',
+  },
+});
+const ProjectionExpression = 'largeText';
+/** Each operation with its input, and the errors that it may get. */
+const LARGE_REQUESTS = [
+  ['TransactGetItems', gets(10), NO_MEMORY],
+  ['TransactGetItems', gets(40, { ProjectionExpression }), /Not enough memory|4 ?MB/],
+  ['ExecuteTransaction', { TransactStatements: statements(10, select('*')) }, NO_MEMORY],
+  ['BatchExecuteStatement', { Statements: statements(25, select('*')) }, NO_MEMORY],
+  ['BatchExecuteStatement', { Statements: statements(25, select('largeText')) }, NO_MEMORY],
+  ['BatchGetItem', { RequestItems: { [TableName]: { Keys: range(40).map(keyOf), ProjectionExpression } } }, NO_MEMORY],
+  ['TransactWriteItems', { TransactItems: range(40).map(check) }, /Not enough memory|ConditionalCheckFailed|4 ?MB/],
+  ['BatchWriteItem', putBatch(9), NO_MEMORY],
+];
+
+for (const [name, send] of Object.entries(TRANSPORTS)) {
+  for (const kind of ['memory', 'stored']) {
+    test(
+      `large responses stay within a fragmented memory: ${kind}, ${name}`,
+      async (open) => {
+        const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
+        for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
+        await fill(filler, await fragment(filler), LARGE_BYTES);
+        for (const [operation, input, allowed] of LARGE_REQUESTS) {
+          await send(db, operation, input).catch((error) => assert.match(error.message, allowed, operation));
+          assert.ok(db.session.module.memory.buffer.byteLength <= 128 * MB, operation);
+        }
+        // The first write makes the second one queue.
+        await Promise.allSettled([send(db, 'DeleteItem', { TableName, Key: keyOf(39) }), send(db, ...LARGE_REQUESTS[6])]);
+        assert.match((await db.status()).problems[0].code, /^memory(Low|Full)$/);
+        assert.equal((await send(db, 'TransactGetItems', gets(2))).Responses.length, 2);
+        assert.ok((await send(db, 'Scan', { TableName })).Count > 0);
+
+        await filler.close();
+        assert.equal((await send(db, 'TransactGetItems', gets(10))).Responses.length, 10);
+        assert.equal((await send(db, ...LARGE_REQUESTS[3])).Responses.length, 25);
+      },
+      128 * MB,
+    );
+  }
+
+  test(
+    `items do not take the memory that pages have added: ${name}`,
+    async (open) => {
+      const filler = await open('memory');
+      const db = await open('memory');
+      await send(db, 'BatchWriteItem', putBatch(3));
+      let id = await fragment(filler);
+      for (const _round of range(150)) {
+        assert.equal((await send(db, 'Scan', { TableName })).Count, 3);
+        await send(db, 'DescribeTable', { TableName });
+        await put(filler, id++, 200_000).catch((error) => assert.match(error.message, NO_MEMORY));
+      }
+    },
+    128 * MB,
+  );
+
+  test(
+    `a write whose response does not fit is not reported as rejected: ${name}`,
+    async (open) => {
+      const [db, filler] = [await open('memory'), await open('memory')];
+      await send(db, 'BatchWriteItem', putBatch(25));
+      await fill(filler, await fragment(filler), LARGE_BYTES);
+      const backup = await db.fork();
+      const Statements = statements(25, (id) => `DELETE FROM "${TableName}" WHERE id = ${id} RETURNING ALL OLD *`);
+      await assert.rejects(send(db, 'BatchExecuteStatement', { Statements }), /internal/i);
+      assert.equal((await db.scan({ TableName })).Count, 0);
+      await backup.close();
+    },
+    128 * MB,
+  );
+}
+
+test('JSON that is six times the size of its items stays within the limit', async (open) => {
+  const db = await open('memory');
+  for (const id of range(25)) await db.putItem({ TableName, Item: { ...keyOf(id), text: { S: '\x01'.repeat(LARGE_BYTES) } } });
+  const send = TRANSPORTS['over HTTP'];
+  await assert.rejects(send(db, ...LARGE_REQUESTS[3]), NO_MEMORY);
+  assert.equal((await send(db, 'TransactGetItems', gets(4))).Responses[3].Item.text.S.length, LARGE_BYTES);
+});
+
 for (const [name, send] of Object.entries(TRANSPORTS)) {
   for (const kind of ['memory', 'stored']) {
     test(
@@ -178,9 +279,7 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
       async (open) => {
         const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
         for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
-        const count = await fill(filler, 0, ITEM_BYTES);
-        for (const id of range(count)) if (id % 8 > 0) await filler.documentClient().delete({ TableName, Key: { id } });
-        for (const id of range(25)) await put(filler, count + id, LARGE_BYTES);
+        await fragment(filler);
 
         for (const _retry of range(3)) await assert.rejects(send(db, 'BatchWriteItem', largeBatch), /Not enough memory/);
         assert.match((await db.status()).problems[0].code, /^memory(Low|Full)$/);
@@ -195,8 +294,10 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
           range(40),
         );
 
+        await send(db, 'BatchWriteItem', putBatch(1));
+
         await filler.close();
-        await send(db, 'BatchWriteItem', { RequestItems: { [TableName]: largeBatch.RequestItems[TableName].slice(0, 5) } });
+        await send(db, 'BatchWriteItem', putBatch(5));
       },
       128 * MB,
     );
