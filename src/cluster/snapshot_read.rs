@@ -22,6 +22,8 @@ use std::rc::Rc;
 const ROUND_BYTES_MAX: usize = 4 << 20;
 /// Above this size, a round grows only while there is memory for it.
 const ROUND_BYTES_MIN: usize = 512 << 10;
+/// A bound on such a round, with the large item that ends it and the trial allocations.
+const SMALL_ROUND_BYTES: usize = 3 * ROUND_BYTES_MIN;
 
 /// Ends a batch of reads whose items outgrow the memory.
 #[derive(Debug)]
@@ -135,7 +137,7 @@ impl SnapshotRead {
         let round_bytes = if bound.may_shorten {
             ROUND_BYTES_MAX
         } else {
-            ROUND_BYTES_MIN
+            SMALL_ROUND_BYTES
         };
         if bytes < crate::limits::PAGE_BYTES_MAX || bound.memory.has_range(3 * round_bytes) {
             return None;
