@@ -26,6 +26,12 @@ function keyOfAction(action) {
   return TableName === 'SnowglobeSync' ? undefined : nameOf(Item ?? Key);
 }
 
+/** The items of the application's tables that a call reads or writes. */
+function costOf(name, { TableName, Limit, TransactItems }) {
+  if (name === 'query') return { reads: TableName === 'SnowglobeSync' ? 0 : Limit };
+  return { [name === 'transactGetItems' ? 'reads' : 'writes']: TransactItems.filter(keyOfAction).length };
+}
+
 function recordOf({ key }) {
   const { TableName, Key } = addressOf(key);
   const values = Object.entries(Key).map(([name, value]) => [
@@ -89,7 +95,8 @@ export class Backend {
       epoch: this.#epoch,
       minVersion: this.minVersion,
       logLength: world.config.logLength,
-      authorize: ({ user, Key }) => this.#rule(() => accessOf(world.history.current, user.id, nameOf(Key))),
+      authorize: (input) => this.#rule(() => this.#authorize(input)),
+      ...((world.has.transform || world.has.brokenWrites) && { transform: (input) => this.#rule(() => this.#transform(input)) }),
       ...(world.has.validate && { validate: (input) => this.#rule(() => this.#validate(input)) }),
     });
     this.instances[slot] = instance;
@@ -106,6 +113,27 @@ export class Backend {
     if (world.fault('failingRules', 0.02))
       throw errorOf(world.random.pick(['Error', 'ValidationException', 'AccessDeniedException']));
     return world.chance(0.1) ? world.pause(5).then(evaluate) : evaluate();
+  }
+
+  async #authorize({ user: { id }, Key, doc }) {
+    const { has, history, obstacles } = this.#world;
+    const partition = nameOf(Key);
+    if (obstacles.failsAuthorize(id, partition)) throw errorOf('TypeError');
+    if (!has.docRules || partition !== 'club') return accessOf(history.current, id, partition);
+    const { Item } = await doc.get(addressOf(`${id}/0`));
+    return accessOf({ grants: history.current.grants, items: { [`${id}/0`]: Item } }, id, partition);
+  }
+
+  #transform({ user, version, actions, conditions }) {
+    const world = this.#world;
+    // The label of a delete is in its condition.
+    const [first] = actions;
+    const ConditionCheck = first.Delete && conditions.find(({ Key }) => nameOf(Key) === nameOf(first.Delete.Key));
+    if (world.obstacles.failsTransform(world.writes.identify(ConditionCheck ? { ConditionCheck } : first)))
+      throw errorOf('TypeError');
+    if (!world.has.transform) return undefined;
+    const stamp = `${user.id} ${version}`;
+    return actions.map(({ Put, ...others }) => (Put ? { Put: { ...Put, Item: { ...Put.Item, stamp } } } : others));
   }
 
   #validate({ user, version, changes }) {
@@ -133,6 +161,7 @@ export class Backend {
         world.random.pick(['ThrottlingError', 'TransactionConflict']),
       );
     }
+    if (world.obstacles.throttles(costOf(name, input))) throw errorOf('ThrottlingException');
     const requests = [...instance.requests];
     const execute = async (ms) => {
       await world.pause(ms);

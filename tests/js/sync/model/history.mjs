@@ -67,12 +67,12 @@ export class History {
     for (const write of writes) {
       world.guarantee(1, !applied.has(write), `${write} is applied twice`);
       world.guarantee(1, write.errorsOn(items).length === 0, `${write} is applied although it fails`);
-      if (write.user) this.#checkPushed(write, requests);
+      if (write.user) this.#checkPushed(write, requests, writes.slice(0, writes.indexOf(write)));
       if (write.isDirect) {
         unlogged = [...unlogged, ...write.written.map((key) => ({ key, old: items[key], write }))];
         for (const key of write.written) this.#directKeys.add(key);
       } else unlogged = unlogged.filter(({ key }) => !write.written.includes(key));
-      items = write.applyTo(items);
+      items = write.applyTo(items, world.has.transform && write.user && `${write.user} ${write.version}`);
       applied.add(write);
       write.appliedAt ??= this.now + 1;
     }
@@ -85,18 +85,28 @@ export class History {
     );
   }
 
-  #checkPushed(write, requests) {
+  /** `batched` are the earlier writes of its transaction. */
+  #checkPushed(write, requests, batched) {
     const world = this.#world;
     const { items, applied } = this.current;
     const later = [...applied].find(({ predecessors }) => predecessors.includes(write));
     world.guarantee(1, !later || write.isAmbiguous, `${write} is applied after ${later}`);
     const since = Math.min(...requests.filter(({ writes }) => writes.includes(write)).map(({ receivedAt }) => receivedAt));
     world.guarantee(5, this.#wasAuthorized(write, since), `${write} is applied without authorization`);
+    if (world.has.docRules) this.#checkReads(write, since, batched);
     const mayRace = write.written.some((key) => this.#directKeys.has(key));
     world.guarantee(5, !world.has.validate || mayRace || write.isValidOn(items), `${write} is applied although it is invalid`);
     world.count('applied writes');
     if (write.isShared) world.count('applied writes of clones');
     if (new Set(write.keys.map(partitionOf)).size > 1) world.count('transactions across partitions');
+  }
+
+  /** A rule that reads through `doc` must have seen all earlier writes of the replica, as if they had arrived singly. */
+  #checkReads(write, receivedAt, batched) {
+    const since = Math.max(receivedAt, ...write.predecessors.map((one) => (batched.includes(one) ? 0 : (one.appliedAt ?? 0))));
+    const after = (state) => ({ ...state, items: batched.reduce((items, one) => one.applyTo(items), state.items) });
+    const holds = write.keys.every((key) => this.heldSince(since, (state) => this.#permits(after(state), write, key)));
+    this.#world.guarantee(5, holds || write.isAmbiguous, `${write} is authorized without the writes before it`);
   }
 
   #permits(state, write, key) {
@@ -110,6 +120,9 @@ export class History {
   /** A verdict must have been true at some time after the write was sent, and after its predecessors were applied. */
   checkVerdict(write, { name, message }) {
     const world = this.#world;
+    if (name === 'WithdrawnException') return world.guarantee(4, write.mayBeWithdrawn, `${write} was not withdrawn`);
+    // A clone gets the server's verdict on a write without actions.
+    if (name === 'ValidationException' && write.isShared && write.mayBeWithdrawn) return;
     const earlier = write.predecessors.filter(({ isRolledBack }) => !isRolledBack);
     const since = Math.max(write.sentAt ?? Infinity, ...earlier.map(({ appliedAt }) => appliedAt ?? 0));
     const isDenial = name === 'AccessDeniedException';

@@ -23,6 +23,18 @@ const PATCHES = [
     find: 'export const WRITER_WRITES_MAX',
     replace: `modelSwitches.setLimits = (config) => ({ messageBytes: MESSAGE_BYTES_MAX, writerWrites: WRITER_WRITES_MAX } = config); export let WRITER_WRITES_MAX`,
   },
+  // They also give them downloads, and installations of several steps.
+  { file: 'integrations/sync/replica/round.js', find: '> BUFFERED_BYTES_MAX', replace: '> modelSwitches.world.config.bufferedBytes' },
+  {
+    file: 'integrations/sync/replica/store.js',
+    find: 'export const STEP_ROWS_MAX',
+    replace: 'modelSwitches.setStepRows = (count) => (STEP_ROWS_MAX = count); export let STEP_ROWS_MAX',
+  },
+  {
+    file: 'integrations/sync/replica/installer.js',
+    find: 'const step = await',
+    replace: 'modelSwitches.world.onInstallationStep(store.db); $&',
+  },
   // Virtual time would not wait for an import.
   { file: 'entries/sync-server.js', find: "import('snowglobe/core')", replace: 'modelSwitches.core' },
 ];
@@ -47,7 +59,9 @@ async function runSeed(seed, { forced, canary }) {
   const { deployment, config, trace, coverage } = world;
   host.use(deployment.scheduler);
   switches.canary = canary;
+  switches.world = world;
   switches.setLimits(config);
+  switches.setStepRows(config.stepRows);
   const restore = intercept(world);
   let isDone = false;
   deployment

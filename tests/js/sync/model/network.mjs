@@ -24,12 +24,16 @@ const CORRUPTIONS = [
       ? { push: { ...push, rejected: [{ seq: push.through, name: 'ThrottlingException', message: 'no verdict' }] } }
       : pull?.pages.length && withLastPage(pull, { cursor: 'x', isReset: true, items: [{ n: { N: '1' } }] }),
   ),
+  edited(({ pull }) => ({
+    pull: { ...pull, receipts: [{ through: 1, rejected: [{ seq: 1, name: 'ThrottlingException', message: 'no verdict' }] }] },
+  })),
 ];
 
 function describe({ push, pull, error }) {
   if (error) return `${error.name}: ${error.message}`;
   if (push) return `through ${push.through} ${push.rejected.map(({ seq, name }) => `${seq}:${name}`)}`;
   const pages = pull.pages.map((page) => {
+    if (page?.error) return page.error.name;
     if (!page?.cursor) return page ? 'denied' : 'same';
     const changes = [
       ...(page.items ?? []).map((item) => `${nameOf(item)}=${item.label.S}`),
@@ -37,7 +41,7 @@ function describe({ push, pull, error }) {
     ];
     return `${page.isReset ? 'reset' : ''}[${changes}]`;
   });
-  return `${pull.state} ${pages.join(' ')}`;
+  return `${pull.state} ${pages.join(' ')} ${pull.receipts.map((receipt) => describe({ push: receipt })).join('; ')}`;
 }
 
 export class Network {
@@ -60,7 +64,12 @@ export class Network {
     const request = this.#read(text);
     const deliver = (ms, body = text) => world.spawn(() => world.pause(ms).then(() => this.#deliver(request, body)));
     const { networkMs } = world.config;
-    if (request.pull) this.onPull?.();
+    if (request.pull?.length) this.onPull?.();
+    if (world.obstacles.refuses(request, request.writes)) {
+      await world.pause(networkMs);
+      // As the HTTP transport reports it.
+      throw Object.assign(new Error('a proxy refuses the request'), { name: 'ServiceUnavailable' });
+    }
     if (world.fault('repeatedRequests', 0.15)) deliver(world.random.pick([networkMs, 300, 2_000]));
     if (world.fault('lostRequests', 0.06)) throw new Error('the request is lost');
     if (world.fault('delayedRequests', 0.06)) {
@@ -72,6 +81,8 @@ export class Network {
     await world.pause(world.chance(0.1) ? 200 : networkMs);
     if (world.fault('silence', 0.02)) await new Promise(() => {});
     if (response === undefined || world.fault('lostResponses', 0.12)) throw new Error('the response is lost');
+    const { pull } = JSON.parse(response);
+    if (pull?.state === 'complete' || pull?.pages.some((page) => page?.cursor === null)) this.#replica.noteRebase(request.pull);
     const cached = this.#cached[request.kind];
     this.#cached[request.kind] = response;
     if (cached && world.fault('staleResponses', 0.08)) return cached;
@@ -84,21 +95,24 @@ export class Network {
   #read(text) {
     const world = this.#world;
     const { push, pull, version } = JSON.parse(text);
-    const writes = push?.writes.map(({ actions }) => world.writes.identify(actions[0])) ?? [];
+    const { oracle } = this.#replica;
+    const writes = push?.writes.flatMap(({ actions: [first] }) => (first ? world.writes.identify(first) : [])) ?? [];
     const name = `m${++world.messages}`;
     const kind = push ? 'push' : 'pull';
-    const parts = push ? writes.map((write, at) => `${push.writes[at].seq}:${write}`) : pull.map(({ Key }) => nameOf(Key));
+    const parts =
+      push?.writes.map(({ seq, actions: [first] }) => `${seq}:${first ? world.writes.identify(first) : 'withdrawn'}`) ??
+      pull.map(({ Key }) => nameOf(Key));
     world.detail(`${this.#replica.name} sends ${name}: ${kind} ${parts.join(' ')}`);
     for (const write of writes) {
       write.sentAt ??= world.history.now;
-      this.#replica.oracle.noteQueued(write).isSent = true;
+      oracle.noteSent(write);
       if (world.history.current.applied.has(write)) world.count('applied writes sent again');
       if (write.version < version) world.count('writes sent after an upgrade');
     }
-    const { subscriptions } = this.#replica.oracle;
+    const { subscriptions } = oracle;
     const isReload = ({ Key, cursor }) => !cursor && subscriptions[nameOf(Key)].isPulled;
     if (world.has.quotas && pull?.some(isReload)) world.count('reloads for lack of space');
-    return { name, kind, writes, pull, version, login: this.login, restores: world.backend.restores };
+    return { name, kind, writes, push, pull, version, login: this.login, restores: world.backend.restores };
   }
 
   #deliver(request, text) {
@@ -128,6 +142,7 @@ export class Network {
     const world = this.#world;
     world.count(`pulls that end with ${state}`);
     for (const [at, page] of pages.entries()) {
+      if (page?.error) world.count('failed pages');
       if (!page?.cursor) continue;
       const partition = nameOf(pull[at].Key);
       const keys = Object.keys(byName([...(page.items ?? []), ...(page.deleted ?? [])]));

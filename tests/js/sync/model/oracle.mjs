@@ -13,6 +13,7 @@ export class Oracle {
    *
    * - `isQueued`, `isSettled`: it has entered the outbox; it has left it.
    * - `error`, `isDismissed`: its rejection.
+   * - `isSent`, `isWithdrawn`: a request has had its actions; `withdraw()` has resolved.
    * - `mayFollow`, `follows`: the writes of its items that may have been, and that were, pending when it was made.
    */
   entries = new Map();
@@ -23,6 +24,10 @@ export class Oracle {
   /** The oldest server state that the replica may show, and the one at the start of its last successful round. */
   #since = 0;
   #roundAt = 0;
+  /** The same by partition, for the time when it is stale. */
+  #partitionSince = {};
+  /** The number of rounds that have begun, and that of the last successful one. */
+  #rounds = { begun: 0, done: 0 };
   /** With relaxed durability, what a crash cannot undo. */
   #flushed;
   #world;
@@ -39,11 +44,14 @@ export class Oracle {
 
   #copy() {
     const entries = new Map([...this.entries].map(([write, entry]) => [write, { ...entry }]));
-    return { entries, subscriptions: { ...this.subscriptions }, since: this.#since, roundAt: this.#roundAt };
+    const [subscriptions, partitionSince] = [{ ...this.subscriptions }, { ...this.#partitionSince }];
+    return { entries, subscriptions, partitionSince, since: this.#since, roundAt: this.#roundAt };
   }
 
   cloneFrom(other) {
     ({ entries: this.entries, subscriptions: this.subscriptions, since: this.#since, roundAt: this.#roundAt } = other.#copy());
+    this.#partitionSince = { ...other.#partitionSince };
+    this.#rounds = { ...other.#rounds };
     this.#flushed = other.#flushed;
     this.wasFull = other.wasFull;
     for (const write of this.entries.keys()) write.isShared = true;
@@ -55,8 +63,8 @@ export class Oracle {
 
   /** A write that was sent must survive: the server could apply it after later ones, or reject it unnoticed. */
   forgetUnflushed() {
-    const { entries, subscriptions, since, roundAt } = this.#flushed;
-    [this.#since, this.#roundAt] = [since, roundAt];
+    const { entries, subscriptions, partitionSince, since, roundAt } = this.#flushed;
+    [this.#since, this.#roundAt, this.#partitionSince] = [since, roundAt, { ...partitionSince }];
     for (const [write, entry] of this.entries) {
       const stored = entries.get(write) ?? { isDismissed: false };
       if (entry.isQueued && !stored.isQueued && !entry.isSent) entry.isQueued = undefined;
@@ -90,6 +98,32 @@ export class Oracle {
     return entry;
   }
 
+  noteSent(write) {
+    const entry = this.noteQueued(write);
+    this.#require(1, entry.isSent || !entry.isWithdrawn, `${write} is first sent after its withdrawal`);
+    entry.isSent = true;
+  }
+
+  /** The write with this id in `pending()`. */
+  writeOf(id) {
+    return this.writesWhere((entry) => entry.id === id)[0];
+  }
+
+  /** The replica is deleted, or has only the `listed` writes. */
+  checkSaved(listed) {
+    const kept = this.#identify(listed.pending).concat(this.#identify(listed.rejected));
+    const lost = this.writesWhere(
+      ({ isQueued, isDismissed }, write) =>
+        isQueued && isDismissed === false && write.appliedAt === undefined && !write.isAmbiguous && !kept.includes(write),
+    );
+    this.#require(1, lost.length === 0, `signing out has deleted ${lost}`);
+  }
+
+  /** The current partitions are at least as new as this state. */
+  noteCaughtUp(index) {
+    this.#since = Math.max(this.#since, index);
+  }
+
   noteSubscription(name, isActive, isDone) {
     const old = this.subscriptions[name];
     if (old.isActive !== isActive)
@@ -104,9 +138,11 @@ export class Oracle {
     const startedAt = this.#world.history.now;
     const writes = this.writesWhere(({ isQueued }) => isQueued);
     const before = { ...this.subscriptions };
+    const number = ++this.#rounds.begun;
     return () => {
+      this.#rounds.done = number;
       this.#roundAt = startedAt;
-      this.#since = Math.max(this.#since, startedAt);
+      this.noteCaughtUp(startedAt);
       for (const write of writes) this.entries.get(write).isSettled = true;
       for (const [name, now] of Object.entries(this.subscriptions)) {
         if (now === before[name] && now.isActive !== undefined && !now.isPulled)
@@ -146,7 +182,9 @@ export class Oracle {
     const world = this.#world;
     const pending = this.checkPending(lists.pending);
     const rejected = this.#identify(lists.rejected);
-    const states = Object.fromEntries(status.subscriptions.map(({ Key, state }) => [nameOf(Key), state]));
+    const states = Object.fromEntries(
+      status.subscriptions.map(({ Key, state, isStale }) => [nameOf(Key), state === 'loaded' && isStale ? 'stale' : state]),
+    );
     world.detail(
       `${this.name} shows ${showItems(items)}; pending ${pending}; rejected ${rejected}; ${Object.entries(states).join(' ')}`,
     );
@@ -164,8 +202,22 @@ export class Oracle {
       `no server state from ${this.#since} on, with [${pending}] pending, gives ${showItems(items)}`,
     );
     this.#since = since;
+    for (const name of PARTITIONS) {
+      if (states[name] === 'loaded') this.#partitionSince[name] = since;
+      if (states[name] === 'stale') this.#checkStale(name, items, pending);
+    }
+    if (pending.some((write) => world.history.states[since].applied.has(write))) world.count('writes that wait for a partition');
     world.count(pending.length > 0 ? 'views with pending writes' : 'views without pending writes');
     return { since, items, pending, bases, called: this.entries.size };
+  }
+
+  /** By itself, a stale partition still shows one state of the server, and never goes back. */
+  #checkStale(name, items, pending) {
+    const bases = Object.fromEntries(PARTITIONS.map((one) => [one, one === name ? 'server' : 'unknown']));
+    const since = explain(this.#world.history.states, { since: this.#partitionSince[name] ?? 0, items, pending, bases });
+    this.#require(2, since >= 0, `no server state, with [${pending}] pending, gives the stale ${name} in ${showItems(items)}`);
+    this.#partitionSince[name] = since;
+    this.#world.count('stale partitions');
   }
 
   #checkRejection(write, error) {
@@ -193,8 +245,10 @@ export class Oracle {
     this.#require(1, write.appliedAt !== undefined, `${write} is neither pending, applied nor rejected`);
     const cause = entry.follows?.find((earlier) => this.entries.get(earlier).error);
     this.#require(3, cause === undefined, `${write} is applied although ${cause} is rejected`);
-    if (!this.wasFull || write.keys.some((key) => states[partitionOf(key)] === 'loaded'))
-      this.#since = Math.max(this.#since, write.appliedAt);
+    for (const name of write.written.map(partitionOf)) {
+      if (states[name] === 'loaded') this.noteCaughtUp(write.appliedAt);
+      if (states[name] === 'stale') this.#partitionSince[name] = Math.max(this.#partitionSince[name] ?? 0, write.appliedAt);
+    }
   }
 
   /** Checks the state of a subscription, and returns what `explain()` may assume about its partition. */
@@ -218,13 +272,17 @@ export class Oracle {
       this.#require(2, hidden.length === 0, `${hidden} has left the outbox before ${name} is loaded`);
       return 'empty';
     }
-    const isLoaded = state === 'loaded';
+    const isLoaded = state !== 'denied';
     const isRight = world.history.heldSince(isPulled ? this.#roundAt : 0, (one) => permits(one, this.user, name) === isLoaded);
     this.#require(5, isRight, `${name} is ${state}, against the user's access`);
-    if (isLoaded) return 'server';
+    if (state === 'loaded') return 'server';
+    if (isLoaded) {
+      this.#require(2, !isPulled || this.#rounds.done < this.#rounds.begun, `${name} is stale after a successful round`);
+      return 'unknown';
+    }
     world.count('denied partitions');
     this.#require(5, isUsed || !Object.keys(items).some(isInside), `${name} is denied, but has items`);
-    return 'empty';
+    return 'denied';
   }
 
   /** The results of a live query between two views, with at most one rebase between them. None may lack a write that an earlier one had. */

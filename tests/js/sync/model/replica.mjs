@@ -37,8 +37,9 @@ export class Replica {
   version = 1;
   /** Whether local requests may fail. */
   isDisturbed = false;
-
   isSyncing = false;
+  #isSigningOut = false;
+  #isDeleted = false;
   #world;
   #mutex = new Mutex();
   #opened = 0;
@@ -61,6 +62,7 @@ export class Replica {
   /** Queues an operation for a random client. It is dropped if a fault keeps the replica from opening. */
   use(work) {
     return this.#mutex.run(async () => {
+      if (this.#isDeleted) return undefined;
       const client = this.#world.random.pick(this.clients.filter(({ process }) => !process.isFrozen())) ?? (await this.open());
       if (!client) return undefined;
       const result = await work(client);
@@ -108,6 +110,12 @@ export class Replica {
     this.#view = undefined;
   }
 
+  /** Called for each response that may lead to a rebase. */
+  noteRebase(partitions) {
+    if (partitions.length === 0 || !this.#view) return;
+    this.#view = this.#view.isRebased ? undefined : { ...this.#view, isRebased: true };
+  }
+
   noteOutage(kind) {
     this.disturb();
     this.#hadOutage = true;
@@ -133,6 +141,10 @@ export class Replica {
     if (await this.device.copyTo(clone.device)) this.#world.replicas.push(clone);
   }
 
+  subscribeAll() {
+    return this.use((client) => Promise.all(this.#world.config.partitions.map((name) => this.setSubscription(client, name, true))));
+  }
+
   async setSubscription(client, name, isActive) {
     const method = isActive ? 'subscribe' : 'unsubscribe';
     if (this.isSyncing) this.#world.count(`${method}s during a round`);
@@ -144,8 +156,17 @@ export class Replica {
   /** Sends requests without awaiting the earlier ones. */
   async write(client, count) {
     await Promise.all(Array.from({ length: count }, () => this.#writeOnce(client)));
+    await this.#pending(client);
+  }
+
+  async #pending(client) {
     const { value } = await client.request('calls pending()', ({ db }) => this.#stored(db, db.sync.pending()));
-    if (value) this.oracle.checkPending(value);
+    return value ? this.oracle.checkPending(value) : [];
+  }
+
+  async writeItem(client, kind, key) {
+    if (this.oracle.subscriptions[partitionOf(key)].isActive)
+      await this.#send(client, 'single', [this.#world.writes.drawSingle(kind, key)]);
   }
 
   /** During a storage outage, `db.sync` reports changes that are not stored yet, while items are read from the stored state. */
@@ -162,6 +183,14 @@ export class Replica {
     if (keys.length === 0) return;
     const writes =
       kind === 'batch' ? keys.map((key) => world.writes.drawForBatch(key)) : [world.writes.draw(keys, this.#items)];
+    await this.#send(client, kind, writes);
+  }
+
+  async #send(client, kind, writes) {
+    const { oracle } = this;
+    const world = this.#world;
+    const isActive = (key) => oracle.subscriptions[partitionOf(key)].isActive;
+    const keys = writes.flatMap((write) => write.keys);
     for (const write of writes) {
       Object.assign(write, { user: this.user, version: client.version });
       if (write.errorsOn(this.#items).length === 0) this.#items = write.applyTo(this.#items);
@@ -172,7 +201,8 @@ export class Replica {
     const { isDone, value, error } = await client.request(what, this.#callOf(kind, writes), isLocal);
     world.check(!isDone || !keys.some((key) => isActive(key) === false), `${writes} is accepted outside the subscriptions`);
     if (error?.name === 'NotSubscribedException') {
-      world.check(!keys.every(isActive), `${writes} is within the subscriptions, but gets ${error}`);
+      if (this.#isSigningOut && keys.every(isActive)) world.count('writes refused by a sign-out');
+      else world.check(!keys.every(isActive), `${writes} is within the subscriptions, but gets ${error}`);
       world.count(error.name);
     }
     if (!isDone && !isLocal(error)) return world.count('writes with an unknown outcome');
@@ -218,7 +248,51 @@ export class Replica {
     this.#world.count('dismissals');
   }
 
-  /** Runs a round, or two that overlap, and checks the result. */
+  /** Without `chosen`, a random pending write. */
+  async withdraw(client, chosen) {
+    const world = this.#world;
+    const write = chosen ?? world.random.pick(await this.#pending(client));
+    if (!write) return;
+    const entry = this.oracle.entries.get(write);
+    write.mayBeWithdrawn = true;
+    const { isDone } = await client.request(`withdraws ${write}`, ({ db }) => db.sync.withdraw(entry.id));
+    entry.isWithdrawn ||= isDone;
+    if (write.appliedAt !== undefined) world.count('withdrawals of applied writes');
+  }
+
+  /** Other writes race with it. Unless it finds unsaved ones, a new replica of the user replaces this one. Returns whether it resolved. */
+  async signOut(client, writeCount) {
+    const world = this.#world;
+    const isUnsaved = (error) => error?.name === 'UnsavedWritesException';
+    this.disturb();
+    this.oracle.beginRound();
+    this.#isSigningOut = true;
+    const signingOut = client.request('signs out', ({ db }) => db.sync.signOut(), isUnsaved);
+    for (let count = 0; count < writeCount; count += 1) {
+      await world.pause(world.random.pick([0, 5, 100]));
+      const writer = world.random.pick(this.clients);
+      if (!writer) break;
+      await this.#writeOnce(writer);
+      if (!writer.isAlive) break;
+    }
+    const { isDone, error } = await signingOut;
+    this.#isSigningOut = false;
+    if (isUnsaved(error)) return world.count(error.name);
+    for (const one of this.clients) this.crash(one);
+    world.count(isDone ? 'sign-outs' : 'interrupted sign-outs');
+    const reopened = isDone ? undefined : await this.open();
+    const { value } = (await reopened?.request('reads the outbox', ({ db }) => listsOf(db))) ?? {};
+    if (isDone || value) this.oracle.checkSaved(value ?? { pending: [], rejected: [] });
+    if (reopened) this.crash(reopened);
+    this.#isDeleted = true;
+    const next = Object.assign(new Replica(world, this.user), { version: this.version, isDisturbed: true });
+    if (world.deployment.hasTabs && this.#hadOutage) next.noteOutage(this.oracle.wasFull ? 'full' : 'down');
+    world.replicas[world.replicas.indexOf(this)] = next;
+    await next.subscribeAll();
+    return isDone;
+  }
+
+  /** Runs a round, or two that overlap, and checks the result. Returns whether they have succeeded. */
   async sync(isOverlapping) {
     const world = this.#world;
     if (this.isSyncing) return;
@@ -226,12 +300,14 @@ export class Replica {
     const rounds = [this.#round()];
     if (isOverlapping) rounds.push(world.pause(40).then(() => this.#round()));
     const outcomes = await Promise.all(rounds);
+    let isDone = false;
     await this.use((client) => {
       if (isOverlapping) this.#view = undefined;
-      for (const record of outcomes) record?.();
+      isDone = outcomes.map((record) => record?.()).every(Boolean);
       return this.observe(client);
     });
     this.isSyncing = false;
+    return isDone;
   }
 
   async #round() {
@@ -242,15 +318,18 @@ export class Replica {
     const { isDone, error } = await client.request(
       'calls now()',
       ({ db }) => db.sync.now(),
-      () => !world.isCalm,
+      () => !world.isCalm || world.obstacles.isActive,
     );
     world.count(isDone ? 'successful rounds' : 'failed rounds');
     if (['UnauthorizedException', 'UpgradeRequiredException'].includes(error?.name)) world.count(error.name);
-    return () => isDone && (client.isAlive || !world.has.relaxed) && record();
+    return () => {
+      if (isDone && (client.isAlive || !world.has.relaxed)) record();
+      return isDone;
+    };
   }
 
   /** No call returns both the items and the outbox, so it discards them if a rebase has changed the status meanwhile. */
-  async observe(client) {
+  async observe(client, retries = 1) {
     const queued = this.oracle.writesWhere(({ isQueued }) => isQueued);
     const { value } = await client.request('reads', async ({ db, doc }) => {
       const lists = await this.#stored(db, listsOf(db));
@@ -261,7 +340,7 @@ export class Replica {
     });
     const before = this.#view;
     this.#view = undefined;
-    if (!value) return undefined;
+    if (!value) return value === false && retries > 0 ? this.observe(client, retries - 1) : undefined;
     const view = this.oracle.check(value, queued);
     this.#items = view.items;
     if (before?.client === client) this.oracle.checkLive(value.results, before, view);
@@ -276,7 +355,8 @@ export class Replica {
     const world = this.#world;
     for (const client of this.clients) {
       const { items, status } = await this.observe(client);
-      world.check(status.pending === 0 && !status.error, `${client.name} ends with ${JSON.stringify(status)}`);
+      const isUnfinished = status.subscriptions.some(({ isStale, progress, error }) => isStale || progress || error);
+      world.check(status.pending === 0 && !status.error && !status.stuckWrite && !isUnfinished, `${client.name} ends with ${JSON.stringify(status)}`);
       const compare = (what, found, keys) =>
         world.guarantee(2, showItems(found) === showItems(items, keys), `${what} of ${client.name} has ${showItems(found)}`);
       for (const { TableName } of templateOf(this.version).filter((table) => table.GlobalSecondaryIndexes)) {
@@ -296,7 +376,7 @@ export class Replica {
       compare('the live query', client.latest.table, TASKS);
       compare('the live query of the index', client.latest.index, TASKS);
       world.check(
-        isDeepStrictEqual(client.latest.status ?? status, status),
+        isDeepStrictEqual({ ...(client.latest.status ?? status), pulledAt: 0 }, { ...status, pulledAt: 0 }),
         `the last event of ${client.name} is ${JSON.stringify(client.latest.status)}`,
       );
     }

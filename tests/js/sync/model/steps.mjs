@@ -77,6 +77,32 @@ export async function fillQuota(world, replica) {
   world.spawn(() => world.pause(3_000).then(() => replica.device.limitSpace(Infinity)));
 }
 
+/** Called before each step of an installation in `client`. */
+export function interruptInstallation(world, replica, client) {
+  const { has } = world;
+  world.count('installation steps');
+  if (world.isCalm) return;
+  const kind = world.random.pick(['crash', 'outage', 'observe', 'write', undefined, undefined, undefined, undefined]);
+  if (kind === 'crash' && has.crashes) {
+    world.count(replica.clients.length > 1 ? 'failovers during an installation' : 'crashes during an installation');
+    replica.crash(client);
+    world.step('observe', replica);
+  } else if (kind === 'outage' && has.outages) {
+    world.count('outages during an installation');
+    world.step(kind, replica);
+  } else if (kind === 'observe' || kind === 'write') world.step(kind, replica);
+}
+
+/** In one push, a write ends the access that the next one needs. */
+async function leaveClub(_, replica) {
+  const key = `${replica.user}/0`;
+  await replica.use((client) => replica.writeItem(client, 'Put', key));
+  await replica.sync();
+  await replica.use((client) => replica.writeItem(client, 'Delete', key));
+  await replica.use((client) => replica.writeItem(client, 'Put', 'club/0'));
+  await replica.sync();
+}
+
 async function expireLogin(world, { network, user }) {
   network.login = world.random.pick([undefined, USERS.find((other) => other !== user)]);
   await world.pause(600);
@@ -123,6 +149,10 @@ export const STEPS = {
   observe: { weight: 3, isAimed: true, run: operation((_, replica, client) => replica.observe(client)) },
   repeatToken: { weight: 3, run: operation((_, replica, client) => replica.repeatToken(client)) },
   dismiss: { weight: 3, run: operation((_, replica, client) => replica.dismiss(client)) },
+  withdraw: { weight: 8, needs: 'withdrawals', isAimed: true, run: operation((_, replica, client) => replica.withdraw(client)) },
+  signOut: { weight: 5, needs: 'signOuts', run: operation((_, replica, client) => replica.signOut(client, 3)) },
+  breakPartition: { weight: 4, needs: 'brokenPartitions', isAimed: true, run: (world, { user }) => world.obstacles.breakPartition(user) },
+  leaveClub: { weight: 4, needs: 'docRules', run: leaveClub },
   changeSubscription: { weight: 8, needs: 'subscriptionChanges', isAimed: true, run: operation(changeSubscription) },
   leaveAndReturn: { weight: 5, needs: 'subscriptionChanges', run: leaveAndReturn },
   close: { weight: 2, isAimed: true, run: operation((_, replica, client) => replica.close(client)) },

@@ -3,9 +3,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { KEYS, partitionOf } from './application.mjs';
 
-const replay = (base, writes) =>
-  writes.reduce((items, write) => (write.errorsOn(items).length > 0 ? items : write.applyTo(items)), base);
-
 const isSame = (one, other) => one?.label === other?.label && isDeepStrictEqual(one, other);
 
 /** Splits the keys into groups that no transaction connects. Each can be searched by itself. */
@@ -20,24 +17,36 @@ function groupsOf(pending) {
 
 /**
  * The index of the first state from `since` on that explains `items`, or -1. `bases` says for each partition what lies beneath the pending
- * writes: `server`, `empty` or `unknown`. Only the keys in `shown` are compared.
+ * writes: `server`, `empty`, `denied` or `unknown`. Only the keys in `shown` are compared.
  */
 export function explain(states, { since, items, pending, bases, shown = KEYS }) {
-  const groups = groupsOf(pending).filter(({ keys }) => keys.every((key) => bases[partitionOf(key)] !== 'unknown'));
+  const baseOf = (key) => bases[partitionOf(key)];
+  const knownGroups = (writes) => groupsOf(writes).filter(({ keys }) => keys.every((key) => baseOf(key) !== 'unknown'));
   const imagesOf = (state, key) =>
-    bases[partitionOf(key)] === 'empty'
-      ? [undefined]
-      : [state.items[key], ...state.unlogged.filter((change) => change.key === key).map(({ old }) => old)];
+    baseOf(key) === 'server'
+      ? [state.items[key], ...state.unlogged.filter((change) => change.key === key).map(({ old }) => old)]
+      : [undefined];
+  // Once the replica knows that a write is accepted, it omits its condition checks and the partitions that were denied since.
+  const formsOf = (write) =>
+    write.appliedAt === undefined || !write.actions.some(({ kind, key }) => kind === 'ConditionCheck' || baseOf(key) === 'denied')
+      ? [write]
+      : [write, write.restrictedTo(() => true), write.restrictedTo((key) => baseOf(key) !== 'denied')];
+  const replays = (group, base, at) => {
+    const write = group.writes[at];
+    if (!write) return group.keys.every((key) => !shown.includes(key) || isSame(base[key], items[key]));
+    return formsOf(write).some((form) => replays(group, form.errorsOn(base).length > 0 ? base : form.applyTo(base), at + 1));
+  };
   const matches = (state, group, base, at) => {
     const key = group.keys[at];
-    if (key) return imagesOf(state, key).some((image) => matches(state, group, { ...base, [key]: image }, at + 1));
-    const expected = replay(base, group.writes);
-    return group.keys.every((one) => !shown.includes(one) || isSame(expected[one], items[one]));
+    if (!key) return replays(group, base, 0);
+    return imagesOf(state, key).some((image) => matches(state, group, { ...base, [key]: image }, at + 1));
   };
-  return states.findIndex(
-    (state, index) =>
-      index >= since &&
-      !pending.some((write) => state.applied.has(write)) &&
-      groups.every((group) => matches(state, group, {}, 0)),
-  );
+  const usual = knownGroups(pending);
+  const groupsIn = ({ applied }) => {
+    if (!pending.some((write) => applied.has(write))) return usual;
+    // An applied write stays pending only for the partitions that were not pulled.
+    const rest = pending.map((write) => (applied.has(write) ? write.restrictedTo((key) => baseOf(key) !== 'server') : write));
+    return rest.every(({ keys }) => keys.length > 0) ? knownGroups(rest) : undefined;
+  };
+  return states.findIndex((state, index) => index >= since && groupsIn(state)?.every((group) => matches(state, group, {}, 0)));
 }

@@ -5,8 +5,9 @@ import { generator } from '../../support/random.mjs';
 import { KEYS, PARTITIONS, partitionOf, USERS } from './application.mjs';
 import { Backend } from './backend.mjs';
 import { History } from './history.mjs';
+import { OBSTACLES, Obstacles } from './obstacles.mjs';
 import { Replica } from './replica.mjs';
-import { fillQuota, STEPS } from './steps.mjs';
+import { fillQuota, interruptInstallation, STEPS } from './steps.mjs';
 import { Writes } from './writes.mjs';
 
 const STEP_COUNT = 26;
@@ -50,10 +51,14 @@ const FEATURES = {
   directWrites: 0.3,
   restores: 0.25,
   shortPages: 0.3,
+  withdrawals: 0.4,
+  signOuts: 0.2,
+  docRules: 0.25,
+  transform: 0.3,
 };
 
 /** The features that are no step or fault. */
-export const SETTINGS = ['twoServers', 'validate', 'tinyCache', 'encryption', 'shortPages'];
+export const SETTINGS = ['twoServers', 'validate', 'tinyCache', 'encryption', 'shortPages', 'transform'];
 
 export class World {
   replicas = [];
@@ -73,21 +78,25 @@ export class World {
   constructor(product, Deployment, seed, forced) {
     const random = generator(Math.imul(seed + 1, 0x9e3779b1));
     Object.assign(this, { product, seed, random });
-    const drawn = Object.entries({ ...FAULTS, ...FEATURES, ...Deployment.features }).map(([name, share]) => [
+    const drawn = Object.entries({ ...FAULTS, ...OBSTACLES, ...FEATURES, ...Deployment.features }).map(([name, share]) => [
       name,
       this.chance(share),
     ]);
     this.has = { ...Object.fromEntries(drawn), ...Deployment.periodicFeatures?.(seed), ...forced };
+    const required = this.has.docRules ? ['team', 'club', USERS[0]] : ['team'];
     this.config = {
       features: Object.keys(this.has).filter((name) => this.has[name]),
-      partitions: PARTITIONS.filter((name) => name === 'team' || this.chance(0.45)),
+      partitions: PARTITIONS.filter((name) => required.includes(name) || this.chance(0.45)),
       logLength: random.pick([2, 3, 8, 4_096]),
       messageBytes: random.pick([2 ** 20, 2 ** 20, 2_500]),
+      bufferedBytes: random.pick([2 ** 18, 0]),
+      stepRows: random.pick([2_000, 2_000, 1, 2]),
       writerWrites: random.pick([1_000, 1_000, 4]),
       databaseMs: random.pick([1, 5, 15]),
       networkMs: random.pick([2, 20]),
     };
     this.deployment = new Deployment(this);
+    this.obstacles = new Obstacles(this);
     this.writes = new Writes(this);
     this.history = new History(this);
     this.backend = new Backend(this);
@@ -152,7 +161,7 @@ export class World {
     return task.finally(() => this.#tasks.delete(task));
   }
 
-  #step(name, replica) {
+  step(name, replica) {
     this.detail(`${name} ${replica.name}`, '');
     this.count(name);
     return this.spawn(() => STEPS[name].run(this, replica));
@@ -161,7 +170,15 @@ export class World {
   /** Called while a response is on its way to the replica. */
   interfere(replica) {
     const name = this.random.pick(this.#steps);
-    if (!this.isCalm && STEPS[name].isAimed && this.chance(0.5)) this.#step(name, replica);
+    if (!this.isCalm && STEPS[name].isAimed && this.chance(0.5)) this.step(name, replica);
+  }
+
+  /** Called before each step of an installation, with the handle of the replica's owner. */
+  onInstallationStep(db) {
+    for (const replica of this.replicas) {
+      const client = replica.clients.find((one) => one.db === db);
+      if (client) this.deployment.run(() => interruptInstallation(this, replica, client));
+    }
   }
 
   async play() {
@@ -169,15 +186,11 @@ export class World {
     await backend.open();
     if (this.has.restores) await backend.backUp();
     for (const user of this.chance(0.3) ? [...USERS, USERS[0]] : USERS) replicas.push(new Replica(this, user));
-    for (const replica of replicas) {
-      await replica.use((client) =>
-        Promise.all(this.config.partitions.map((name) => replica.setSubscription(client, name, true))),
-      );
-    }
+    for (const replica of replicas) await replica.subscribeAll();
     this.isCalm = false;
     if (this.has.quotas) await fillQuota(this, replicas[0]);
     for (let count = 0; count < STEP_COUNT && !this.failure; count += 1) {
-      const task = this.#step(random.pick(this.#steps), random.pick(replicas));
+      const task = this.step(random.pick(this.#steps), random.pick(replicas));
       await this.pause(random.pick([0, 20, 100, 300]));
       // Otherwise one long fault would take all the remaining steps.
       if (this.chance(0.15)) await task;
@@ -197,13 +210,19 @@ export class World {
     // Without direct writes there is no stream, whose echo would repair a missed change.
     if (this.has.directWrites) await backend.deliverStream(Infinity, 0);
     for (const replica of replicas) replica.isDisturbed = false;
+    await this.obstacles.audit();
     for (const replica of [...replicas, ...replicas.slice(0, -1)]) await replica.sync();
     await host.sleep(1_000);
     await backend.audit();
     for (const replica of replicas) await replica.audit();
     const replica = this.random.pick(replicas);
     for (const client of replica.clients) replica.crash(client);
-    this.check(await replica.use((client) => replica.observe(client)), `${replica.name} cannot be read after a crash`);
+    const last = await replica.use((client) => replica.observe(client));
+    this.check(last, `${replica.name} cannot be read after a crash`);
+    if (this.has.signOuts) {
+      const isDone = await replica.use((client) => replica.signOut(client, 0));
+      this.check(Boolean(isDone) === (last.rejected.length === 0), `${replica.name} has the wrong result of signOut()`);
+    }
     for (const name of SETTINGS) if (this.has[name]) this.count(name);
   }
 

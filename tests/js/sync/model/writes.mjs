@@ -21,6 +21,8 @@ class Write {
   isShared = false;
   /** Whether a restore may have erased its outcome on the server. */
   isRolledBack = false;
+  /** Whether `withdraw()` was called for it, in any clone. */
+  mayBeWithdrawn = false;
 
   constructor(number, actions, padding) {
     Object.assign(this, { number, actions, padding, label: `w${number}` });
@@ -47,6 +49,12 @@ class Write {
     return `${this}(${parts.join(', ')})`;
   }
 
+  /** The same write with only its changes of some keys. */
+  restrictedTo(isKept) {
+    const actions = this.actions.filter(({ kind, key }) => kind !== 'ConditionCheck' && isKept(key));
+    return Object.assign(new Write(this.number, actions, this.padding), { appliedAt: this.appliedAt });
+  }
+
   dependsOn(earlier) {
     return earlier.written.some((key) => this.keys.includes(key));
   }
@@ -64,10 +72,11 @@ class Write {
     return this.written.every((key) => isValidChange(items[key], after[key]));
   }
 
-  /** Ignores the conditions. */
-  applyTo(items) {
+  /** Ignores the conditions. `transform` adds `stamp` to the items of puts. */
+  applyTo(items, stamp) {
     const after = { ...items };
     for (const action of this.actions) after[action.key] = this.#imageOf(action, items[action.key]);
+    for (const { kind, key } of stamp ? this.actions : []) if (kind === 'Put') after[key].stamp = stamp;
     return after;
   }
 
@@ -112,7 +121,8 @@ export class Writes {
   /** The write that an action belongs to, in plain values or DynamoDB JSON. */
   identify(action) {
     const [{ Item, Key, ExpressionAttributeValues }] = Object.values(action);
-    const label = Item?.label ?? ExpressionAttributeValues?.[':label'];
+    // The server renames the placeholders of a transformed write's conditions.
+    const label = Item?.label ?? Object.values(ExpressionAttributeValues ?? {}).find((value) => /^w\d/.test(value.S ?? value));
     const write = label ? this.all[(label.S ?? label).slice(1)] : action.Delete && this.#bareDeletes.get(nameOf(Key));
     return write ?? this.#world.fail(`no write has the action ${JSON.stringify(action)}`);
   }
@@ -131,6 +141,10 @@ export class Writes {
     );
   }
 
+  drawSingle(kind, key) {
+    return this.#add([{ kind, key }]);
+  }
+
   drawForBatch(key) {
     const isBare = !this.#bareDeletes.has(key) && this.#world.chance(0.3);
     const write = this.#add([{ kind: isBare ? 'Delete' : 'Put', key, isBare }]);
@@ -143,6 +157,8 @@ export class Writes {
     // An update of a string fails.
     for (const action of actions) action.n = random.pick([0, 0, 0, 1, 1, 2, 2, 3, 'text']);
     const write = new Write(this.all.length, actions, ballast ?? (has.padding && 'é'.repeat(random.pick([0, 300, 2_000]))));
+    write.isSuspicious = has.firewall && this.#world.chance(0.1);
+    write.breaksRule = has.brokenWrites && this.#world.chance(0.1);
     this.all.push(write);
     return write;
   }

@@ -1,6 +1,7 @@
 // Each replica is one process on a custom storage adapter.
 
 import { Disk } from '../../../model/disk.mjs';
+import { OBSTACLES } from '../obstacles.mjs';
 import { STEPS } from '../steps.mjs';
 import { FAULTS, SETTINGS } from '../world.mjs';
 
@@ -77,31 +78,41 @@ export default class Adapter {
   /** What those seeds must reach, by the names given to `world.count()`. */
   static coverage = [
     ...Object.keys(FAULTS),
+    ...Object.keys(OBSTACLES),
     ...SETTINGS,
     ...Object.keys(STEPS).filter((name) => !['openTab', 'freeze'].includes(name)),
-    ...['AccessDenied', 'ConditionalCheckFailed', 'DependencyRejected', 'Validation'].map((name) => `${name}Exception`),
-    ...['NotSubscribed', 'Unauthorized', 'UpgradeRequired'].map((name) => `${name}Exception`),
+    ...['AccessDenied', 'ConditionalCheckFailed', 'DependencyRejected', 'Validation', 'Withdrawn'].map((name) => `${name}Exception`),
+    ...['NotSubscribed', 'Unauthorized', 'UnsavedWrites', 'UpgradeRequired'].map((name) => `${name}Exception`),
     ...['single writes', 'batch writes', 'transaction writes', 'subscribes', 'unsubscribes', 'crashes'].map(
       (what) => `${what} during a round`,
     ),
     ...['full', 'down', 'flaky', 'slow'].map((kind) => `${kind} storages`),
     ...['busy', 'more'].map((state) => `pulls that end with ${state}`),
+    ...['crashes', 'outages'].map((what) => `${what} during an installation`),
+    ...['loaded', 'denied'].map((state) => `${state} partitions beside an obstacle`),
+    ...['pushes', 'pulls'].map((kind) => `oversized ${kind}`),
+    ...['applied', 'stuck'].map((kind) => `withdrawals of ${kind} writes`),
     'applied writes of clones',
     'applied writes sent again',
     'conflicts with a partial commit',
     'denied partitions',
     'dismissals',
+    'failed pages',
     'incremental pages',
     'live results',
     'lost races for a head or receipt',
     'reloads despite a cursor',
     'reloads for lack of space',
     'repeated tokens',
+    'sign-outs',
+    'stale partitions',
+    'throttled rounds',
     'transactions across partitions',
     'unsubscribed partitions with pending writes',
     'views with pending writes',
     'writes lost to a restore',
     'writes sent after an upgrade',
+    'writes that wait for a partition',
     'writes with an unknown outcome',
   ];
 
