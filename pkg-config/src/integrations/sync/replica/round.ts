@@ -112,13 +112,22 @@ export class Round {
     const certain = ids.filter((id) => !uncertain.has(id) || puller.pulled.get(id)!.cursor === null);
     const time = Date.now();
     const isInstalled = await this.#install(certain, { time, isReadOnly: puller.isReadOnly });
-    const isLast = isInstalled && this.#deferred.size === 0 && !this.#hasUnsentWrites;
+    const isLast = isInstalled && this.#deferred.size === 0 && !this.#hasUnsentWrites && !this.#hasReturned(requested);
     if (isInstalled) {
       this.context.onPull(time);
       this.#setbacks = 0;
       this.#deferred.clear();
     }
     return isLast;
+  }
+
+  /** Whether a partition that was leaving was subscribed again during the request, and has items or writes that need a pull. */
+  #hasReturned(requested: readonly string[]): boolean {
+    const { outbox } = this.context.store;
+    const written = outbox.partitionsOf(outbox.classify().accepted);
+    return this.#partitions().some(
+      (id) => !requested.includes(id) && (written.has(id) || outbox.subscriptions.get(id)!.isStale),
+    );
   }
 
   /** A receipt, or a withdrawal, has released a stuck write. */
