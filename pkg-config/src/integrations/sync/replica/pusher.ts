@@ -160,7 +160,10 @@ export class Pusher {
     // A writer is sent only after the earlier ones have their outcomes.
     for (const { writer, seq } of isInDoubt ? open.values() : [])
       if (!from.has(writer) && from.size < RECEIPTS_MAX / 2) from.set(writer, seq);
-    for (const { writer } of [...accepted.values()].reverse()) if (!from.has(writer)) from.set(writer, WRITER_WRITES_MAX);
+    // A receipt without the rejections of a writer's open writes would accept them.
+    const firstOpen = new Map([...open.values()].reverse().map(({ writer, seq }) => [writer, seq]));
+    for (const { writer } of [...accepted.values()].reverse())
+      if (!from.has(writer)) from.set(writer, firstOpen.get(writer) ?? WRITER_WRITES_MAX);
     return [...from].slice(0, RECEIPTS_MAX).map(([writer, from]) => ({ writer, from }));
   }
 
