@@ -55,7 +55,8 @@ export function permits(state, user, partition, isWrite) {
 /** The rule of `validate`. It needs both images, so stale ones give another result. */
 export const isValidChange = (oldItem, newItem) => (newItem === undefined ? oldItem?.n !== 1 : newItem.n !== 3);
 
-export const showItem = (item) => (item === undefined ? '-' : `${item.n}:${item.trail}${item.padding ? '+' : ''}${item.stamp ? '!' : ''}`);
+export const showItem = (item) =>
+  item === undefined ? '-' : `${item.n}:${item.trail}${item.padding ? '+' : ''}${item.stamp ? '!' : ''}`;
 
 export const showItems = (items, keys = KEYS) =>
   keys.flatMap((key) => (items[key] ? `${key}=${showItem(items[key])}` : [])).join(' ');

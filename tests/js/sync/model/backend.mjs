@@ -96,7 +96,9 @@ export class Backend {
       minVersion: this.minVersion,
       logLength: world.config.logLength,
       authorize: (input) => this.#rule(() => this.#authorize(input)),
-      ...((world.has.transform || world.has.brokenWrites) && { transform: (input) => this.#rule(() => this.#transform(input)) }),
+      ...((world.has.transform || world.has.brokenWrites) && {
+        transform: (input) => this.#rule(() => this.#transform(input)),
+      }),
       ...(world.has.validate && { validate: (input) => this.#rule(() => this.#validate(input)) }),
     });
     this.instances[slot] = instance;

@@ -24,7 +24,11 @@ const PATCHES = [
     replace: `modelSwitches.setLimits = (config) => ({ messageBytes: MESSAGE_BYTES_MAX, writerWrites: WRITER_WRITES_MAX } = config); export let WRITER_WRITES_MAX`,
   },
   // They also give them downloads, and installations of several steps.
-  { file: 'integrations/sync/replica/round.js', find: '> BUFFERED_BYTES_MAX', replace: '> modelSwitches.world.config.bufferedBytes' },
+  {
+    file: 'integrations/sync/replica/round.js',
+    find: '> BUFFERED_BYTES_MAX',
+    replace: '> modelSwitches.world.config.bufferedBytes',
+  },
   {
     file: 'integrations/sync/replica/store.js',
     find: 'export const STEP_ROWS_MAX',

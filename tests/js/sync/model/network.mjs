@@ -82,7 +82,7 @@ export class Network {
     if (world.fault('silence', 0.02)) await new Promise(() => {});
     if (response === undefined || world.fault('lostResponses', 0.12)) throw new Error('the response is lost');
     const { pull } = JSON.parse(response);
-    if (pull?.state === 'complete' || pull?.pages.some((page) => page?.cursor === null)) this.#replica.noteRebase(request.pull);
+    if (pull?.state === 'complete' || pull?.pages.some((page) => page?.cursor === null)) this.#replica.noteRebase();
     const cached = this.#cached[request.kind];
     this.#cached[request.kind] = response;
     if (cached && world.fault('staleResponses', 0.08)) return cached;

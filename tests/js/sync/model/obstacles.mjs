@@ -125,14 +125,17 @@ export class Obstacles {
         if (!isDone) world.count(`${state} partitions beside an obstacle`);
       }
     }
-    const awaitsPull = (write) => write.appliedAt !== undefined && write.written.some((key) => this.#isBroken(user, partitionOf(key)));
+    const awaitsPull = (write) =>
+      write.appliedAt !== undefined && write.written.some((key) => this.#isBroken(user, partitionOf(key)));
     const writes = pending.map(({ id }) => oracle.writeOf(id));
     const stuck = status.stuckWrite && oracle.writeOf(status.stuckWrite.id);
     check(!stuck || (writes.includes(stuck) && this.#blocks(stuck)), `reports ${stuck} without cause`);
     const earlier = stuck ? writes.slice(0, writes.indexOf(stuck)) : writes;
     check(earlier.every(awaitsPull), `does not report why [${earlier}] are pending`);
     const isBlocked = writes.length > 0 || status.subscriptions.some(({ error }) => error);
-    check(isDone === !isBlocked && isDone === !status.error, `has a round that ${isDone ? 'succeeds' : 'fails'}`);
+    check(isDone ? !isBlocked && !status.error : status.error, 'misreports the result of its round');
+    // A round also reports a refused push whose writes an earlier request has settled.
+    if (!isDone && !isBlocked) check((await this.#round(replica)).isDone, 'fails without cause');
     return stuck;
   }
 }

@@ -206,7 +206,8 @@ export class Oracle {
       if (states[name] === 'loaded') this.#partitionSince[name] = since;
       if (states[name] === 'stale') this.#checkStale(name, items, pending);
     }
-    if (pending.some((write) => world.history.states[since].applied.has(write))) world.count('writes that wait for a partition');
+    if (pending.some((write) => world.history.states[since].applied.has(write)))
+      world.count('writes that wait for a partition');
     world.count(pending.length > 0 ? 'views with pending writes' : 'views without pending writes');
     return { since, items, pending, bases, called: this.entries.size };
   }

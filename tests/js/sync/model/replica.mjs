@@ -111,8 +111,8 @@ export class Replica {
   }
 
   /** Called for each response that may lead to a rebase. */
-  noteRebase(partitions) {
-    if (partitions.length === 0 || !this.#view) return;
+  noteRebase() {
+    if (!this.#view) return;
     this.#view = this.#view.isRebased ? undefined : { ...this.#view, isRebased: true };
   }
 
@@ -142,7 +142,9 @@ export class Replica {
   }
 
   subscribeAll() {
-    return this.use((client) => Promise.all(this.#world.config.partitions.map((name) => this.setSubscription(client, name, true))));
+    return this.use((client) =>
+      Promise.all(this.#world.config.partitions.map((name) => this.setSubscription(client, name, true))),
+    );
   }
 
   async setSubscription(client, name, isActive) {
@@ -356,7 +358,10 @@ export class Replica {
     for (const client of this.clients) {
       const { items, status } = await this.observe(client);
       const isUnfinished = status.subscriptions.some(({ isStale, progress, error }) => isStale || progress || error);
-      world.check(status.pending === 0 && !status.error && !status.stuckWrite && !isUnfinished, `${client.name} ends with ${JSON.stringify(status)}`);
+      world.check(
+        status.pending === 0 && !status.error && !status.stuckWrite && !isUnfinished,
+        `${client.name} ends with ${JSON.stringify(status)}`,
+      );
       const compare = (what, found, keys) =>
         world.guarantee(2, showItems(found) === showItems(items, keys), `${what} of ${client.name} has ${showItems(found)}`);
       for (const { TableName } of templateOf(this.version).filter((table) => table.GlobalSecondaryIndexes)) {

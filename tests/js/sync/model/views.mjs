@@ -28,7 +28,8 @@ export function explain(states, { since, items, pending, bases, shown = KEYS }) 
       : [undefined];
   // Once the replica knows that a write is accepted, it omits its condition checks and the partitions that were denied since.
   const formsOf = (write) =>
-    write.appliedAt === undefined || !write.actions.some(({ kind, key }) => kind === 'ConditionCheck' || baseOf(key) === 'denied')
+    write.appliedAt === undefined ||
+    !write.actions.some(({ kind, key }) => kind === 'ConditionCheck' || baseOf(key) === 'denied')
       ? [write]
       : [write, write.restrictedTo(() => true), write.restrictedTo((key) => baseOf(key) !== 'denied')];
   const replays = (group, base, at) => {

@@ -81,7 +81,9 @@ export default class Adapter {
     ...Object.keys(OBSTACLES),
     ...SETTINGS,
     ...Object.keys(STEPS).filter((name) => !['openTab', 'freeze'].includes(name)),
-    ...['AccessDenied', 'ConditionalCheckFailed', 'DependencyRejected', 'Validation', 'Withdrawn'].map((name) => `${name}Exception`),
+    ...['AccessDenied', 'ConditionalCheckFailed', 'DependencyRejected', 'Validation', 'Withdrawn'].map(
+      (name) => `${name}Exception`,
+    ),
     ...['NotSubscribed', 'Unauthorized', 'UnsavedWrites', 'UpgradeRequired'].map((name) => `${name}Exception`),
     ...['single writes', 'batch writes', 'transaction writes', 'subscribes', 'unsubscribes', 'crashes'].map(
       (what) => `${what} during a round`,

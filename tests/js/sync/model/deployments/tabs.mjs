@@ -8,7 +8,15 @@ install();
 export default class Tabs {
   static seeds = 16;
   static features = { tabs: 1, freezes: 0.5, crashes: 0.9 };
-  static coverage = ['openTab', 'freeze', 'failovers during a round', 'failovers during an installation', 'sign-outs', 'applied writes sent again', 'live results'];
+  static coverage = [
+    'openTab',
+    'freeze',
+    'failovers during a round',
+    'failovers during an installation',
+    'sign-outs',
+    'applied writes sent again',
+    'live results',
+  ];
 
   hasTabs = true;
   #outages = new Set();
