@@ -103,6 +103,7 @@ export class Round {
     const hasLostWrites = await pusher.apply(response.receipts);
     if (response.state !== 'complete' || hasLostWrites) {
       if (response.state !== 'more' || response.advanced.length === 0) this.#setbacks += 1;
+      for (const id of response.advanced) this.#unfinished.add(id);
       await this.#installDenied(ids);
       if (response.state === 'more') this.#planNext(ids, response);
       await this.#limitBuffers();
@@ -139,7 +140,6 @@ export class Round {
   /** The partitions before the one that has filled the message are probably complete. If they have changes, the next request has only them. */
   #planNext(ids: readonly string[], { advanced }: Response): void {
     const { outbox } = this.context.store;
-    for (const id of advanced) this.#unfinished.add(id);
     const last = ids.findLastIndex((id) => advanced.includes(id));
     const rest = ids.slice(Math.max(last, 0)).filter((id) => !this.#isCurrent(id));
     for (const id of [...rest.slice(1), ...rest.slice(0, 1)]) {
