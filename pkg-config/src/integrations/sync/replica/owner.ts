@@ -153,7 +153,8 @@ export class Owner implements ReplicaOwner {
         };
         return stored.isLeaving ? [] : [{ TableName, Key, state, ...optional }];
       });
-      const id = [...this.#failures.keys()].find((id) => writes.has(id) && !outcomes.has(id) && !rejections.has(id));
+      const isStuck = (id: string) => this.#failures.has(id) && !outcomes.has(id) && !rejections.has(id);
+      const id = this.#failures.size > 0 ? [...writes.keys()].find(isStuck) : undefined;
       const pulledAt = this.#pulledAt ?? times.get('pull');
       return {
         pending: writes.size - rejections.size,
