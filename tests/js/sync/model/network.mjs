@@ -103,6 +103,8 @@ export class Network {
       push?.writes.map(({ seq, actions: [first] }) => `${seq}:${first ? world.writes.identify(first) : 'withdrawn'}`) ??
       pull.map(({ Key }) => nameOf(Key));
     world.detail(`${this.#replica.name} sends ${name}: ${kind} ${parts.join(' ')}`);
+    for (const { seq } of push?.writes.filter(({ actions }) => actions.length === 0) ?? [])
+      oracle.writeOf(`${push.writer}:${seq}`).sentAt ??= world.history.now;
     for (const write of writes) {
       write.sentAt ??= world.history.now;
       oracle.noteSent(write);

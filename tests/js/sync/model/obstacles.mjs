@@ -85,8 +85,10 @@ export class Obstacles {
     await world.backend.writeTrusted(world.pickKeys(3));
     if (world.has.revocations) world.history.grant(random.pick(replicas).user, random.pick(config.partitions), false);
     for (const replica of replicas) {
+      const withdrawn = new Set();
       for (let write = await this.#checkRound(replica); write; write = await this.#checkRound(replica)) {
-        world.check(!replica.oracle.entries.get(write).isWithdrawn, `progress: ${write} is stuck after its withdrawal`);
+        world.check(!withdrawn.has(write), `progress: ${write} is stuck after its withdrawal`);
+        withdrawn.add(write);
         await replica.use((client) => replica.withdraw(client, write));
         world.count('withdrawals of stuck writes');
       }

@@ -245,7 +245,9 @@ export class Oracle {
       return this.#require(1, !this.#world.history.current.applied.has(write), `${write} is rejected and applied`);
     this.#require(1, write.appliedAt !== undefined, `${write} is neither pending, applied nor rejected`);
     const cause = entry.follows?.find((earlier) => this.entries.get(earlier).error);
-    this.#require(3, cause === undefined, `${write} is applied although ${cause} is rejected`);
+    // After a restore, an earlier write that was still pending is sent again, and may be rejected.
+    const isLost = !this.#world.history.current.applied.has(write);
+    this.#require(3, cause === undefined || isLost, `${write} is applied although ${cause} is rejected`);
     for (const name of write.written.map(partitionOf)) {
       if (states[name] === 'loaded') this.noteCaughtUp(write.appliedAt);
       if (states[name] === 'stale') this.#partitionSince[name] = Math.max(this.#partitionSince[name] ?? 0, write.appliedAt);
