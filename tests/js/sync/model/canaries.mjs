@@ -218,12 +218,12 @@ export const CANARIES = {
   ),
   'a refused push is halved': canary(PROGRESS, 0, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
   'a refused pull is halved': canary(PROGRESS, 0, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
-  'a rule that throws fails only its partition': canary(
-    2,
+  'status() names the stuck write': canary(
+    PROGRESS,
     0,
-    'server/pull',
-    'writers ? visibleError(error)',
-    '!CANARY && $&',
-    'brokenPartitions',
+    'replica/owner',
+    'find(isStuck)',
+    'find((id) => !CANARY && isStuck(id))',
+    'firewall',
   ),
 };
