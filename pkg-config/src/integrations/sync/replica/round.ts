@@ -103,6 +103,7 @@ export class Round {
     const hasLostWrites = await pusher.apply(response.receipts);
     if (response.state !== 'complete' || hasLostWrites) {
       if (response.state !== 'more' || response.advanced.length === 0) this.#setbacks += 1;
+      for (const id of response.advanced) this.#unfinished.add(id);
       await this.#installDenied(ids);
       if (response.state === 'more') this.#planNext(ids, response);
       await this.#limitBuffers();
@@ -112,13 +113,22 @@ export class Round {
     const certain = ids.filter((id) => !uncertain.has(id) || puller.pulled.get(id)!.cursor === null);
     const time = Date.now();
     const isInstalled = await this.#install(certain, { time, isReadOnly: puller.isReadOnly });
-    const isLast = isInstalled && this.#deferred.size === 0 && !this.#hasUnsentWrites;
+    const isLast = isInstalled && this.#deferred.size === 0 && !this.#hasUnsentWrites && !this.#hasReturned(requested);
     if (isInstalled) {
       this.context.onPull(time);
       this.#setbacks = 0;
       this.#deferred.clear();
     }
     return isLast;
+  }
+
+  /** Whether a partition that was leaving was subscribed again during the request, and has items or writes that need a pull. */
+  #hasReturned(requested: readonly string[]): boolean {
+    const { outbox } = this.context.store;
+    const written = outbox.partitionsOf(outbox.classify().accepted);
+    return this.#partitions().some(
+      (id) => !requested.includes(id) && (written.has(id) || outbox.subscriptions.get(id)!.isStale),
+    );
   }
 
   /** A receipt, or a withdrawal, has released a stuck write. */
@@ -130,7 +140,6 @@ export class Round {
   /** The partitions before the one that has filled the message are probably complete. If they have changes, the next request has only them. */
   #planNext(ids: readonly string[], { advanced }: Response): void {
     const { outbox } = this.context.store;
-    for (const id of advanced) this.#unfinished.add(id);
     const last = ids.findLastIndex((id) => advanced.includes(id));
     const rest = ids.slice(Math.max(last, 0)).filter((id) => !this.#isCurrent(id));
     for (const id of [...rest.slice(1), ...rest.slice(0, 1)]) {
