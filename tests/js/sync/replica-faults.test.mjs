@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { QuotaStorage, range } from '../support/quota-storage.mjs';
-import { loseResponse, offline, openClient, partition, startSite, TableName, task, verdicts } from './support.mjs';
+import { loseResponse, offline, openClient, partition, startSite, TASKS, TableName, task, verdicts } from './support.mjs';
 
 const BOTH = ['home', 'work'].map(partition);
 /** As a proxy does, it responds with a page of its own. */
@@ -224,4 +224,26 @@ test('a sign-out that a crash interrupts leaves a working replica', async (t) =>
   await client.put('a');
   await client.sync.now();
   assert.deepEqual(await site.ids(), ['a']);
+});
+
+test("a write that stays pending after a table's last subscription has left settles after a restart", async (t) => {
+  t.mock.method(console, 'error', () => {});
+  let isBroken = false;
+  const template = [TASKS, { ...TASKS, TableName: 'Notes' }];
+  const authorize = (request) => (isBroken && request.TableName === TableName ? JSON.parse('') : 'write');
+  const [site, storage] = [await startSite(t, { template, authorize }), new QuotaStorage()];
+  const notes = { ...partition(), TableName: 'Notes' };
+  const first = await openClient(t, site, { storage, partitions: [partition(), notes] });
+  await first.doc.transactWrite({ TransactItems: template.map(({ TableName }) => ({ Put: { TableName, Item: task('a') } })) });
+  await first.sync.unsubscribe(notes);
+  first.network.intercept = (text, deliver) => {
+    isBroken ||= 'pull' in JSON.parse(text);
+    return deliver(text);
+  };
+  await assert.rejects(first.sync.now(), { name: 'ServiceUnavailable' });
+  isBroken = false;
+  const client = await openClient(t, site, { storage: storage.copy(), partitions: [] });
+  await client.sync.now();
+  const { Count } = await client.doc.scan({ TableName: 'Notes' });
+  assert.deepEqual([await client.ids(), Count, await client.sync.pending()], [['a'], 0, []]);
 });

@@ -77,7 +77,9 @@ export class Outbox {
   readonly downloads: Section<Download>;
   /** In epoch milliseconds: `pull`, the last complete one; `signOut`, after which no write is admitted. */
   readonly times: Section<number>;
-  /** By table, for every table with a subscription. */
+  /** By table, once a subscription has left while writes were pending. One that also writes a stale partition may still use the table. */
+  readonly formerKeyNames: Section<KeyNames>;
+  /** By table, for every table with a subscription or a pending write. */
   readonly keyNames = new Map<string, KeyNames>();
   readonly #targets = new WeakMap<object, Target[]>();
 
@@ -93,6 +95,8 @@ export class Outbox {
     this.images = section('i');
     this.downloads = section('d');
     this.times = section('t');
+    this.formerKeyNames = section('k');
+    for (const [table, names] of this.formerKeyNames) this.keyNames.set(table, names);
     for (const { TableName, names } of this.subscriptions.values()) this.keyNames.set(TableName, names);
   }
 

@@ -66,10 +66,13 @@ export function rebase(store: ReplicaStore, changes: ReadonlyMap<string, Change>
       if (image === undefined) outbox.images.delete(id);
       else if (image !== old) outbox.images.set(id, image);
     }
-    for (const id of [...outbox.subscriptions.keys()]) {
+    for (const [id, { TableName, names }] of [...outbox.subscriptions]) {
       const { fields } = changes.get(id) ?? { fields: {} };
       if (fields) outbox.update(id, { ...fields, includes: includes.get(id) && [...includes.get(id)!] });
-      else outbox.subscriptions.delete(id);
+      else {
+        outbox.subscriptions.delete(id);
+        if (images.size > 0) outbox.formerKeyNames.set(TableName, names);
+      }
     }
   };
   return { rows: rows.values(), apply };
