@@ -9,7 +9,7 @@ import { openClient, partition, startSite, TableName, task } from './support.mjs
 const item = (n) => task(`${10_000 + n}`, { done: false, n: 10_000 + n, title: 'x'.repeat(138) });
 
 /** `measureRound()` resolves to the costs of a round, with those of logging the stream if `hasEcho`. */
-async function startMetered(t, { hasEcho = false, partitions } = {}) {
+async function startMetered(t, { hasEcho = false, partitions, validate } = {}) {
   const site = await startSite(t, { hasStream: false });
   let costs = {};
   const metered = (method, units) => async (input) => {
@@ -22,7 +22,7 @@ async function startMetered(t, { hasEcho = false, partitions } = {}) {
     ...['query', 'getItem', 'transactGetItems'].map((method) => [method, metered(method, 'readUnits')]),
     ...['putItem', 'transactWriteItems'].map((method) => [method, metered(method, 'writeUnits')]),
   ]);
-  site.server = createSyncServer({ db, template: site.template, authorize: () => 'write' });
+  site.server = createSyncServer({ db, template: site.template, authorize: () => 'write', validate });
   const records = [];
   const stream = site.db.streams.subscribe(TableName, ({ Records }) => void records.push(...Records));
   const client = await openClient(t, site, { partitions });
@@ -80,4 +80,13 @@ test('an idle round costs one round trip and 2 read units per partition', async 
   const { measureRound } = await startMetered(t, { partitions: ['a', 'b', 'c'].map(partition) });
   const { roundTrips, readUnits, writeUnits } = await measureRound();
   assert.deepEqual({ roundTrips, readUnits, writeUnits }, { roundTrips: 1, readUnits: 6, writeUnits: 0 });
+});
+
+test('a lone write still costs 12 write units after 500 rejections', async (t) => {
+  const validate = ({ changes: [{ newItem }] }) => !newItem.isInvalid || 'The task is invalid';
+  const { client, write, measureRound } = await startMetered(t, { hasEcho: true, validate });
+  for (let n = 0; n < 500; n += 1) await client.put(`invalid ${n}`, { isInvalid: true });
+  await client.sync.now();
+  await write(1);
+  assert.deepEqual([(await measureRound()).writeUnits, (await client.sync.status()).rejected], [12, 500]);
 });

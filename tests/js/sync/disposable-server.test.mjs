@@ -7,7 +7,7 @@ import { DirectoryStorage, Snowglobe } from 'snowglobe';
 import { syncTable } from 'snowglobe/sync/server';
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { newDirectory } from '../archive/restore-support.mjs';
-import { openClient, startSite, TASKS, TableName } from './support.mjs';
+import { openClient, partition, startSite, TASKS, TableName } from './support.mjs';
 
 async function start(t, bucket, storage = newDirectory(), more = {}) {
   const archive = { storage: bucket, restoreIfEmpty: true, intervalMs: 3_600_000 };
@@ -66,6 +66,17 @@ for (const [ending, isSubscribed] of [
     assert.deepEqual(await syncWith(client, restored), { ids: ['first', 'pending', 'unlogged'], hasReloaded: true });
   });
 }
+
+test('a restore gives each head a new token of its own', async (t) => {
+  const { bucket, site, client } = await setUp(t);
+  await client.sync.subscribe(partition('work'));
+  await client.sync.now();
+  await site.db.flushArchive();
+  const tokensOf = async ({ doc }) =>
+    (await doc.scan({ TableName: syncTable.TableName })).Items.flatMap(({ sk, token }) => (sk === -1 ? token : []));
+  const tokens = [...(await tokensOf(site)), ...(await tokensOf(await start(t, bucket.copy())))];
+  assert.deepEqual([tokens.length, new Set(tokens).size], [4, 4]);
+});
 
 for (const bucketState of ['up', 'down']) {
   test(`a lost direct write leaves the replica, after a reopening while the bucket is ${bucketState}`, async (t) => {

@@ -85,3 +85,38 @@ test('a gap in the stream reloads replicas, once', async (t) => {
   await serve();
   assert.deepEqual([reader.resets, reader.items.length], [2, 2]);
 });
+
+test("a complete pull's receipt matches its items, wherever another instance commits a push", async (t) => {
+  const states = new Set();
+  for (const isLoaded of [false, true]) {
+    for (let position = 0, hasRaced = true; hasRaced; position++) {
+      const world = await setUp(t);
+      await world.push([add(1)], 'w');
+      const reader = world.reader();
+      if (isLoaded) await reader.sync();
+      const other = world.instance({ db: world.db });
+      let calls = 0;
+      hasRaced = false;
+      world.intercept = async (_operation, _input, run) => {
+        if (calls++ === position) hasRaced = Boolean((await world.send(pushOf([add(1)], 'w', 2), other)).push);
+        return run();
+      };
+      const { pull } = await world.send({ pull: reader.pull, writers });
+      const [{ n }] = pull.pages[0]?.items ?? reader.items;
+      if (pull.state === 'complete') assert.equal(pull.receipts[0].through, Number(n.N));
+      states.add(pull.state);
+    }
+  }
+  assert.deepEqual([...states].sort(), ['busy', 'complete']);
+});
+
+test('a reload continues after an empty page with LastEvaluatedKey', async (t) => {
+  const world = await setUp(t);
+  await world.push([put(1), put(3), put(5)]);
+  const pages = [{ LastEvaluatedKey: key(0) }, { Items: [key(1)], LastEvaluatedKey: key(1) }, { LastEvaluatedKey: key(2) }];
+  world.intercept = (operation, { TableName }, run) =>
+    operation === 'query' && TableName === 'Tasks' && pages.length > 0 ? { Items: [], ...pages.shift() } : run();
+  const reader = world.reader();
+  await reader.sync();
+  assert.deepEqual([reader.items, reader.received, pages], [[key(1), key(3), key(5)], 3, []]);
+});

@@ -1,6 +1,7 @@
 // The rules' document client, `transform`, and the guide's recipes for them.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { filesOf, page } from '../../support/manual.mjs';
 import { add, IF_EXISTS, key, pushOf, put, range, setUp, template, verdicts } from './server-support.mjs';
 
@@ -57,3 +58,30 @@ test("the guide's erasure leaves no state, and replicas reload", async (t) => {
   await reader.sync();
   assert.equal(reader.resets, 2);
 });
+
+for (const [name, connect] of Object.entries({
+  'a local database': (db) => db,
+  'the AWS SDK': (db) => new DynamoDB(db.clientConfig()),
+})) {
+  test(`transform reads and writes a table outside the template, on ${name}`, async (t) => {
+    const counter = { TableName: 'Secrets', Key: { list: 'audit', id: 'count' } };
+    const audit = { TableName: 'Secrets', KeyConditionExpression: '#l = :l', ExpressionAttributeNames: { '#l': 'list' } };
+    async function transform({ actions, doc }) {
+      const { Item: { n } = { n: 0 } } = await doc.get(counter);
+      const { Items } = await doc.query({ ...audit, ExpressionAttributeValues: { ':l': 'audit' } });
+      const Item = { ...counter.Key, n: n + 1, bytes: new Uint8Array([...(Items[0]?.bytes ?? []), n]) };
+      return [...actions, { Put: { TableName: 'Secrets', Item } }];
+    }
+    const judged = new Set();
+    const validate = ({ changes }) => changes.every(({ TableName }) => judged.add(TableName));
+    const world = await setUp(t, { connect, transform, validate });
+    const response = await world.push([put(1), put(2, {}, IF_EXISTS), put(3), put(4, {}, { TableName: 'Secrets' }), put(5)]);
+    assert.deepEqual([verdicts(response), [...judged]], [['2 ConditionalCheckFailed', '4 AccessDenied'], ['Tasks']]);
+    const { Items } = await world.db.documentClient().scan({ TableName: 'Secrets' });
+    assert.deepEqual(Items, [{ ...counter.Key, n: 3, bytes: new Uint8Array([0, 1, 2]) }]);
+    const reader = world.reader();
+    await reader.sync();
+    assert.deepEqual(reader.items, [key(1), key(3), key(5)]);
+    assert.ok((await world.items('SnowglobeSync')).every(({ pk }) => !pk.S.includes('Secrets')));
+  });
+}
