@@ -115,8 +115,13 @@ export function connect(port: Port | (() => Port | Promise<Port>), options?: Con
       name,
       (...args: unknown[]) => backend.control(`database.${name}`, name === 'changeKey' ? args : [], () => {}),
     ]);
-    const sync = async (method: string, argument: unknown) =>
-      backend.control('database.sync', [method, argument, true], () => {});
+    const sync = async (method: string, argument: unknown): Promise<unknown> => {
+      const result = await backend.control('database.sync', [method, argument, true], () => {});
+      if (method !== 'signOut') return result;
+      // There is nothing left to flush, and only the other connections get `versionchange`.
+      closing ??= connection.close();
+      return db.close();
+    };
     // The worker converts the updates, so that pages without a replica do not download the conversions.
     const onSync = (handler: ((status: unknown) => void) | undefined) => {
       let last: string | undefined;

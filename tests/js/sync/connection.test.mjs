@@ -49,6 +49,19 @@ for (const [type, list] of [
   });
 }
 
+test('signOut() of a connection resolves after the deletion, and the other connections get versionchange', async (t) => {
+  const [site, storage] = [await startSite(t), new QuotaStorage()];
+  const replica = await openClient(t, site, { storage, version: 3 });
+  const [db, other] = [connectTo(t, replica.db), connectTo(t, replica.db)];
+  db.on('versionchange', assert.fail);
+  const event = new Promise((resolve) => other.on('versionchange', resolve));
+  await Promise.all([other.ready(), replica.put('a')]);
+  await db.sync.signOut();
+  assert.deepEqual([await site.ids(), await storage.list('')], [['a'], []]);
+  await assert.rejects(db.sync.status(), { name: 'DatabaseClosedError' });
+  assert.deepEqual(await event, { oldVersion: 3, newVersion: null });
+});
+
 test('db.sync of a connection to another database is rejected', async (t) => {
   const db = connectTo(t, (await startSite(t)).db);
   db.on('sync', assert.fail);

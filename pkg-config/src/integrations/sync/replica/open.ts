@@ -1,6 +1,7 @@
 // `snowglobe/sync`: opens a `snowglobe/core` database as a replica.
 import { type DeleteOptions, type OpenOptions, Snowglobe } from 'snowglobe/core';
 import { expect, isRecord } from '../../../base/checks.js';
+import { backgroundTimeout } from '../../../base/host-timers.js';
 import { REPLICA_PROBE } from '../../../base/replica-probe.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { ReplicaSettings } from '../../../database/options/options.js';
@@ -12,6 +13,9 @@ import { type LinkOptions, linkOf } from './transport.js';
 
 export type { Partition, PendingWrite, RejectedWrite, SubscriptionStatus, Sync, SyncStatus } from './api.js';
 export type { SyncTransport } from './transport.js';
+
+/** A worker releases its lock when it disconnects, and that must not overtake the result of `signOut()`. */
+const DISCONNECT_MS = 250;
 
 /** The options of {@link openReplica}. */
 export interface ReplicaOptions extends Omit<OpenOptions, 'template' | 'upgrade' | 'readOnly'>, LinkOptions {
@@ -81,9 +85,17 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
       const on = db.on.bind(db) as (event: string, handler: unknown) => () => void;
       const deleteReplica = async (): Promise<void> => {
         const { name, storage, readTimeoutMs } = others;
-        // Otherwise this handle would get the event `versionchange`, whose handler may reload the page.
-        await db.close().catch(() => {});
-        await Snowglobe.delete({ name, storage, readTimeoutMs } as DeleteOptions);
+        const { versionChange } = db['handle'];
+        // Connections stay until the deletion has ended: one may wait for the result, and any may terminate this worker.
+        versionChange.hold();
+        try {
+          // Otherwise this handle would get the event `versionchange`, whose handler may reload the page.
+          await db.close().catch(() => {});
+          await Snowglobe.delete({ name, storage, readTimeoutMs } as DeleteOptions);
+          versionChange.event ??= { oldVersion: version, newVersion: null };
+        } finally {
+          backgroundTimeout(() => versionChange.release(), DISCONNECT_MS);
+        }
       };
       Object.assign(db, {
         sync: syncOf(
