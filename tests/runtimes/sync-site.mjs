@@ -55,7 +55,7 @@ async function buildPage() {
 
 let built;
 
-/** A test can set `site.intercept(response, handle)` to respond in place of the server, and can clear `site.hasSockets`. */
+/** A test can set `site.intercept(response, handle, message)` to respond in place of the server, and can clear `site.hasSockets`. */
 export async function serveSync(t) {
   const db = await Snowglobe.open({ storage: 'memory', template: [...template, syncTable] });
   const versions = new Set();
@@ -68,7 +68,7 @@ export async function serveSync(t) {
     const message = await text(request);
     site.senders.add(request.headers['x-tab']);
     const handle = () => sync.handle(message, { id: 'ann' });
-    if (site.intercept) await site.intercept(response, handle);
+    if (site.intercept) await site.intercept(response, handle, message);
     else response.end(await handle());
   }
   built ??= buildPage();

@@ -5,6 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inEachBrowser } from '../support/browsers.mjs';
 import { serveSync } from './sync-site.mjs';
 
+const EMPTY = { pending: 0, rejected: 0, subscriptions: [] };
+
 // These run in a page.
 
 async function open({ host = 'page', ...options } = {}) {
@@ -27,6 +29,27 @@ const now = () => db.sync.now();
 const pending = () => db.sync.pending();
 const shows = async (id) => id in (await counters());
 const isDrained = async () => (await db.sync.status()).pending === 0;
+
+const signOut = () => db.sync.signOut();
+const progress = async () => (await db.sync.status()).subscriptions[0].progress;
+
+/** Collects the item counts that a live query and a loop of reads see, until both have seen `total`. */
+function watchCounts(total) {
+  const [doc, scan] = [db.documentClient(), { TableName: 'Tasks', ProjectionExpression: 'id' }];
+  const seen = new Set();
+  const live = new Promise((resolve, reject) =>
+    doc.live(scan, ({ Items }) => seen.add(Items.length) && Items.length === total && resolve(), reject),
+  );
+  async function poll() {
+    // One item from each end of the load, in one request.
+    const TransactItems = ['0', '9'].map((id) => ({ Get: { TableName: 'Tasks', Key: { list: 'ann', id } } }));
+    for (let found = 0; found < 2; await new Promise((resolve) => setTimeout(resolve))) {
+      found = (await doc.transactGet({ TransactItems })).Responses.filter(({ Item }) => Item).length;
+      seen.add((found / 2) * total);
+    }
+  }
+  globalThis.counts = Promise.all([live, poll()]).then(() => [...seen]);
+}
 
 const unavailable = (response) => response.writeHead(503).end();
 
@@ -155,21 +178,108 @@ function defineTests(browser) {
     await assertConverged(site, [b], { a: 4 });
     assert.deepEqual([...site.versions], [1, 2]);
 
-    for (const signOut of [() => Snowglobe.delete({ name: 'tasks' }), async () => void (await fetch('/sign-out'))]) {
+    for (const clear of [() => Snowglobe.delete({ name: 'tasks' }), async () => void (await fetch('/sign-out'))]) {
       site.intercept = () => {};
       await b.evaluate(increment, 'unsent');
       await b.evaluate(() => void Object.assign(globalThis, { round: db.sync.now().catch(({ name }) => name) }));
-      await a.evaluate(signOut);
+      await a.evaluate(clear);
       await b.waitFor(() => events.versionchange.length === 1);
       assert.equal(await b.evaluate(() => round), 'DatabaseClosedError');
       await until(t, () => site.sockets.size === 0);
       site.intercept = undefined;
       await b.evaluate(open);
-      assert.deepEqual(await b.evaluate(() => db.sync.status()), { pending: 0, rejected: 0, subscriptions: [] });
+      assert.deepEqual(await b.evaluate(() => db.sync.status()), EMPTY);
       await b.evaluate(subscribe);
       await b.waitFor(shows, 'a');
       await assertConverged(site, [b], { a: 4 });
     }
+  });
+
+  browser.test('a load survives a reload, and becomes visible in one step in both tabs', async (t) => {
+    const [site, total] = [await serveSync(t), 40];
+    for (let id = 0; id < total; id++) await site.put(`${id}`, { text: 'x'.repeat(40_000) });
+    site.intercept = async (response, handle) => {
+      site.intercept = () => {};
+      response.end(await handle());
+    };
+    const owner = await openTab(site, { storage: 'indexeddb', auto: false });
+    await owner.evaluate(() => void db.sync.now().catch(() => {}));
+    const stored = await owner.waitFor(progress);
+    await owner.reload();
+    await owner.evaluate(open, { storage: 'indexeddb', auto: false });
+    const tabs = [owner, await openTab(site, { storage: 'indexeddb' })];
+    for (const tab of tabs) {
+      assert.deepEqual([await tab.evaluate(progress), await tab.evaluate(() => counters())], [stored, {}]);
+      await tab.evaluate(watchCounts, total);
+    }
+    let received = 0;
+    site.intercept = async (response, handle) => {
+      const text = await handle();
+      received += JSON.parse(text).pull.pages[0]?.items?.length ?? 0;
+      response.end(text);
+    };
+    await owner.evaluate(now);
+    assert.equal(stored.items + received, total);
+    for (const tab of tabs) assert.deepEqual(await tab.evaluate(async () => [await counts, errors]), [[0, total], []]);
+  });
+
+  browser.test("a follower's signOut() loses none of the owner's concurrent writes", async (t) => {
+    const site = await serveSync(t);
+    const [owner, follower] = [await openTab(site, { auto: false }), await openTab(site)];
+    await owner.evaluate(increment, 'a');
+    site.intercept = unavailable;
+    await assert.rejects(follower.evaluate(signOut), { name: 'UnsavedWritesException' });
+    // The push of the first attempt cannot have this write.
+    site.intercept = async (response, handle) => {
+      site.intercept = undefined;
+      await owner.evaluate(increment, 'a');
+      response.end(await handle());
+      writing = write().catch(({ name }) => assert.match(name, /^(NotSubscribedException|DatabaseClosedError)$/));
+    };
+    let [writing, acknowledged] = [undefined, 2];
+    async function write() {
+      for (; acknowledged < 20; acknowledged += 1) await owner.evaluate(increment, 'a');
+    }
+    await follower.evaluate(async () => {
+      const isUnsaved = (error) => error.name === 'UnsavedWritesException' || Promise.reject(error);
+      while (await db.sync.signOut().catch(isUnsaved));
+    });
+    await writing;
+    assert.deepEqual(await site.counters(), { a: acknowledged });
+    await owner.waitFor(() => events.versionchange.length === 1);
+    assert.deepEqual(await follower.evaluate(() => [events.versionchange, errors]), [[], []]);
+    await follower.evaluate(open);
+    assert.deepEqual(await follower.evaluate(() => db.sync.status()), EMPTY);
+  });
+
+  browser.test(`workers on ${storage}: a connection withdraws a stuck write, and signs out`, async (t) => {
+    const [site, options] = [await serveSync(t), { host: 'worker', storage, auto: false }];
+    site.intercept = async (response, handle, message) =>
+      message.includes('blocked') ? response.writeHead(403).end() : response.end(await handle());
+    const tabs = [await openTab(site, options), await openTab(site, options)];
+    const [owner, follower] = tabs;
+    await follower.evaluate(increment, 'blocked', 'a');
+    await assert.rejects(follower.evaluate(signOut), { name: 'UnsavedWritesException' });
+    const { id } = await follower.waitFor(() => events.sync.at(-1).stuckWrite);
+    await follower.evaluate((id) => db.sync.withdraw(id), id);
+    await follower.evaluate(now);
+    const [{ error }] = await follower.evaluate(() => db.sync.rejected());
+    assert.equal(error.name, 'WithdrawnException');
+    await follower.evaluate((id) => db.sync.dismiss(id), id);
+
+    for (const [leaving, other] of [tabs, [follower, owner]]) {
+      await other.evaluate(increment, 'a');
+      await leaving.evaluate(signOut);
+      await other.waitFor(() => events.versionchange.length === 1);
+      await assert.rejects(leaving.evaluate(now), { name: 'DatabaseClosedError' });
+      assert.deepEqual(await leaving.evaluate(() => [events.versionchange, errors]), [[], []]);
+      await owner.evaluate(open, options);
+      assert.deepEqual(await owner.evaluate(() => db.sync.status()), EMPTY);
+      if (leaving === follower) break;
+      await follower.evaluate(open, options);
+      await follower.evaluate(subscribe);
+    }
+    assert.deepEqual(await site.counters(), { a: 3 });
   });
 
   if (browser.name !== 'Chromium') return;
