@@ -64,7 +64,7 @@ test('the page synchronizes through the Node route, and pushes before it signs o
   const { doc, signOut } = await openTasks('ada', (status) => statuses.push(status));
   const Item = { list: 'ada', id: 'a', title: '雪'.repeat(100_000) };
   await doc.put({ TableName, Item });
-  await assert.rejects(signOut(), { name: 'UnauthorizedException' });
+  await assert.rejects(signOut(), { name: 'UnsavedWritesException' });
   user = { id: 'ada' };
   await signOut();
   assert.deepEqual(await site.items(), [Item]);
