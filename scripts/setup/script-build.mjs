@@ -15,6 +15,7 @@ import { glueFile, wasmFile } from './rust-build.mjs';
 const ENTRIES = [
   ...['node.js', 'browser.js', 'bundler.jsx', 'workerd.js', 'deno.js', 'deno-module.js', 'testing.js'],
   ...['cloudflare.js', 'cloudflare-client.js', 'kv.js', 'kv-browser.js', 'kv-bundler.jsx', 'kv-workerd.js', 'kv-client.js'],
+  'sync-bundler.jsx',
 ].map((file) => `entries/${file}`);
 /** The published bundles, each with the module that it starts from. */
 const BUNDLES = {

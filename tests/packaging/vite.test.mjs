@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { EXPECTED } from '../runtimes/smoke.mjs';
 import { launchChromium } from '../support/chromium.mjs';
+import { NOTES } from '../support/life-cycle.mjs';
 import { servePages } from '../support/page-server.mjs';
 import { ANY_PORT, toolProject } from '../support/tool-project.mjs';
 
@@ -20,6 +21,11 @@ describe('Vite', () => {
         import { openKv } from 'snowglobe/kv';
         const kv = openKv();
         globalThis.seen = kv.set('a', 7).then(() => kv.get('a'), String);</script>`,
+      'sync.html': `<!doctype html><link rel="icon" href="data:,"><script type="module">
+        import { Snowglobe } from 'snowglobe/core';
+        import { openReplica } from 'snowglobe/sync';
+        const options = { template: [${JSON.stringify(NOTES)}], user: 'ada', url: '/sync', auto: false, storage: 'memory' };
+        globalThis.seen = openReplica(options).then((db) => db instanceof Snowglobe, String);</script>`,
       'main.js': `
         import * as snowglobe from 'snowglobe';
         import { smoke } from './smoke.mjs';
@@ -43,6 +49,8 @@ describe('Vite', () => {
       assert.deepEqual(await page.evaluate(() => globalThis.seen), EXPECTED);
       await page.goto(new URL('/kv.html', server.address).href);
       assert.equal(await page.evaluate(() => globalThis.seen), 7);
+      await page.goto(new URL('/sync.html', server.address).href);
+      assert.equal(await page.evaluate(() => globalThis.seen), true);
     });
 
     test(`${version} builds a page with one copy of the module, and without a warning about the package`, async (t) => {
