@@ -52,7 +52,14 @@ function App({ owner }) {
     <>
       {HAS_SYNC && <DemoControls db={db} />}
       <NewTask onAdd={(text) => report(save(newTask(owner, text)))} />
-      {HAS_SYNC && !openError && <SyncStatus db={db} tasks={Items} onDismiss={(id) => report(db.sync.dismiss(id))} />}
+      {HAS_SYNC && !openError && (
+        <SyncStatus
+          db={db}
+          tasks={Items}
+          onDismiss={(id) => report(db.sync.dismiss(id))}
+          onWithdraw={(id) => report(db.sync.withdraw(id))}
+        />
+      )}
       {error && <p role="alert">Your tasks could not be loaded: {error.message}</p>}
       {writeError && !error && <p role="alert">Your change could not be saved: {writeError.message}</p>}
       <ul>

@@ -48,6 +48,18 @@ function pageShows(...expected) {
   return true;
 }
 
+/** Runs in the page. The response with the task "Dust" becomes the first page of a long pull, whose other requests fail. */
+function interruptNextDownload() {
+  const { fetch } = globalThis;
+  let isInterrupted = false;
+  globalThis.fetch = async (...request) => {
+    if (isInterrupted) throw new TypeError('Interrupted');
+    const text = await (await fetch(...request)).text();
+    isInterrupted = text.includes('Dust');
+    return new Response(isInterrupted ? text.replace('"complete"', '"more"') : text);
+  };
+}
+
 async function signIn(t, browser, origin, user) {
   const network = await startNetwork(t, origin);
   const tab = await browser.open(`${network.address}/?user=${user}`);
@@ -152,6 +164,30 @@ describe('examples/todo with sync', () => {
         [`Rejected: add “${long}”. A task must have 1 to 80 characters. ValidationException`],
       );
       await bob.shows('Synced', ['Cook rice ✓']);
+      await alice.click('.rejection button');
+
+      // A stuck write stops the later ones, but no pull.
+      await alice.add('stuck');
+      await alice.check('Cook rice');
+      await alice.tab.waitFor(() => document.querySelector('.stuck strong').textContent === 'Stuck: add “stuck”.');
+      await bob.add('Sweep');
+      await alice.tab.waitFor(() => document.querySelector('[aria-label="Edit Sweep"]') !== null);
+      await bob.shows('Synced', ['Sweep', 'Cook rice ✓']);
+      await alice.click('.stuck button');
+      await alice.shows(
+        'Synced',
+        ['Sweep', 'Cook rice'],
+        ['Rejected: add “stuck”. You withdrew this change. WithdrawnException'],
+      );
+      await bob.shows('Synced', ['Sweep', 'Cook rice']);
+
+      await bob.tab.evaluate(interruptNextDownload);
+      await alice.add('Dust');
+      await bob.tab.waitFor(() => document.querySelector('[data-state]').textContent.includes('1 task received'));
+      await bob.shows('Not synced · 0 pending changes', ['Sweep', 'Cook rice']);
+      await bob.tab.reload();
+      await bob.shows('Synced', ['Dust', 'Sweep', 'Cook rice']);
+
       await bob.tab.goto(`${bob.address}/?user=carol`);
       await bob.shows('You have no access to this list', []);
     });

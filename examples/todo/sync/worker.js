@@ -18,6 +18,8 @@ function validate({ changes }) {
     const { owner: _, made, text, done, ...unknown } = newItem;
     const isTask = Number.isSafeInteger(made) && typeof text === 'string' && typeof done === 'boolean';
     if (!isTask || Object.keys(unknown).length > 0) return 'The item is not a task.';
+    // DEMO ONLY: a rule that throws leaves the write pending, as a firewall that blocks it would.
+    if (text === 'stuck') throw new Error('A simulated defect');
     if (text.trim() === '' || text.length > TEXT_LENGTH_MAX) return `A task must have 1 to ${TEXT_LENGTH_MAX} characters.`;
   }
   return true;
