@@ -5,32 +5,35 @@ import { withChromiumPage } from './chromium.mjs';
 import { printTable, printTarget } from './report.mjs';
 
 const TASK_MS_MAX = 50;
-const TITLES = { indexeddb: 'IndexedDB', memory: 'Memory' };
+export const STORAGE_TITLES = { indexeddb: 'IndexedDB', memory: 'Memory' };
 
-export async function measureLongTasks({ storages = Object.keys(TITLES) } = {}) {
+export async function measureLongTasks({ storages = Object.keys(STORAGE_TITLES) } = {}) {
   const columns = [];
   for (const storage of storages) {
-    const events = await withChromiumPage((page) => trace(page, storage));
-    if (events === undefined) return;
-    columns.push(longestTasks(events));
+    const column = await longestTasksOf('long-tasks-page.mjs', storage);
+    if (column === undefined) return;
+    columns.push(column);
   }
   const cell = (ms) => (ms === undefined ? '' : `${ms.toFixed(0)} ms`);
   const workloads = [...columns[0].keys()];
   printTable('Longest tasks', [
-    ['30,000 items of 900 bytes', ...storages.map((storage) => TITLES[storage])],
+    ['30,000 items of 900 bytes', ...storages.map((storage) => STORAGE_TITLES[storage])],
     ...workloads.map((name) => [name, ...columns.map((column) => cell(column.get(name)))]),
   ]);
   const missed = workloads.filter((name) => columns.some((column) => column.get(name) > TASK_MS_MAX));
   printTarget(missed.length === 0, [`longest task: target ${TASK_MS_MAX} ms`, ...missed].join('; '));
 }
 
-async function trace(page, storage) {
+/** The milliseconds by workload for `run(plan)` of a module in this folder; undefined without Chromium. */
+export const longestTasksOf = (module, plan) => withChromiumPage((page) => trace(page, module, plan).then(longestTasks));
+
+async function trace(page, module, plan) {
   const session = await page.context().newCDPSession(page);
   const chunks = [];
   session.on('Tracing.dataCollected', ({ value }) => chunks.push(value));
   const includedCategories = ['disabled-by-default-devtools.timeline', 'blink.user_timing'];
   await session.send('Tracing.start', { traceConfig: { includedCategories, excludedCategories: ['*'] } });
-  await page.evaluate(async (given) => (await import('/bench/long-tasks-page.mjs')).run(given), storage);
+  await page.evaluate(async ([url, given]) => (await import(url)).run(given), [`/bench/${module}`, plan]);
   const [[{ dataLossOccurred }]] = await Promise.all([once(session, 'Tracing.tracingComplete'), session.send('Tracing.end')]);
   if (dataLossOccurred) throw new Error('The trace is incomplete');
   return chunks.flat();

@@ -1,8 +1,8 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,shared,sync,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,tenants,archive,archive-list,soak`
+// capacity,10gb,large-object,shared,sync,sync-load,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
-// `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls and restore-latency with another build of the package.
+// `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls, restore-latency and sync with another build of the package.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
 
 import { spawnSync } from 'node:child_process';
@@ -37,6 +37,7 @@ import { measureSpread } from './spread.mjs';
 import { measureStartUp } from './start-up.mjs';
 import { measureStored } from './stored.mjs';
 import { measureSync } from './sync.mjs';
+import { measureSyncLoad } from './sync-load/section.mjs';
 import { measureTransfers } from './transfers.mjs';
 import { measureVectors } from './vectors.mjs';
 
@@ -66,7 +67,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,sync,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
+  'in-process,chromium,console,stored,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -125,7 +126,8 @@ if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', {
 if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });
 if (sections.has('large-object')) await measureLargeObject({ scale });
 if (sections.has('shared')) await measureShared({ seconds: options.quick ? 2 : 10 });
-if (sections.has('sync')) await measureSync({ rounds: options.quick ? 3 : 9 });
+if (sections.has('sync')) await measureSync({ rounds: options.quick ? 3 : 9, baseline: options.baseline });
+if (sections.has('sync-load')) await measureSyncLoad({ isQuick: options.quick, subjects: options.subjects?.split(',') });
 if (sections.has('live')) await measureLive({ rounds });
 if (sections.has('long-tasks')) await measureLongTasks({ storages: options.subjects?.split(',') });
 if (sections.has('memory')) await memory();

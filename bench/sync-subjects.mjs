@@ -1,11 +1,14 @@
 // A client and its server in memory. Each subject gets the server's items, and `exchange(text, handle)` as its network.
 
 import { randomUUID } from 'node:crypto';
+import { pathToFileURL } from 'node:url';
 
-export async function snowglobe(items, exchange) {
-  const { Snowglobe } = await import('snowglobe');
-  const { openReplica } = await import('snowglobe/sync');
-  const { createSyncServer, syncTable } = await import('snowglobe/sync/server');
+/** `directory` is that of another build of the package. */
+export async function snowglobe(items, exchange, directory) {
+  const load = (name, file) => import(directory ? pathToFileURL(`${directory}/dist/${file}`) : name);
+  const { Snowglobe } = await load('snowglobe', 'entries/node.js');
+  const { openReplica } = await load('snowglobe/sync', 'sync.js');
+  const { createSyncServer, syncTable } = await load('snowglobe/sync/server', 'sync-server.js');
   const TableName = 'Tasks';
   const template = [
     {

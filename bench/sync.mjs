@@ -20,6 +20,16 @@ const TARGETS = [
   [OFFLINE[0].drain, 'cpu', 1],
   [OFFLINE[0].drain, 'bytes', 1],
 ];
+/** The shares of RxDB's figures that the release 16f3d10e has. */
+const RELEASED = {
+  [LOAD]: { cpu: 0.42, bytes: 1.08 },
+  [CATCH_UP]: { cpu: 0.09, bytes: 1.19 },
+  [OFFLINE[0].write]: { cpu: 0.43 },
+  [OFFLINE[0].drain]: { cpu: 0.77, bytes: 0.78 },
+  [OFFLINE[1].write]: { cpu: 1.81 },
+  [OFFLINE[1].drain]: { cpu: 1.54, bytes: 1.19 },
+};
+const REGRESSION_MAX = 1.1;
 const CATCH_UP_BYTES_MAX = 3500;
 const WARM_UP_ROUNDS = 2;
 
@@ -75,21 +85,23 @@ async function runRound(open) {
   return results;
 }
 
-export async function measureSync({ rounds }) {
+/** With `baseline`, the directory of another build, regressions are measured against that build instead of {@link RELEASED}. */
+export async function measureSync({ rounds, baseline: directory }) {
   try {
     await import('rxdb/plugins/core');
   } catch (error) {
     return console.log(`skipped: sync: ${error.message.split('\n')[0]}`);
   }
-  const samples = { snowglobe: [], rxdb: [] };
+  const baseline = (items, exchange) => snowglobe(items, exchange, directory);
+  const samples = { snowglobe: [], rxdb: [], baseline: [] };
   for (let round = -WARM_UP_ROUNDS; round < rounds; round += 1) {
-    for (const open of rotated([snowglobe, rxdb], round)) {
+    for (const open of rotated([snowglobe, rxdb, ...(directory ? [baseline] : [])], round)) {
       const results = await runRound(open);
       if (round >= 0) samples[open.name].push(results);
     }
   }
   const median = (name, workload, figure) => summary(samples[name].map((results) => results[workload][figure])).median;
-  const share = (workload, figure) => median('snowglobe', workload, figure) / median('rxdb', workload, figure);
+  const share = (workload, figure, name = 'snowglobe') => median(name, workload, figure) / median('rxdb', workload, figure);
   const kilobytes = (bytes) => `${(bytes / 1000).toLocaleString('en', { maximumSignificantDigits: 3 })} KB`;
   function cells(workload, figure, format) {
     const [peer, own] = ['rxdb', 'snowglobe'].map((name) => median(name, workload, figure));
@@ -104,6 +116,12 @@ export async function measureSync({ rounds }) {
       share(workload, figure) <= limit,
       `${workload}, ${figure}: ${ratio(share(workload, figure))} RxDB, target ${limit}×`,
     );
+  }
+  for (const [workload, figures] of Object.entries(RELEASED)) {
+    for (const [figure, released] of Object.entries(figures)) {
+      const change = share(workload, figure) / (directory ? share(workload, figure, 'baseline') : released);
+      printTarget(change <= REGRESSION_MAX, `${workload}, ${figure}: ${ratio(change)} the baseline, target ${REGRESSION_MAX}×`);
+    }
   }
   const [trips, bytes] = ['trips', 'bytes'].map((figure) => median('snowglobe', CATCH_UP, figure));
   printTarget(

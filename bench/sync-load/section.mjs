@@ -1,0 +1,122 @@
+// Large loads of a replica. This process is the server, so its CPU time and memory do not count.
+
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { Snowglobe } from 'snowglobe';
+import { createSyncServer, syncTable } from 'snowglobe/sync/server';
+import { longestTasksOf, STORAGE_TITLES } from '../long-tasks.mjs';
+import { duration, printTable, printTarget, ratio } from '../report.mjs';
+import { TableName, template } from './table.mjs';
+
+const SMALL = 20_000;
+const LARGE = 200_000;
+const IN_PAGE = 30_000;
+const MEMORY_LIMIT_BYTES = 96_000_000;
+const GROWTH_MAX = 1.5;
+const REPEATED_BYTES_MAX = 2_000_000;
+const TASK_MS_MAX = 100;
+
+const WORDS = Array.from({ length: 20_000 }, (_, at) => ((at * at) % 4_999).toString(36)).join(' ');
+const items = (count) => `${count.toLocaleString('en')} items`;
+const megabytes = (bytes) => `${(bytes / 1e6).toFixed(1)} MB`;
+
+/** `site.bytes` counts the responses, and `site.onResponse` is called after each. */
+async function startSite(counts) {
+  const db = await Snowglobe.open({ storage: 'memory', template: [...template, syncTable] });
+  const doc = db.documentClient();
+  for (const count of counts)
+    for (let n = 0; n < count; n++) {
+      const Item = { list: `${count}`, id: `${1_000_000 + n}`, body: WORDS.substr((n * 997) % 60_000, 977) };
+      await doc.put({ TableName, Item });
+    }
+  const sync = createSyncServer({ db, template, authorize: () => 'read' });
+  const http = createServer(async (request, response) => {
+    const body = request.method === 'POST' ? await sync.handle(await text(request), { id: 'ada' }) : '';
+    site.bytes += Buffer.byteLength(body);
+    response.writeHead(200, { 'access-control-allow-origin': '*', 'access-control-allow-headers': '*' });
+    response.end(body, site.onResponse);
+  });
+  await once(http.listen(0, '127.0.0.1'), 'listening');
+  const site = {
+    url: `http://127.0.0.1:${http.address().port}/`,
+    bytes: 0,
+    close() {
+      http.close().closeAllConnections();
+      return db.close();
+    },
+  };
+  return site;
+}
+
+/** With `killAfterBytes`, a first process is killed while it receives a response, and a second one continues. */
+async function loadDirectory(site, count, killAfterBytes) {
+  const directory = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
+  const plan = { count, url: site.url, storage: { directory }, memoryLimitBytes: MEMORY_LIMIT_BYTES };
+  const start = () => fork(new URL('client.mjs', import.meta.url), [JSON.stringify(plan)]);
+  site.bytes = 0;
+  try {
+    if (killAfterBytes) {
+      const killed = start();
+      site.onResponse = () => site.bytes >= killAfterBytes && killed.kill('SIGKILL');
+      await once(killed, 'close');
+      site.onResponse = undefined;
+    }
+    let cpu;
+    const [code] = await once(
+      start().on('message', (message) => (cpu = message)),
+      'close',
+    );
+    if (code !== 0) throw new Error(`Loading ${items(count)} has failed`);
+    return { count, cpu, bytes: site.bytes };
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+async function inDirectory(site, largeCount) {
+  const [small, large] = [await loadDirectory(site, SMALL), await loadDirectory(site, largeCount)];
+  const interrupted = await loadDirectory(site, SMALL, small.bytes / 2);
+  const growth = large.cpu / large.count / (small.cpu / small.count);
+  printTable('Loading a replica', [
+    ['Items of 1 KB', 'CPU time', 'Per item', 'Transferred'],
+    ...[small, large].map(({ count, cpu, bytes }) => [items(count), duration(cpu), duration(cpu / count), megabytes(bytes)]),
+    [`${items(SMALL)}, killed halfway`, '', '', megabytes(interrupted.bytes)],
+  ]);
+  printTarget(growth <= GROWTH_MAX, `CPU time per item: ${ratio(growth)} that of ${items(SMALL)}, target ${GROWTH_MAX}×`);
+  const repeated = interrupted.bytes - small.bytes;
+  printTarget(
+    repeated <= REPEATED_BYTES_MAX,
+    `an interruption repeats ${megabytes(repeated)}, target ${megabytes(REPEATED_BYTES_MAX)}`,
+  );
+}
+
+async function inChromium({ url }) {
+  const longest = [];
+  for (const storage of Object.keys(STORAGE_TITLES)) {
+    const tasks = await longestTasksOf('sync-load/page.mjs', { count: IN_PAGE, url, storage });
+    if (tasks === undefined) return;
+    longest.push(tasks.get('Load'));
+  }
+  printTable('Loading a replica in a page', [
+    [`${items(IN_PAGE)} of 1 KB`, ...Object.values(STORAGE_TITLES)],
+    ['Longest task', ...longest.map((ms) => `${ms.toFixed(0)} ms`)],
+  ]);
+  printTarget(Math.max(...longest) <= TASK_MS_MAX, `longest task: target ${TASK_MS_MAX} ms`);
+}
+
+export async function measureSyncLoad({ isQuick, subjects = ['directory', 'chromium'] }) {
+  const large = isQuick ? 2 * SMALL : LARGE;
+  for (const [subject, counts, measure] of [
+    ['directory', [SMALL, large], inDirectory],
+    ['chromium', [IN_PAGE], inChromium],
+  ]) {
+    if (!subjects.includes(subject)) continue;
+    const site = await startSite(counts);
+    await measure(site, large).finally(site.close);
+  }
+}

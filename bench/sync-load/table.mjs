@@ -1,0 +1,29 @@
+// The table of the large loads. Each partition is named after its number of items.
+
+export const TableName = 'Tasks';
+export const template = [
+  {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    AttributeDefinitions: ['list', 'id'].map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
+    KeySchema: [
+      { AttributeName: 'list', KeyType: 'HASH' },
+      { AttributeName: 'id', KeyType: 'RANGE' },
+    ],
+  },
+];
+
+export async function load(db, count) {
+  await db.sync.subscribe({ TableName, Key: { list: `${count}` } });
+  await db.sync.now();
+}
+
+export async function checkCount(db, expected) {
+  let [count, ExclusiveStartKey] = [0, undefined];
+  do {
+    const page = await db.scan({ TableName, Select: 'COUNT', ExclusiveStartKey });
+    count += page.Count;
+    ExclusiveStartKey = page.LastEvaluatedKey;
+  } while (ExclusiveStartKey);
+  if (count !== expected) throw new Error(`The replica has ${count} items instead of ${expected}`);
+}
