@@ -35,6 +35,8 @@ export const importRelease = (release) => import(pathToFileURL(entryOf(release, 
 
 export const importSync = (release) => import(pathToFileURL(join(PACKAGES[release], 'dist', 'sync.js')).href);
 
+export const importSyncServer = (release) => import(pathToFileURL(join(PACKAGES[release], 'dist', 'sync-server.js')).href);
+
 /** Opens a database until the test ends. */
 export async function open(t, release, options) {
   const db = await (await importRelease(release)).Snowglobe.open({ ...COMPATIBLE[release], ...options });

@@ -1,0 +1,204 @@
+// Replicas and sync servers of different releases. Counters show a write that is lost or repeated.
+
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { loseResponse, offline, openClient, partition, startSite, TASKS, task, verdicts } from '../js/sync/support.mjs';
+import { CrashingStorage } from '../support/storage.mjs';
+import { importSync, importSyncServer, OLD_HAS, ORDERS, open, range } from './releases.mjs';
+
+/** With `db`, it replaces the server of another site. */
+async function siteOf(t, release, { db, ...options } = {}) {
+  const { createSyncServer, syncTable } = await importSyncServer(release);
+  db ??= await open(t, release, { storage: 'memory', template: [TASKS, syncTable] });
+  const site = await startSite(t, { db, hasStream: false });
+  return { ...site, server: createSyncServer({ db, template: [TASKS], authorize: () => 'write', ...options }) };
+}
+
+const clientOf = async (t, release, site, options) =>
+  openClient(t, site, { open: (await importSync(release)).openReplica, ...options });
+
+const putOnServer = ({ server }, Item) => server.transactWrite({ TransactItems: [{ Put: { TableName: 'Tasks', Item } }] });
+
+/** Three messages' worth. */
+const LARGE_COUNT = 60;
+async function fill(site) {
+  for (const n of range(LARGE_COUNT)) await putOnServer(site, task(`${n}`, { text: 'x'.repeat(40_000) }));
+}
+
+/** An interceptor that delivers only the first request. */
+function deliverOnce() {
+  let count = 0;
+  return (text, deliver) => (count++ === 0 ? deliver(text) : offline());
+}
+
+const blocking = (word) => (text, deliver) => (text.includes(word) ? '<h1>403 Forbidden</h1>' : deliver(text));
+const validate = ({ changes }) => changes.every(({ newItem }) => newItem?.id !== 'invalid') || 'Invalid task';
+
+async function assertConverged(site, client, items) {
+  await client.sync.now();
+  assert.deepEqual([await client.items(), await site.items(), await client.sync.pending()], [items, items, []]);
+}
+
+describe('offline sync', { skip: !OLD_HAS.replicas && 'not applicable: that release has no sync' }, () => {
+  for (const [first, second] of ORDERS) {
+    test(`a client of ${first} writes, loads and loses access on a server of ${second}`, async (t) => {
+      let access = 'write';
+      const site = await siteOf(t, second, { validate, authorize: () => access });
+      const client = await clientOf(t, first, site);
+      for (const id of ['a', 'invalid', 'invalid', 'a']) await client.add(id);
+      client.network.intercept = loseResponse;
+      await assert.rejects(client.sync.now(), /offline/);
+      client.network.intercept = undefined;
+      await assertConverged(site, client, [task('a', { n: 2 })]);
+      assert.deepEqual(await verdicts(client), ['ValidationException', 'DependencyRejectedException']);
+
+      await fill(site);
+      await assertConverged(site, client, await site.items());
+      const late = await clientOf(t, first, site);
+      await assertConverged(site, late, await site.items());
+      assert.ok(late.network.log.length > 2);
+
+      access = false;
+      await client.sync.now();
+      assert.deepEqual([await client.ids(), (await client.sync.status()).subscriptions[0].state], [[], 'denied']);
+    });
+
+    for (const release of ['old', 'new']) {
+      test(`a server of ${second} continues the receipts and logs of ${first}, for a client of ${release}`, async (t) => {
+        const site = await siteOf(t, first, { validate });
+        const client = await clientOf(t, release, site);
+        await client.add('a');
+        await client.sync.now();
+        for (const id of ['invalid', 'a', 'invalid', 'invalid']) await client.add(id);
+        client.network.intercept = (text, deliver) => (text.includes('"push"') ? loseResponse(text, deliver) : offline());
+        await assert.rejects(client.sync.now(), /offline/);
+        await putOnServer(site, task('b'));
+        Object.assign(client.network, { intercept: undefined, site: await siteOf(t, second, { db: site.db }) });
+        await assertConverged(site, client, [task('a', { n: 2 }), task('b')]);
+        assert.deepEqual(await verdicts(client), ['ValidationException', ...Array(2).fill('DependencyRejectedException')]);
+      });
+
+      test(`${second} continues the outbox of ${first}, with a server of ${release}`, async (t) => {
+        const [site, storage] = [await siteOf(t, release, { validate }), new CrashingStorage()];
+        const before = await clientOf(t, first, site, { storage });
+        // A write in each state: rejected, accepted but not pulled, sent without a response, and unsent.
+        await before.add('invalid');
+        await before.sync.now();
+        for (const intercept of [deliverOnce(), loseResponse, offline]) {
+          await before.add('a');
+          before.network.intercept = intercept;
+          await assert.rejects(before.sync.now(), /offline/);
+        }
+        const stored = ({ sync, items }) => Promise.all([sync.pending(), sync.rejected(), items()]);
+        const expected = await stored(before);
+        await before.db.close();
+        const after = await clientOf(t, second, site, { storage, partitions: [] });
+        assert.deepEqual(await stored(after), expected);
+        await after.add('a');
+        await assertConverged(site, after, [task('a', { n: 4 })]);
+        assert.deepEqual(await verdicts(after), ['ValidationException']);
+      });
+    }
+  }
+
+  test('an interrupted load from an old server continues, also after a rollback of the client', async (t) => {
+    const site = await siteOf(t, 'old');
+    await fill(site);
+    for (const releases of [['new'], ['old', 'new']]) {
+      const storage = new CrashingStorage();
+      let client = await clientOf(t, 'new', site, { storage });
+      client.network.intercept = deliverOnce();
+      await assert.rejects(client.sync.now(), /offline/);
+      const [{ progress }] = (await client.sync.status()).subscriptions;
+      for (const release of releases) {
+        await client.db.close();
+        client = await clientOf(t, release, site, { storage });
+        if (release === releases[0]) assert.deepEqual(await client.ids(), []);
+        await assertConverged(site, client, await site.items());
+      }
+      const received = client.network.log.flatMap(({ response }) => JSON.parse(response).pull.pages[0]?.items ?? []);
+      assert.equal(received.length, releases.length === 1 ? LARGE_COUNT - progress.items : 0);
+    }
+  });
+
+  test('on an old server, other partitions are pulled beside a stuck write, until it is withdrawn', async (t) => {
+    const site = await siteOf(t, 'old');
+    const client = await clientOf(t, 'new', site, { partitions: [partition(), partition('work')] });
+    await client.sync.now();
+    for (const id of ['a', 'blocked', 'blocked', 'a']) await client.add(id);
+    await putOnServer(site, task('w', { list: 'work' }));
+    client.network.intercept = blocking('blocked');
+    await assert.rejects(client.sync.now(), { name: 'ServiceUnavailable' });
+    const { stuckWrite, subscriptions } = await client.sync.status();
+    // Without receipts, a pull of the written partition could show a write twice.
+    assert.deepEqual(
+      [await client.ids(), subscriptions.map(({ isStale }) => isStale)],
+      [
+        ['a', 'blocked', 'w'],
+        [true, undefined],
+      ],
+    );
+    await client.sync.withdraw(stuckWrite.id);
+    await client.sync.now();
+    assert.deepEqual(await verdicts(client), ['WithdrawnException', 'DependencyRejectedException']);
+    assert.deepEqual(await site.ids(), ['a', 'w']);
+    await assertConverged(site, client, await site.items());
+    assert.equal((await client.items()).find(({ id }) => id === 'a').n, 2);
+  });
+
+  test('a withdrawn write that an old server has applied ends as applied', async (t) => {
+    const site = await siteOf(t, 'old');
+    const client = await clientOf(t, 'new', site);
+    await client.add('a');
+    client.network.intercept = loseResponse;
+    await assert.rejects(client.sync.now(), /offline/);
+    await client.sync.withdraw((await client.sync.pending())[0].id);
+    client.network.intercept = undefined;
+    await assertConverged(site, client, [task('a', { n: 1 })]);
+    assert.deepEqual(await verdicts(client), []);
+  });
+
+  test('an authorize that throws on an old server fails only its partition', async (t) => {
+    t.mock.method(console, 'error', () => {});
+    let broken = 'work';
+    const site = await siteOf(t, 'old', { authorize: ({ Key }) => (Key.list === broken ? assert.fail('a defect') : 'write') });
+    for (const list of ['home', 'work', 'shop']) await putOnServer(site, { list, id: list });
+    const client = await clientOf(t, 'new', site, { partitions: ['home', 'work', 'shop'].map((list) => partition(list)) });
+    await assert.rejects(client.sync.now(), { name: 'ServiceUnavailable' });
+    const errors = (await client.sync.status()).subscriptions.map(({ error }) => error?.name);
+    assert.deepEqual(
+      [await client.ids(), errors],
+      [
+        ['home', 'shop'],
+        [undefined, 'ServiceUnavailable', undefined],
+      ],
+    );
+    broken = undefined;
+    await assertConverged(site, client, await site.items());
+  });
+
+  test('an old client gets a failed round for an authorize that throws on a new server, and keeps its items', async (t) => {
+    t.mock.method(console, 'error', () => {});
+    let isBroken = false;
+    const site = await siteOf(t, 'new', { authorize: () => (isBroken ? assert.fail('a defect') : 'write') });
+    const client = await clientOf(t, 'old', site);
+    await client.put('a');
+    await client.sync.now();
+    isBroken = true;
+    await assert.rejects(client.sync.now(), { name: 'ServiceUnavailable' });
+    assert.deepEqual(await client.ids(), ['a']);
+  });
+
+  test("an old client adopts the result of a new server's transform", async (t) => {
+    const transform = ({ version, actions: [{ Put }] }) => {
+      const { rating, ...item } = Put.Item;
+      return [{ Put: { ...Put, Item: { ...item, score: rating } } }, { Put: { ...Put, Item: task('audit', { version }) } }];
+    };
+    const site = await siteOf(t, 'new', { transform });
+    const client = await clientOf(t, 'old', site, { version: 1 });
+    await putOnServer(site, task('taken'));
+    for (const id of ['a', 'taken']) await client.put(id, { rating: 5 }, { ConditionExpression: 'attribute_not_exists(id)' });
+    await assertConverged(site, client, [task('a', { score: 5 }), task('audit', { version: 1 }), task('taken')]);
+    assert.deepEqual(await verdicts(client), ['ConditionalCheckFailedException']);
+  });
+});
