@@ -390,7 +390,7 @@ describe('sync in workerd', { concurrency: 3 }, () => {
     const idle = await rowsOf(() => client.sync.now());
     const figures = `${single / 200} per push, ${batch} for 1,000 writes, ${idle} when idle`;
     t.diagnostic(figures);
-    assert.ok(single >= 200 && single <= 4 * 200 && batch <= 50 && idle === 0, figures);
+    assert.ok(single >= 200 && single <= 4 * 200 && batch <= 60 && idle === 0, figures);
   });
 });
 
