@@ -30,6 +30,8 @@ const pending = () => db.sync.pending();
 const shows = async (id) => id in (await counters());
 const isDrained = async () => (await db.sync.status()).pending === 0;
 
+/** An automatic round may already have set `pulledAt`. */
+const state = async () => ({ ...(await db.sync.status()), pulledAt: undefined });
 const signOut = () => db.sync.signOut();
 const progress = async () => (await db.sync.status()).subscriptions[0].progress;
 
@@ -75,8 +77,8 @@ const loseResponse = (site) =>
   });
 
 function defineTests(browser) {
-  async function openTab(site, options = {}) {
-    const tab = await browser.open(site.url);
+  async function openTab(site, options = {}, profile = browser) {
+    const tab = await profile.open(site.url);
     await tab.evaluate(open, options);
     await tab.evaluate(subscribe);
     return tab;
@@ -188,7 +190,7 @@ function defineTests(browser) {
       await until(t, () => site.sockets.size === 0);
       site.intercept = undefined;
       await b.evaluate(open);
-      assert.deepEqual(await b.evaluate(() => db.sync.status()), EMPTY);
+      assert.deepEqual(await b.evaluate(state), EMPTY);
       await b.evaluate(subscribe);
       await b.waitFor(shows, 'a');
       await assertConverged(site, [b], { a: 4 });
@@ -249,14 +251,16 @@ function defineTests(browser) {
     await owner.waitFor(() => events.versionchange.length === 1);
     assert.deepEqual(await follower.evaluate(() => [events.versionchange, errors]), [[], []]);
     await follower.evaluate(open);
-    assert.deepEqual(await follower.evaluate(() => db.sync.status()), EMPTY);
+    assert.deepEqual(await follower.evaluate(state), EMPTY);
   });
 
   browser.test(`workers on ${storage}: a connection withdraws a stuck write, and signs out`, async (t) => {
     const [site, options] = [await serveSync(t), { host: 'worker', storage, auto: false }];
     site.intercept = async (response, handle, message) =>
       message.includes('blocked') ? response.writeHead(403).end() : response.end(await handle());
-    const tabs = [await openTab(site, options), await openTab(site, options)];
+    // After the earlier tests, Firefox often fails to open OPFS with "Could not create actor".
+    const profile = browser.name === 'Firefox' ? browser.newProfile(t) : browser;
+    const tabs = [await openTab(site, options, profile), await openTab(site, options, profile)];
     const [owner, follower] = tabs;
     await follower.evaluate(increment, 'blocked', 'a');
     await assert.rejects(follower.evaluate(signOut), { name: 'UnsavedWritesException' });
@@ -274,7 +278,7 @@ function defineTests(browser) {
       await assert.rejects(leaving.evaluate(now), { name: 'DatabaseClosedError' });
       assert.deepEqual(await leaving.evaluate(() => [events.versionchange, errors]), [[], []]);
       await owner.evaluate(open, options);
-      assert.deepEqual(await owner.evaluate(() => db.sync.status()), EMPTY);
+      assert.deepEqual(await owner.evaluate(state), EMPTY);
       if (leaving === follower) break;
       await follower.evaluate(open, options);
       await follower.evaluate(subscribe);
