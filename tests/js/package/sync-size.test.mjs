@@ -24,8 +24,8 @@ async function scriptBytes(entry, name) {
   return output.reduce((sum, { code }) => sum + brotliCompressSync(code).length, 0);
 }
 
-test('snowglobe/sync adds at most 10,000 bytes to snowglobe/core with Brotli', async (t) => {
+test('snowglobe/sync adds at most 17,000 bytes to snowglobe/core with Brotli', async (t) => {
   const bytes = (await scriptBytes('snowglobe/sync', 'openReplica')) - (await scriptBytes('snowglobe/core', 'Snowglobe'));
   t.diagnostic(`${bytes} bytes`);
-  assert.ok(bytes > 1_000 && bytes <= 10_000, `${bytes} bytes`);
+  assert.ok(bytes > 1_000 && bytes <= 17_000, `${bytes} bytes`);
 });

@@ -247,3 +247,39 @@ test("a write that stays pending after a table's last subscription has left sett
   const { Count } = await client.doc.scan({ TableName: 'Notes' });
   assert.deepEqual([await client.ids(), Count, await client.sync.pending()], [['a'], 0, []]);
 });
+
+test('a divided pull completes although some partitions change between any two requests', async (t) => {
+  const site = await startSite(t);
+  const client = await openClient(t, site, { partitions: range(60).map((n) => partition(`${n}`)) });
+  await client.sync.now();
+  await site.put('quiet', { list: '5' });
+  client.network.intercept = async (text, deliver) => {
+    await site.put(`${Math.random()}`, { list: '0' }).then(site.drained);
+    return refusing(() => text.length > 4096)(text, deliver);
+  };
+  await client.sync.now();
+  assert.ok((await client.ids()).includes('quiet'));
+});
+
+test('responses shrink if a proxy refuses large ones', async (t) => {
+  const site = await startSite(t, { hasStream: false });
+  for (const id of range(100)) await site.put(`${id}`, { text: 'x'.repeat(10_000) });
+  const client = await openClient(t, site);
+  client.network.intercept = async (text, deliver) => deliver(text).then((body) => (body.length > 100_000 ? '' : body));
+  for (const _ of range(2)) await assert.rejects(client.sync.now(), { name: 'ServiceUnavailable' });
+  await client.sync.now();
+  assert.equal((await client.ids()).length, 100);
+});
+
+test('signing out also pushes a write that arrives meanwhile', async (t) => {
+  const site = await startSite(t);
+  const client = await openClient(t, site);
+  await client.put('a');
+  client.network.intercept = async (text, deliver) => {
+    client.network.intercept = undefined;
+    await client.put('b');
+    return deliver(text);
+  };
+  await client.sync.signOut();
+  assert.deepEqual(await site.ids(), ['a', 'b']);
+});

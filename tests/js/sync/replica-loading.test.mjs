@@ -49,7 +49,9 @@ function onInstall(storage, during) {
   const { batch } = storage;
   let steps = 0;
   storage.batch = async (operations) => {
-    const isStep = operations.some(({ key, value }) => key.includes('journal') && Buffer.from(value ?? []).includes('"isInstalling"'));
+    const isStep = operations.some(
+      ({ key, value }) => key.includes('journal') && Buffer.from(value ?? []).includes('"isInstalling"'),
+    );
     if (isStep && ++steps === 5) await during();
     return batch.call(storage, operations);
   };

@@ -45,6 +45,11 @@ test("the guide's migration translates an old write", async (t) => {
   const update = { TableName: 'Movie', UpdateExpression: 'ADD rating :one', ConditionExpression: 'rating = :one' };
   await world.push([put(1, { rating: { N: '1' } }, { TableName: 'Movie' }), add(1, update)]);
   assert.deepEqual(await world.items('Movie'), [{ ...key(1), score: { N: '2' } }]);
+  const unmigrated = { ...key(2), rating: { N: '1' } };
+  await world.db.putItem({ TableName: 'Movie', Item: unmigrated });
+  t.mock.method(console, 'error', () => {});
+  await Promise.allSettled([world.push([add(2, { TableName: 'Movie', UpdateExpression: 'ADD rating :one' })])]);
+  assert.deepEqual([(await world.items('Movie'))[1], console.error.mock.callCount()], [unmigrated, 1]);
 });
 
 test("the guide's erasure leaves no state, and replicas reload", async (t) => {

@@ -108,6 +108,8 @@ export interface PullRequest {
   readonly pull: Pull;
   /** At most {@link RECEIPTS_MAX}. Earlier clients omit it, and get neither failed pages nor the optional fields of the result. */
   readonly writers?: readonly ReceiptRequest[];
+  /** A lower limit for the response, after one was refused. */
+  readonly bytesMax?: number | undefined;
 }
 
 export interface PullResult {
@@ -138,6 +140,9 @@ export type SyncResponse = { readonly id?: string | undefined } & (
 
 /** On the WebSocket, it replaces the watched partitions. The server confirms it with a first {@link HINT}. */
 export type WatchRequest = Envelope & { readonly watch: readonly WirePartition[] };
+
+/** The error of a push whose `after` the server lacks. */
+export const LOST_WRITE = 'LostWriteException';
 
 export const HINT = 'wake';
 

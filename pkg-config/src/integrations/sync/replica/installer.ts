@@ -214,7 +214,9 @@ export class Installer {
     } catch (error) {
       if (!isOutOfSpace(error) && !isDamage(error)) throw error;
     }
-    await store.commit(() => abandoned.map(([id]) => outbox.update(id, { download: undefined })));
+    await store.commit(() =>
+      abandoned.map(([id, { isReset }]) => outbox.update(id, { download: undefined, isStale: !isReset || undefined })),
+    );
     this.#reveal();
     return abandoned;
   }

@@ -18,6 +18,7 @@ import type { Link } from './transport.js';
 
 /** If the tab that signs out has not deleted the replica by then, the owner does. */
 const SIGN_OUT_MS = 10_000;
+const SIGN_OUT_ROUNDS_MAX = 3;
 
 export interface OwnerOptions {
   readonly auto: boolean;
@@ -199,7 +200,9 @@ export class Owner implements ReplicaOwner {
     const isSaved = (): boolean => [...outbox.writes.keys()].every((id) => outbox.outcomes.get(id) === null);
     await store.session.whenExecuted();
     let cause: unknown;
-    if (!isSaved()) {
+    const mayBeSaved = (): boolean => !cause && outbox.rejections.size === 0;
+    // Another tab may write during a round.
+    for (let rounds = 0; !isSaved() && (rounds === 0 || (rounds < SIGN_OUT_ROUNDS_MAX && mayBeSaved())); rounds++) {
       let watcher!: () => void;
       // The pull may take long, and is not needed.
       cause = await new Promise<unknown>((resolve) => {

@@ -10,8 +10,6 @@ const PART_LENGTH_MAX = 128 * 1024;
 /** A step ends with the row that reaches this length. */
 const STEP_LENGTH = 3 * PART_LENGTH_MAX - 8192;
 const GARBAGE_PARTS_MAX = 8;
-/** The memory limit does not cover the steps that are kept outside the table. */
-const UNSTORED_LENGTH_MAX = 4 * 1024 * 1024;
 
 /** The pages of a partition that are neither stored nor visible yet. */
 export interface Pulled {
@@ -33,9 +31,6 @@ export const continues = ({ base }: Pulled, subscription: Subscription | undefin
 const partKey = (id: string, number: number) => ({ download: { S: id }, part: { N: String(number) } });
 
 export class Pages {
-  /** A replica in memory gains no durability from the table. Its first steps stay here, by download id and part number. */
-  readonly #unstored = new Map<string, Map<number, string>>();
-
   constructor(private readonly store: ReplicaStore) {
     store.outbox.keyNames.set(PAGES_TABLE, ['download', 'part']);
   }
@@ -48,17 +43,12 @@ export class Pages {
     const empty = { id: randomId(), base: base.cursor, isReset, first: 0, end: 0, items: 0, bytes: 0 };
     const old = (isReset ? undefined : outbox.downloadOf(base)) ?? empty;
     const parts: Row[] = [];
-    const unstored = new Map(this.#unstored.get(old.id));
-    let { bytes, end } = old;
+    let { bytes } = old;
     for (let text of this.#stepsOf(pulled.rows)) {
       bytes += text.length;
-      if (text && this.#mayStayUnstored(bytes - old.bytes)) {
-        unstored.set(end++, text);
-        continue;
-      }
       while (text) {
         const length = PART_LENGTH_MAX - Number(/[\ud800-\udbff]/.test(text.charAt(PART_LENGTH_MAX - 1)));
-        const key = partKey(old.id, end++);
+        const key = partKey(old.id, old.end + parts.length);
         parts.push({
           table: PAGES_TABLE,
           key,
@@ -67,21 +57,14 @@ export class Pages {
         text = text.slice(length);
       }
     }
-    if (end > old.end) await this.#createTable();
+    if (parts.length > 0) await this.#createTable();
     await store.commit(() => {
       const items = old.items + pulled.rows.size;
-      outbox.downloads.set(old.id, { ...old, cursor, end, items, bytes });
-      this.#unstored.set(old.id, unstored);
+      outbox.downloads.set(old.id, { ...old, cursor, end: old.end + parts.length, items, bytes });
       outbox.update(partition, { download: old.id });
       pulled.rows.clear();
       Object.assign(pulled, { base: outbox.subscriptions.get(partition), isReset: false, bytes: 0 });
     }, parts);
-  }
-
-  #mayStayUnstored(length: number): boolean {
-    const { session, outbox } = this.store;
-    const total = [...outbox.downloads.values()].reduce((sum, { bytes }) => sum + bytes, length);
-    return session.persistence === undefined && total <= UNSTORED_LENGTH_MAX;
   }
 
   /** The requests of each commit that will install the rows. */
@@ -115,8 +98,6 @@ export class Pages {
 
   /** The requests of a download's next step, and the deletions of its parts. Undefined if a part is lost, as it can be in a salvage. */
   async nextStep({ id, first }: Download): Promise<{ requests: string; deletions: Row[] } | undefined> {
-    const requests = this.#unstored.get(id)?.get(first);
-    if (requests) return { requests, deletions: [{ table: PAGES_TABLE, key: partKey(id, first), item: null }] };
     const step = { requests: '', deletions: [] as Row[] };
     for (;;) {
       const key = partKey(id, first + step.deletions.length);
@@ -149,7 +130,6 @@ export class Pages {
         if (!(await store.commit(() => downloads.set(id, download), rows).then(() => true, isTolerable))) return;
       }
       await store.commit(() => downloads.delete(id));
-      this.#unstored.delete(id);
     }
   }
 }

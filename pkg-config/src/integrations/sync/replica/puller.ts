@@ -1,12 +1,17 @@
 // Requests the next pages of partitions, and collects them in memory.
 import { itemId } from '../keys.js';
-import { type Page, type PullResult, type ReceiptRequest, syncError, type WireItem } from '../protocol.js';
+import { MESSAGE_BYTES_MAX, type Page, type PullResult, type ReceiptRequest, syncError, type WireItem } from '../protocol.js';
 import { check, type Exchange, plainError } from './exchange.js';
 import type { Failures } from './failures.js';
 import type { Outbox } from './outbox.js';
 import { continues, type Pulled } from './pages.js';
 import { type Receipts, receiptsOf } from './pusher.js';
 import type { Row } from './store.js';
+
+/** How often a partition may change between the halves of a pull, before the others complete without it. */
+const CHANGES_MAX = 3;
+/** A response shrinks to a quarter after each refusal, and at most to 32 KB. */
+const HALVINGS_MAX = 5;
 
 export interface Response {
   readonly state: PullResult['state'];
@@ -24,6 +29,8 @@ export class Puller {
   isServerCurrent = false;
   #partitionsMax = Number.POSITIVE_INFINITY;
   #isReachable = false;
+  /** By partition id: how often it has changed between the halves of a pull. */
+  readonly #changes = new Map<string, number>();
 
   constructor(
     private readonly outbox: Outbox,
@@ -38,7 +45,7 @@ export class Puller {
       try {
         return await this.#request(ids, writers);
       } catch (error) {
-        if (ids.length === 0 || Object(error).name !== 'ServiceUnavailable') throw error;
+        if (ids.length === 0 || !isRefusal(error)) throw error;
         if (!this.#isReachable) await this.#request([], []).catch(() => Promise.reject(error));
         if (ids.length > 1) this.#partitionsMax = ids.length - 1;
         else {
@@ -47,6 +54,9 @@ export class Puller {
         }
       }
     }
+    // The last request is not repeated, so its partitions may change at any rate.
+    const changesOf = (id: string) => this.#changes.get(id) ?? 0;
+    ids.sort((a, b) => changesOf(a) - changesOf(b));
     const half = ids.slice(0, ids.length >> 1);
     const first = await this.pull(half, []);
     if (first.state !== 'complete') return first;
@@ -54,7 +64,13 @@ export class Puller {
     const advanced = [...first.advanced, ...second.advanced];
     if (second.state !== 'complete') return { ...second, advanced };
     const again = await this.pull(half, []);
-    const isUnchanged = again.state === 'complete' && again.advanced.length === 0;
+    for (const id of again.advanced) {
+      this.#changes.set(id, changesOf(id) + 1);
+      if (changesOf(id) < CHANGES_MAX) continue;
+      const message = 'The partition changes between the parts of a pull, which is divided because the server refuses it whole';
+      this.failures.add(id, syncError('PartitionBusyException', message));
+    }
+    const isUnchanged = again.state === 'complete' && again.advanced.every((id) => this.failures.hasFailedNow(id));
     return { ...second, advanced, state: isUnchanged ? 'complete' : 'busy' };
   }
 
@@ -82,13 +98,20 @@ export class Puller {
   async #request(ids: readonly string[], writers: readonly ReceiptRequest[]): Promise<Response> {
     const pull = ids.map((id) => this.#partitionOf(id));
     const pulled = ids.map((id) => this.pulled.get(id)!);
-    const { result, rows, receipts, length } = await this.exchange({ pull, writers }, ({ pull: result }, { length }) => {
-      const { pages, state, readOnly = [] } = result;
-      check(pages.length === ids.length && ['complete', 'more', 'busy'].includes(state) && Array.isArray(readOnly));
-      check(state !== 'complete' || pages.every((page, at) => page !== null || pulled[at]!.cursor !== undefined));
-      const rows = pages.map((page, at) => (page === null || 'error' in page ? [] : rowsOf(ids[at]!, pulled[at]!, page)));
-      return { result, rows, receipts: receiptsOf(writers, result), length };
-    });
+    const failures = ids.flatMap((id) => this.failures.get(id) ?? []);
+    // The response may be what a proxy refuses.
+    const refusals = Math.max(0, ...failures.map(({ error, count }) => (isRefusal(error) && !Object(error).cause ? count : 0)));
+    const bytesMax = refusals > 0 ? MESSAGE_BYTES_MAX >> Math.min(2 * refusals, HALVINGS_MAX) : undefined;
+    const { result, rows, receipts, length } = await this.exchange(
+      { pull, writers, bytesMax },
+      ({ pull: result }, { length }) => {
+        const { pages, state, readOnly = [] } = result;
+        check(pages.length === ids.length && ['complete', 'more', 'busy'].includes(state) && Array.isArray(readOnly));
+        check(state !== 'complete' || pages.every((page, at) => page !== null || pulled[at]!.cursor !== undefined));
+        const rows = pages.map((page, at) => (page === null || 'error' in page ? [] : rowsOf(ids[at]!, pulled[at]!, page)));
+        return { result, rows, receipts: receiptsOf(writers, result), length };
+      },
+    );
     this.#isReachable = true;
     this.isServerCurrent = receipts !== undefined;
     const rowBytes = length / rows.reduce((count, { length }) => count + length, 1);
@@ -109,6 +132,8 @@ export class Puller {
     return { state: result.state, advanced, receipts };
   }
 }
+
+const isRefusal = (error: unknown): boolean => Object(error).name === 'ServiceUnavailable';
 
 function rowsOf(partition: string, { base }: Pulled, { cursor, items = [], deleted = [] }: Page): [string, Row][] {
   const { TableName: table, names } = base;

@@ -2,6 +2,7 @@
 import {
   byteLength,
   type Envelope,
+  LOST_WRITE,
   MESSAGE_BYTES_MAX,
   type PullResult,
   type Push,
@@ -48,6 +49,7 @@ export class Pusher {
   lostResponse: unknown;
   #bytesMax = MESSAGE_BYTES_MAX;
   #hasLostWrites = false;
+  #ignoresLosses = false;
   /** The last accepted write that is pending. */
   #accepted: Write | undefined;
 
@@ -95,6 +97,7 @@ export class Pusher {
   }
 
   get #after(): Push['after'] {
+    if (this.#ignoresLosses) return undefined;
     return this.#accepted && { writer: this.#accepted.writer, seq: this.#accepted.seq };
   }
 
@@ -137,7 +140,10 @@ export class Pusher {
     if (['UnauthorizedException', 'UpgradeRequiredException'].includes(Object(error).name)) throw error;
     const writers = this.writers(true);
     const probe = this.exchange({ pull: [], writers }, ({ pull }) => receiptsOf(writers, pull));
-    if (await this.apply(await probe.catch(() => Promise.reject(error)))) {
+    const receipts = await probe.catch(() => Promise.reject(error));
+    // During a deployment, an instance of an earlier release may respond, which cannot say what was lost.
+    this.#ignoresLosses ||= !receipts && Object(error).name === LOST_WRITE;
+    if ((await this.apply(receipts)) || Object(error).name === LOST_WRITE) {
       // A server that keeps losing writes must not keep the round busy.
       if (this.#hasLostWrites) throw error;
       this.#hasLostWrites = true;

@@ -84,6 +84,10 @@ export class Round {
     const { outbox } = this.context.store;
     const inUse = outbox.partitionsOf(outbox.classify().open);
     const ids = [...outbox.subscriptions].flatMap(([id, { isLeaving }]) => (isLeaving && !inUse.has(id) ? [] : id));
+    // Under throttling, a long pull uses up the capacity.
+    const storedBytes = (id: string) => outbox.downloadOf(outbox.subscriptions.get(id))?.bytes ?? 0;
+    const bytesOf = (id: string) => storedBytes(id) + (this.#puller.pulled.get(id)?.bytes ?? 0);
+    ids.sort((a, b) => bytesOf(a) - bytesOf(b));
     const ordered = new Set([
       ...ids.filter((id) => this.#isCurrent(id)),
       ...ids.filter((id) => !this.#backlog.has(id)),
@@ -111,6 +115,7 @@ export class Round {
     }
     const uncertain = pusher.uncertainPartitions(response.receipts);
     const certain = ids.filter((id) => !uncertain.has(id) || puller.pulled.get(id)!.cursor === null);
+    for (const id of ids) if (uncertain.has(id)) failures.delete(id);
     const time = Date.now();
     const isInstalled = await this.#install(certain, { time, isReadOnly: puller.isReadOnly });
     const isLast = isInstalled && this.#deferred.size === 0 && !this.#hasUnsentWrites && !this.#hasReturned(requested);

@@ -15,6 +15,7 @@ const RECEIPTS_BYTES_MAX = MESSAGE_BYTES_MAX / 2;
 export interface PullInput {
   readonly id: string;
   readonly epoch: string;
+  readonly bytesMax: number;
   readonly subscriptions: readonly Subscription[];
   /** Undefined for a client that knows no failed pages. */
   readonly writers: readonly ReceiptRequest[] | undefined;
@@ -50,7 +51,7 @@ function rotated(pages: readonly Page[], id: string): Page[] {
 export async function pull(
   log: Log,
   rules: Rules,
-  { id, epoch, subscriptions, writers }: PullInput,
+  { id, epoch, subscriptions, writers, bytesMax }: PullInput,
   visibleError: (error: unknown) => SyncError,
 ): Promise<string> {
   const access = await Promise.all(
@@ -67,7 +68,7 @@ export async function pull(
   const partitionsOf = (some: readonly Page[]) => some.map(({ partition }) => partition);
   const reader = new PageReader(
     log,
-    MESSAGE_BYTES_MAX - ENVELOPE_BYTES - subscriptions.length * (PAGE_BYTES + 7 * epoch.length),
+    bytesMax - ENVELOPE_BYTES - subscriptions.length * (PAGE_BYTES + 7 * epoch.length),
     (error) => writers !== undefined || isThrottling(error),
   );
 

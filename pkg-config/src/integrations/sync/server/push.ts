@@ -1,6 +1,13 @@
 // Executes one writer's writes exactly once, in order.
 import { elapsedMs } from '../../../base/host-timers.js';
-import { type Action, DEPENDENCY_REJECTED, type PushResult, type SyncError, WRITE_ACTIONS_MAX } from '../protocol.js';
+import {
+  type Action,
+  DEPENDENCY_REJECTED,
+  LOST_WRITE,
+  type PushResult,
+  type SyncError,
+  WRITE_ACTIONS_MAX,
+} from '../protocol.js';
 import { isConditionFailure, isConflict, RequestError, reasonsOf, retryConflicts, verdictOf } from './errors.js';
 import type { Heads, Log } from './log.js';
 import type { readPush, Write } from './reader.js';
@@ -36,7 +43,7 @@ export async function push(
     try {
       const receipts = (await log.store.get(keys)).map(receiptOf);
       if (after && receipts.at(-1)!.through < after.seq)
-        throw new RequestError(409, 'ServiceUnavailable', 'The server has lost an earlier write of the replica');
+        throw new RequestError(409, LOST_WRITE, 'The server has lost an earlier write of the replica');
       return await new Push(log, rules, key, receipts[0]!).run(writes, deadline, report);
     } catch (error) {
       if (!(error instanceof StaleReceipt) || attempt > writes.length) throw error;

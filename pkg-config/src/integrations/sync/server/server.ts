@@ -97,7 +97,8 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
       const rules = new Rules(context, user);
       if ('pull' in message) {
         const [subscriptions, writers] = [readSubscriptions(message.pull, tables), readWriters(message.writers)];
-        const result = await pull(log, rules, { id: id!, epoch, subscriptions, writers }, visibleError);
+        const bytesMax = Math.min(isCount(message.bytesMax) ? message.bytesMax : MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX);
+        const result = await pull(log, rules, { id: id!, epoch, subscriptions, writers, bytesMax }, visibleError);
         return [200, `{"id":${JSON.stringify(id)},"pull":${result}}`];
       }
       const result = await push(log, rules, readPush(message.push, tables), visibleError).finally(() => rules.close());
