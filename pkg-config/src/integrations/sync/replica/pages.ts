@@ -7,8 +7,8 @@ import { type ReplicaStore, type Row, STEP_ROWS_MAX } from './store.js';
 export const PAGES_TABLE = 'snowglobe.sync.pages';
 /** In UTF-16 units, so that a part fits an item. */
 const PART_LENGTH_MAX = 128 * 1024;
-/** A step ends with the row that reaches this length. */
-const STEP_LENGTH = 3 * PART_LENGTH_MAX - 8192;
+/** On average. No step exceeds the pages that were in memory. */
+const STEP_BYTES = 384 * 1024;
 const GARBAGE_PARTS_MAX = 8;
 
 /** The pages of a partition that are neither stored nor visible yet. */
@@ -44,7 +44,7 @@ export class Pages {
     const old = (isReset ? undefined : outbox.downloadOf(base)) ?? empty;
     const parts: Row[] = [];
     let { bytes } = old;
-    for (let text of this.#stepsOf(pulled.rows)) {
+    for (let text of this.#stepsOf(pulled)) {
       bytes += text.length;
       while (text) {
         const length = PART_LENGTH_MAX - Number(/[\ud800-\udbff]/.test(text.charAt(PART_LENGTH_MAX - 1)));
@@ -68,15 +68,11 @@ export class Pages {
   }
 
   /** The requests of each commit that will install the rows. */
-  *#stepsOf(rows: Pulled['rows']): Generator<string> {
-    let [requests, length] = [[] as string[], 0];
-    for (const row of rows.values()) {
-      length += requests[requests.push(JSON.stringify(this.store.requestOf(row))) - 1]!.length + 1;
-      if (length < STEP_LENGTH && requests.length < STEP_ROWS_MAX) continue;
-      yield requests.join();
-      [requests, length] = [[], 0];
-    }
-    yield requests.join();
+  *#stepsOf({ rows, bytes }: Pulled): Generator<string> {
+    const requests = [...rows.values()].map((row) => this.store.requestOf(row));
+    const steps = Math.max(requests.length / STEP_ROWS_MAX, bytes / STEP_BYTES);
+    const count = Math.ceil(requests.length / Math.ceil(steps));
+    for (let at = 0; at < requests.length; at += count) yield JSON.stringify(requests.slice(at, at + count)).slice(1, -1);
   }
 
   async #createTable(): Promise<void> {
