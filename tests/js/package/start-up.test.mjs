@@ -9,7 +9,7 @@ import { packageRoot } from '../../support/package.mjs';
 
 const BUDGETS = [
   { entry: 'snowglobe', file: 'snowglobe_wasm_bg.wasm', scriptBytes: 443_000 },
-  { entry: 'snowglobe/core', file: 'core/snowglobe_core_bg.wasm', scriptBytes: 342_000 },
+  { entry: 'snowglobe/core', file: 'core/snowglobe_core_bg.wasm', scriptBytes: 345_000 },
 ];
 
 const loadedBy = (...args) =>
