@@ -204,7 +204,7 @@ impl Engine {
         if self.memory.has_buffer(bytes as u64) && heap::allocate(bytes as u64).is_some() {
             return None;
         }
-        let estimate = MemoryEstimate::Grow(self.request.len() + bytes);
+        let estimate = MemoryEstimate::Grow(self.request.len().saturating_add(bytes));
         let error = self.database.region.executor.memory().reject(estimate);
         self.database.response = Freshness {
             is_stored: self.database.fallback.is_active(),
