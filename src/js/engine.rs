@@ -217,6 +217,7 @@ impl Engine {
     /// Runs an operation whose request tree is the first `length` bytes of the request area. Returns a status.
     pub fn call(&mut self, operation: usize, length: usize, now_ms: f64) -> u32 {
         if length > ROUNDED_AREA_BYTES
+            && length <= self.request.len()
             && operation < Operation::ALL.len()
             && let Some(status) = self.reject_copies(length)
         {
