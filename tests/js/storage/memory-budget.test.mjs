@@ -213,6 +213,8 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
       async (open) => {
         const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
         for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
+        // Otherwise a timer would decide whether the reads are of stored items, and whether a checkpoint runs beside them.
+        if (kind === 'stored') await db.compact();
         await fill(filler, await fragment(filler), LARGE_BYTES);
         for (const [operation, input, allowed] of LARGE_REQUESTS) {
           await send(db, operation, input).catch((error) => assert.match(error.message, allowed, operation));
