@@ -2,7 +2,7 @@
 import type { Outbox, Subscription, Target } from './outbox.js';
 import type { Commit, ReplicaStore, Row } from './store.js';
 
-/** What a rebase does to a partition. */
+/** The change of one partition in a rebase. */
 export interface Change {
   /** Undefined if the partition leaves the replica. */
   readonly fields: Partial<Subscription> | undefined;

@@ -18,7 +18,7 @@ export interface Host {
   openScratch(): Promise<Scratch>;
 }
 
-/** What the requests of a server instance share. */
+/** The state shared by the requests of a server instance. */
 export interface RuleContext {
   readonly options: Pick<SyncServerOptions, 'authorize' | 'transform' | 'validate'>;
   readonly host: Host;

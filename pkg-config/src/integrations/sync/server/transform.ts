@@ -12,7 +12,7 @@ import type { SyncAction, SyncCondition } from './types.js';
 export interface Transformed extends Write {
   /** The ids of the items outside the template, where they are known, and the names of their tables. */
   readonly foreign?: { readonly items: readonly string[]; readonly tables: readonly string[] };
-  /** What the client is responsible for, by the name of the error. An error without an entry is always the client's. */
+  /** The client's own actions, by error name. An error without an entry is always the client's. */
   readonly probes?: Readonly<Record<string, readonly Action[]>>;
 }
 
