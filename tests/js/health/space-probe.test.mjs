@@ -68,16 +68,32 @@ async function filledStorage(t, isExclusive = true) {
   return storage.copy();
 }
 
-test('a new owner reports a full storage before its first write, and leaves the storage as it was', async (t) => {
-  const storage = await filledStorage(t);
-  const { db } = await openOn(t, storage);
-  const entries = new Map(storage.entries);
-  assert.deepEqual(await codes(db), ['spaceLow']);
-  storage.quota = 100 * MB;
-  assert.deepEqual(await codes(db), []);
-  assert.deepEqual(storage.entries, entries);
-  storage.onChange = t.mock.fn();
-  assert.deepEqual([await codes(db), storage.onChange.mock.callCount()], [[], 0]);
+for (const isExclusive of [true, false]) {
+  test(`a full storage is reported before the first write, and stays as it was, ${isExclusive ? 'with' : 'without'} a lock`, async (t) => {
+    const storage = await filledStorage(t, isExclusive);
+    const { db } = await openOn(t, storage);
+    const entries = new Map(storage.entries);
+    assert.deepEqual(await codes(db), ['spaceLow']);
+    storage.quota = 100 * MB;
+    assert.deepEqual(await codes(db), []);
+    assert.deepEqual(storage.entries, entries);
+    storage.onChange = t.mock.fn();
+    assert.deepEqual([await codes(db), storage.onChange.mock.callCount()], [[], 0]);
+  });
+}
+
+test('the trial of another process neither fences the owner nor touches its reserve', async (t) => {
+  const storage = new QuotaStorage(100 * MB, false);
+  const { create, put } = await openOn(t, storage);
+  await create('Drafts');
+  const { db: other } = await openOn(t, storage);
+  for (const id of range(20)) await put('Drafts', id, 300_000);
+  const reserve = () => [...storage.entries].filter(([key]) => key.includes('/reserve/'));
+  await new Promise(setImmediate);
+  const before = reserve();
+  await other.status();
+  assert.ok(before.length > 1 && before.every(([key, value]) => storage.entries.get(key) === value));
+  await put('Drafts', 20, 100);
 });
 
 test('a new owner reports a storage whose writes fail', async (t) => {
@@ -87,11 +103,9 @@ test('a new owner reports a storage whose writes fail', async (t) => {
   assert.deepEqual(await codes(db), ['storageFailing']);
 });
 
-test('status() writes nothing in a read-only database, or without a lock', async (t) => {
-  for (const readOnly of [true, false]) {
-    const storage = await filledStorage(t, readOnly);
-    storage.onChange = t.mock.fn();
-    await (await openOn(t, storage, { readOnly })).db.status();
-    assert.equal(storage.onChange.mock.callCount(), 0);
-  }
+test('status() writes nothing in a read-only database, which needs no space', async (t) => {
+  const storage = await filledStorage(t);
+  storage.onChange = t.mock.fn();
+  const { db } = await openOn(t, storage, { readOnly: true });
+  assert.deepEqual([await codes(db), storage.onChange.mock.callCount()], [[], 0]);
 });

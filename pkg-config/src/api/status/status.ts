@@ -116,14 +116,16 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
   // The probe may find that a failure is limited to one block.
   const probeBlocks = () => session.persistence!.probeBlocks();
   const trialBytes = TRIAL_BYTES + Math.min(Math.floor(report.shard.storedBytes! / 128), 7 * TRIAL_BYTES);
-  const mayWrite = session.persistence!.mayWriteUnasked && !isObjectStorage(settings.storage);
   const [host, probeError, blockError, shortage, trial] = await Promise.all([
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
     probed.catch(describeError),
     withTimeout(CHECK_TIMEOUT_MS, probed.then(probeBlocks)).catch(describeError),
     findShortage(opened, session),
-    mayWrite &&
-      withTimeout(CHECK_TIMEOUT_MS, session.persistence!.hasFreeSpace(trialBytes)).then((fits) => !fits, describeError),
+    !isObjectStorage(settings.storage) &&
+      withTimeout(CHECK_TIMEOUT_MS, session.persistence!.hasFreeSpace(trialBytes)).then(
+        (fits) => fits === false,
+        describeError,
+      ),
   ]);
   report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
   const { fault, error, readError, isTaken, writingSince = Number.NaN } = backend.storageState()!;

@@ -8,6 +8,7 @@ const PIECE_BYTES = 512 * 1024;
 /** The precision with which it fills the rest of a storage. */
 const STEP_BYTES = 8 * 1024;
 const CONCURRENT_PIECES = 4;
+const TRIAL_PIECE = 2 ** 30;
 /** The limit of `getRandomValues()`. */
 const RANDOM_BYTES_MAX = 65_536;
 
@@ -68,15 +69,14 @@ export class Reserve {
     return this.resize(marked || Math.max(this.bytes - Math.max(2 * STEP_BYTES, this.bytes >>> 4), 0));
   }
 
-  /** Whether `bytes` fit beside it. No marker counts the pieces of this trial. */
+  /** Whether `bytes` fit beside it. The trial has its own keys, so it needs no ownership. A release deletes any that a crash has left. */
   async hasFreeSpace(bytes: number): Promise<boolean> {
-    const last = Math.ceil(this.bytes / this.#pieceBytes);
-    let [piece, fits] = [last, true];
+    let [piece, fits] = [TRIAL_PIECE, true];
     try {
       for (let left = bytes; fits && left > 0; left -= this.#pieceBytes)
         fits = await this.#put(++piece, randomBytes(Math.min(left, this.#pieceBytes)));
     } finally {
-      for (; piece > last; piece -= 1) await this.storage.delete(this.#key(piece));
+      for (; piece > TRIAL_PIECE; piece -= 1) await this.storage.delete(this.#key(piece));
     }
     return fits;
   }
