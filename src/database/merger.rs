@@ -118,6 +118,11 @@ impl Merger {
         buffer_bytes: u64,
         batch_bytes: u64,
     ) {
+        // A compaction must not fail for a read that has failed before it.
+        let is_loading = matches!(self.step, Some((_, Step::Load | Step::Stalled)));
+        if is_loading && goal == Goal::Compact && !self.is_compaction_unfinished {
+            (self.merge, self.step) = (None, None);
+        }
         let (plain_bytes, mut overdue) = (inventory.listed_plain_bytes(), 0);
         trees.retain(|tree| {
             let Some(base) = tree.base.upgrade() else { return false };

@@ -25,7 +25,7 @@ async function opened(storage, first = 0) {
   storage.get = (key) => {
     if (state.fault === undefined || !/\/segment\/(.*\.\d+|[0-]+)$/.test(key)) return get.call(storage, key);
     state.faults += 1;
-    return state.fault();
+    return state.fault(key);
   };
   const roots = () => [...storage.entries.keys()].filter((key) => /\/(manifest|head)\//.test(key)).sort();
   state.put = () => db.documentClient().put({ TableName, Item: { id: state.count++, text: incompressibleString(270_000) } });
@@ -87,6 +87,24 @@ test('a merge whose reads fail backs off, is reported, and recovers', async () =
   assert.deepEqual([await jobs(), (await state.db.storageStats()).runs], [undefined, 1]);
   await state.db.close();
   await assertStored(storage, state.count);
+});
+
+test('compact() does not fail for a read that a merge began before it', async () => {
+  const storage = new AppendingStorage();
+  const state = await opened(storage);
+  // Each failed read is followed by a probe. The first one fails too, and the next keeps the round from ending.
+  let [probes, resume] = [0, undefined];
+  const resumed = new Promise((resolve) => (resume = resolve));
+  state.fault = (key) => (/\/[0-]+$/.test(key) && ++probes > 1 ? resumed : Promise.reject(new Error('I/O error')));
+  for (let run = 0; run < 4; run += 1) await state.flush();
+  await until(() => probes > 1);
+  state.fault = undefined;
+  const compacted = state.db.compact();
+  for (let turn = 0; turn < 10; turn += 1) await new Promise(setImmediate);
+  resume();
+  await compacted;
+  assert.equal((await state.db.storageStats()).runs, 1);
+  await state.db.close();
 });
 
 test('a merge whose write fails emits an event', async () => {
