@@ -5,23 +5,30 @@
 
 use std::cmp::Ordering;
 
-/// The order of two runs of bytes.
+/// The order of two runs of bytes. Wasm cannot reverse a word's bytes in one instruction, so it finds the first difference instead.
 #[inline]
 pub fn compare(one: &[u8], two: &[u8]) -> Ordering {
-    let (words, _) = one.as_chunks::<8>();
-    let (others, _) = two.as_chunks::<8>();
-    for (word, other) in words.iter().zip(others) {
-        let order = u64::from_be_bytes(*word).cmp(&u64::from_be_bytes(*other));
-        if order.is_ne() {
-            return order;
-        }
+    let shared = common_length(one, two);
+    match (one.get(shared), two.get(shared)) {
+        (Some(own), Some(other)) => own.cmp(other),
+        _ => one.len().cmp(&two.len()),
     }
-    let compared = words.len().min(others.len()) * 8;
-    rest(one, compared).iter().cmp(rest(two, compared))
 }
 
-fn rest(bytes: &[u8], from: usize) -> &[u8] {
-    bytes.get(from..).unwrap_or_default()
+/// The length of their common prefix.
+pub fn common_length(one: &[u8], two: &[u8]) -> usize {
+    let length = one.len().min(two.len());
+    let (one, two) = (&one[..length], &two[..length]);
+    let Some((last, other_last)) = one.last_chunk().zip(two.last_chunk()) else {
+        return one.iter().zip(two).take_while(|(a, b)| a == b).count();
+    };
+    let difference = |a: &[u8; 8], b: &[u8; 8]| u64::from_le_bytes(*a) ^ u64::from_le_bytes(*b);
+    for (at, (word, other)) in one.as_chunks().0.iter().zip(two.as_chunks().0).enumerate() {
+        if word != other {
+            return 8 * at + difference(word, other).trailing_zeros() as usize / 8;
+        }
+    }
+    length - 8 + difference(last, other_last).trailing_zeros() as usize / 8
 }
 
 /// Whether two runs of bytes are the same.
@@ -61,6 +68,7 @@ mod tests {
             let (one, two) = ([start.clone(), one].concat(), [start, two].concat());
             prop_assert_eq!(compare(&one, &two), one.cmp(&two));
             prop_assert_eq!(equal(&one, &two), one == two);
+            prop_assert_eq!(common_length(&one, &two), one.iter().zip(&two).take_while(|(a, b)| a == b).count());
             prop_assert!(equal(&one, &one.clone()));
         }
 

@@ -120,18 +120,13 @@ impl<'t, R: Row> Diff<'t, R> {
 }
 
 /// Two slices without their common prefix and suffix.
-fn unshared<'t, T>(mut a: &'t [T], mut b: &'t [T], is_same: impl Fn(&T, &T) -> bool) -> (&'t [T], &'t [T]) {
-    while let ([own, rest @ ..], [other, others @ ..]) = (a, b)
-        && is_same(own, other)
-    {
-        (a, b) = (rest, others);
-    }
-    while let ([rest @ .., own], [others @ .., other]) = (a, b)
-        && is_same(own, other)
-    {
-        (a, b) = (rest, others);
-    }
-    (a, b)
+fn unshared<'t, T>(a: &'t [T], b: &'t [T], is_same: impl Fn(&T, &T) -> bool) -> (&'t [T], &'t [T]) {
+    let start = a.iter().zip(b).take_while(|(a, b)| is_same(a, b)).count();
+    let (a, b) = (&a[start..], &b[start..]);
+    let length = a.len().min(b.len());
+    let mut ends = a[a.len() - length..].iter().zip(&b[b.len() - length..]);
+    let end = length - ends.rposition(|(a, b)| !is_same(a, b)).map_or(0, |at| at + 1);
+    (&a[..a.len() - end], &b[..b.len() - end])
 }
 
 impl<'t, R: Row> Iterator for Diff<'t, R> {
@@ -152,7 +147,7 @@ impl<'t, R: Row> Iterator for Diff<'t, R> {
                     self.after.pass();
                     continue;
                 }
-                (Some(before), Some(after)) => before.key().cmp(after.key()),
+                (Some(before), Some(after)) => crate::bytes::compare(before.key(), after.key()),
             };
             match (order, before, after) {
                 (Ordering::Less, Some(Next::Row(row)), _) => {

@@ -1,7 +1,7 @@
 //! Searches a node by the *heads* of its keys: eight bytes of each key, side by side in one small array. So a search follows no
 //! pointer before the last comparison.
 
-use crate::bytes::{compare, equal};
+use crate::bytes::{common_length, compare, equal};
 use arrayvec::ArrayVec;
 use std::cmp::Ordering;
 use std::ops::Range;
@@ -89,7 +89,7 @@ impl<const N: usize> Heads<N> {
         &self,
         probe: Probe,
         key_at: impl Fn(usize) -> &'a [u8],
-        known: impl Fn(Range<usize>) -> Option<usize>,
+        known: impl Fn(Range<usize>) -> Option<Result<usize, usize>>,
     ) -> Result<usize, usize> {
         if self.shared == 0 || self.heads.is_empty() {
             return self.among_equals(self.below(probe.head), probe.head, probe.key, key_at, known);
@@ -125,7 +125,7 @@ impl<const N: usize> Heads<N> {
         sought: u64,
         key: &[u8],
         key_at: impl Fn(usize) -> &'a [u8],
-        known: impl Fn(Range<usize>) -> Option<usize>,
+        known: impl Fn(Range<usize>) -> Option<Result<usize, usize>>,
     ) -> Result<usize, usize> {
         if self.heads.get(low) != Some(&sought) {
             return Err(low);
@@ -133,8 +133,8 @@ impl<const N: usize> Heads<N> {
         let mut high = low + 1;
         if self.heads.get(high) == Some(&sought) {
             high += self.heads[high..].partition_point(|head| *head == sought);
-            if let Some(at) = known(low..high) {
-                return Ok(at);
+            if let Some(place) = known(low..high) {
+                return place;
             }
         }
         while low < high {
@@ -152,7 +152,7 @@ impl<const N: usize> Heads<N> {
     pub(super) fn insert<'a>(&mut self, at: usize, count: usize, key_at: impl Fn(usize) -> &'a [u8]) {
         let key = key_at(at);
         let neighbour = usize::from(at == 0 && count > 1);
-        let fits = self.shared == 0 || before(self.shared, key) == before(self.shared, key_at(neighbour));
+        let fits = self.shared == 0 || equal(before(self.shared, key), before(self.shared, key_at(neighbour)));
         if !fits {
             *self = Self::of(count, key_at);
             return;
@@ -219,7 +219,7 @@ impl<const N: usize> Heads<N> {
 /// How much the heads of keys from `first` to `last` leave out: what both begin with (and so all between them), when it
 /// is a head's length at least.
 fn worth_leaving_out(first: &[u8], last: &[u8]) -> usize {
-    let shared = first.iter().zip(last).take_while(|(one, two)| one == two).count();
+    let shared = common_length(first, last);
     if shared < size_of::<u64>() { 0 } else { shared }
 }
 

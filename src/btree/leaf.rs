@@ -62,9 +62,21 @@ impl<R: Row> Leaf<R> {
     /// Where the key is (`Ok`), or would go.
     #[inline]
     pub(super) fn search(&self, probe: Probe) -> Result<usize, usize> {
+        self.locate(probe, true)
+    }
+
+    pub(super) fn get(&self, probe: Probe) -> Option<&R> {
+        self.rows.get(self.locate(probe, false).ok()?)
+    }
+
+    /// The marks can rule a key out, but only a binary search finds its place.
+    #[inline]
+    fn locate(&self, probe: Probe, needs_place: bool) -> Result<usize, usize> {
         let key_at = |at: usize| self.rows[at].key();
-        self.heads
-            .search(probe, key_at, |run| self.marks.find(run, probe.key(), key_at))
+        self.heads.search(probe, key_at, |run| {
+            let found = self.marks.find(run, probe.key(), key_at)?;
+            (found.is_some() || !needs_place).then_some(found.ok_or(0))
+        })
     }
 
     /// Puts a row in where a search said that it would go.

@@ -27,15 +27,38 @@ impl<const N: usize> Marks<N> {
         Marks(ArrayVec::new())
     }
 
-    /// Where the key is in `run`, if a few looks tell.
-    pub(super) fn find<'a>(&self, run: Range<usize>, key: &[u8], key_at: impl Fn(usize) -> &'a [u8]) -> Option<usize> {
-        let (first, sought) = (run.start, mark(key));
-        let marks = self.0.get(run)?;
-        let alike = marks.iter().enumerate().filter(|(_, mark)| **mark == sought);
-        alike
-            .map(|(at, _)| first + at)
-            .take(LOOKS_MAX)
-            .find(|at| equal(key_at(*at), key))
+    /// Where the key is in `run`, if a few looks tell: `Some(None)` if it is not there.
+    pub(super) fn find<'a>(
+        &self,
+        run: Range<usize>,
+        key: &[u8],
+        key_at: impl Fn(usize) -> &'a [u8],
+    ) -> Option<Option<usize>> {
+        const ONES: u64 = u64::from_le_bytes([1; 8]);
+        let (mut at, sought, mut looks) = (run.start, mark(key), 0);
+        let marks = self.0.get(..run.end)?;
+        while let Some(own) = marks.get(at) {
+            // Eight at a time: the lowest byte that is zero keeps its high bit.
+            if let Some(word) = marks[at..]
+                .first_chunk()
+                .map(|word| u64::from_le_bytes(*word) ^ (ONES * u64::from(sought)))
+                && let others @ 1.. = (word.wrapping_sub(ONES) & !word & (ONES << 7)).trailing_zeros() / 8
+            {
+                at += others as usize;
+                continue;
+            }
+            if *own == sought {
+                if looks == LOOKS_MAX {
+                    return None;
+                }
+                if equal(key_at(at), key) {
+                    return Some(Some(at));
+                }
+                looks += 1;
+            }
+            at += 1;
+        }
+        Some(None)
     }
 
     /// Follows a key that went in at `at`.
@@ -122,10 +145,10 @@ mod tests {
         let marks = marks(&keys);
         let key_at = |at: usize| keys[at].as_slice();
         for (at, key) in keys.iter().enumerate() {
-            assert_eq!(marks.find(0..40, key, key_at), Some(at));
-            assert_eq!(marks.find(0..at, key, key_at), None);
+            assert_eq!(marks.find(0..40, key, key_at), Some(Some(at)));
+            assert_eq!(marks.find(0..at, key, key_at), Some(None));
         }
-        assert_eq!(marks.find(0..40, &key(3, 40), key_at), None);
+        assert_eq!(marks.find(0..40, &key(3, 40), key_at), Some(None));
     }
 
     #[test]
@@ -160,7 +183,7 @@ mod tests {
             let key = vec![7; length];
             let mut marks: Marks<64> = Marks::new();
             marks.insert(0, &key);
-            assert_eq!(marks.find(0..1, &key, |_| &key), Some(0));
+            assert_eq!(marks.find(0..1, &key, |_| &key), Some(Some(0)));
         }
     }
 }

@@ -78,7 +78,7 @@ impl<R: Row> Tree<R> {
         loop {
             match node {
                 Node::Branch(branch) => node = &branch.children()[branch.search(probe)],
-                Node::Leaf(leaf) => return leaf.search(probe).ok().map(|at| &leaf.rows()[at]),
+                Node::Leaf(leaf) => return leaf.get(probe),
             }
         }
     }

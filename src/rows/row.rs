@@ -87,7 +87,7 @@ impl btree::Row for Row {
 
 impl PartialEq for Row {
     fn eq(&self, other: &Self) -> bool {
-        self.key() == other.key() && self.item() == other.item()
+        self.item() == other.item() && crate::bytes::equal(self.key(), other.key())
     }
 }
 

@@ -7,7 +7,8 @@ use crate::bytes;
 pub struct Prefixes(Vec<u32>);
 
 fn prefix(key: &[u8]) -> u32 {
-    u32::from_be_bytes(std::array::from_fn(|at| key.get(at).copied().unwrap_or(0)))
+    let padded = || std::array::from_fn(|at| key.get(at).copied().unwrap_or(0));
+    u32::from_be_bytes(key.first_chunk().copied().unwrap_or_else(padded))
 }
 
 impl Prefixes {

@@ -185,7 +185,7 @@ impl Scan {
             let next = others.first().map(|next| next.key(true));
             unread.len() == block.len()
                 && block.is_compressed
-                && next.is_none_or(|next| block.key(unread.end - 1) < next)
+                && next.is_none_or(|next| bytes::compare(block.key(unread.end - 1), next).is_lt())
         });
         Ok(taken.map(|(block, unread)| {
             block.key(unread.end - 1).clone_into(&mut self.last);
@@ -376,13 +376,13 @@ pub(super) fn after_tombstones(run: &Run, range: &KeyRange, is_forward: bool) ->
 
 /// Whether a key at or above `last` can be below `to`, apart from `last` itself.
 fn has_room_after(last: &[u8], to: Option<&OrderedBytes>) -> bool {
-    to.is_none_or(|to| last < to.as_bytes() && to.as_bytes().strip_prefix(last) != Some(&[0]))
+    to.is_none_or(|to| bytes::compare(last, to.as_bytes()).is_lt() && to.as_bytes().strip_prefix(last) != Some(&[0]))
 }
 
 /// The partition hash of a range that lies within one.
 fn single_hash(range: &KeyRange) -> Option<&[u8]> {
     let hash = range.from.as_bytes().get(..HASH_BYTES)?;
-    range.to.as_ref()?.as_bytes().starts_with(hash).then_some(hash)
+    bytes::equal(range.to.as_ref()?.as_bytes().get(..HASH_BYTES)?, hash).then_some(hash)
 }
 
 /// Gets the position of a block, and the keys that the cursor has yet to pass.

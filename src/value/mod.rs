@@ -49,8 +49,14 @@ pub enum Layer {
 /// three replicas, their logs, indexes that project all attributes, responses.
 ///
 /// An item knows its size: it is asked for by the limit on items, by the row that holds it and by every capacity report.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, Eq)]
 pub struct Item(ThinArc<u32, u8>);
+
+impl PartialEq for Item {
+    fn eq(&self, other: &Self) -> bool {
+        std::ptr::eq(self.0.ptr(), other.0.ptr()) || crate::bytes::equal(self.bytes(), other.bytes())
+    }
+}
 
 impl Item {
     /// Takes bytes that admission, or the update evaluator from admitted parts, has written.

@@ -60,11 +60,11 @@ pub(super) fn remembered(ordered: &[u8], make: impl FnOnce() -> PartitionHash) -
         return make();
     }
     // The end of a key differs most.
-    let mut last = [0; 8];
-    for (place, byte) in last.iter_mut().zip(ordered.iter().rev()) {
-        *place = *byte;
-    }
-    let place = u64::from_le_bytes(last).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - KNOWN_KEYS.ilog2());
+    let whole = || ordered.iter().fold(0, |last, byte| last << 8 | u64::from(*byte));
+    let last = ordered
+        .last_chunk()
+        .map_or_else(whole, |last| u64::from_le_bytes(*last));
+    let place = (last ^ last >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - KNOWN_KEYS.ilog2());
     KNOWN.with(|known| {
         // A trap in another database may have left the cache borrowed for good.
         let Ok(mut known) = known.try_borrow_mut() else {
@@ -81,7 +81,7 @@ pub(super) fn remembered(ordered: &[u8], make: impl FnOnce() -> PartitionHash) -
         let Some(known) = known.get_mut(place as usize) else {
             return make();
         };
-        if known.key.get(..usize::from(known.length)) == Some(ordered) {
+        if crate::bytes::equal(known.key.get(..known.length.into()).unwrap_or_default(), ordered) {
             return known.hash;
         }
         let hash = make();

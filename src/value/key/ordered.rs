@@ -51,11 +51,20 @@ impl OrderedBytes {
     pub fn hash(&self) -> Option<PartitionHash> {
         hash_of(self.as_bytes())
     }
+    /// A key and a zero.
+    pub(super) fn with_zero(key: &[u8]) -> Self {
+        if key.len() >= SHORT_BYTES_MAX {
+            return OrderedBytes::from([key, &[0]].concat());
+        }
+        let mut bytes = [0; SHORT_BYTES_MAX];
+        bytes[..key.len()].copy_from_slice(key);
+        OrderedBytes::short(bytes, key.len() as u8 + 1)
+    }
 }
 
 impl PartialEq for OrderedBytes {
     fn eq(&self, other: &Self) -> bool {
-        self.as_bytes() == other.as_bytes()
+        crate::bytes::equal(self.as_bytes(), other.as_bytes())
     }
 }
 
@@ -69,7 +78,7 @@ impl PartialOrd for OrderedBytes {
 
 impl Ord for OrderedBytes {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.as_bytes().cmp(other.as_bytes())
+        crate::bytes::compare(self.as_bytes(), other.as_bytes())
     }
 }
 

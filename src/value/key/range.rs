@@ -152,12 +152,9 @@ impl KeyRange {
 
     /// What is left for a walk upwards that has seen `key`.
     pub fn after(mut self, key: &[u8]) -> Self {
-        if self.from.as_bytes() <= key {
+        if crate::bytes::compare(self.from.as_bytes(), key).is_le() {
             // No bytes lie between a key and the key followed by a zero.
-            let mut next = Vec::with_capacity(key.len() + 1);
-            next.extend_from_slice(key);
-            next.push(0);
-            self.from = OrderedBytes::from(next);
+            self.from = OrderedBytes::with_zero(key);
         }
         self
     }
