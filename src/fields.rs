@@ -74,6 +74,29 @@ impl<'a> Decoder<'a> {
         u32::try_from(self.uint()?).map_err(|_| FieldError::Malformed)
     }
 
+    /// The same as [`Decoder::u32`], without a call for one or two bytes.
+    #[inline(always)]
+    pub fn short(&mut self) -> Result<u32, FieldError> {
+        let value;
+        (value, self.0) = match self.0 {
+            [low @ ..0x80, rest @ ..] => (u32::from(*low), rest),
+            [low, high @ ..0x80, rest @ ..] => (u32::from(low & 0x7f) | u32::from(*high) << 7, rest),
+            // A copy, so that the caller's decoder can stay in registers.
+            bytes => {
+                let mut copy = Decoder(bytes);
+                (copy.u32()?, copy.0)
+            }
+        };
+        Ok(value)
+    }
+
+    /// The same as [`Decoder::bytes`], without a call.
+    #[inline(always)]
+    pub fn short_bytes(&mut self) -> Result<&'a [u8], FieldError> {
+        let length = self.short()? as usize;
+        self.0.split_off(..length).ok_or(FieldError::Malformed)
+    }
+
     /// A signed integer.
     pub fn int(&mut self) -> Result<i64, FieldError> {
         let value = self.uint()?;
@@ -81,11 +104,9 @@ impl<'a> Decoder<'a> {
     }
 
     /// Bytes, after their length.
+    #[inline(never)]
     pub fn bytes(&mut self) -> Result<&'a [u8], FieldError> {
-        let length = self.u32()? as usize;
-        let (bytes, rest) = self.0.split_at_checked(length).ok_or(FieldError::Malformed)?;
-        self.0 = rest;
-        Ok(bytes)
+        self.short_bytes()
     }
 
     /// The tag and content of the next field; `None` at the end.
@@ -136,6 +157,13 @@ mod tests {
         );
         for length in 1..out.0.len() {
             assert!(Decoder(&out.0[..length]).field().is_err());
+        }
+        for value in [0, 127, 128, 16_383, 16_384, u32::MAX] {
+            let mut out = Encoder::default();
+            out.uint(value.into());
+            let mut input = Decoder(&out.0);
+            assert_eq!((input.short(), input.0), (Ok(value), &[][..]));
+            assert!(Decoder(&out.0[..out.0.len() - 1]).short().is_err());
         }
         assert_eq!((skip(4), skip(5)), (Ok(()), Err(FieldError::Unknown(5))));
     }

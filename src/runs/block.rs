@@ -8,7 +8,7 @@
 //! A key is the first `shared` bytes of the previous key, and the suffix. Flag 1 announces a value, and flag 2 a replaced size.
 
 use super::{Entry, Usage, Value};
-use crate::bytes;
+use crate::bytes::{self, common_length};
 use crate::fields::{Decoder, Encoder, FieldError, require};
 use std::ops::Range;
 
@@ -34,21 +34,22 @@ pub fn write_entry(entry: &Entry<'_>, previous: &[u8], out: &mut Encoder) {
 }
 
 /// Reads an entry with only the suffix of its key, after the length that it shares with the previous key.
-#[inline]
+#[inline(always)]
 fn read_entry<'b>(input: &mut Decoder<'b>) -> Result<(usize, Entry<'b>), FieldError> {
-    let (shared, key, flags) = (input.u32()? as usize, input.bytes()?, input.uint()?);
+    let (shared, key) = (input.short()? as usize, input.short_bytes()?);
+    let flags = u64::from(input.short()?);
     require(flags <= HAS_VALUE | REPLACES)?;
     let mut value = None;
     if flags & HAS_VALUE != 0 {
-        let (size, bytes) = (input.u32()?, input.bytes()?);
+        let (size, bytes) = (input.short()?, input.short_bytes()?);
         value = Some(Value { bytes, size });
     }
-    let replaced = (flags & REPLACES != 0).then(|| input.u32()).transpose()?;
+    let replaced = if flags & REPLACES == 0 {
+        None
+    } else {
+        Some(input.short()?)
+    };
     Ok((shared, Entry { key, value, replaced }))
-}
-
-fn common_length(one: &[u8], two: &[u8]) -> usize {
-    one.iter().zip(two).take_while(|(a, b)| a == b).count()
 }
 
 /// Searches an encoded block in place. `None` if it has no value for `key`, or is malformed.
@@ -120,7 +121,7 @@ impl Block {
             previous = key.clone();
             slots.push(Slot { key, value, replaced });
         }
-        require(!slots.is_empty() && slice(&keys, &previous) == last)?;
+        require(!slots.is_empty() && bytes::equal(slice(&keys, &previous), last))?;
         Ok(Block {
             bytes: bytes.into(),
             keys,

@@ -14,7 +14,8 @@ pub(super) fn check_utf8(text: &[u8]) -> Result<(), Malformed> {
 }
 
 /// ASCII, eight bytes at a time, the last eight perhaps twice: the texts are many, short and nearly always this.
-fn is_ascii(text: &[u8]) -> bool {
+#[inline]
+pub(super) fn is_ascii(text: &[u8]) -> bool {
     let high_bits = if let Some(last) = text.last_chunk::<8>() {
         let (chunks, _) = text.as_chunks::<8>();
         chunks.iter().fold(u64::from_le_bytes(*last), |bits, chunk| {

@@ -1,8 +1,8 @@
 //! The walk of admission: it looks at each byte once, and keeps what it finds out.
 
-use super::name::{COMPARED_NAMES_MAX, SeenNames, check_many_names, check_name, named_before};
+use super::name::{COMPARED_NAMES_MAX, NAME_BYTES_MAX, SeenNames, check_many_names, check_name, named_before};
 use super::set::{canonical, sorted_members};
-use super::text::check_utf8;
+use super::text::{check_utf8, is_ascii};
 use crate::value::fault::{SetKind, ValueFault};
 use crate::value::flat::{Collection, Cursor, Malformed, Tag, Texts};
 use crate::value::{Layer, number, size};
@@ -51,41 +51,38 @@ impl Walk {
 
     /// Checks bytes that are one value and returns its size.
     pub fn whole_value(&mut self, raw: &[u8]) -> Walked {
-        let mut cursor = Cursor::new(raw);
-        let size = self.value(&mut cursor, 1)?;
-        finished(cursor)?;
-        Ok(size)
+        let body = Cursor::new(raw);
+        self.elements(Collection { count: 1, body }, 1)
     }
 
-    /// Checks the value at the cursor, which is at `level`, and returns its size.
+    /// Checks the value at the cursor, which is at `level`, and returns its size. A string takes no call.
+    #[inline(always)]
     fn value(&mut self, cursor: &mut Cursor<'_>, level: usize) -> Walked {
         match cursor.tag()? {
             Tag::Null | Tag::False | Tag::True => Ok(1),
-            Tag::S => {
+            tag @ (Tag::S | Tag::B) => {
                 let text = cursor.text()?;
-                check_utf8(text)?;
+                if tag == Tag::S {
+                    check_utf8(text)?;
+                }
                 self.has_empty |= text.is_empty();
                 Ok(text.len())
             }
             Tag::N => self.number(cursor.text()?),
-            Tag::B => {
-                let bytes = cursor.text()?;
-                self.has_empty |= bytes.is_empty();
-                Ok(bytes.len())
+            // It has to leave room for the level that it opens.
+            Tag::L | Tag::M if level >= self.levels => Err(Box::new(ValueFault::TooDeep)),
+            tag @ (Tag::L | Tag::M) => {
+                let collection = cursor.collection()?;
+                let size = match tag == Tag::L {
+                    true => self.elements(collection, level + 1),
+                    false => self.entries(collection, level + 1),
+                };
+                Ok(size::COLLECTION_BYTES + collection.count * size::ELEMENT_BYTES + size?)
             }
-            Tag::Ss => self.byte_set(SetKind::S, cursor.collection()?),
-            Tag::Ns => self.number_set(cursor.collection()?),
-            Tag::Bs => self.byte_set(SetKind::B, cursor.collection()?),
-            Tag::L => {
-                let elements = self.opened(cursor, level)?;
-                let size = self.elements(elements, level + 1)?;
-                Ok(size::COLLECTION_BYTES + elements.count * size::ELEMENT_BYTES + size)
-            }
-            Tag::M => {
-                let entries = self.opened(cursor, level)?;
-                let size = self.entries(entries, level + 1)?;
-                Ok(size::COLLECTION_BYTES + entries.count * size::ELEMENT_BYTES + size)
-            }
+            tag @ (Tag::Ss | Tag::Ns | Tag::Bs) => match cursor.collection()? {
+                members if tag == Tag::Ns => self.number_set(members),
+                members => self.byte_set(if tag == Tag::Ss { SetKind::S } else { SetKind::B }, members),
+            },
             Tag::NullFalse => Err(Box::new(ValueFault::NullFalse)),
             Tag::NoDatatype => Err(Box::new(ValueFault::NoDatatype)),
             Tag::ManyDatatypes => Err(Box::new(ValueFault::ManyDatatypes)),
@@ -93,15 +90,7 @@ impl Walk {
         }
     }
 
-    /// The inside of a list or map at `level`, which has to leave room for the level it opens.
-    #[inline(always)]
-    fn opened<'a>(&self, cursor: &mut Cursor<'a>, level: usize) -> Result<Collection<'a>, Box<ValueFault>> {
-        if level >= self.levels {
-            return Err(Box::new(ValueFault::TooDeep));
-        }
-        Ok(cursor.collection()?)
-    }
-
+    #[inline(never)]
     fn elements(&mut self, elements: Collection<'_>, level: usize) -> Walked {
         let Collection { count, mut body } = elements;
         let mut size = 0;
@@ -118,7 +107,9 @@ impl Walk {
         let mut size = 0;
         for position in 0..count {
             let name = body.text()?;
-            check_name(name)?;
+            if name.is_empty() || name.len() > NAME_BYTES_MAX || !is_ascii(name) {
+                check_name(name)?;
+            }
             if count <= COMPARED_NAMES_MAX && seen.maybe(name) && named_before(entries.body, position, name)? {
                 return Err(Box::new(ValueFault::Malformed));
             }
@@ -131,6 +122,7 @@ impl Walk {
         Ok(size)
     }
 
+    #[inline(never)]
     fn number(&mut self, text: &[u8]) -> Walked {
         if let Some(size) = number::size_if_short_canonical(text) {
             return Ok(size);
@@ -141,6 +133,7 @@ impl Walk {
     }
 
     /// Strings or binaries: ascending members are different ones, so only others have to be looked at again.
+    #[inline(never)]
     fn byte_set(&mut self, kind: SetKind, members: Collection<'_>) -> Walked {
         let Collection { count, mut body } = members;
         let mut ascending = true;

@@ -54,11 +54,16 @@ impl<'a> Cursor<'a> {
         if first < 0x80 {
             return Ok(usize::from(first));
         }
-        self.long_varint(first)
+        // On a copy, so that the caller's cursor can stay in registers.
+        let mut copy = *self;
+        let value = copy.long_varint(first);
+        *self = copy;
+        value
     }
 
     /// The rest of a LEB128 number that starts with `first`. Out of line: nearly all lengths are below 128.
     #[cold]
+    #[inline(never)]
     fn long_varint(&mut self, first: u8) -> Result<usize, Malformed> {
         let mut value = u32::from(first & 0x7f);
         for shift in [7u32, 14, 21, 28] {
@@ -112,9 +117,13 @@ impl<'a> Cursor<'a> {
             let bytes = self.take(2 + usize::from(*length))?;
             return Ok(ValueRef::trusted(bytes));
         }
-        self.any_value()
+        let mut copy = *self;
+        let value = copy.any_value();
+        *self = copy;
+        value
     }
 
+    #[inline(never)]
     fn any_value(&mut self) -> Result<ValueRef<'a>, Malformed> {
         let start = self.rest;
         match self.tag()? {
