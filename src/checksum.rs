@@ -37,10 +37,10 @@ impl Running32c {
     /// Adds the next piece.
     pub fn update(&mut self, piece: &[u8]) {
         // Test builds do not vectorize, and folding would take a quarter of the simulators' time.
-        self.0 = if piece.len() < 2 * SPAN || cfg!(debug_assertions) {
+        self.0 = if cfg!(debug_assertions) {
             by_table(self.0, piece)
         } else {
-            fold(self.0, piece)
+            by_folding(self.0, piece)
         };
     }
     /// The checksum of everything so far.
@@ -56,37 +56,54 @@ fn by_table(register: u32, bytes: &[u8]) -> u32 {
     !digest.finalize()
 }
 
-/// x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the polynomial, and so is its 16th power. Adding that cancels a byte, and
-/// XORs it into the bytes at these distances after it.
-const LAGS: [usize; 5] = [130, 310, 340, 390, SPAN];
-const SPAN: usize = 418;
+/// x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the polynomial, and so is its 8th power. Adding that cancels a byte, and
+/// XORs it into the bytes at these distances after it. The 16th power doubles them, so that a load does not wait for the last store.
+const LAGS: [usize; 5] = [65, 155, 170, 195, SPAN];
+const SPAN: usize = 209;
 /// Below the shortest distance, so that the bytes of a lane do not depend on each other.
 const LANE: usize = 64;
 const CHUNK: usize = 32 * LANE;
 
-/// Equal to [`by_table`], for at least `SPAN + LANE` bytes. It cancels all but the last of them, with XORs that vectorize.
+/// Equal to [`by_table`].
+fn by_folding(register: u32, bytes: &[u8]) -> u32 {
+    if bytes.len() >= 4 * SPAN {
+        fold::<2>(register, bytes)
+    } else if bytes.len() >= SPAN + 3 * LANE {
+        fold::<1>(register, bytes)
+    } else {
+        by_table(register, bytes)
+    }
+}
+
+/// The same for at least `SCALE * SPAN + LANE` bytes. It cancels all but the last of them, with XORs that vectorize.
+#[inline(never)]
 #[cfg_attr(target_arch = "wasm32", target_feature(enable = "simd128"))]
-fn fold(register: u32, bytes: &[u8]) -> u32 {
-    let (body, tail) = bytes.split_at((bytes.len() - SPAN) / LANE * LANE);
-    // The last `SPAN` bytes that were cancelled, and then the current chunk. Of its first bytes, only the longest distance is used.
-    let mut window = [0; SPAN + CHUNK];
+fn fold<const SCALE: usize>(register: u32, bytes: &[u8]) -> u32 {
+    let span = SCALE * SPAN;
+    let (body, tail) = bytes.split_at((bytes.len() - span) / LANE * LANE);
+    // The last `span` bytes that were cancelled, and then the current chunk. Of its first bytes, only the longest distance is used.
+    let mut window = [0; 2 * SPAN + CHUNK];
     window[..4].copy_from_slice(&register.to_le_bytes());
     for chunk in body.chunks(CHUNK) {
         for (lane, start) in chunk.as_chunks::<LANE>().0.iter().zip((0..CHUNK).step_by(LANE)) {
-            let near = &mut window[start..start + SPAN + LANE];
+            let near = &mut window[start..start + span + LANE];
             for (at, byte) in lane.iter().enumerate() {
-                near[SPAN + at] = LAGS.iter().fold(*byte, |sum, lag| sum ^ near[SPAN + at - lag]);
+                near[span + at] = LAGS.iter().fold(*byte, |sum, lag| sum ^ near[span + at - SCALE * lag]);
             }
         }
-        window.copy_within(chunk.len()..chunk.len() + SPAN, 0);
+        window.copy_within(chunk.len()..chunk.len() + span, 0);
     }
-    let mut rest = [0; SPAN + LANE];
+    // With zeros after the cancelled bytes, whole lanes can be added to the tail.
+    window[span..2 * span + 2 * LANE].fill(0);
+    let mut rest = [0; (2 * SPAN).next_multiple_of(LANE) + LANE];
     rest[..tail.len()].copy_from_slice(tail);
-    for lag in LAGS {
-        let cancelled = &window[SPAN - lag..SPAN];
-        rest.iter_mut().zip(cancelled).for_each(|(own, byte)| *own ^= byte);
+    for (lane, start) in rest.as_chunks_mut::<LANE>().0.iter_mut().zip((0..span).step_by(LANE)) {
+        let near = &window[start..start + span + LANE];
+        for (at, byte) in lane.iter_mut().enumerate() {
+            *byte = LAGS.iter().fold(*byte, |sum, lag| sum ^ near[span + at - SCALE * lag]);
+        }
     }
-    by_table(0, &rest[..tail.len()])
+    by_folding(0, &rest[..tail.len()])
 }
 
 impl Default for Running32c {
@@ -138,9 +155,9 @@ mod tests {
     fn folding_equals_the_tables_at_every_length() {
         let mut random = oorandom::Rand32::new(1);
         let bytes: Vec<u8> = (0..3 * CHUNK).map(|_| random.rand_u32() as u8).collect();
-        for end in SPAN + LANE..=bytes.len() {
+        for end in 0..=bytes.len() {
             let register = random.rand_u32();
-            assert_eq!(fold(register, &bytes[..end]), by_table(register, &bytes[..end]));
+            assert_eq!(by_folding(register, &bytes[..end]), by_table(register, &bytes[..end]));
         }
         assert_eq!(crc32c(&[&bytes[..7], &bytes[7..]]), divided(0x82f6_3b78, &bytes));
     }

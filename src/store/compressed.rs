@@ -18,6 +18,9 @@ const CHUNK_BYTES: usize = 48 * 1024;
 
 /// Compresses the records from `start` on, in place.
 pub fn compress(batch: &mut Vec<u8>, start: usize) {
+    if batch.len() < start + CHUNK_BYTES_MIN {
+        return;
+    }
     let (mut read, mut written, mut compressor) = (start, start, Compressor::default());
     while let Some(chunk) = batch.get(read..).and_then(first_chunk) {
         let range = read..read + chunk.len();

@@ -38,13 +38,8 @@ pub fn append(term: u64, number: u64, content: &[u8], value: &mut Vec<u8>) -> Re
 pub fn seal(term: u64, number: u64, mut value: Vec<u8>) -> Result<Vec<u8>, Corrupt> {
     let (room, content) = value.split_at_mut_checked(ROOM_BYTES).ok_or(Corrupt::Undecodable)?;
     let head = head(term, number, content)?;
-    for (place, byte) in room.iter_mut().zip(
-        value::header(Kind::Journal, value::FORMAT_VERSION)
-            .into_iter()
-            .chain(head),
-    ) {
-        *place = byte;
-    }
+    room[..value::HEADER_BYTES].copy_from_slice(&value::header(Kind::Journal, value::FORMAT_VERSION));
+    room[value::HEADER_BYTES..].copy_from_slice(&head);
     Ok(value)
 }
 
@@ -52,16 +47,11 @@ fn head(term: u64, number: u64, content: &[u8]) -> Result<[u8; HEAD_BYTES], Corr
     let length = u32::try_from(content.len()).map_err(|_| Corrupt::Undecodable)?;
     let own = head_checksum(term, length, number);
     let whole = checksum::crc32c(&[&own.to_le_bytes(), content]);
-    let fields = [
-        &length.to_le_bytes()[..],
-        &number.to_le_bytes(),
-        &own.to_le_bytes(),
-        &whole.to_le_bytes(),
-    ];
     let mut head = [0; HEAD_BYTES];
-    for (place, byte) in head.iter_mut().zip(fields.into_iter().flatten()) {
-        *place = *byte;
-    }
+    head[..4].copy_from_slice(&length.to_le_bytes());
+    head[4..12].copy_from_slice(&number.to_le_bytes());
+    head[12..16].copy_from_slice(&own.to_le_bytes());
+    head[16..].copy_from_slice(&whole.to_le_bytes());
     Ok(head)
 }
 
