@@ -341,9 +341,20 @@ impl Rows {
         if !image.has_overlay() {
             return self.moved_to(base);
         }
-        let mut rows = Rows::on(Some(base), self.hashes());
-        for change in self.changes_since(image) {
-            rows.apply(change.row.key(), change.before, change.after.cloned(), None);
+        self.rebased_like(image, Rows::on(Some(base), self.hashes()))
+    }
+
+    /// The same, given the result for an `other` version. It shares the trees of those `rows`.
+    #[must_use]
+    pub(super) fn rebased_like(&self, other: &Rows, mut rows: Rows) -> Rows {
+        for ChangedRow { before, after, row } in self.changes_since(other) {
+            let is_stored = after.is_some() && ChangedRow::new(rows.hidden_row(row.key()), after).is_none();
+            if let Some(stored) = rows.stored.as_mut().filter(|_| is_stored) {
+                stored.hidden.remove(row.key());
+                rows.added.remove(row.key());
+            } else {
+                rows.apply(row.key(), before, after.cloned(), None);
+            }
         }
         rows
     }

@@ -2,6 +2,7 @@
 
 use super::{Base, Rows, TableSnapshot};
 use crate::ordered::OrderedMap;
+use std::cell::RefCell;
 use std::rc::Rc;
 
 /// An insertion into an [`OrderedMap`] takes linear time, so thousands of bases are divided among several.
@@ -19,6 +20,8 @@ struct Successor {
     /// The rows of `base`, as an overlay on the old one.
     image: TableSnapshot,
     base: Rc<Base>,
+    /// By its first hash, the partition that was moved last: before and after.
+    moved: RefCell<OrderedMap<u64, (Rows, Rows)>>,
 }
 
 impl Rebase {
@@ -27,22 +30,33 @@ impl Rebase {
         if let Some(address) = image.base().map(|old| Rc::as_ptr(old).addr())
             && let Some(bucket) = self.successors.get_mut(address % BUCKETS)
         {
-            bucket.insert(address, Successor { image, base });
+            let moved = RefCell::default();
+            bucket.insert(address, Successor { image, base, moved });
         }
     }
 
     /// The successor of a base, and its rows as an overlay on that base.
     pub fn successor(&self, old: &Rc<Base>) -> Option<(&Rc<Base>, &TableSnapshot)> {
-        let address = Rc::as_ptr(old).addr();
-        let successor = self.successors.get(address % BUCKETS)?.get(&address)?;
-        Some((&successor.base, &successor.image))
+        self.find(old).map(|successor| (&successor.base, &successor.image))
     }
 
-    /// Moves rows to the successor of their base, if it has one.
+    fn find(&self, old: &Rc<Base>) -> Option<&Successor> {
+        let address = Rc::as_ptr(old).addr();
+        self.successors.get(address % BUCKETS)?.get(&address)
+    }
+
+    /// Moves rows to the successor of their base, if it has one. The holders of a partition have nearly the same version, so each is
+    /// derived from the previous one. They then keep sharing their trees, and the next commit compares only its own changes.
     pub fn rows(&self, rows: &mut Rows) {
-        if let Some((base, image)) = rows.base().and_then(|old| self.successor(old)) {
-            *rows = rows.rebased(&image.part(&rows.hashes()), base);
-        }
+        let Some(Successor { image, base, moved }) = rows.base().and_then(|old| self.find(old)) else {
+            return;
+        };
+        let (hashes, mut moved) = (rows.hashes(), moved.borrow_mut());
+        let rebased = match moved.get(hashes.start()).filter(|(other, _)| other.hashes() == hashes) {
+            Some((other, rebased)) => rows.rebased_like(other, rebased.clone()),
+            None => rows.rebased(&image.part(&hashes), base),
+        };
+        moved.insert(*hashes.start(), (std::mem::replace(rows, rebased.clone()), rebased));
     }
 
     /// The same for each partition of a snapshot.

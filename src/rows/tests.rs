@@ -1,6 +1,6 @@
 //! `TableSnapshot` against a plain map, with random rows and random partition boundaries, in memory and as an overlay on runs.
 
-use super::{Base, Row, TableSnapshot};
+use super::{Base, Rebase, Row, TableSnapshot};
 use crate::runs::{Cache, Pager, RunWriter, Sizes};
 use crate::value::Item;
 use crate::value::flat::{Tag, Writer};
@@ -113,8 +113,18 @@ fn checkpoint(versions: &mut [(TableSnapshot, Model)], at: usize) {
     let (old, base) = (base, base.successor(runs, None, &image, 0));
     old.move_cached_rows(&base, &image);
     base.pager.cache.purge();
-    for rows in versions.iter_mut().flat_map(|(snapshot, _)| snapshot.partitions_mut()) {
-        *rows = rows.rebased(&image.part(&rows.hashes()), &base);
+    let mut rebase = Rebase::default();
+    rebase.add(image.clone(), Rc::clone(&base));
+    for (snapshot, _) in versions {
+        let mut alone = snapshot.clone();
+        rebase.snapshot(snapshot);
+        for (own, rows) in alone.partitions_mut().zip(snapshot.partitions()) {
+            let own = own.rebased(&image.part(&own.hashes()), &base);
+            assert!(
+                rows.overlay_len() <= own.overlay_len(),
+                "no larger for the order of the holders"
+            );
+        }
     }
 }
 
