@@ -7,7 +7,7 @@ use crate::cluster::{Cluster, TableOrIndex, backup};
 use crate::error::{Error, Unavailable};
 use crate::request::plan::{Action, Control, RecoveryChange, Restore, RestoreSource, TableAsk, Work, Write};
 use crate::request::respond::ResponseMemory;
-use crate::runs::Reservation;
+use crate::runs::{Budget, Reservation};
 use crate::table::{IndexChange, Projection, Table, VectorDefinition};
 use crate::value::vector;
 use std::fmt;
@@ -78,7 +78,11 @@ pub trait HostMemory: fmt::Debug {
     fn has_buffer(&self, _bytes: u64) -> bool {
         true
     }
-    /// The same for temporary blocks of at most one item each.
+    /// The same without evicting anything, for work that can do with smaller buffers.
+    fn has_spare_range(&self, _bytes: u64) -> bool {
+        true
+    }
+    /// Whether temporary blocks of at most one item each fit.
     fn has_temporary_blocks(&self, _bytes: u64) -> bool {
         true
     }
@@ -94,7 +98,7 @@ pub trait HostMemory: fmt::Debug {
     fn may_overdraw(&self, _bytes: u64) -> bool {
         false
     }
-    /// See [`Reserver`](crate::runs::Reserver).
+    /// See [`Budget::reserve`].
     fn reserve(&self, bytes: u64) -> Option<Rc<Reservation>> {
         Some(Reservation::new(bytes))
     }
@@ -140,6 +144,16 @@ impl ResponseMemory for Rc<dyn HostMemory> {
     fn shortage(&self, bytes: usize) -> Error {
         // `status()` has to allow for the other copies of the items too.
         self.reject(MemoryEstimate::Grow(bytes.saturating_mul(3)))
+    }
+}
+
+impl Budget for Rc<dyn HostMemory> {
+    fn reserve(&self, bytes: u64) -> Option<Rc<Reservation>> {
+        HostMemory::reserve(&**self, bytes)
+    }
+
+    fn has_range(&self, bytes: u64) -> bool {
+        self.has_spare_range(bytes)
     }
 }
 

@@ -88,8 +88,16 @@ pub fn reserved(now_ms: Option<u64>) -> u64 {
 }
 
 /// Reserves memory below `ceiling`. Work that frees memory must also run in a full one, so `overdraft`, and any one reservation, may exceed it.
-pub fn reserve(host: &BudgetHost, bytes: u64, ceiling: u64, overdraft: u64) -> Option<Rc<Reservation>> {
-    let fits = |others| others == 0 || others + bytes <= overdraft.max(ceiling.saturating_sub(heap::live()));
+/// Only that one is granted unless the memory `has_range` for all of them.
+pub fn reserve(
+    host: &BudgetHost,
+    bytes: u64,
+    ceiling: u64,
+    overdraft: u64,
+    has_range: &dyn Fn(u64) -> bool,
+) -> Option<Rc<Reservation>> {
+    let free = overdraft.max(ceiling.saturating_sub(heap::live()));
+    let fits = |others| others == 0 || others + bytes <= free && has_range(others + bytes);
     (fits(reserved(None)) || fits(reserved(Some(host.now() as u64)))).then(|| {
         let (reservation, mut reservations) = (Reservation::new(bytes), RESERVATIONS.take());
         reservations.push(Rc::downgrade(&reservation));

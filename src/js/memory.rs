@@ -187,7 +187,8 @@ impl Memory {
             return heap::has_range(bytes, self.limit.saturating_sub(margin));
         }
         // Pages may use the margin. They still work if a database with a higher limit has exceeded this one.
-        heap::size() > self.limit || heap::has_range(bytes, self.limit.saturating_sub(2 * UNCHECKED_BYTES as u64))
+        let left = (bytes / 2).max(2 * UNCHECKED_BYTES as u64);
+        heap::size() > self.limit || heap::has_range(bytes, self.limit.saturating_sub(left))
     }
 
     /// Whether the JSON of a response tree fits whatever its contents, so that it need not be measured.
@@ -282,6 +283,12 @@ impl HostMemory for Memory {
     }
 
     #[cold]
+    fn has_spare_range(&self, bytes: u64) -> bool {
+        let margin = self.margin.filter(|_| bytes > UNCHECKED_BYTES as u64);
+        margin.is_none_or(|margin| heap::has_range(bytes, self.limit.saturating_sub(margin)))
+    }
+
+    #[cold]
     fn has_temporary_blocks(&self, bytes: u64) -> bool {
         let size_max = self.limit.saturating_sub(self.margin.unwrap_or(0));
         let fits = || heap::live() + bytes <= size_max && heap::has_blocks(bytes, 0, 0, size_max, self.limit);
@@ -327,6 +334,7 @@ impl HostMemory for Memory {
                 bytes,
                 ceiling,
                 self.reserve.max(RESERVE_BYTES_MIN).min(ceiling / 8),
+                &|bytes| self.has_spare_range(bytes),
             ),
             None => Some(Reservation::new(bytes)),
         }

@@ -141,8 +141,7 @@ impl Region {
                 let has_room = move |bytes| memory.has_free(MemoryEstimate::Grow(bytes));
                 let loading_bytes = (options.memory.limit_bytes() / LOADING_SHARE).clamp(1, LOADING_BYTES_MAX);
                 let pager = Pager::new(cache, Box::new(has_room));
-                let memory = Rc::clone(&options.memory);
-                pager.set_reserver(Box::new(move |bytes| memory.reserve(bytes)));
+                pager.set_budget(Box::new(Rc::clone(&options.memory)));
                 pager.compresses.set(options.compresses);
                 Cluster::paged(settings, pager, loading_bytes as usize)
             }

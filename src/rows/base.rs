@@ -135,7 +135,7 @@ impl Base {
             .get(key, || *caches, |value| Row::decode(key, value))?
             .transpose()?;
         if let Some(row) = row.as_ref().filter(|_| *caches) {
-            self.cached.borrow().add(row, &self.pager);
+            self.cached.borrow().offer(row, &self.pager);
         }
         Ok(row)
     }
@@ -235,6 +235,7 @@ impl Base {
         let total = runs.sums() + build.map_or_else(Sums::default, |build| build.sums());
         let from = |hash: u64| match self.cuts.borrow().get(&hash) {
             Some(sums) => *sums,
+            None if hash == 0 => total,
             None => total.zip(total, |total, _| {
                 ((i128::from(total) * ((1 << 64) - i128::from(hash))) >> 64) as i64
             }),

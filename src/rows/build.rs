@@ -73,6 +73,8 @@ struct Buffer {
     entries: Vec<Buffered>,
     /// The input that it was computed from.
     input_bytes: usize,
+    /// The length of `bytes` at which it becomes a run.
+    bytes_max: usize,
 }
 
 #[derive(Debug)]
@@ -217,24 +219,28 @@ impl Build {
         if state.result.is_some() {
             return Ok(());
         }
-        if state.buffer.entries.is_empty() && !pager.has_room(2 * segment_bytes) {
-            return Err(Unread::Failed);
+        if state.buffer.entries.is_empty() {
+            if !pager.has_room(2 * segment_bytes) {
+                return Err(Unread::Failed);
+            }
+            state.buffer.bytes_max = pager.buffer_bytes();
         }
+        let buffer_bytes = state.buffer.bytes_max;
         let position = state.progress.position.as_ref().map(OrderedBytes::as_bytes);
         let scan = state.scan.get_or_insert_with(|| match &self.recipe {
             Recipe::Index(_) => under.scan(
                 &position.into_iter().fold(KeyRange::all(), KeyRange::after),
                 true,
-                segment_bytes / 2,
+                buffer_bytes / 2,
             ),
             Recipe::Undo(log, _) => log.scan(
                 position.into_iter().fold(KeyRange::all(), KeyRange::before),
                 false,
-                segment_bytes / 2,
+                buffer_bytes / 2,
             ),
         });
         let mut is_done = false;
-        while !is_done && state.entries < SLICE_ENTRIES && state.buffer.bytes.len() < segment_bytes {
+        while !is_done && state.entries < SLICE_ENTRIES && state.buffer.bytes.len() < buffer_bytes {
             is_done = !self.recipe.convert(scan.next_entry()?, &mut state.buffer)?;
             state.entries += 1;
             state.buffer.input_bytes += scan.last_bytes();
@@ -242,7 +248,7 @@ impl Build {
         state.entries = 0;
         let is_overdue = state.buffer.input_bytes >= UNSTORED_SEGMENTS * segment_bytes;
         pager.wants_checkpoint.update(|wants| wants || is_overdue);
-        if is_done || is_overdue || state.buffer.bytes.len() >= segment_bytes {
+        if is_done || is_overdue || state.buffer.bytes.len() >= buffer_bytes {
             let is_hashed = !matches!(&self.recipe, Recipe::Index(derivation) if !derivation.is_hashed());
             let run = std::mem::take(&mut state.buffer).into_run(RunWriter::new(pager, is_hashed));
             pager.backlog.update(|bytes| bytes.saturating_add(run.bytes() as usize));

@@ -71,7 +71,11 @@ fn widened(hash: u32) -> u64 {
 impl RowCache {
     /// Looks up a key. Its row is pinned for the running reader, as a block would be.
     pub fn get(&self, key: &[u8], pager: &Pager) -> Lookup {
-        let (hash, index) = (hash(key), self.0.borrow());
+        let index = self.0.borrow();
+        if index.is_empty() {
+            return Lookup::Vacant;
+        }
+        let hash = hash(key);
         let found = index.find(widened(hash), |(own, _)| *own == hash);
         match found.and_then(|(_, entry)| entry.upgrade()) {
             None => Lookup::Vacant,
@@ -84,22 +88,26 @@ impl RowCache {
         }
     }
 
-    /// Adds and pins a row, after [`Lookup::Vacant`].
-    pub fn add(&self, row: &Row, pager: &Pager) {
-        let entry = self.insert(row, hash(row.key()), Usage::default());
-        pager.cache.insert_row(entry.clone(), false);
-        pager.use_row(entry, false);
+    /// Adds and pins a row if the pager admits it, after [`Lookup::Vacant`].
+    pub fn offer(&self, row: &Row, pager: &Pager) {
+        let hash = hash(row.key());
+        if pager.admits_row(hash) {
+            let entry = self.insert(row, hash, Usage::default());
+            pager.cache.insert_row(entry.clone(), false);
+            pager.use_row(entry, false);
+        }
     }
 
-    /// Applies the overlay of `image`. Its rows are likely to be read again, if the tree is read by key at all.
+    /// Applies the overlay of `image`. Its rows are likely to be read again, if the tree is read by key at all. Where a miss is
+    /// cheap, it only updates the rows that are cached.
     pub fn refresh(&self, image: &TableSnapshot, pager: &Pager) {
         if self.0.borrow().is_empty() {
             return;
         }
         for change in image.overlay(None) {
             let hash = hash(change.row.key());
-            let usage = self.remove(hash).unwrap_or_default();
-            if let Some(row) = change.after {
+            let usage = self.remove(hash).or_else(|| (!pager.is_local()).then(Usage::default));
+            if let Some((row, usage)) = change.after.zip(usage) {
                 // Otherwise a load would evict the hot rows.
                 let is_on_probation = change.before.is_none();
                 pager.cache.insert_row(self.insert(row, hash, usage), is_on_probation);

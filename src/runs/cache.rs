@@ -17,6 +17,8 @@ use std::rc::{Rc, Weak};
 /// In a full cache, the probation queue keeps this share.
 const PROBATION_SHARE: usize = 16;
 const HITS_MAX: u8 = 3;
+/// The cache remembers as many misses as it holds rows of this size.
+const ROW_BYTES: usize = 1024;
 /// The unit of the cache's clock.
 const TICK_BYTES: usize = 256;
 
@@ -75,6 +77,8 @@ pub struct Cache {
     /// Advances with the bytes that are inserted.
     clock: Cell<u32>,
     has_evicted: Cell<bool>,
+    /// A bit for each row that has missed, and their number. It is cleared when an eighth is set, like the doorkeeper of TinyLFU.
+    missed: RefCell<(Vec<u8>, usize)>,
     probation: Queue,
     main: Queue,
 }
@@ -160,6 +164,7 @@ impl Cache {
             round: Cell::new(1),
             clock: Cell::new(1),
             has_evicted: Cell::new(false),
+            missed: RefCell::default(),
             probation: Queue::default(),
             main: Queue::default(),
         })
@@ -180,6 +185,22 @@ impl Cache {
     pub fn wants_row(&self, tree_bytes: impl FnOnce() -> u64) -> bool {
         let has_room = self.bytes().saturating_sub(self.capacity) < self.sizes.segment_bytes;
         has_room && (self.has_evicted.get() || tree_bytes() > self.capacity as u64)
+    }
+
+    /// Records the miss of a row. Returns whether the cache has room for it, or has seen it miss recently.
+    pub(super) fn note_miss(&self, hash: u32) -> bool {
+        if self.bytes() < self.capacity - self.capacity / PROBATION_SHARE {
+            return true;
+        }
+        let (bits, count) = &mut *self.missed.borrow_mut();
+        if *count >= bits.len() {
+            (*bits, *count) = (vec![0; self.capacity / ROW_BYTES + 1], 0);
+        }
+        let (at, mask) = (hash as usize % bits.len(), 1 << (hash >> 29));
+        let is_known = bits[at] & mask != 0;
+        bits[at] |= mask;
+        *count += usize::from(!is_known);
+        is_known
     }
 
     /// Adds a row.

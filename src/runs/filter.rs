@@ -1,8 +1,11 @@
-//! Bloom filters, with 10 bits per key and 1 % false positives. The hash and the probe sequence are part of the storage format.
+//! Bloom filters. The hash and the probe sequence are part of the storage format.
 
 use xxhash_rust::xxh3::xxh3_64;
 
-const BITS_PER_KEY: usize = 10;
+/// For 1 % false positives.
+pub const BITS_PER_KEY: usize = 10;
+/// For 0.15 %. On local storage, a larger head costs little.
+pub const LOCAL_BITS_PER_KEY: usize = 14;
 const PROBES: u32 = 7;
 
 pub fn hash(key: &[u8]) -> u64 {
@@ -18,8 +21,8 @@ fn probes(hash: u64, length: usize) -> impl Iterator<Item = (usize, u8)> {
     })
 }
 
-pub fn build(hashes: &[u64]) -> Vec<u8> {
-    let mut filter = vec![0; (hashes.len() * BITS_PER_KEY).div_ceil(8).max(8)];
+pub fn build(hashes: &[u64], bits_per_key: usize) -> Vec<u8> {
+    let mut filter = vec![0; (hashes.len() * bits_per_key).div_ceil(8).max(8)];
     let length = filter.len();
     for (at, mask) in hashes.iter().flat_map(|hash| probes(*hash, length)) {
         if let Some(byte) = filter.get_mut(at) {

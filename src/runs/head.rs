@@ -82,14 +82,18 @@ impl KeyHashes {
     #[inline(never)]
     pub fn of(key: &[u8]) -> KeyHashes {
         KeyHashes {
-            partition: filter::hash(key.get(..HASH_BYTES).unwrap_or(key)),
+            partition: KeyHashes::partition_of(key),
             whole: filter::hash(key),
         }
+    }
+
+    pub fn partition_of(key: &[u8]) -> u64 {
+        filter::hash(key.get(..HASH_BYTES).unwrap_or(key))
     }
 }
 
 /// Encodes a head from its block index, the lengths of field 3, and the filter hashes of its partition hashes and keys.
-pub fn write(blocks: &[u8], plain_lengths: &[u8], hashes: &[u64], keys: &[u64]) -> Vec<u8> {
+pub fn write(blocks: &[u8], plain_lengths: &[u8], hashes: &[u64], keys: &[u64], bits_per_key: usize) -> Vec<u8> {
     let mut out = Encoder(HEADER.to_vec());
     out.uint(BLOCKS);
     out.bytes(blocks);
@@ -106,7 +110,7 @@ pub fn write(blocks: &[u8], plain_lengths: &[u8], hashes: &[u64], keys: &[u64]) 
     for (tag, hashes) in [(HASH_FILTER, hashes), (KEY_FILTER, keys)] {
         if !hashes.is_empty() {
             out.uint(tag);
-            out.bytes(&filter::build(hashes));
+            out.bytes(&filter::build(hashes, bits_per_key));
         }
     }
     out.0
@@ -277,7 +281,7 @@ impl Head {
 
     /// False if the segment lacks a key.
     pub fn may_have(&self, key: KeyHashes) -> bool {
-        filter::admits(self.slice(&self.hash_filter), key.partition)
-            && filter::admits(self.slice(&self.key_filter), key.whole)
+        filter::admits(self.slice(&self.key_filter), key.whole)
+            && filter::admits(self.slice(&self.hash_filter), key.partition)
     }
 }

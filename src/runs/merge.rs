@@ -81,7 +81,7 @@ impl Merge {
     }
 
     fn scan_of(tier: &Tier, pager: &Pager) -> Scan {
-        let ahead_bytes = tier.inputs.len().min(FANOUT) * pager.cache.sizes.segment_bytes / 2;
+        let ahead_bytes = tier.inputs.len().min(FANOUT) * pager.buffer_bytes() / 2;
         let mut scan = Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, ahead_bytes);
         scan.consumed = vec![Sums::default(); tier.inputs.len()];
         scan

@@ -45,7 +45,7 @@ pub use location::{Location, SegmentName};
 pub use log::{Log, LogAppend};
 pub use merge::{Merge, Slice};
 pub use pager::{DirectReader, Pager, PagerStats};
-pub use reservation::{Reservation, Reserver};
+pub use reservation::{Budget, Reservation};
 pub use round::{Read, Reader, Round, Scope};
 pub use run::Run;
 pub use scan::{Gap, Scan};

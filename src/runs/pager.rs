@@ -6,7 +6,7 @@
 
 use super::cache::Cached;
 use super::round::{Attempt, Read};
-use super::{Cache, CachedRow, Location, Reservation, Reserver, Segment, Unread};
+use super::{Budget, Cache, CachedRow, Location, Reservation, Segment, Unread};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
 use std::ops::Range;
@@ -20,6 +20,9 @@ const MERGE_DIRECT_BYTES: usize = 4 * DIRECT_BYTES;
 /// Longer buffers are not kept for the next direct read.
 const BUFFER_BYTES_MAX: usize = 64 * 1024;
 
+/// A fragmented memory still has holes for this share of a segment, which is less than the largest item.
+const FRAGMENTED_SHARE: usize = 8;
+
 /// Takes the bytes of a direct read, and a spare buffer. Returns whether they are intact.
 type DirectUser<'u> = dyn FnMut(&[u8], &mut Vec<u8>) -> bool + 'u;
 
@@ -32,7 +35,7 @@ pub struct Pager {
     pub cache: Rc<Cache>,
     /// Whether there is memory for so many more bytes.
     has_room: Box<dyn Fn(usize) -> bool>,
-    reserver: OnceCell<Reserver>,
+    budget: OnceCell<Box<dyn Budget>>,
     /// Whether the last reservation was denied.
     pub(super) lacks_memory: Cell<bool>,
     is_resident: Cell<bool>,
@@ -89,7 +92,7 @@ impl Pager {
             segment_bytes: Cell::new(cache.sizes.segment_bytes),
             cache,
             has_room,
-            reserver: OnceCell::new(),
+            budget: OnceCell::new(),
             lacks_memory: Cell::new(false),
             compresses: Cell::new(true),
             is_encrypted: Cell::new(false),
@@ -125,18 +128,30 @@ impl Pager {
     }
 
     /// Makes reservations count against a budget. Only the first call has an effect.
-    pub fn set_reserver(&self, reserver: Reserver) {
-        self.reserver.get_or_init(|| reserver);
+    pub fn set_budget(&self, budget: Box<dyn Budget>) {
+        self.budget.get_or_init(|| budget);
     }
 
-    /// See [`Reserver`].
+    /// See [`Budget::reserve`].
     pub fn reserve(&self, bytes: u64) -> Option<Rc<Reservation>> {
-        let reservation = self
-            .reserver
-            .get()
-            .map_or_else(|| Some(Reservation::new(bytes)), |reserve| reserve(bytes));
+        let reservation =
+            (self.budget.get()).map_or_else(|| Some(Reservation::new(bytes)), |budget| budget.reserve(bytes));
         self.lacks_memory.set(reservation.is_none());
         reservation
+    }
+
+    /// The size that flushes, merges and backfills may give a segment or a buffer now. They need several copies of each.
+    pub fn buffer_bytes(&self) -> usize {
+        let bytes = self.cache.sizes.segment_bytes;
+        match self.budget.get() {
+            Some(budget) if !budget.has_range(4 * bytes as u64) => self.buffer_bytes_min(),
+            Some(_) | None => bytes,
+        }
+    }
+
+    /// That size in a fragmented memory.
+    pub(super) fn buffer_bytes_min(&self) -> usize {
+        self.cache.sizes.segment_bytes / FRAGMENTED_SHARE
     }
 
     /// Frees the buffers of direct reads.
@@ -162,6 +177,17 @@ impl Pager {
     /// Enables direct reads. Only the first call has an effect.
     pub fn set_direct_reader(&self, reader: DirectReader) {
         self.direct.get_or_init(|| reader);
+    }
+
+    /// Whether the storage has direct reads, so that a miss costs no round trip.
+    pub fn is_local(&self) -> bool {
+        self.direct.get().is_some()
+    }
+
+    /// Whether a row that has missed enters the cache. On local storage, a full one takes it at its second miss, unless its reader is
+    /// going to need it again.
+    pub fn admits_row(&self, hash: u32) -> bool {
+        !self.is_local() || self.attempt.borrow().is_pinning || self.cache.note_miss(hash)
     }
 
     /// Allows direct reads until [`Pager::end_request`]. The request is a round of its own for the cache.

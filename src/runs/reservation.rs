@@ -3,8 +3,13 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-/// Reserves so many bytes. After `None`, the work waits for a [`Round`](super::Round) without reads, and tries again.
-pub type Reserver = Box<dyn Fn(u64) -> Option<Rc<Reservation>>>;
+/// The memory of the process.
+pub trait Budget {
+    /// Reserves so many bytes. After `None`, the work waits for a [`Round`](super::Round) without reads, and tries again.
+    fn reserve(&self, bytes: u64) -> Option<Rc<Reservation>>;
+    /// Whether so many adjacent bytes are free.
+    fn has_range(&self, bytes: u64) -> bool;
+}
 
 /// It lasts until it is dropped.
 #[derive(Debug)]

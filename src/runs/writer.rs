@@ -1,7 +1,8 @@
 //! Encodes and compresses the segments of a run, without the cache.
 
 use super::block::{self, Block};
-use super::head::{self, KeyHashes};
+use super::filter::{self, BITS_PER_KEY, LOCAL_BITS_PER_KEY};
+use super::head::{self, HASH_BYTES, KeyHashes};
 use super::{Entry, Pager, Segment, Sums};
 use crate::bytes;
 use crate::compression::Compressor;
@@ -31,6 +32,8 @@ struct PartialSegment {
     block_sums: Sums,
     stored_bytes: usize,
     plain_bytes: usize,
+    /// The same in units of [`Pager::buffer_bytes_min`].
+    steps: usize,
     handles: Encoder,
     plain_lengths: Encoder,
     sums: Sums,
@@ -113,15 +116,15 @@ impl RunWriter {
 
     /// Adds an entry to the filters and the sums.
     fn count(&mut self, entry: &Entry<'_>) {
-        let (segment, ascends) = (&mut self.segment, bytes::compare(&self.last, entry.key).is_lt());
+        let (segment, shared) = (&mut self.segment, bytes::common_length(&self.last, entry.key));
+        let ascends = self.last.get(shared) < entry.key.get(shared);
         self.pager
             .ensure(ascends || self.last.is_empty(), "the keys of a run ascend");
         if self.has_filters {
-            let KeyHashes { partition, whole } = KeyHashes::of(entry.key);
-            if segment.hashes.last() != Some(&partition) {
-                segment.hashes.push(partition);
+            if shared < HASH_BYTES || segment.hashes.is_empty() {
+                segment.hashes.push(KeyHashes::partition_of(entry.key));
             }
-            segment.keys.push(whole);
+            segment.keys.push(filter::hash(entry.key));
         }
         segment.block_sums = segment.block_sums + entry.sums();
         self.last.clear();
@@ -140,8 +143,11 @@ impl RunWriter {
     }
 
     fn finish_if_full(&mut self) -> Option<Rc<Segment>> {
-        let (segment, pager) = (&self.segment, &self.pager);
+        let (segment, pager) = (&mut self.segment, &self.pager);
+        // The memory can become fragmented at any time, but finding that out is slow.
+        let steps = segment.plain_bytes / pager.buffer_bytes_min().max(1);
         let is_full = segment.plain_bytes >= pager.cache.sizes.segment_bytes
+            || std::mem::replace(&mut segment.steps, steps) < steps && segment.plain_bytes >= pager.buffer_bytes()
             || segment.handles.0.len() + segment.stored_bytes >= pager.segment_bytes.get();
         is_full.then(|| self.finish())?
     }
@@ -153,7 +159,12 @@ impl RunWriter {
         // A checkpoint keeps the writers of all its logs.
         (self.block, self.compressor) = Default::default();
         (!done.blocks.is_empty()).then(|| {
-            let head = head::write(&done.handles.0, &done.plain_lengths.0, &done.hashes, &done.keys);
+            let bits = if self.pager.is_local() {
+                LOCAL_BITS_PER_KEY
+            } else {
+                BITS_PER_KEY
+            };
+            let head = head::write(&done.handles.0, &done.plain_lengths.0, &done.hashes, &done.keys, bits);
             Segment::new(
                 &self.pager,
                 &head,

@@ -125,10 +125,7 @@ impl TreeJob {
                     .for_each(|segment| run.push(segment));
                 return Ok(segment);
             }
-            *current = Some(
-                runs.scan(&range, true, pager.cache.sizes.segment_bytes / 2)
-                    .skipping_damage(),
-            );
+            *current = Some(runs.scan(&range, true, pager.buffer_bytes() / 2).skipping_damage());
         }
         let name = || {
             table

@@ -213,9 +213,8 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
       async (open) => {
         const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
         for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
-        // Otherwise a timer would decide whether the reads are of stored items, and whether a checkpoint runs beside them.
-        if (kind === 'stored') await db.compact();
         await fill(filler, await fragment(filler), LARGE_BYTES);
+        if (kind === 'stored') await db.compact();
         for (const [operation, input, allowed] of LARGE_REQUESTS) {
           await send(db, operation, input).catch((error) => assert.match(error.message, allowed, operation));
           assert.ok(db.session.module.memory.buffer.byteLength <= 128 * MB, operation);
@@ -265,6 +264,32 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
     128 * MB,
   );
 }
+
+test(
+  'concurrent checkpoints, merges and a backfill of large items stay within a fragmented memory',
+  async (open) => {
+    const all = await Promise.all(range(3).map(() => open(newStorage())));
+    for (const db of all) for (const id of range(24)) await put(db, id, LARGE_BYTES);
+    const filler = await open('memory');
+    const first = await fragment(filler);
+    const end = await fill(filler, first, LARGE_BYTES);
+    await Promise.all(all.map((db) => db.compact()));
+    for (const db of all) assert.equal((await db.storageStats()).runs, 1);
+
+    // Enough for a backfill, but no range of the size of a segment.
+    for (let id = first - 25; id < end; id += 2) await filler.documentClient().delete({ TableName, Key: { id } });
+    const [{ KeySchema, AttributeDefinitions }, IndexName] = [ID_TABLE, 'all'];
+    const Create = { IndexName, KeySchema, Projection: { ProjectionType: 'ALL' } };
+    for (const db of all) {
+      await db.updateTable({ TableName, AttributeDefinitions, GlobalSecondaryIndexUpdates: [{ Create }] });
+      const { Table } = await db.describeTable({ TableName });
+      assert.equal(Table.GlobalSecondaryIndexes.length, 1);
+      await db.compact();
+      for (const id of range(24)) assert.equal(await lengthOf(db, id), LARGE_BYTES);
+    }
+  },
+  128 * MB,
+);
 
 test('JSON that is six times the size of its items stays within the limit', async (open) => {
   const db = await open('memory');

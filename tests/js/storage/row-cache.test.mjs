@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
-import { LAYOUTS, range, TableName, withDatabase } from '../support/layouts.mjs';
+import { LAYOUTS, range, TableName, temporaryDirectory, withDatabase } from '../support/layouts.mjs';
 
 const ITEMS = 1_000;
 const CACHE_BYTES = 100_000;
@@ -150,4 +150,25 @@ test('the cache stays within cacheBytes, apart from what the last request has re
     await Promise.all(range(400).map((id) => put(db, id, 1)));
     await db.compact().then(assertBounded);
   }
+});
+
+test('in a directory, a full cache admits a row at its second miss', async (t) => {
+  const storage = { directory: await temporaryDirectory(t) };
+  await withDatabase({ storage, template: ID_TABLE }, async (db) => {
+    await Promise.all(range(ITEMS).map((id) => put(db, id, 0)));
+    await db.compact();
+  });
+  const db = await open(t, CACHE_BYTES, storage);
+  await versions(db, range(ITEMS).slice(HOT.length, 400));
+  const missesOf = async (ids) => {
+    const before = await db.storageStats();
+    await versions(db, ids);
+    return (await db.storageStats()).cacheMisses - before.cacheMisses;
+  };
+  const misses = [];
+  for (const _ of range(4)) misses.push(await missesOf(HOT));
+  // The record of misses has false positives, and may be cleared between two of them.
+  assert.ok(misses[1] > 0.7 * HOT.length && misses[3] === 0, `${misses}`);
+  await missesOf(range(ITEMS).slice(400));
+  assert.ok((await missesOf(HOT)) < HOT.length / 4, 'rows that are read once evict few');
 });
