@@ -1,6 +1,6 @@
-// A process that writes until it is killed: `node killed-writer.mjs FOLDER ROUND`. It prints a line for each write that was answered.
+// A process that writes until it is killed: `node killed-writer.mjs FOLDER ROUND`. It prints a line for each write that was acknowledged.
 
-import { Snowglobe } from 'snowglobe';
+import { hasFinished, slowDownClock } from './fast-disk.mjs';
 import { incompressibleString } from './incompressible.mjs';
 
 const WORKERS = 16;
@@ -52,9 +52,11 @@ async function work(doc, round, worker) {
   for (let n = 0; ; n += 1) {
     const id = `${round}-${worker}-${n}`;
     const written = [id, 1];
-    if (n % 3 === 0) await doc.put({ TableName, Item: { id, kind: `k${n % 7}`, writes: 1 } });
-    else if (n % 3 === 1) await transfer(doc, id, n);
-    else {
+    if (n % 3 < 2) {
+      const request = n % 3 === 0 ? doc.put({ TableName, Item: { id, kind: `k${n % 7}`, writes: 1 } }) : transfer(doc, id, n);
+      written.push(hasFinished(request));
+      await request;
+    } else {
       // The journal becomes long, so that checkpoints are made.
       const large = counted(`large-${worker}`, 'filler = :filler', { ':filler': incompressibleString(20_000) });
       const { Attributes } = await doc.update({ ...large, ReturnValues: 'UPDATED_NEW' });
@@ -66,9 +68,11 @@ async function work(doc, round, worker) {
 
 if (process.argv[1] === import.meta.filename) {
   const [directory, round] = process.argv.slice(2);
+  const isLone = round % 4 === 1;
+  if (isLone) slowDownClock();
+  const { Snowglobe } = await import('snowglobe');
   const db = await Snowglobe.open({ storage: { directory } });
   if ((await db.listTables({})).TableNames.length === 0) await db.createTable(TABLE);
   const doc = db.documentClient();
-  // A lone writer's commits are synchronous if the disk is fast.
-  await Promise.all(Array.from({ length: round % 8 === 1 ? 1 : WORKERS }, (_, worker) => work(doc, round, worker)));
+  await Promise.all(Array.from({ length: isLone ? 1 : WORKERS }, (_, worker) => work(doc, round, worker)));
 }

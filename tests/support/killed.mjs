@@ -18,14 +18,16 @@ const WRITER = fileURLToPath(new URL('killed-writer.mjs', import.meta.url));
 async function killAfter(writes, directory, round, answered) {
   const child = spawn(process.execPath, [WRITER, directory, round], { stdio: ['ignore', 'pipe', 'inherit'] });
   const closed = once(child, 'close');
-  let count = 0;
+  let [count, synchronous] = [0, 0];
   for await (const line of createInterface({ input: child.stdout })) {
-    const [id, times] = JSON.parse(line);
+    const [id, times, isSynchronous] = JSON.parse(line);
+    if (isSynchronous) synchronous += 1;
     answered.set(id, Math.max(times, answered.get(id) ?? 0));
     count += 1;
     if (count === writes) child.kill('SIGKILL');
   }
   assert.deepEqual(await closed, [null, 'SIGKILL'], `round ${round}`);
+  return synchronous;
 }
 
 async function itemsOf(doc, index) {
@@ -107,7 +109,10 @@ export async function killRounds(rounds) {
   const directory = await mkdtemp(join(tmpdir(), 'snowglobe-'));
   const answered = new Map();
   try {
-    for (let round = 0; round < rounds; round += 1) await killAfter(1 + ((round * 97) % 400), directory, round, answered);
+    let synchronous = 0;
+    for (let round = 0; round < rounds; round += 1)
+      synchronous += await killAfter(1 + ((round * 97) % 400), directory, round, answered);
+    assert.ok(rounds < 2 || synchronous > 0, 'no commit has finished within its call');
     return await check(directory, answered);
   } finally {
     await rm(directory, { recursive: true, force: true });

@@ -19,7 +19,7 @@ import { assertWithin, countPerRequest } from './budget.mjs';
 import { metered, watchInstance } from './metered-module.mjs';
 
 const BUDGETS = {
-  put: { promises: 41.2, turns: 1.1, calls: 32.3, instructions: 184_000 },
+  put: { promises: 5.6, turns: 0.11, calls: 25.9, instructions: 184_000 },
   load: { instructions: 188_000 },
   miss: { instructions: 71_400 },
   hit: { instructions: 13_300 },

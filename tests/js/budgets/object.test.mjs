@@ -8,7 +8,7 @@ import { TABLE, TABLE_DEFINITION } from '../../../bench/snowglobe-subject.mjs';
 import { host } from '../model/host.mjs';
 import { assertWithin, countPerRequest } from './budget.mjs';
 
-const BUDGET = { 'clock reads': 29.1 };
+const BUDGET = { 'clock reads': 4.1 };
 const SAMPLES = 200;
 /** A deadline has four timers in a row. */
 const STEP_MS = 7_777;

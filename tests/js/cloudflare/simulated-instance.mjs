@@ -140,7 +140,7 @@ export class Instance {
   #storage() {
     const setAlarm = (alarm) => this.#call('setAlarm', (state) => void Object.assign(state, { alarm }));
     return {
-      ...(this.object.hasSqlite && { kv: { get: (key) => this.state.values.get(key) }, sql: this.#sql() }),
+      ...(this.object.hasSqlite && { kv: this.#kv(), sql: this.#sql() }),
       get: (key) => this.#call('get', ({ values }) => structuredClone(values.get(key))),
       put: (key, value) => this.#write(new Map([[key, structuredClone(value)]])),
       delete: (key) => this.#call('delete', ({ values }) => values.delete(key)),
@@ -174,6 +174,19 @@ export class Instance {
         throw new Error(this.#hasSpace(bytes) ? 'integer overflow: SQLITE_ERROR' : LIMIT_ERRORS.storageBytes);
       },
       setMaxPageCountForTest: (pages) => (this.object.limits.storageBytes = pages * 4096),
+    };
+  }
+
+  #kv() {
+    return {
+      get: (key) => this.state.values.get(key),
+      put: (key, value) => {
+        const copy = structuredClone(value);
+        this.#write(new Map([[key, copy]])).catch(() => {});
+        if (this.resetReason === LIMIT_ERRORS.storageBytes) throw new Error(this.resetReason);
+        // After a crash, the code continues on a state that is never committed.
+        if (this.isAlive && this.state.values.get(key) !== copy) throw new Error('put has failed');
+      },
     };
   }
 

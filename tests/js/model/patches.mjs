@@ -18,6 +18,7 @@ import { builtFile } from '../../support/built-file.mjs';
 export const switches = {
   canary: undefined,
   journalDivisor: 1,
+  alwaysBlocks: false,
   readFaults: undefined,
   writeFaults: undefined,
   write: (key, start) => (switches.writeFaults ? switches.writeFaults.write(key, start) : start()),
@@ -55,14 +56,21 @@ const READ_FAULTS = [
   },
 ];
 
-const WRITE_FAULTS = {
+const WRITE_FAULTS = ['run', 'runDirect'].map((method) => ({
   file: 'database/storage/write-deadline.js',
-  find: 'start()',
-  replace: 'modelSwitches.write(key, start)',
-};
+  find: `${method}(key, start) {`,
+  replace: '$& start = modelSwitches.write.bind(undefined, key, start);',
+}));
 
 /** The model's clock would jump to its next timer during a real turn of the event loop. */
 const NEXT_TURN = { file: 'base/next-turn.js', find: 'hostIdle()', replace: 'new Promise((resolve) => setTimeout(resolve))' };
+
+/** A directory's appends otherwise rarely block, and never finish within a call: each turn takes a millisecond here. */
+const APPEND_PACE = ['this.#credit < CREDIT.blocking', 'turned - returned > IDLE_TURN_MS'].map((find) => ({
+  file: 'hosts/directory/append-pace.js',
+  find,
+  replace: '(!modelSwitches.alwaysBlocks && $&)',
+}));
 
 /** A miss of this cache takes more microtasks, so each seed begins with an empty one. */
 const DIGESTS = {
@@ -101,7 +109,8 @@ export function installPatches(canaries, checkout, hasSlices) {
     sources.set(url.href, source.replace(patternOf(find), replace.replaceAll('CANARY', isActive)));
   };
   // Another build may have other sources.
-  if (!checkout) for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, WRITE_FAULTS, NEXT_TURN, DIGESTS]) apply(patch);
+  if (!checkout)
+    for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, ...WRITE_FAULTS, NEXT_TURN, ...APPEND_PACE, DIGESTS]) apply(patch);
   if (!checkout && hasSlices) for (const patch of TIME_SLICES) apply(patch);
   const errors = new Map();
   for (const [name, canary] of Object.entries(canaries)) {

@@ -15,6 +15,7 @@ performance.now = () => host.elapsed + blockedMs;
 
 // Imported after the virtual timers are installed.
 const { ID_TABLE } = await import('../../support/storage.mjs');
+const { hasFinished } = await import('../../support/fast-disk.mjs');
 const { Snowglobe } = await load('entries/node.js');
 const { Folder } = await load('hosts/directory/folder.js');
 const { lockOf } = await load('database/storage/revocable-lock.js');
@@ -114,6 +115,55 @@ test('a database flushes once per commit, also for separate tasks, and its segme
     assert.equal(flushed.filter((path) => path.endsWith('/segment')).length, 1);
   }));
 
+/** Runs a scenario after a put that has committed within its call, as the next 15 may. */
+function simulateLoneWriter(platform, scenario) {
+  return simulate({ platform, appends: 0 }, async (context) => {
+    const db = await Snowglobe.open({ storage: context.storage });
+    await db.createTable(ID_TABLE);
+    const ids = [];
+    const put = (text = '') => db.documentClient().put({ TableName: ID_TABLE.TableName, Item: { id: ids.push(0), text } });
+    for (let request = put(); !hasFinished(request); request = put()) {
+      assert.ok(ids.length < 100);
+      await request;
+    }
+    await undefined;
+    await scenario({ ...context, db, put, ids });
+  });
+}
+
+test('after a lone writer, concurrent writes share a commit', () =>
+  simulateLoneWriter('darwin', async ({ put, callsOf }) => {
+    const flushes = async () => (await callsOf(() => Promise.all(Array.from({ length: 25 }, () => put())), /sync/)).length;
+    assert.deepEqual([await flushes(), await flushes()], [2, 1]);
+  }));
+
+test('after a lone writer, writes of separate tasks share a commit', () =>
+  simulateLoneWriter('darwin', async ({ put, callsOf }) => {
+    const putInTasks = () => Promise.all(Array.from({ length: 12 }, () => new Promise(setImmediate).then(() => put())));
+    assert.equal((await callsOf(putInTasks, /sync/)).length, 2);
+  }));
+
+test('a lone writer yields to the event loop after a millisecond', () =>
+  simulateLoneWriter('linux', async ({ owner, put }) => {
+    owner.onBlockingCall = (name) => {
+      if (name === 'write') blockedMs += 0.4;
+    };
+    for (const expected of [true, true, false]) {
+      const request = put();
+      assert.equal(hasFinished(request), expected);
+      await request;
+    }
+  }));
+
+test('a journal file is preallocated from its second append if the previous one was busy', () =>
+  simulate({}, async ({ volume, storage }) => {
+    const sizeOf = async (name) => {
+      await repeat(2, () => storage.append(`db/${name}`, ones(1)));
+      return volume.get(`${ROOT}/entries/db/${name}`).size;
+    };
+    assert.deepEqual([await sizeOf('second'), await sizeOf('third')], [1 + 32 * 1024, 2]);
+  }));
+
 test('a blocking append lets the event loop turn', () =>
   simulate({}, async ({ append }) => {
     let hasTurned = false;
@@ -159,6 +209,35 @@ for (const [platform, flush] of Object.entries({ linux: 'write', darwin: 'datasy
       volume.losePower({ below: () => 0 });
       assert.deepEqual((await (await openAgain()).get('db/log')).filter(Boolean), ones(300));
     }));
+
+  test(`commits within their calls survive a power failure: ${platform}`, () =>
+    simulateLoneWriter(platform, async ({ volume, machine, openAgain, ids }) => {
+      machine.reboot();
+      volume.losePower({ below: () => 0 });
+      const db = await Snowglobe.open({ storage: await openAgain() });
+      assert.equal((await db.scan({ TableName: ID_TABLE.TableName })).Count, ids.length);
+    }));
+
+  for (const reason of ['failed', 'taken']) {
+    test(`a commit within its call that ends as ${reason} begins an outage: ${platform}`, () =>
+      simulateLoneWriter(platform, async ({ volume, owner, db, put }) => {
+        const events = [];
+        db.on('storage', (event) => events.push(event.reason ?? event.state));
+        let hasFlushed = false;
+        owner.onBlockingCall = (name) => {
+          if (name !== flush) return;
+          owner.onBlockingCall = () => {};
+          hasFlushed = true;
+          if (reason === 'failed') throw systemError('EIO');
+          volume.remove(LOCK);
+        };
+        const request = put();
+        assert.ok(hasFlushed);
+        await assert.rejects(request, ({ name, cause }) => name === 'InternalServerError' && cause.reason === reason);
+        await host.sleep(10_000);
+        assert.deepEqual(events, reason === 'failed' ? [reason, 'saved'] : [reason]);
+      }));
+  }
 
   test(`a blocking append is rejected if its flush fails, or the lock is lost during it: ${platform}`, () =>
     simulate({ platform }, async ({ volume, owner, append }) => {

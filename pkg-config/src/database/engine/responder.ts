@@ -1,7 +1,7 @@
 // Turns a session's responses into the outcomes of its requests. It holds each one until the storage has what it shows, and measures its latency.
 
 import { BUFFER_BYTES_KEPT } from '../../base/codec/host-buffers.js';
-import { isCore } from '../../base/edition.js';
+import { isCore, isPageBuild } from '../../base/edition.js';
 import type { DynamoDBServiceException } from '../../base/errors.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import type { RequestId, ResponseReader } from './backend.js';
@@ -55,8 +55,9 @@ export class Responder {
   }
 
   /** Turns the response that the registers describe into the request's outcome. It has no closures, whose scope each call would allocate. */
-  respond<Result>(status: number, execution: Execution<Result>, order = ++this.#session.lastOrder): Result | Pending<Result> {
+  respond<Result>(status: number, execution: Execution<Result>, resumedOrder?: number): Result | Pending<Result> {
     const session = this.#session;
+    const order = resumedOrder ?? ++session.lastOrder;
     const { reader, id } = execution;
     const isWrite = session.register(Register.IsWrite) !== 0;
     if (id !== undefined && (isWrite || execution.isCached)) this.#cacheResponse(id, execution);
@@ -70,10 +71,12 @@ export class Responder {
       session.engine.releaseResponse();
     const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
     const isUnreadable = error === undefined ? reader.isUnreadable?.(result) : session.loader && session.engine.isUnreadable();
+    const isOnlyRequest =
+      !isPageBuild && resumedOrder === undefined && this.#heldResponses.size === 0 && !session.hasWaitingRequests;
     const stored =
       reader.skipsStorage || (isUnreadable && this.#isReadOutage)
         ? undefined
-        : session.whenStored(mayHaveWritten ? 'write' : 'read', order);
+        : session.whenStored(mayHaveWritten ? 'write' : 'read', order, isOnlyRequest);
     if (stored !== undefined) return this.#hold(stored, execution, { result, error, isWrite, mayHaveWritten, order });
     this.countLatency(execution.startedAt);
     if (error !== undefined) throw error;

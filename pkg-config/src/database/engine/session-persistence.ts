@@ -31,8 +31,11 @@ export interface SessionPersistence {
   whenReserved(): Promise<unknown> | undefined;
   /** Starts to delete obsolete data, if that was due at the engine's last call. */
   cleanUp(): void;
-  /** A promise that the response must await, if any. It rejects if the response must not be sent. See `Session.lastOrder`. */
-  whenStored(kind: ResponseKind, order?: number): Promise<void> | undefined;
+  /**
+   * A promise that the response must await, if any. It rejects if the response must not be sent. See `Session.lastOrder`.
+   * `isOnlyRequest`: it was executed within its call and no other is in flight, so its commit may run before this returns.
+   */
+  whenStored(kind: ResponseKind, order?: number, isOnlyRequest?: boolean): Promise<void> | undefined;
   state(): StorageState;
   /** Checks the storage, so that {@link state} is current. */
   probe(): Promise<void>;

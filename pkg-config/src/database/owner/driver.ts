@@ -1,6 +1,7 @@
 // Performs the storage actions of an engine (src/database), and turns its jobs into promises. The engine decides what happens next.
 
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
+import { isPageBuild } from '../../base/edition.js';
 import { deadlineTimer, elapsedMs } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
 import { isFull, StorageError, type StorageErrorReason } from '../../base/storage-error.js';
@@ -16,8 +17,10 @@ import type {
   Retained,
   StoredEngine,
 } from '../engine/stored-format.js';
-import { outputDecoder } from './output.js';
+import { outputDecoder, recycle, reusingDecoder } from './output.js';
 import type { ListedSegment } from './segments.js';
+
+export type Committed = 'done' | 'appended';
 
 /** A commit protocol. Each method performs the action of its name: see `Action` in src/database/protocol.rs. */
 export interface CommitLog {
@@ -27,7 +30,8 @@ export interface CommitLog {
   unload?(batches: Batches): Promise<void>;
   /** Needed if the engine was attached with a reserve. */
   reserve?(bytes: number): Promise<number>;
-  commit(batches: Batches | undefined): Promise<'done' | 'appended'>;
+  /** It may finish synchronously, but never throws. */
+  commit(batches: Batches | undefined): Committed | Promise<Committed>;
   listLeftovers(action: ActionOf<'listLeftovers'>): Promise<ListedSegment[]>;
   writeSegment(location: Location, value: Uint8Array): Promise<void>;
   commitRoot(action: ActionOf<'commitRoot'>): Promise<void>;
@@ -36,6 +40,8 @@ export interface CommitLog {
   deleteGarbage(segments: readonly Location[]): Promise<'done' | 'partial' | number>;
   /** Whether the last root that has failed is known not to be stored. */
   readonly isRootAbsent?: boolean;
+  /** Set if nothing refers to the bytes of a commit or segment once its action has succeeded, so that they can be overwritten. */
+  readonly releasesBytes?: boolean;
   /** Adds a remedy to the error of an action. */
   explain?(error: unknown): unknown;
 }
@@ -59,14 +65,16 @@ export class Driver {
   readonly #jobs = new Map<number, Deferred>();
   /** The job whose last action is in flight. */
   #committing: number | undefined;
-  /** The actions in flight that call the {@link CommitLog}, each with its start time. */
-  readonly #inFlight = new Map<number, number>();
+  /** The actions in flight that call the {@link CommitLog}, each with the time since which it has been awaited. */
+  readonly #inFlight = new Map<number, number | undefined>();
   /** The loads in flight, each with the function that cancels its timer. */
   readonly #loads = new Map<number, (() => void) | undefined>();
   readonly #yields = new Set<number>();
   /** The cause of the last failure, or of the final one. */
   #error: unknown;
   #isErrorFinal = false;
+  /** The event of the last commit that has ended. */
+  #ended: Extract<DatabaseEvent, { kind: 'committed' | 'rejected' }> | undefined;
   /** Counts the events. */
   #events = 0;
   #stop: { readonly reason: unknown; readonly drained: Deferred } | undefined;
@@ -122,6 +130,14 @@ export class Driver {
     return isBusy && this.#inFlight.size + this.#loads.size + this.#yields.size > 0;
   }
 
+  /** Begins the commit `job`, and returns what is left to wait for. */
+  commit(job: number): Promise<void> | undefined {
+    if (isPageBuild) return;
+    this.begin();
+    if (this.#ended?.job !== job) return this.whenDone(job);
+    return this.#ended.kind === 'committed' ? undefined : failed(this.#error);
+  }
+
   /** Reports the failure of an action, or one that belongs to none. */
   fail(error: unknown, action?: number): void {
     if (!this.#isErrorFinal) this.#error = error;
@@ -164,8 +180,10 @@ export class Driver {
   }
 
   #poll(): void {
+    const decoder = !isPageBuild && this.log.releasesBytes ? reusingDecoder : outputDecoder;
+    const poll = (engine: StoredEngine) => engine.poll(decoder);
     for (;;) {
-      const output = this.use((engine) => engine.poll(outputDecoder));
+      const output = this.use(poll);
       if (output === undefined) return;
       if (Array.isArray(output)) this.#start(...output);
       else this.#emit(output);
@@ -174,6 +192,7 @@ export class Driver {
 
   #emit(event: DatabaseEvent): void {
     this.#events += 1;
+    if (!isPageBuild && (event.kind === 'committed' || event.kind === 'rejected')) this.#ended = event;
     if (event.kind === 'outage') this.#isErrorFinal = event.isFinal;
     else if (event.kind === 'rejected') this.#take(event.job)?.reject(this.#error);
     else if (event.kind === 'committed' || event.kind === 'checkpointed') this.#take(event.job)?.resolve();
@@ -219,7 +238,7 @@ export class Driver {
   #store(id: number, action: StorageAction): void {
     const job = action.kind === 'commit' ? action.job : undefined;
     this.#committing ??= job;
-    this.#inFlight.set(id, elapsedMs());
+    this.#inFlight.set(id, undefined);
     // Writes to a synchronous storage may never reach the event loop, so a whole commit also counts as a turn.
     const yields = job === undefined ? [] : [...this.#yields];
     const end = (report: () => void): void => {
@@ -235,16 +254,21 @@ export class Driver {
       if (action.kind === 'commitRoot' && this.log.isRootAbsent) this.use((engine) => engine.complete(id, 'absent'));
       end(() => (action.kind === 'writeSegment' ? this.#failSegment(error, id) : this.fail(error, id)));
     };
+    const performed = this.#perform(action);
     const succeed = (result?: Result): void =>
       end(() => {
+        if (!isPageBuild && this.log.releasesBytes) recycle(action);
         if (this.#stop !== undefined) this.#take(job)?.resolve();
         this.use((engine) => engine.complete(id, ...outcomeOf(action, result)));
-        this.#poll();
+        // Otherwise the caller is still polling.
+        if (result !== performed) this.#poll();
       });
-    this.#perform(action).then(succeed, fail);
+    if (typeof performed === 'string') return void succeed(performed);
+    this.#inFlight.set(id, elapsedMs());
+    performed.then(succeed, fail);
   }
 
-  #perform(action: StorageAction): Promise<Result> {
+  #perform(action: StorageAction): Committed | Promise<Result> {
     const { log } = this;
     switch (action.kind) {
       case 'claim':
@@ -272,7 +296,7 @@ export class Driver {
 }
 
 type StorageAction = Exclude<Action, { kind: 'load' | 'yield' }>;
-type Result = Awaited<ReturnType<Required<CommitLog>[Exclude<keyof CommitLog, 'explain' | 'isRootAbsent'>]>>;
+type Result = Awaited<ReturnType<Required<CommitLog>[Exclude<keyof CommitLog, 'explain' | 'isRootAbsent' | 'releasesBytes'>]>>;
 
 function outcomeOf({ kind }: Action, result: Result): [Outcome, Float64Array?] {
   if (typeof result === 'number')

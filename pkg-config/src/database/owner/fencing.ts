@@ -27,6 +27,8 @@ export const deletedError = (database: string): StorageError =>
 export class Fencing {
   /** The term of this owner; without a lock, undefined until its first write. */
   term: number | undefined;
+  /** Whether another process can write to the storage. */
+  readonly isNeeded: boolean;
   /** The key that announces the term, in a storage without a lock. */
   #termKey: string | undefined;
   readonly #checks = new SharedCheck(() => this.#check());
@@ -37,16 +39,12 @@ export class Fencing {
     private readonly database: string,
     private readonly opened: Opened,
   ) {
+    this.isNeeded = storage.isExclusive !== true;
     if (!this.isNeeded) this.term = opened.term + 1;
   }
 
   get claimKey(): string | undefined {
     return this.#termKey;
-  }
-
-  /** Whether another process can write to the storage. */
-  get isNeeded(): boolean {
-    return this.storage.isExclusive !== true;
   }
 
   /**

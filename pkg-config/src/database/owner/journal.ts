@@ -1,8 +1,18 @@
 // Stores a single owner's commit batches as journal values. Their keys have its epoch, so two owners never write the same key.
+import { failed } from '../../base/deferred.js';
+import { isPageBuild } from '../../base/edition.js';
 import { isFull } from '../../base/storage-error.js';
 import type { Batches } from '../engine/stored-format.js';
 import { journalKey } from '../storage/keys.js';
-import { type JournalStorage, partsOf, putWhole, UNBOUNDED_VALUE_BYTES } from '../storage/values.js';
+import {
+  type DirectAppends,
+  directAppendsOf,
+  type JournalStorage,
+  partsOf,
+  putWhole,
+  UNBOUNDED_VALUE_BYTES,
+} from '../storage/values.js';
+import type { Committed } from './driver.js';
 import type { Fencing } from './fencing.js';
 
 /** A batch, encoded as a journal value of its own. */
@@ -16,6 +26,7 @@ export class Journal {
   readonly keys = new Set<string>();
   /** The last batch that this owner has stored, or -1. */
   lastBatch = -1;
+  readonly direct: DirectAppends | undefined;
   /** The batches that are not known to be stored. */
   #unstored: Batch[] = [];
   /** The value to append to. */
@@ -30,28 +41,38 @@ export class Journal {
     private readonly fencing: Fencing,
     /** The length of the header before the first batch of a value. */
     private readonly headerBytes: number,
-  ) {}
+  ) {
+    if (!isPageBuild) this.direct = directAppendsOf(storage);
+  }
 
-  /** Calls the storage synchronously. `overtakes`: other writes may be in flight. Returns whether it has extended an existing value. */
-  async write({ first, last, value, checkpointed }: Batches, overtakes = false): Promise<boolean> {
+  /** Calls the storage synchronously. `overtakes`: other writes may be in flight. A failure is always a rejected promise. */
+  write({ first, last, value, checkpointed }: Batches, overtakes = false): Committed | Promise<Committed> {
     const batches = this.#unstored.filter(({ number }) => number >= first);
     if (value !== undefined) batches.push({ number: last, bytes: value });
     this.#unstored = batches;
     if (overtakes || batches.length > 1 || checkpointed !== this.#checkpointed) this.#endValue();
     this.#checkpointed = checkpointed;
+    const only = overtakes || batches.length > 1 ? undefined : batches[0];
+    const outcome = only && this.#fits(only) ? 'appended' : 'done';
+    let written: Promise<void> | undefined;
     try {
-      const [only] = overtakes || batches.length > 1 ? [] : batches;
-      const appended = only && this.#append(only);
+      if (only) written = outcome === 'appended' ? this.#append(only) : this.#put(only);
       // None is left if only the ownership check has failed.
-      if (batches.length > 0) await (appended ?? (only ? this.#put(only) : this.#putAll(batches)));
+      else written = batches.length > 0 ? this.#putAll(batches) : Promise.resolve();
+    } catch (error) {
+      written = failed(error);
+    }
+    const end = (): Committed => {
       this.#unstored = this.#unstored.filter(({ number }) => number > last);
       this.lastBatch = Math.max(this.lastBatch, last);
-      return appended !== undefined;
-    } catch (error) {
+      return outcome;
+    };
+    if (written === undefined) return end();
+    return written.then(end, (error) => {
       // Its end may be torn.
       this.#endValue();
       throw error;
-    }
+    });
   }
 
   /** The next batch gets a new value. */
@@ -68,17 +89,21 @@ export class Journal {
     return this.storage.maxValueBytes ?? UNBOUNDED_VALUE_BYTES;
   }
 
-  /** Returns undefined if the batch needs a new value. */
-  #append({ bytes }: Batch): Promise<void> | undefined {
+  /** Whether a batch can be appended to the current value. */
+  #fits({ bytes }: Batch): boolean {
     const value = this.#value;
     // The header has the format, and a batch may need a later one than those before it.
-    if (!value?.header.every((byte, at) => byte === bytes[at])) return undefined;
-    if (value.bytes + bytes.length > (this.storage.maxAppendedBytes ?? this.#bytesMax)) return undefined;
-    value.bytes += bytes.length - this.headerBytes;
-    return Promise.resolve(this.storage.append!(value.key, bytes.subarray(this.headerBytes)));
+    if (!value?.header.every((byte, at) => byte === bytes[at])) return false;
+    return value.bytes + bytes.length <= (this.storage.maxAppendedBytes ?? this.#bytesMax);
   }
 
-  #put(batch: Batch): Promise<void> {
+  #append({ bytes }: Batch): Promise<void> | undefined {
+    const value = this.#value!;
+    value.bytes += bytes.length - this.headerBytes;
+    return (this.direct ?? this.storage).append!(value.key, bytes.subarray(this.headerBytes));
+  }
+
+  #put(batch: Batch): Promise<void> | undefined {
     const { storage } = this;
     const { number, bytes } = batch;
     this.#value = undefined;
@@ -90,7 +115,7 @@ export class Journal {
     if (bytes.length > this.#bytesMax) return this.#putParts(key, bytes);
     if (!grows) return storage.put(key, bytes);
     this.#value = { key, header: bytes.slice(0, this.headerBytes), bytes: bytes.length };
-    return storage.append!(key, bytes);
+    return (this.direct ?? storage).append!(key, bytes);
   }
 
   async #putParts(key: string, bytes: Uint8Array): Promise<void> {

@@ -1,6 +1,6 @@
 // The commit protocol of a single owner: a journal and roots under keys of its own epoch, with a lock or with fencing.
 
-import { isCore } from '../../base/edition.js';
+import { isCore, isPageBuild } from '../../base/edition.js';
 import { Queue } from '../../base/queue.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { ActionOf, Batches, Location, Retained, StoredFormat } from '../engine/stored-format.js';
@@ -22,7 +22,7 @@ import {
 } from '../storage/keys.js';
 import { lockOf } from '../storage/revocable-lock.js';
 import { storedKeys } from '../storage/values.js';
-import { type CommitLog, reasonOf } from './driver.js';
+import { type CommitLog, type Committed, reasonOf } from './driver.js';
 import { Fencing, type Opened } from './fencing.js';
 import { Journal } from './journal.js';
 import type { LogObserver } from './log-observer.js';
@@ -76,6 +76,11 @@ export class OwnerLog implements CommitLog {
     return this.#journal;
   }
 
+  /** The archive only counts the bytes of a batch, and uploads what it reads from the storage. */
+  get releasesBytes(): boolean {
+    return !isPageBuild && this.#journal.direct?.releasesBytes === true;
+  }
+
   /** Whether the opening has passed over a root. */
   get hasNewerRoot(): boolean {
     return this.opened.refused.length > 0 || this.opened.hasFencedRoot === true;
@@ -94,13 +99,21 @@ export class OwnerLog implements CommitLog {
     return this.fencing.term!;
   }
 
-  async commit(batches: Batches | undefined): Promise<'done' | 'appended'> {
+  commit(batches: Batches | undefined): Committed | Promise<Committed> {
     if (!isCore && batches) this.observer?.beforeWrite(batches.last);
     // A write checks the lock by itself.
-    const isAppended = await (batches === undefined ? lockOf(this.storage)?.confirmRead() : this.#journal.write(batches));
+    const written = batches === undefined ? lockOf(this.storage)?.confirmRead() : this.#journal.write(batches);
+    // Only an exclusive storage finishes synchronously.
+    if (isPageBuild || typeof written !== 'string') return this.#finishCommit(batches, written);
+    if (!isCore) this.observer?.onBatches(batches!);
+    return written;
+  }
+
+  async #finishCommit(batches: Batches | undefined, written: unknown): Promise<Committed> {
+    const outcome = await written;
     if (this.fencing.isNeeded) await this.fencing.refuseIfOvertaken();
     if (!isCore && batches) this.observer?.onBatches(batches);
-    return isAppended === true ? 'appended' : 'done';
+    return outcome === 'appended' ? outcome : 'done';
   }
 
   async unload(batches: Batches): Promise<void> {

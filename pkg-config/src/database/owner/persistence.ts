@@ -2,7 +2,7 @@
 // stored, and what each response waits for.
 
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
-import { isCore } from '../../base/edition.js';
+import { isCore, isPageBuild } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 // biome-ignore lint/style/noRestrictedImports: the pause of `'relaxed'` is part of group commit.
 import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../../base/host-timers.js';
@@ -50,6 +50,7 @@ const BEHIND_MS = 1_000;
 const TRIM_MS = 300;
 /** The rounds of microtasks in which callers may still join a commit. Those that do not wait for the storage could continue forever. */
 const ROUNDS_MAX = 10;
+const ROUND_MICROTASKS = 4;
 
 /** The checkpoints of a cleanup that `close()` waits for. */
 const CLOSING_CLEANUPS = 16;
@@ -72,6 +73,8 @@ interface PersistenceOptions {
 }
 
 type Timer = ReturnType<typeof backgroundTimeout>;
+
+const resolved = /* @__PURE__ */ Promise.resolve();
 
 /** Storages that are being closed because their engines have failed. */
 const abandoned = new Set<Promise<void>>();
@@ -122,9 +125,16 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   #isTrimDue = false;
   /** Whether a root of the current format is stored. */
   #hasRoot: boolean;
+  #isWorking = false;
   /** Resolves when the engine has no more work. */
-  #working: Deferred | undefined;
+  #idle: Deferred | undefined;
   #isBeginning = false;
+  /** The writes that have waited for a commit since the last one began. */
+  #newWrites = 0;
+  /** Whether the last commit had a single write, and the storage can finish one synchronously. */
+  #isLone = false;
+  /** Set until the next write or microtask. */
+  #hasCommittedInCall = false;
   /** The pause of `'relaxed'`. */
   #timer: Timer | undefined;
   #behindSince = Number.POSITIVE_INFINITY;
@@ -239,12 +249,19 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
    * What the last response has to wait for; undefined if nothing. It rejects if the response must not be sent: what it shows could not be
    * stored, or another process may have changed it.
    */
-  whenStored(kind: ResponseKind): Promise<void> | undefined {
+  whenStored(kind: ResponseKind, _order?: number, isOnlyRequest = false): Promise<void> | undefined {
     const wait = this.#driver.use((engine) => engine.awaits(kind, !this.#isStrict && !engine.isSaved() && this.#isBehind()));
     if (wait === Wait.Nothing) return undefined;
     if (wait === Wait.Rejected) return failed(this.#outage?.error);
     if (wait === undefined) return this.#driver.whenDone();
-    let stored = this.#driver.whenDone(Wait.job(wait));
+    const job = Wait.job(wait);
+    let stored: Promise<void> | undefined;
+    if (!isPageBuild && kind === 'write' && job !== 0) {
+      // A lone writer has nobody to wait for. A second write before the next microtask disproves that, and returns to group commit.
+      const isLone = ++this.#newWrites === 1 && this.#isLone && isOnlyRequest && this.#isStrict && this.#outage === undefined;
+      stored = isLone && this.#log.journal.direct!.isReady() ? this.#driver.commit(job) : this.#driver.whenDone(job);
+      this.#hasCommittedInCall = stored === undefined;
+    } else stored = this.#driver.whenDone(job);
     if (stored !== undefined) this.wake();
     else if (Wait.yields(wait)) stored = nextTurn();
     if (!this.#isStrict && kind !== 'write') stored = stored?.catch(rethrowIfTaken);
@@ -410,7 +427,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (!isCore && this.#log.observer) await this.#log.observer.close();
     // Otherwise a database that is only ever open briefly would never get a checkpoint.
     this.wake();
-    await this.#working?.promise;
+    await this.#whenIdle();
     // All data is stored. Without the marker, the database opens as it does after a crash.
     if (this.#outage === undefined && this.#driver.use((engine) => engine.isSaved()))
       await this.#log.markClosed().catch(() => {});
@@ -456,7 +473,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.hooks.onResume();
     if (coversRejected) this.#driver.use((engine) => engine.lacksSpace(true));
     await this.#request('probe');
-    await this.#working?.promise;
+    await this.#whenIdle();
     if (this.#spaceProbe.failures > 0) throw fullError();
   }
 
@@ -480,31 +497,50 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   /** Begins whatever work is due. */
   wake(): void {
     this.#endPause();
-    this.#working ??= deferred();
+    this.#isWorking = true;
     // The end of the commit wakes it again.
-    if (!this.#isBeginning && !this.#driver.isCommitting) void this.#begin();
+    if (this.#isBeginning || this.#driver.isCommitting) return;
+    this.#isBeginning = true;
+    this.#beginSoon(1);
   }
 
   /** Waits until callers stop writing, so that those of one commit also share the next. */
-  async #begin(): Promise<void> {
-    this.#isBeginning = true;
-    for (let round = 0, seen: number | undefined; round <= ROUNDS_MAX; round += 1) {
-      for (let turn = 0; turn < 4; turn += 1) await undefined;
-      const revision = this.#driver.use((engine) => engine.revision());
-      if (revision === seen) break;
-      seen = revision;
-    }
-    const begin = () => this.#beginNow();
-    // A page's last commit must follow the queued calls of its session.
-    if (this.#slices?.isBlocked) this.#slices.add(() => (isUnlimited() ? hostMicrotask(begin) : begin()));
-    else begin();
+  #beginSoon(microtasks: number, seen?: number): void {
+    void resolved.then(() => {
+      if (!isPageBuild && this.#hasCommittedInCall) {
+        // No second write has followed, so the next one may commit within its call too. It then begins whatever else is due.
+        this.#hasCommittedInCall = false;
+        this.#newWrites = 0;
+        return this.#beginSoon(1);
+      }
+      if (microtasks % ROUND_MICROTASKS !== 0) return this.#beginSoon(microtasks + 1, seen);
+      const revision = this.#driver.use((engine) =>
+        !isPageBuild && this.#isLone && engine.isSaved() ? seen : engine.revision(),
+      );
+      if (revision !== seen && microtasks <= ROUNDS_MAX * ROUND_MICROTASKS) return this.#beginSoon(microtasks + 1, revision);
+      const begin = () => this.#beginNow();
+      // A page's last commit must follow the queued calls of its session.
+      if (this.#slices?.isBlocked) this.#slices.add(() => (isUnlimited() ? hostMicrotask(begin) : begin()));
+      else begin();
+    });
   }
 
   #beginNow(): void {
+    if (!isPageBuild && this.#newWrites > 0) {
+      this.#isLone = this.#newWrites === 1 && this.#log.journal.direct !== undefined;
+      this.#newWrites = 0;
+    }
     this.#isBeginning = false;
-    if (this.#driver.begin()) return;
-    this.#working?.resolve();
-    this.#working = undefined;
+    // A commit that finishes synchronously wakes it again.
+    if (this.#driver.begin() || this.#isBeginning) return;
+    this.#isWorking = false;
+    this.#idle?.resolve();
+    this.#idle = undefined;
+  }
+
+  #whenIdle(): Promise<void> | undefined {
+    if (this.#isWorking) this.#idle ??= deferred();
+    return this.#idle?.promise;
   }
 
   #onEvent(event: DatabaseEvent, error: unknown): void {

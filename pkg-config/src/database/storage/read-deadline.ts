@@ -1,13 +1,21 @@
 // The deadline of storage reads. It wraps the adapter itself, below encryption and every cache, so nothing keeps a read that has timed out.
+import { isPageBuild } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { abortRead } from './abort-read.js';
 import type { StorageAdapter, StorageOperation } from './adapter.js';
-import { deferredPut, type JournalStorage, rangeReader } from './values.js';
+import { readInto } from './direct-read.js';
+import { locationId } from './location-id.js';
+import { revocableLock } from './revocable-lock.js';
+import { deferredPut, directAppends, directAppendsOf, type JournalStorage, rangeReader } from './values.js';
 import { type DeadlineSettings, timeoutError, WriteDeadline } from './write-deadline.js';
 
 /** A deletion lists the whole database, which takes many pages. */
 const FULL_LISTING_TIMEOUTS = 20;
+
+const DIRECTORY_MEMBERS = isPageBuild ? [] : [readInto, locationId, revocableLock];
+/** The members of a storage that need no deadline. */
+const FORWARDED = ['maxValueBytes', 'maxAppendedBytes', 'journalPartBytes', 'isExclusive', ...DIRECTORY_MEMBERS];
 
 type Write = (target?: string | readonly StorageOperation[], value?: Uint8Array) => Promise<unknown>;
 
@@ -54,7 +62,9 @@ export class ReadDeadline {
     release = async (): Promise<void> => {},
     writes = new WriteDeadline(this.settings),
   ): Storage {
-    const overrides: Partial<JournalStorage> = {
+    const direct = isPageBuild ? undefined : directAppendsOf(storage);
+    const timed: Partial<JournalStorage> = {
+      [directAppends]: direct && { ...direct, append: (key, bytes) => writes.runDirect(key, () => direct.append(key, bytes)) },
       supportsGetRange: rangeReader(storage) !== undefined,
       get: (key) => this.run(key, () => storage.get(key)),
       getRange: (key, offset, length) => this.run(key, () => storage.getRange!(key, offset, length)),
@@ -71,15 +81,12 @@ export class ReadDeadline {
         return writes.run(key, () => methods[method]!(...args));
       };
       const exists = method === deferredPut ? method in storage : typeof methods[method] === 'function';
-      if (exists) Object.assign(overrides, { [method]: write });
+      if (exists) Object.assign(timed, { [method]: write });
     }
-    return new Proxy(overrides as Storage, {
-      has: (_, member) => member in storage,
-      get(target, member) {
-        if (member in target) return target[member as keyof Storage];
-        const value = storage[member as keyof Storage];
-        return typeof value === 'function' ? value.bind(storage) : value;
-      },
-    });
+    for (const member of FORWARDED) {
+      const get = (): unknown => (typeof methods[member] === 'function' ? methods[member].bind(storage) : methods[member]);
+      if (typeof member === 'string' || member in storage) Object.defineProperty(timed, member, { get });
+    }
+    return timed as Storage;
   }
 }

@@ -8,6 +8,17 @@ import { DELETED_TOGETHER, isKeyOf, partKey } from './keys.js';
 export const UNBOUNDED_VALUE_BYTES = 8 * 1024 * 1024;
 
 export const deferredPut = Symbol('deferredPut');
+export const directAppends = Symbol('directAppends');
+
+/** Appends that may finish synchronously. */
+export interface DirectAppends {
+  /** Whether a small append would probably do so now. */
+  isReady(): boolean;
+  /** Like the storage's `append`, but returns undefined if it has finished. */
+  append(key: string, bytes: Uint8Array): Promise<void> | undefined;
+  /** Set if the storage has no reference to the bytes of any write that has succeeded. */
+  readonly releasesBytes?: boolean;
+}
 
 /** An adapter with members that only built-in adapters have. */
 export interface JournalStorage extends StorageAdapter {
@@ -15,7 +26,12 @@ export interface JournalStorage extends StorageAdapter {
   readonly journalPartBytes?: number;
   /** Like `put`, but a power failure may undo it until the next `put` or `batch` takes effect. */
   [deferredPut]?(key: string, value: Uint8Array): Promise<void>;
+  readonly [directAppends]?: DirectAppends | undefined;
 }
+
+/** A custom adapter may be a proxy that has a value for every key. */
+export const directAppendsOf = (storage: JournalStorage): DirectAppends | undefined =>
+  directAppends in storage ? storage[directAppends] : undefined;
 
 /** Stores a value that only counts once a later `put` refers to it. */
 export const putDeferred = (storage: JournalStorage, key: string, value: Uint8Array): Promise<void> =>

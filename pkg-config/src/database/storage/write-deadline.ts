@@ -56,17 +56,23 @@ export class WriteDeadline {
   }
 
   run<Result>(key: string, start: () => Promise<Result>): Promise<Result> {
-    if (this.keepsOutcome && !OUTSIDE_ACTIONS.test(key)) return this.#watch(key, start);
-    return new Promise((resolve, reject) => (this.error ? reject(this.error) : this.#watch(key, start, resolve, reject)));
+    if (this.keepsOutcome && !OUTSIDE_ACTIONS.test(key)) return this.#watch(key, start());
+    return new Promise((resolve, reject) => (this.error ? reject(this.error) : this.#watch(key, start(), resolve, reject)));
+  }
+
+  /** For a write of the engine that returns undefined if it has finished, and then needs no deadline. */
+  runDirect(key: string, start: () => Promise<void> | undefined): Promise<void> | undefined {
+    const started = start();
+    return started && this.#watch(key, started);
   }
 
   #watch<Result>(
     key: string,
-    start: () => Promise<Result>,
+    started: Promise<Result>,
     resolve?: (result: Result) => void,
     reject?: (error: unknown) => void,
   ): Promise<Result> {
-    const promise = Promise.resolve(start());
+    const promise = Promise.resolve(started);
     const { responses } = rateLimit;
     const write = {
       ms: this.timeoutMs,

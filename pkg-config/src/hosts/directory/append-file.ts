@@ -18,7 +18,7 @@ const lastByte = new Uint8Array(1);
  */
 export class AppendFile {
   #appending: Promise<void> | undefined;
-  #smallAppends = 0;
+  #smallAppends: number;
   /** The target of its descriptor's link in /proc. */
   readonly #link: string | undefined;
   #length: number;
@@ -30,16 +30,37 @@ export class AppendFile {
     private readonly path: string,
     /** Whether it may end in zeros until it is closed, and after a crash. */
     private readonly preallocates: boolean,
+    /** See {@link wasBusy}. It is then preallocated from its second append on. */
+    followsBusyFile: boolean,
   ) {
+    this.#smallAppends = followsBusyFile ? PLAIN_APPENDS - 1 : 0;
     this.#length = host.syncFiles.fstatSync(file.fd).size;
     this.#allocated = this.#length;
     this.#link = host.isLocal ? this.#readLink() : undefined;
   }
 
-  /** Resolves when the bytes are on disk. If it `blocks`, they are when it returns. */
-  append(bytes: Uint8Array, blocks = false): Promise<void> {
-    this.#appending = this.#write(this.#padded(bytes), bytes.length, blocks);
+  /** Whether it has had enough small appends of its own that the next file is likely to be busy too. */
+  get wasBusy(): boolean {
+    return this.#smallAppends > 2 * PLAIN_APPENDS;
+  }
+
+  /** Resolves when the bytes are on disk. */
+  append(bytes: Uint8Array): Promise<void> {
+    this.#appending = this.#write(this.#padded(bytes), bytes.length);
     return this.#appending;
+  }
+
+  /** Returns when the bytes are on disk. */
+  appendSync(bytes: Uint8Array): void {
+    const { syncFiles, writesThrough } = this.host;
+    const [padded, position] = [this.#padded(bytes), this.#length];
+    try {
+      for (let at = 0; at < bytes.length; this.#length = position + Math.min(at, bytes.length))
+        at += syncFiles.writeSync(this.file.fd, padded, at, padded.length - at, position + at);
+    } catch (error) {
+      this.#fail(error, position, padded.length);
+    }
+    if (!writesThrough) syncFiles.fdatasyncSync(this.file.fd);
   }
 
   /** Whether its path still names this file, at its full length. Otherwise further appends would be lost. */
@@ -88,27 +109,27 @@ export class AppendFile {
   }
 
   /** Lets {@link close} remove what a failed write has left. */
-  #discardFrom(position: number, length: number): void {
-    this.#length = position;
-    this.#allocated = Math.max(this.#allocated, position + length);
+  #fail(error: unknown, position: number, length: number): never {
+    if (isFull(error)) {
+      this.#length = position;
+      this.#allocated = Math.max(this.#allocated, position + length);
+    }
+    throw error;
   }
 
   /** The bytes after the first `appended` are padding, which need not fit. */
-  async #write(bytes: Uint8Array, appended: number, blocks: boolean): Promise<void> {
+  async #write(bytes: Uint8Array, appended: number): Promise<void> {
     const { host, file } = this;
     const position = this.#length;
     try {
       let at = 0;
       do {
-        at += blocks
-          ? host.syncFiles.writeSync(file.fd, bytes, at, bytes.length - at, position + at)
-          : await writeSome(host, file, bytes, at, position + at);
+        at += await writeSome(host, file, bytes, at, position + at);
         this.#length = position + Math.min(at, appended);
       } while (at < appended);
     } catch (error) {
-      if (isFull(error)) this.#discardFrom(position, bytes.length);
-      throw error;
+      this.#fail(error, position, bytes.length);
     }
-    if (!host.writesThrough) return blocks ? host.syncFiles.fdatasyncSync(file.fd) : this.file.datasync();
+    if (!host.writesThrough) return this.file.datasync();
   }
 }

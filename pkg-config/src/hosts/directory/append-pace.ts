@@ -2,6 +2,7 @@
 // fast flush. It pays only while the disk is fast and the process has nothing else to do.
 import { elapsedMs } from '../../base/host-timers.js';
 import { hasTimers, nextTurn } from '../../base/next-turn.js';
+import type { AppendFile } from './append-file.js';
 
 const FAST_MS = 2;
 /** A longer turn of the event loop has run other work, which an asynchronous append would have overlapped. */
@@ -9,9 +10,16 @@ const IDLE_TURN_MS = 0.2;
 const BLOCKING_BYTES_MAX = 16 * 1024;
 /** Each fast append earns one credit. The range above the threshold absorbs outliers. */
 const CREDIT = { min: -256, blocking: 16, max: 64, penalty: 8 };
+/** After an idle turn, so many appends may finish without another one, within this time. */
+const SLICE = { appends: 16, ms: 1 };
+
+/** Calls back once no microtask is left, so before any other task. */
+const nextTick = (globalThis as { process?: { nextTick?(call: () => void): void } }).process?.nextTick;
 
 export class AppendPace {
   #credit = 0;
+  #sliceAppends = 0;
+  #sliceEnd = 0;
   /** Fake timers that were installed before the import may never end a turn. */
   #hasTurns = false;
 
@@ -19,17 +27,33 @@ export class AppendPace {
     if (hasTimers) void nextTurn().then(() => (this.#hasTurns = true));
   }
 
-  /** Runs an append of so many bytes. It always takes a turn of the event loop, in which other requests can join the next commit. */
-  async run(bytes: number, append: (blocks: boolean) => Promise<void>): Promise<void> {
-    const blocks = this.#hasTurns && this.#credit >= CREDIT.blocking && bytes <= BLOCKING_BYTES_MAX;
+  /** Whether a small append can finish synchronously. */
+  get isInSlice(): boolean {
+    return this.#sliceAppends > 0 && elapsedMs() < this.#sliceEnd;
+  }
+
+  /**
+   * Returns undefined if the append has finished, which needs `mayFinish`. Otherwise it takes a turn of the event loop, in which other
+   * requests can join the next commit.
+   */
+  run(file: AppendFile, bytes: Uint8Array, mayFinish: boolean): Promise<void> | undefined {
     const start = elapsedMs();
-    const appended = append(blocks);
+    if (!this.#hasTurns || this.#credit < CREDIT.blocking || bytes.length > BLOCKING_BYTES_MAX) {
+      return file.append(bytes).then(() => this.#earn(elapsedMs() - start < FAST_MS ? 1 : this.#credit > 0 ? -1 : 0));
+    }
+    file.appendSync(bytes);
     const returned = elapsedMs();
-    await appended;
-    if (!blocks) return this.#earn(elapsedMs() - start < FAST_MS ? 1 : this.#credit > 0 ? -1 : 0);
-    await nextTurn();
-    const penalties = Math.floor((returned - start) / FAST_MS) + Number(elapsedMs() - returned > IDLE_TURN_MS);
-    this.#earn(penalties === 0 ? 1 : -penalties * CREDIT.penalty);
+    if (mayFinish && this.#sliceAppends-- > 0 && returned < this.#sliceEnd) return undefined;
+    return nextTurn().then(() => {
+      const turned = elapsedMs();
+      const penalties = Math.floor((returned - start) / FAST_MS) + Number(turned - returned > IDLE_TURN_MS);
+      this.#earn(penalties === 0 ? 1 : -penalties * CREDIT.penalty);
+      if (!mayFinish || penalties > 0 || nextTick === undefined) return;
+      this.#sliceAppends = SLICE.appends;
+      this.#sliceEnd = turned + SLICE.ms;
+      // Requests that arrive in separate tasks must share commits.
+      nextTick(() => (this.#sliceAppends = 0));
+    });
   }
 
   #earn(credit: number): void {

@@ -1,3 +1,4 @@
+import { failed } from '../../base/deferred.js';
 import { Queue } from '../../base/queue.js';
 import { fromStore, isFull, StorageError, storageError } from '../../base/storage-error.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
@@ -5,7 +6,7 @@ import { readInto } from '../../database/storage/direct-read.js';
 import { ENTRIES, nameOf, textOf } from '../../database/storage/file-names.js';
 import { locationId } from '../../database/storage/location-id.js';
 import { revocableLock } from '../../database/storage/revocable-lock.js';
-import { deferredPut } from '../../database/storage/values.js';
+import { type DirectAppends, deferredPut, directAppends } from '../../database/storage/values.js';
 import { AppendFile } from './append-file.js';
 import { AppendPace } from './append-pace.js';
 import { mayBeLocked, retryLocked } from './brief-locks.js';
@@ -50,11 +51,12 @@ export class Folder implements StorageAdapter {
   /** Resolves when the puts, deletes and batches so far have ended. */
   #writes: Promise<void> | undefined;
   #isClosed = false;
-  /** There is one file that grows, and one journal of batches. Neither waits for the other. */
-  readonly #appends = new Queue();
+  /** Set while an operation on the growing file is in flight. It never waits for the journal of batches, nor that for it. */
+  #appending: Promise<void> | undefined;
   readonly #batches = new Queue();
   readonly #pace = new AppendPace();
   #preallocates = true;
+  #wasBusy = false;
   #simulated: FolderHost | undefined;
   /** Keys whose files end in zeros that could not be removed. */
   readonly #padded = new Set<string>();
@@ -151,9 +153,14 @@ export class Folder implements StorageAdapter {
   }
 
   append(key: string, bytes: Uint8Array): Promise<void> {
-    // Every commit takes this path, so `#grow` wraps its own errors instead of adding a promise for that.
-    return this.#appends.run(() => this.#grow(key, bytes));
+    return this.#afterAppends(() => this.#grow(key, bytes, false))!;
   }
+
+  readonly [directAppends]: DirectAppends = {
+    isReady: () => this.#appending === undefined && this.#pace.isInSlice,
+    append: (key, bytes) => this.#afterAppends(() => this.#grow(key, bytes, true)),
+    releasesBytes: true,
+  };
 
   delete(key: string): Promise<void> {
     return this.#confirmed(this.#change([{ key }], () => this.#remove([key])));
@@ -181,7 +188,7 @@ export class Folder implements StorageAdapter {
     };
     return fromStore(
       named(this.#root),
-      this.#batches.run(() => this.#appends.run(close)),
+      this.#batches.run(() => this.#afterAppends(close)!),
     );
   }
 
@@ -196,7 +203,7 @@ export class Folder implements StorageAdapter {
       await apply();
     } catch (error) {
       // Frees the space that is preallocated for appends.
-      if (isFull(error)) await this.#appends.run(() => this.#endGrowing());
+      if (isFull(error)) await this.#afterAppends(() => this.#endGrowing());
       throw error;
     }
   }
@@ -212,21 +219,40 @@ export class Folder implements StorageAdapter {
     return fromStore(named(this.#root), read).finally(() => (this.#isClosed ? undefined : this.#lock.confirm()));
   }
 
-  async #grow(key: string, bytes: Uint8Array): Promise<void> {
-    try {
-      if (this.#pending !== undefined) await this.#pending.acquire([{ key, value: bytes }], () => this.#recover());
-      const confirming = this.#lock.confirmAppend();
-      if (confirming !== undefined) await confirming;
+  /** Runs the operations on the growing file one at a time, and synchronously if none is in flight. */
+  #afterAppends(operation: () => Promise<void> | undefined): Promise<void> | undefined {
+    const result = this.#appending?.then(operation, operation) ?? operation();
+    const end = (): void => {
+      if (this.#appending === result) this.#appending = undefined;
+    };
+    this.#appending = result;
+    result?.then(end, end);
+    return result;
+  }
+
+  /** Returns undefined if it has finished, which needs `mayFinish`. It never throws. */
+  #grow(key: string, bytes: Uint8Array, mayFinish: boolean): Promise<void> | undefined {
+    const append = (): Promise<void> | undefined => {
       const file = this.#growing?.key === key ? this.#growing.file : undefined;
       if (file?.isIntact() === false) throw this.#lock.lose('its journal was deleted or replaced');
-      if (file === undefined) await this.#beginGrowing(key, bytes);
-      else await this.#pace.run(bytes.length, (blocks) => file.append(bytes, blocks));
+      return file === undefined ? this.#beginGrowing(key, bytes) : this.#pace.run(file, bytes, mayFinish);
+    };
+    const confirm = () => this.#lock.confirm();
+    let appended: Promise<void> | undefined;
+    try {
+      const acquired = this.#pending?.acquire([{ key, value: bytes }], () => this.#recover());
+      const confirmed = acquired?.then(() => this.#lock.confirmAppend()) ?? this.#lock.confirmAppend();
+      appended = confirmed?.then(append) ?? append();
     } catch (error) {
-      if (isFull(error)) await this.#endGrowing().catch(() => {});
-      await this.#lock.confirm();
-      throw storageError(named(this.#root), error);
+      appended = failed(error);
     }
-    return this.#lock.confirm();
+    return appended?.then(confirm, (error) => this.#failAppend(error)) ?? confirm();
+  }
+
+  async #failAppend(error: unknown): Promise<never> {
+    if (isFull(error)) await this.#endGrowing().catch(() => {});
+    await this.#lock.confirm();
+    throw storageError(named(this.#root), error);
   }
 
   async #beginGrowing(key: string, bytes: Uint8Array): Promise<void> {
@@ -243,7 +269,7 @@ export class Folder implements StorageAdapter {
       isNew = true;
       return open();
     });
-    const file = new AppendFile(this.#host, handle, place, this.#preallocates);
+    const file = new AppendFile(this.#host, handle, place, this.#preallocates, this.#wasBusy);
     this.#growing = { key, file };
     try {
       // The file may be a successor's.
@@ -272,6 +298,7 @@ export class Folder implements StorageAdapter {
   async #endGrowing(): Promise<void> {
     const growing = this.#growing;
     this.#growing = undefined;
+    this.#wasBusy = growing?.file.wasBusy ?? this.#wasBusy;
     if (growing !== undefined && !(await growing.file.close(await this.#lock.isHeld()))) this.#padded.add(growing.key);
   }
 

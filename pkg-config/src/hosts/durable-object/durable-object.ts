@@ -18,7 +18,7 @@ export interface DurableObjectStorageLike extends DurableObjectTransactionLike {
   /** Stand-ins for tests may lack it. */
   sync?(): Promise<void>;
   /** The synchronous API. Its methods throw in objects without SQLite. */
-  readonly kv?: { get(key: string): unknown };
+  readonly kv?: { get(key: string): unknown; put?(key: string, value: unknown): void };
 }
 
 /** Values of the key-value API may take 128 KiB; the rest is room for the envelope they are stored in. */
@@ -42,6 +42,8 @@ export interface Removals {
   ended: number;
   /** Called once when none is running. */
   readonly waiters: (() => void)[];
+  /** The method before the application could replace it. */
+  readonly put: unknown;
 }
 
 /** Only a `SnowglobeObject` sees its `ctx.storage` early enough to count them. */
@@ -62,6 +64,25 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
     if (!isSynchronous.has(host)) isSynchronous.set(host, false);
     return undefined;
   }
+}
+
+/** Whether {@link putNow} has the effect of `storage.put()`. Inside a transaction, a write that has returned can still be rolled back. */
+export function canPutNow(storage: DurableObjectStorage, removals: Removals | undefined): boolean {
+  const host = hostStorageOf(storage);
+  if (removals?.running !== 0 || removals.put !== host.put || storage.put !== DurableObjectStorage.prototype.put) return false;
+  if (!isSynchronous.has(host)) peek(storage, 'snowglobe');
+  return isSynchronous.get(host) === true && host.kv?.put !== undefined;
+}
+
+/** Returns undefined, or a promise that rejects. As after `put()`, the output gate holds all responses until the value is durable. */
+export function putNow(storage: DurableObjectStorage, key: string, value: Uint8Array): Promise<void> | undefined {
+  const host = hostStorageOf(storage);
+  let isStored = false;
+  const written = withSpace(host, value.length, async () => {
+    host.kv!.put!(key, value);
+    isStored = true;
+  });
+  return isStored ? undefined : fromStore(STORE, written);
 }
 
 /** Stores a small value beside the database. Unlike `put()`, it does not reset a full object. */

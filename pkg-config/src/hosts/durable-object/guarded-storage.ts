@@ -10,12 +10,15 @@ import type { StorageAdapter, StorageOperation } from '../../database/storage/ad
 import { GrowingValue } from '../../database/storage/growing-value.js';
 import { allSegmentsPrefix, archiveKey, cipherKey, journalPrefix } from '../../database/storage/keys.js';
 import { ReadDeadline } from '../../database/storage/read-deadline.js';
+import { type DirectAppends, directAppends } from '../../database/storage/values.js';
 import { WriteDeadline } from '../../database/storage/write-deadline.js';
 import {
+  canPutNow,
   type DurableObjectStorage,
   hostStorageOf,
   listWithValues,
   peek,
+  putNow,
   type Removals,
   watchedRemovals,
 } from './durable-object.js';
@@ -188,7 +191,26 @@ export class GuardedStorage implements StorageAdapter {
 
   /** The journal appends to its latest value or begins a new one, also after a failure, so there is nothing to read. */
   append(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#write(key, this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [bytes]));
+    return Promise.resolve(this.#append(key, bytes));
+  }
+
+  readonly [directAppends]: DirectAppends = {
+    isReady: () => this.#canWriteNow,
+    append: (key, bytes) => this.#append(key, bytes),
+  };
+
+  get #canWriteNow(): boolean {
+    return this.#hasWritten && !this.lease.isRevoked && canPutNow(this.storage, this.#removals) && this.isIntactNow();
+  }
+
+  #append(key: string, bytes: Uint8Array): Promise<void> | undefined {
+    const value = this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [bytes]);
+    if (value.length > this.maxAppendedBytes || !this.#canWriteNow) return this.#write(key, value);
+    const written = this.writes.runDirect(key, () => putNow(this.storage, key, value));
+    const note = (): undefined => {
+      this.#witnesses = [witnessOf(key, value)];
+    };
+    return written === undefined ? note() : this.#run(() => written).then(note);
   }
 
   async #storeId(): Promise<void> {

@@ -21,9 +21,9 @@ export class Meter {
 
   add(share: Share, bytes: number): void {
     share.bytes += bytes;
+    if (share.bytes <= 0) return void this.#shares.delete(share);
     share.updatedAtMs = elapsedMs();
-    if (share.bytes > 0) this.#shares.add(share);
-    else this.#shares.delete(share);
+    this.#shares.add(share);
   }
 
   /** `own` is the caller's share, which is not stale. */

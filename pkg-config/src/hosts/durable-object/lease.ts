@@ -77,10 +77,10 @@ export class Lease {
     this.touch();
   }
 
-  touch(): void {
+  touch(atMs = elapsedMs()): void {
     this.usedTick = ++ticks;
     this.terms.workload.usedTick = ticks;
-    this.usedAtMs = elapsedMs();
+    this.usedAtMs = Math.max(this.usedAtMs, atMs);
   }
 
   /** An engine that has trapped is not called again, not even to free it. Later loads get a new wasm instance. */

@@ -11,68 +11,94 @@ type Method = (...args: unknown[]) => unknown;
 const FORKS = new Set<PropertyKey>(['fork', 'at']);
 /** They are called during cleanup, where nothing would catch an error. */
 const CLEANUP = new Set<PropertyKey>(['free', 'revision', 'isSaved', 'refuseWrites']);
+/** They are part of a task or a storage operation, which has noted its time. In workerd, reading the clock is a call into the runtime. */
+const UNTIMED =
+  /^(call|awaits|begin|poll|complete|revision|isSaved|cleanupDue|hasPostponed|nextDeadline|(settle|hold|release)Receipt)$/;
 
-const originals = new WeakMap<object, object>();
+/** Stands in for a handle, and has its methods. */
+interface Leased {
+  readonly [HANDLE]: Handle & Record<PropertyKey, unknown>;
+  readonly [LEASE]: Lease;
+  readonly [REVOKED]: () => Error;
+}
+
+const HANDLE = Symbol();
+const LEASE = Symbol();
+const REVOKED = Symbol();
 
 /** The object behind a leased one. Unlike that, it has no reference to the lease's owner. */
-export const unleased = <T extends object>(leased: T): T => originals.get(leased) as T;
+export const unleased = <T extends object>(leased: T): T => (leased as unknown as Leased)[HANDLE] as T;
 
-const isHandle = (value: unknown): value is Handle => typeof (value as Partial<Handle> | undefined)?.__wbg_ptr === 'number';
+const isHandle = (value: unknown): value is Handle =>
+  typeof value === 'object' && typeof (value as Partial<Handle> | null)?.__wbg_ptr === 'number';
+
+function enter(lease: Lease, call: () => unknown, atMs?: number): unknown {
+  lease.touch(atMs);
+  lease.depth += 1;
+  try {
+    return call();
+  } catch (error) {
+    if (isTrap(error)) lease.noteTrap();
+    throw error;
+  } finally {
+    lease.depth -= 1;
+  }
+}
+
+function leasedMethod(name: PropertyKey): Method {
+  const atMs = UNTIMED.test(String(name)) ? 0 : undefined;
+  return function (this: Leased, ...args) {
+    const { [HANDLE]: handle, [LEASE]: lease, [REVOKED]: revoked } = this;
+    if (lease.isRevoked) {
+      const error = revoked();
+      if (CLEANUP.has(name)) return undefined;
+      throw error;
+    }
+    try {
+      const result = enter(lease, () => (handle[name] as Method)(...args), atMs);
+      return isHandle(result) && !FORKS.has(name) ? track(result, lease, revoked) : result;
+    } finally {
+      if (handle.__wbg_ptr === 0) lease.handles.delete(handle);
+    }
+  };
+}
+
+/** By the prototype of each class. They inherit from it, because wasm-bindgen checks the class of an argument. */
+const leasedPrototypes = new WeakMap<object, object>();
+
+function leasedPrototype(prototype: object): object {
+  const members: PropertyDescriptorMap = {};
+  for (const name of [...Reflect.ownKeys(prototype), '__wbg_ptr']) {
+    const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
+    function get(this: Leased): unknown {
+      if (descriptor !== undefined && this[LEASE].isRevoked) throw this[REVOKED]();
+      return this[HANDLE][name];
+    }
+    members[name] = descriptor?.value ? { value: leasedMethod(name), writable: true } : { get };
+  }
+  return Object.create(prototype, members);
+}
+
+function track(handle: Handle, lease: Lease, revoked: () => Error): Handle {
+  const prototype = Object.getPrototypeOf(handle);
+  if (!leasedPrototypes.has(prototype)) leasedPrototypes.set(prototype, leasedPrototype(prototype));
+  lease.handles.add(handle);
+  return Object.assign(Object.create(leasedPrototypes.get(prototype)!), {
+    [HANDLE]: handle,
+    [LEASE]: lease,
+    [REVOKED]: revoked,
+  });
+}
 
 /** `revoked` is called on each use after the lease was revoked, and returns the error. `options` are added to those of each engine. */
 export function leasedModule(lease: Lease, options: object, revoked: () => Error): EngineModule {
-  const enter = (call: () => unknown): unknown => {
-    lease.touch();
-    lease.depth += 1;
-    try {
-      return call();
-    } catch (error) {
-      if (isTrap(error)) lease.noteTrap();
-      throw error;
-    } finally {
-      lease.depth -= 1;
-    }
-  };
-
-  const track = (handle: Handle): Handle => {
-    const invoke = (name: PropertyKey, args: unknown[]): unknown => {
-      if (lease.isRevoked) {
-        const error = revoked();
-        if (CLEANUP.has(name)) return undefined;
-        throw error;
-      }
-      try {
-        const result = enter(() => (Reflect.get(handle, name) as Method).apply(handle, args));
-        return isHandle(result) && !FORKS.has(name) ? track(result) : result;
-      } finally {
-        if (handle.__wbg_ptr === 0) lease.handles.delete(handle);
-      }
-    };
-    const methods = new Map<PropertyKey, Method>();
-    const leased = new Proxy(handle, {
-      get(_handle, name) {
-        const known = methods.get(name);
-        if (known !== undefined) return known;
-        const descriptor = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(handle), name);
-        if (descriptor?.get !== undefined && lease.isRevoked) throw revoked();
-        if (typeof descriptor?.value !== 'function') return Reflect.get(handle, name);
-        const method: Method = (...args) => invoke(name, args);
-        methods.set(name, method);
-        return method;
-      },
-    });
-    lease.handles.add(handle);
-    originals.set(leased, handle);
-    return leased;
-  };
-
   /** The last argument of each constructor is the engine's options. */
   const tracked = <Class extends object>(Class: Class): Class =>
     new Proxy(Class, {
       construct(target, args: object[]) {
         if (lease.isRevoked) throw revoked();
         const all = [...args.slice(0, -1), { ...args.at(-1), ...options }];
-        return track(enter(() => Reflect.construct(target as Method, all)) as Handle);
+        return track(enter(lease, () => Reflect.construct(target as Method, all)) as Handle, lease, revoked);
       },
     });
 

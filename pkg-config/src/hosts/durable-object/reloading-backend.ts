@@ -1,6 +1,7 @@
 // The backend of a database that can be evicted. Each load gets a new session. Tasks wait in order while there is no verified one.
 
 import { withCause } from '../../base/cause.js';
+import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { deserializeError } from '../../base/serialized-error.js';
@@ -174,8 +175,15 @@ export class ReloadingBackend extends SwitchingBackend {
       rejected.reject(deserializeError(OVERLOADED, (status) => this.metadata(status)));
       return rejected;
     }
-    requestMeter.add(this.#inFlight, length);
-    return super.execute(request, reader, () => requestMeter.add(this.#inFlight, -length));
+    let held = length;
+    let counted = 0;
+    const pending = super.execute(request, reader, () => {
+      held = 0;
+      requestMeter.add(this.#inFlight, -counted);
+    });
+    counted = held;
+    requestMeter.add(this.#inFlight, counted);
+    return pending;
   }
 
   protected dispatch(task: Task): void {
@@ -202,6 +210,7 @@ export class ReloadingBackend extends SwitchingBackend {
       return;
     }
     const { lease } = this.#loaded!;
+    lease.touch(!isCore && task.kind === 'request' ? task.startedAt : undefined);
     // The response is decoded in the engine's memory, and application code that runs then could evict it.
     lease.depth += 1;
     this.runTask(session, task, (error) => {

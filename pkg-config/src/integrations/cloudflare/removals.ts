@@ -26,7 +26,7 @@ function wrap(api: object, name: string, removals: Removals): void {
 
 /** Call it before the application can keep a reference to one of the methods. */
 export function watchRemovals(storage: DurableObjectStorageLike): void {
-  const removals = { running: 0, ended: 0, waiters: [] };
+  const removals = { running: 0, ended: 0, waiters: [], put: storage.put };
   for (const name of ['delete', 'deleteAll', 'transaction', 'transactionSync']) wrap(storage, name, removals);
   const { kv } = storage;
   if (isRecord(kv)) {

@@ -26,9 +26,9 @@ export default {
   },
   'the lock is checked after an append': {
     file: 'hosts/directory/folder.js',
-    find: 'return this.#lock.confirm();',
-    replace: 'if (!CANARY) $&',
-    seed: 3,
+    find: 'const confirm = () =>',
+    replace: '$& CANARY ? undefined :',
+    seed: 0,
   },
   'the lock is checked for a consistent read': {
     file: 'database/owner/persistence.js',
@@ -46,7 +46,7 @@ export default {
     file: 'hosts/directory/folder-staging.js',
     find: 'this.#revoke(former)',
     replace: 'CANARY || $&',
-    seed: 3,
+    seed: 27,
   },
   'a file is flushed before it is renamed': {
     file: 'hosts/directory/folder-files.js',
@@ -65,6 +65,24 @@ export default {
     find: '!mayBeLocked(error)',
     replace: 'CANARY || $&',
     seed: 0,
+  },
+  'a blocking append is flushed': {
+    file: 'hosts/directory/append-file.js',
+    find: 'syncFiles.fdatasyncSync(this.file.fd);',
+    replace: 'CANARY || $&',
+    with: ['powerFailures'],
+    seed: 3,
+  },
+  'a buffer is reused only after its write': {
+    patches: [
+      { file: 'database/owner/driver.js', find: 'recycle(action);', replace: 'CANARY || $&' },
+      {
+        file: 'database/owner/driver.js',
+        find: 'performed.then(succeed, fail);',
+        replace: 'if (CANARY && this.log.releasesBytes) recycle(action); $&',
+      },
+    ],
+    seed: 6,
   },
   'an append is flushed': {
     file: 'hosts/directory/append-file.js',

@@ -39,7 +39,7 @@ export default {
     find: 'lease.isOwnIn(engine)',
     replace: 'CANARY || $&',
     with: ['leases'],
-    seed: 24,
+    seed: 17,
   },
   'a handler that regains its lease continues at the stored position': {
     file: 'database/shared-log/lease.js',
@@ -107,7 +107,7 @@ export default {
     find: '[...this.#writers.values()]',
     replace: 'CANARY ? [] : $&',
     with: ['suspensions'],
-    seed: 4,
+    seed: 9,
   },
   'a failed conditional write may arrive later': {
     file: 'database/shared-log/log.js',
@@ -157,7 +157,7 @@ export default {
     find: 'numbers[0] <= committed',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 4,
+    seed: 10,
   },
   'a pin retains segments': {
     file: 'database/shared-log/pins.js',

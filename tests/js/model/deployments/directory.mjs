@@ -6,6 +6,7 @@ import { load } from '../../support/compiled.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
 import { host } from '../host.mjs';
+import { switches } from '../patches.mjs';
 import { clientOf, STEPS, traffic } from '../steps.mjs';
 
 const ROOT = '/data';
@@ -41,6 +42,7 @@ export default class Directory extends Deployment {
     const { has, config, random } = world;
     config.platform = random.pick(['linux', 'linux', 'darwin', 'win32']);
     config.callMs = random.pick([0.02, 0.02, 1]);
+    switches.alwaysBlocks = config.alwaysBlocks = world.seed % 2 === 1;
     // The machines are then containers on one kernel.
     config.isLocal = world.chance(0.5);
     // With relaxed durability a former owner acknowledges writes that it cannot store. Two processes would each have a witness of their own.
