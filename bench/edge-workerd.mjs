@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundleWorker } from '../tests/support/workerd.mjs';
 
-const CLASSES = ['Orders', 'IndexedOrders', 'StreamedOrders', 'KvOrders', 'SqlOrders', 'IndexedSqlOrders'];
+const CLASSES = ['Orders', 'SmallCacheOrders', 'IndexedOrders', 'StreamedOrders', 'KvOrders', 'SqlOrders', 'IndexedSqlOrders'];
 const RUNTIMES = new URL('../tests/runtimes/', import.meta.url);
 const CHILDREN = `/proc/self/task/${process.pid}/children`;
 
@@ -24,14 +24,20 @@ function cpuMicroseconds(pid) {
   return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanoseconds(thread), 0) / 1000;
 }
 
-/** Calls `use` with a function that starts a process, and stops all of them afterwards. */
+const entriesOf = (build) => ({
+  snowglobe: join(build, 'dist/entries/workerd.js'),
+  'snowglobe/cloudflare': join(build, 'dist/entries/cloudflare.js'),
+});
+
+/** Calls `use` with a function that starts a process, and stops all of them afterwards. `build` is the directory of another package. */
 export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CLASSES } = {}) {
   const { Miniflare } = await import('../tests/runtimes/miniflare.mjs');
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
   const started = [];
   try {
-    const modules = await bundleWorker(fileURLToPath(new URL(entry, import.meta.url)), folder);
-    return await use(async ({ isMetered = false, bindings } = {}) => {
+    return await use(async ({ isMetered = false, bindings, build, worker = entry } = {}) => {
+      const project = join(folder, `worker-${started.length}`);
+      const modules = await bundleWorker(fileURLToPath(new URL(worker, import.meta.url)), project, build && entriesOf(build));
       const others = children();
       const miniflare = new Miniflare({
         modules,
@@ -54,7 +60,7 @@ export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CL
         await send(...command);
         return cpuMicroseconds(pid) - before;
       };
-      return { send, cpuOf };
+      return { send, cpuOf, cpuSinceStart: () => cpuMicroseconds(pid) };
     });
   } finally {
     await Promise.all(started.map((miniflare) => miniflare.dispose()));

@@ -91,7 +91,7 @@ async function memoryLevel(count) {
   };
 }
 
-async function classicLevel(count, folder) {
+export async function classicLevel(count, folder) {
   const { ClassicLevel } = await import('classic-level');
   const database = new ClassicLevel(`${folder}/classic-level`, { valueEncoding: 'json' });
   const putMany = (documents) =>
@@ -114,14 +114,9 @@ async function classicLevel(count, folder) {
   };
 }
 
-/** Opens every peer that is installed: in memory, or in a folder. */
-export function openPeers(count, folder) {
-  const inFolder = [betterSqlite3, classicLevel, pglite];
-  return openAll(
-    folder === undefined ? [betterSqlite3, sqliteWasm, pglite, lokijs, nedb, memoryLevel] : inFolder,
-    count,
-    folder,
-  );
+/** Opens every peer that is installed, in memory. */
+export function openPeers(count) {
+  return openAll([betterSqlite3, sqliteWasm, pglite, lokijs, nedb, memoryLevel], count);
 }
 
 /** Those that run in pages, too. */
@@ -129,11 +124,11 @@ export function openPagePeers(count) {
   return openAll([sqliteWasm, pglite], count);
 }
 
-async function openAll(openers, count, folder) {
+async function openAll(openers, count) {
   const peers = [];
   for (const open of openers) {
     try {
-      peers.push(await open(count, folder));
+      peers.push(await open(count));
     } catch (error) {
       console.log(`skipped: ${open.name}: ${error instanceof Error ? error.message.split('\n')[0] : error}`);
     }

@@ -1,20 +1,22 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds; `--only in-process,http,chromium,console,stored,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,shared,sync,sync-load,live,long-tasks,memory,cold,start-up,first,first-paint,pytest,vectors,tables,files,edge,spread,idle-tables,tenants,archive,archive-list,soak`
+// `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
+// capacity,10gb,large-object,shared,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
-// `--write` updates the documented tables; `--baseline DIRECTORY` compares in-memory calls, restore-latency and sync with another build of the package.
+// `--write` updates the documented tables; `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
 
 import { spawnSync } from 'node:child_process';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { measureArchive } from './archive.mjs';
+import { resolveBaseline } from './baseline.mjs';
 import { measureBrowserQuota } from './browser-quota.mjs';
 import { runInChromium } from './chromium.mjs';
 import { measureConsole } from './console.mjs';
 import { measureDirectory } from './directory/section.mjs';
 import { item } from './documents.mjs';
-import { measureEdge, measureLargeObject } from './edge.mjs';
+import { measureDownload } from './download.mjs';
+import { measureEdge, measureEdgeCalls, measureLargeObject } from './edge.mjs';
 import { measureFiles } from './files.mjs';
 import { measureFirst } from './first.mjs';
 import { measureFirstPaint } from './first-paint.mjs';
@@ -35,7 +37,7 @@ import { measureSlowStorage } from './slow-storage/section.mjs';
 import { snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
 import { measureSpread } from './spread.mjs';
 import { measureStartUp } from './start-up.mjs';
-import { measureStored } from './stored.mjs';
+import { measureIndexedDb, measureStored } from './stored.mjs';
 import { measureSync } from './sync.mjs';
 import { measureSyncLoad } from './sync-load/section.mjs';
 import { measureTransfers } from './transfers.mjs';
@@ -67,7 +69,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,chromium,console,stored,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,start-up,first,first-paint,pytest,edge,spread,http';
+  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,pytest,edge-calls,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -84,6 +86,7 @@ const { values: options, positionals } = parseArgs({
     items: { type: 'string', default: '1000' },
     subjects: { type: 'string' },
     workloads: { type: 'string' },
+    rounds: { type: 'string' },
     turns: { type: 'string' },
     'cpu-prof': { type: 'string' },
   },
@@ -95,20 +98,22 @@ const sections = new Set(
   selected.length > 0 ? selected : (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS).split(','),
 );
 const scale = positiveOption('scale') ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE);
-// The targets of the directory, slow-storage and tenants sections apply to the full size.
+// The targets of the directory, edge-calls, slow-storage and tenants sections apply to the full size.
 const orderScale = options.scale !== undefined || options.quick ? scale : 1;
 if (options.write) writeTablesToPage();
-const rounds = options.quick ? 8 : 40;
+const rounds = positiveOption('rounds') ?? (options.quick ? 8 : 40);
 const count = Number(options.items);
+const baseline = options.baseline && (await resolveBaseline(options.baseline));
 const { MemoryStorage, Snowglobe } = await import('snowglobe');
 const cli = fileURLToPath(new URL('../pkg/dist/cli.js', import.meta.url));
 
 console.log(`Node ${process.version}, ${count} items of about 400 bytes, ${rounds} rounds`);
 if (sections.has('in-process')) await inProcess();
-if (options.baseline) await againstBaseline();
+if (sections.has('baseline')) await againstBaseline();
 if (sections.has('chromium')) await inChromium();
 if (sections.has('console')) await inConsole();
-if (sections.has('stored')) await measureStored({ rounds, count, items: options.quick ? 10_000 : 100_000 });
+if (sections.has('stored')) await measureStored({ rounds, count, baseline });
+if (sections.has('indexeddb')) await measureIndexedDb({ rounds, count });
 if (sections.has('kv')) await (await import('./kv/section.mjs')).measureKv({ rounds });
 if (sections.has('browser-quota')) await measureBrowserQuota({ isQuick: options.quick });
 if (sections.has('idle-tables')) await measureIdleTables({ rounds: options.quick ? 3 : 7 });
@@ -118,7 +123,7 @@ if (sections.has('archive-list')) await (await import('./archive-list.mjs')).mea
 if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
 if (sections.has('restore')) await measureRestore({ scale });
-if (sections.has('restore-latency')) await measureRestoreLatency({ baseline: options.baseline });
+if (sections.has('restore-latency')) await measureRestoreLatency({ baseline: baseline?.directory });
 if (sections.has('directory')) await inDirectory();
 if (sections.has('followers')) await (await import('./followers/section.mjs')).measureFollowers({ rounds });
 if (sections.has('slow-storage')) await measureSlowStorage({ scale: orderScale });
@@ -126,7 +131,7 @@ if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', {
 if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });
 if (sections.has('large-object')) await measureLargeObject({ scale });
 if (sections.has('shared')) await measureShared({ seconds: options.quick ? 2 : 10 });
-if (sections.has('sync')) await measureSync({ rounds: options.quick ? 3 : 9, baseline: options.baseline });
+if (sections.has('sync')) await measureSync({ rounds: options.quick ? 3 : 9, baseline: baseline?.directory });
 if (sections.has('sync-load')) await measureSyncLoad({ isQuick: options.quick, subjects: options.subjects?.split(',') });
 if (sections.has('live')) await measureLive({ rounds });
 if (sections.has('long-tasks')) await measureLongTasks({ storages: options.subjects?.split(',') });
@@ -135,10 +140,12 @@ if (sections.has('vectors')) await searches();
 if (sections.has('tables')) await wholeTables();
 if (sections.has('files')) await measureFiles({ rounds: options.quick ? 1 : 5, cli });
 if (sections.has('cold')) cold();
-if (sections.has('start-up')) await measureStartUp({ isQuick: options.quick });
+if (sections.has('download')) await measureDownload();
+if (sections.has('start-up')) await measureStartUp({ isQuick: options.quick, baseline, hosts: options.subjects?.split(',') });
 if (sections.has('first')) first();
 if (sections.has('first-paint')) await measureFirstPaint({ rounds: options.quick ? 1 : 3 });
 if (sections.has('pytest')) await measurePytest({ rounds: options.quick ? 1 : 5 });
+if (sections.has('edge-calls')) await measureEdgeCalls({ rounds, count, baseline, scale: orderScale });
 if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
 if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });
 if (sections.has('http')) await overHttp();
@@ -162,6 +169,7 @@ function inDirectory() {
     subjects: options.subjects?.split(','),
     workloads: options.workloads?.split(','),
     profiles: options['cpu-prof'],
+    baseline,
   });
 }
 
@@ -182,18 +190,19 @@ async function inProcess() {
 }
 
 async function againstBaseline() {
-  const other = await import(pathToFileURL(`${options.baseline}/dist/entries/node.js`));
+  if (!baseline) return console.log('\nbaseline: skipped, because --baseline is not given');
   const subjects = [
-    await snowglobeSubject(other.Snowglobe, count, { name: 'baseline' }),
+    floorSubject(count),
+    await snowglobeSubject((await import(baseline.entry)).Snowglobe, count, { name: baseline.name }),
     await snowglobeSubject(Snowglobe, count),
   ];
   const operations = ['put', 'get', 'fork'];
   // A difference of a few percent takes many rounds to resolve.
   const results = await measure(subjects, operations, { rounds: 10 * rounds, warmUp: 2 * rounds, burst: BURST });
-  console.log(`\nIn memory, against ${options.baseline}`);
+  printComparison(`In memory, against ${baseline.name}`, results, operations, subjects[0].name);
   for (const operation of operations) {
-    const times = results.snowglobe[operation].median / results.baseline[operation].median;
-    printTarget(times <= REGRESSION_MAX, `${operation}: ${ratio(times)}, target ${REGRESSION_MAX}×`);
+    const times = results.snowglobe[operation].median / results[baseline.name][operation].median;
+    printTarget(times <= REGRESSION_MAX, `${operation}: ${ratio(times)} ${baseline.name}, target ${REGRESSION_MAX}×`);
   }
   for (const subject of subjects) await subject.close();
 }

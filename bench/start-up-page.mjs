@@ -9,6 +9,7 @@ const snowglobe = (entry) => async () => {
   await db.documentClient().put({ TableName: TABLE, Item: item(1) });
 };
 
+const OPFS_WORKER = 'sqlite-on-opfs';
 const CREATE = 'CREATE TABLE orders (pk text, sk text, item text, PRIMARY KEY (pk, sk))';
 const row = () => [item(1).pk, item(1).sk, JSON.stringify(item(1))];
 
@@ -27,6 +28,13 @@ export const SUBJECTS = {
     db.exec(CREATE);
     db.exec({ sql: 'INSERT INTO orders VALUES (?, ?, ?)', bind: row() });
   },
+  // Only dedicated workers have synchronous access to OPFS. Its requests are not in the page's timeline.
+  'sqlite-wasm (opfs-sahpool)': () =>
+    new Promise((resolve, reject) => {
+      const worker = new Worker(import.meta.url, { type: 'module', name: OPFS_WORKER });
+      worker.onmessage = ({ data }) => resolve(data);
+      worker.onerror = ({ message }) => reject(new Error(message ?? 'the worker did not load'));
+    }),
   async PGlite() {
     const { PGlite } = await import('@electric-sql/pglite');
     const db = await PGlite.create('idb://pglite');
@@ -35,10 +43,23 @@ export const SUBJECTS = {
   },
 };
 
+async function sqliteOnOpfs() {
+  // Workers have no import map.
+  const { default: open } = await import('./node_modules/@sqlite.org/sqlite-wasm/dist/index.mjs');
+  const { OpfsSAHPoolDb } = await (await open()).installOpfsSAHPoolVfs({});
+  const db = new OpfsSAHPoolDb('/orders.db');
+  db.exec(CREATE);
+  db.exec({ sql: 'INSERT INTO orders VALUES (?, ?, ?)', bind: row() });
+}
+
+const requestedPaths = () => performance.getEntriesByType('resource').map(({ name }) => new URL(name).pathname);
+
+if (globalThis.name === OPFS_WORKER) sqliteOnOpfs().then(() => postMessage(requestedPaths()), reportError);
+
 export async function run({ subject }) {
   const began = performance.now();
-  await SUBJECTS[subject]();
+  const workerPaths = (await SUBJECTS[subject]()) ?? [];
   const ms = performance.now() - began;
-  const paths = performance.getEntriesByType('resource').map(({ name }) => new URL(name).pathname);
+  const paths = [...requestedPaths(), ...workerPaths];
   return { ms, paths: [...new Set(paths.filter((path) => /^\/(pkg|bench\/node_modules)\//.test(path)))] };
 }

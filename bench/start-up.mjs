@@ -1,38 +1,67 @@
-// The time from the import to the first write, beside other databases: in a new Node process, and in a new browser.
+// The time from the import to the first write, beside other databases: in a new Node process, browser and workerd.
 
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { transformSync } from 'esbuild';
 import { runInChromium } from './chromium.mjs';
 import { item } from './documents.mjs';
-import { duration, printTable, printTarget, ratio, timeCells } from './report.mjs';
+import { obstacle, withWorkerd } from './edge-workerd.mjs';
+import { inTemporaryFolder } from './large.mjs';
+import { duration, printComparison, printTable, printTarget, ratio, timeCells } from './report.mjs';
 import { summary } from './rounds.mjs';
 import { TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
 import { SUBJECTS } from './start-up-page.mjs';
 
-const RATIO_MAX = 1.3;
-const BASELINE = 'better-sqlite3';
+const SQLITE_ON_OPFS = 'sqlite-wasm (opfs-sahpool)';
 
-const snowglobe = (entry) => `
+/** The programs use `Item`, and `directory` if they store it. */
+const sqlite = (open) => `
+  const { default: Database } = await import('better-sqlite3');
+  ${open}
+  db.exec('CREATE TABLE orders (pk text, sk text, item text, PRIMARY KEY (pk, sk))');
+  db.prepare('INSERT INTO orders VALUES (?, ?, ?)').run(Item.pk, Item.sk, JSON.stringify(Item));`;
+
+const withTemplate = (entry, storage) => `
   const { Snowglobe } = await import('${entry}');
+  const db = await Snowglobe.open({ storage: ${storage}, template: ${JSON.stringify(TABLE_DEFINITION)} });
+  await db.documentClient().put({ TableName: '${TABLE}', Item });`;
+
+const withCreateTable = `
+  const { Snowglobe } = await import('snowglobe');
   const db = await Snowglobe.open({ storage: 'memory' });
   await db.createTable(${JSON.stringify(TABLE_DEFINITION)});
   await db.documentClient().put({ TableName: '${TABLE}', Item });`;
 
-const PROGRAMS = {
-  [BASELINE]: `
-    const { default: Database } = await import('better-sqlite3');
-    const db = new Database(':memory:');
-    db.exec('CREATE TABLE orders (pk text, sk text, item text, PRIMARY KEY (pk, sk))');
-    db.prepare('INSERT INTO orders VALUES (?, ?, ?)').run(Item.pk, Item.sk, JSON.stringify(Item));`,
-  'snowglobe/core': snowglobe('snowglobe/core'),
-  snowglobe: snowglobe('snowglobe'),
-  'snowglobe, with a template': `
-    const { Snowglobe } = await import('snowglobe');
-    const db = await Snowglobe.open({ storage: 'memory', template: ${JSON.stringify(TABLE_DEFINITION)} });
-    await db.documentClient().put({ TableName: '${TABLE}', Item });`,
-};
+const builds = (storage, baseline) => ({
+  'snowglobe/core': withTemplate('snowglobe/core', storage),
+  snowglobe: withTemplate('snowglobe', storage),
+  ...(baseline && { [baseline.name]: withTemplate(baseline.entry, storage) }),
+});
+
+/** The targets limit the ratio of CPU times to the first program. */
+const nodeCases = (baseline) => [
+  {
+    title: 'Import to first put, in Node',
+    programs: {
+      'better-sqlite3': sqlite("const db = new Database(':memory:');"),
+      ...builds("'memory'", baseline),
+      'snowglobe, with CreateTable': withCreateTable,
+    },
+    targets: { 'snowglobe/core': 6, snowglobe: 8 },
+  },
+  {
+    title: 'Import to first put, in a directory',
+    programs: {
+      'better-sqlite3': sqlite(`
+        const db = new Database(directory + '/orders.db');
+        db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');`),
+      ...builds('{ directory }', baseline),
+    },
+    targets: { snowglobe: 9 },
+  },
+];
 
 /** Interleaved rounds. Returns the results of `measure` for each name. */
 async function inRounds(names, rounds, measure) {
@@ -41,31 +70,54 @@ async function inRounds(names, rounds, measure) {
   return results;
 }
 
-function inNewProcess(name) {
+function inNewProcess(statements, directory) {
   const program = `
-    const Item = ${JSON.stringify(item(1))};
+    const [Item, directory] = ${JSON.stringify([item(1), directory])};
     const [began, before] = [performance.now(), process.cpuUsage()];
-    ${PROGRAMS[name]}
+    ${statements}
     const [ms, { user, system }] = [performance.now() - began, process.cpuUsage(before)];
     console.log(JSON.stringify({ ms, cpu: user + system }));
     process.exit(0);`;
   return JSON.parse(execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd: import.meta.dirname }));
 }
 
-async function inNode(rounds) {
-  const results = await inRounds(Object.keys(PROGRAMS), rounds, inNewProcess);
-  const figure = (name, field) => summary(results[name].map((result) => result[field]));
-  const times = (name) => figure(name, 'ms').median / figure(BASELINE, 'ms').median;
-  printTable('Import to first put, in Node', [
-    ['', 'Median', 'Best', 'Ratio', 'CPU time, median'],
-    ...Object.keys(results).map((name) => [
-      name,
-      ...timeCells(figure(name, 'ms'), 1000),
-      ratio(times(name)),
-      duration(figure(name, 'cpu').median),
-    ]),
-  ]);
-  printTarget(times('snowglobe/core') <= RATIO_MAX, `snowglobe/core: target ${RATIO_MAX}× ${BASELINE}`);
+async function inNode(rounds, baseline) {
+  for (const { title, programs, targets } of nodeCases(baseline)) {
+    const names = Object.keys(programs);
+    const results = await inTemporaryFolder((folder) =>
+      inRounds(names, rounds, (name) => inNewProcess(programs[name], mkdtempSync(join(folder, 'database-')))),
+    );
+    const figure = (name, field) => summary(results[name].map((result) => result[field]));
+    const times = (name, field) => figure(name, field).median / figure(names[0], field).median;
+    const cell = (name, field, scale) => `${duration(figure(name, field).median * scale)} (${ratio(times(name, field))})`;
+    printTable(title, [
+      ['', 'Median', 'Best', 'CPU time, median'],
+      ...names.map((name) => [name, cell(name, 'ms', 1000), duration(figure(name, 'ms').best * 1000), cell(name, 'cpu', 1)]),
+    ]);
+    for (const [name, limit] of Object.entries(targets))
+      printTarget(times(name, 'cpu') <= limit, `${name}: target ${limit}× the CPU time of ${names[0]}`);
+  }
+}
+
+/** The CPU time of a whole process, which includes workerd's own start. */
+async function inWorkerd(rounds, baseline) {
+  if (obstacle() !== undefined) return console.log(`\nStart-up in workerd: skipped, because ${obstacle()}`);
+  const subjects = {
+    'storage.sql': { worker: 'start-up-sql-worker.mjs' },
+    snowglobe: {},
+    ...(baseline && { [baseline.name]: { build: baseline.directory } }),
+  };
+  const firstPut = (name) => async (start) => {
+    const workerd = await start(subjects[name]);
+    await workerd.send();
+    return workerd.cpuSinceStart();
+  };
+  const options = { entry: 'start-up-worker.mjs', classes: ['Orders'] };
+  const results = await inRounds(Object.keys(subjects), rounds, (name) => withWorkerd(firstPut(name), options));
+  const figures = Object.entries(results).map(([name, times]) => [name, { 'CPU time': summary(times) }]);
+  printComparison('Start to first put, in workerd', Object.fromEntries(figures), ['CPU time'], 'storage.sql', {
+    'CPU time': { subject: 'snowglobe', limit: 4.4 },
+  });
 }
 
 /** The size of a file with Brotli, minified if it is a script. At the highest level, PGlite's files would take minutes. */
@@ -89,9 +141,12 @@ async function inBrowser(rounds) {
       ];
     }),
   ]);
+  const median = (name) => summary(results[name].map(({ ms }) => ms)).median;
+  printTarget(median('snowglobe/core') <= median(SQLITE_ON_OPFS), `snowglobe/core: target 1× ${SQLITE_ON_OPFS}`);
 }
 
-export async function measureStartUp({ isQuick }) {
-  await inNode(isQuick ? 5 : 25);
-  await inBrowser(isQuick ? 1 : 5);
+export async function measureStartUp({ isQuick, baseline, hosts = ['node', 'workerd', 'chromium'] }) {
+  if (hosts.includes('node')) await inNode(isQuick ? 3 : 21, baseline);
+  if (hosts.includes('workerd')) await inWorkerd(isQuick ? 1 : 7, baseline);
+  if (hosts.includes('chromium')) await inBrowser(isQuick ? 1 : 5);
 }

@@ -7,7 +7,7 @@ import { openDB } from './node_modules/idb/build/index.js';
 import { measure } from './rounds.mjs';
 import { snowglobeSubject } from './snowglobe-subject.mjs';
 
-export async function run({ rounds, count, recordBytes, operations, burst }) {
+export async function run({ count, recordBytes, operations, ...plan }) {
   const subjects = [
     await indexedDbSubject(recordBytes),
     await snowglobeSubject(Snowglobe, count, { storage: 'indexeddb' }),
@@ -19,7 +19,7 @@ export async function run({ rounds, count, recordBytes, operations, burst }) {
     await idbSubject(count),
     await dexieSubject(count),
   ];
-  return measure(subjects, operations, { rounds, burst });
+  return measure(subjects, operations, plan);
 }
 
 /** The floor: as many bytes as one value, in one strict transaction. */

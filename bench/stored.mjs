@@ -1,81 +1,84 @@
-// Databases that are stored: what a write costs until the disk has it, what opening costs, and how much is written for each change.
+// The time until a write is flushed, in a directory and in IndexedDB.
 
-import { spawnSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { mkdtemp, open, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Snowglobe } from 'snowglobe';
 import { runInChromium } from './chromium.mjs';
 import { countingStorage } from './counting-storage.mjs';
-import { openPeers } from './peers.mjs';
-import { duration, printComparison, printTable } from './report.mjs';
-import { measure, summary } from './rounds.mjs';
-import { load, snowglobeSubject, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
+import { inTemporaryFolder } from './large.mjs';
+import { printComparison, printTarget, ratio } from './report.mjs';
+import { measure, rotated, summary } from './rounds.mjs';
+import { snowglobeSubject } from './snowglobe-subject.mjs';
+import { FIRST_PUTS, openSubject, SUBJECTS } from './stored-subjects.mjs';
 
 const OPERATIONS = ['put', '25 puts'];
-/** Short bursts and many rounds: a disk that is busy for a moment is then in a few figures only, and the median has none of them. */
-const BURST = { put: 4, '25 puts': 2 };
-const ROUNDS = 5;
-const TARGETS = { put: { subject: 'snowglobe', limit: 1.2 } };
+const FIRST = `first ${FIRST_PUTS.toLocaleString('en')} puts`;
+const PEERS = ['better-sqlite3', 'classic-level'];
+/** Against the better peer. */
+const TARGETS = { put: 1.6, [FIRST]: 1.4, '25 puts': 1.4 };
 
-/** @param {{rounds: number, count: number, items: number}} plan `count` items are written to, `items` are in the database to be opened */
-export async function measureStored({ rounds: sets, count, items }) {
-  const rounds = sets * ROUNDS;
-  const folder = await mkdtemp(join(tmpdir(), 'snowglobe-bench-'));
-  try {
-    const recordBytes = await bytesOfPut(join(folder, 'record'), count);
-    console.log(`\nStored writes: a put adds ${recordBytes} bytes; "25 puts" is the time of all 25`);
-    await inFolder(folder, { rounds, count, recordBytes });
-    const plan = { rounds, count, recordBytes, operations: OPERATIONS, burst: BURST };
-    const results = await runInChromium('stored-page.mjs', plan);
-    if (results !== undefined) printComparison('In IndexedDB, in Chromium', results, OPERATIONS, Object.keys(results)[0]);
-    await large(join(folder, 'large'), { items, runs: Math.min(sets, 9) });
-  } finally {
-    await rm(folder, { recursive: true, force: true });
+/** Writes to a table of `count` items in a directory. */
+export function measureStored({ rounds, count, baseline }) {
+  return inTemporaryFolder(async (folder) => {
+    const plan = { folder, count, baseline, recordBytes: await bytesOfPut(folder, count) };
+    console.log(`\nStored writes: a put adds ${plan.recordBytes} bytes; "25 puts" is the time of all 25`);
+    const subjects = await openAvailable(plan);
+    // V8 needs thousands of puts to optimise the code.
+    const warm = { rounds: 2 * rounds, warmUp: rounds, burst: { put: 100, '25 puts': 5 } };
+    const results = await measure([...subjects.values()], OPERATIONS, warm);
+    for (const subject of subjects.values()) await subject.close();
+    const figures = (id) => results[subjects.get(id)?.name];
+    // PGlite takes seconds to open.
+    const ids = [...subjects.keys()].filter((id) => id !== 'pglite');
+    for (const [id, times] of firstPuts(ids, Math.ceil(rounds / 8), plan)) figures(id)[FIRST] = summary(times);
+    printComparison('In a directory, in Node', results, Object.keys(TARGETS), subjects.get('floor').name);
+    for (const [operation, limit] of Object.entries(TARGETS)) {
+      const best = Math.min(...PEERS.map((id) => figures(id)?.[operation].median ?? Number.POSITIVE_INFINITY));
+      if (!Number.isFinite(best)) continue;
+      const times = (id) => figures(id)[operation].median / best;
+      const before = baseline ? `; ${baseline.name} ${ratio(times('baseline'))}` : '';
+      const description = `${operation}: ${ratio(times('snowglobe'))} the better peer, target ${limit}×${before}`;
+      printTarget(times('snowglobe') <= limit, description);
+    }
+  });
+}
+
+/** A peer's native module may be missing on this platform. */
+async function openAvailable(plan) {
+  const subjects = new Map();
+  for (const id of Object.keys(SUBJECTS).filter((name) => name !== 'baseline' || plan.baseline)) {
+    try {
+      subjects.set(id, await openSubject(id, plan));
+    } catch (error) {
+      if (![...PEERS, 'pglite'].includes(id)) throw error;
+      console.log(`skipped: ${id}: ${error.message.split('\n')[0]}`);
+    }
   }
+  return subjects;
 }
 
-async function inFolder(folder, { rounds, count, recordBytes }) {
-  const peers = await openPeers(count, folder);
-  const subjects = [
-    await fileSubject(join(folder, 'floor'), recordBytes),
-    await snowglobeSubject(Snowglobe, count, { storage: { directory: join(folder, 'snowglobe') } }),
-    await snowglobeSubject(Snowglobe, count, {
-      name: 'snowglobe, encrypted',
-      storage: { directory: join(folder, 'encrypted') },
-      encryptionKey: randomBytes(32),
-    }),
-    // Others have one transaction for 25 items.
-    ...peers.map(({ operations, ...peer }) => ({
-      ...peer,
-      operations: { put: operations.put, '25 puts': operations['batch write 25'] },
-    })),
-  ];
-  const results = await measure(subjects, OPERATIONS, { rounds, burst: BURST });
-  printComparison('In a directory, in Node', results, OPERATIONS, subjects[0].name, TARGETS);
-  for (const subject of subjects) await subject.close();
+/** Each time is from a new process. */
+function firstPuts(ids, rounds, plan) {
+  const program = join(import.meta.dirname, 'stored-subjects.mjs');
+  const times = new Map(ids.map((id) => [id, []]));
+  for (let round = 0; round < rounds; round += 1) {
+    for (const id of rotated(ids, round))
+      times.get(id).push(Number(execFileSync(process.execPath, [program, id, JSON.stringify(plan)])));
+  }
+  return times;
 }
 
-/** The floor: as many bytes at the end of a file, until the disk has them. */
-async function fileSubject(path, recordBytes) {
-  const file = await open(path, 'a');
-  const append = async (bytes) => {
-    await file.write(bytes);
-    await file.datasync();
-  };
-  const [one, many] = [1, 25].map((records) => new Uint8Array(records * recordBytes).fill(1));
-  return {
-    name: 'floor: append and fdatasync',
-    operations: { put: () => append(one), '25 puts': () => append(many) },
-    close: () => file.close(),
-  };
+export async function measureIndexedDb({ rounds, count }) {
+  const recordBytes = await inTemporaryFolder((folder) => bytesOfPut(folder, count));
+  // With short bursts, a disk that is busy for a moment affects only a few rounds. The first thousand puts do not count.
+  const plan = { rounds: 10 * rounds, warmUp: 5 * rounds, burst: { put: 5, '25 puts': 1 } };
+  const results = await runInChromium('stored-page.mjs', { ...plan, count, recordBytes, operations: OPERATIONS });
+  if (results !== undefined) printComparison('In IndexedDB, in Chromium', results, OPERATIONS, Object.keys(results)[0]);
 }
 
 /** How many bytes the storage gets for one put, at the median. */
-async function bytesOfPut(directory, count) {
-  const storage = await countingStorage(directory);
+async function bytesOfPut(folder, count) {
+  const storage = await countingStorage(join(folder, 'record'));
   const subject = await snowglobeSubject(Snowglobe, count, { storage });
   const lengths = [];
   for (let n = 0; n < 99; n += 1) {
@@ -85,37 +88,4 @@ async function bytesOfPut(directory, count) {
   }
   await subject.close();
   return summary(lengths).median;
-}
-
-/** The time to open a large database. */
-async function large(directory, { items, runs }) {
-  const first = await Snowglobe.open({ storage: { directory } });
-  await first.createTable(TABLE_DEFINITION);
-  await load(first.documentClient(), items);
-  await first.close();
-  const opening = summary(Array.from({ length: runs }, () => openingMs(directory)));
-
-  const db = await Snowglobe.open({ storage: { directory } });
-  const { Table } = await db.describeTable({ TableName: TABLE });
-  const rows = [
-    [`${items.toLocaleString('en')} items, ${(Table.TableSizeBytes / 1e6).toFixed(0)} MB`, ''],
-    ['Open in a new Node process', duration(opening.median * 1000)],
-  ];
-  printTable('A large stored database', rows);
-  await db.close();
-}
-
-/** A new process each time: how long `open` takes there. */
-function openingMs(directory) {
-  const program = `
-    const { Snowglobe } = await import('snowglobe');
-    const began = performance.now();
-    const db = await Snowglobe.open({ storage: { directory: ${JSON.stringify(directory)} } });
-    console.log(performance.now() - began);
-    await db.close();`;
-  const { stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {
-    cwd: fileURLToPath(new URL('.', import.meta.url)),
-    encoding: 'utf8',
-  });
-  return Number(stdout);
 }

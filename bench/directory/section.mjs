@@ -49,14 +49,15 @@ async function measureWorkload(subjects, [id, workload], { count, turns, profile
   return { ...workload, figures: new Map([...taken].map(([{ name }, own]) => [name, figuresOf(own, items)])) };
 }
 
-async function measureTable({ count: fullCount, isIndexed, workloads }, folder, { scale, names, selected, ...plan }) {
+async function measureTable({ count: fullCount, isIndexed, workloads }, folder, { scale, names, selected, baseline, ...plan }) {
   const { count, cacheBytes } = orderSizes(fullCount, scale);
   console.log(
     `\nA directory: ${count.toLocaleString('en')} items of ${ORDER_BYTES.toFixed(0)} bytes${isIndexed ? ' with two GSIs' : ''}, caches of ${cacheBytes / 2 ** 20} MB`,
   );
   const subjects = names
     .filter((name) => !isIndexed || supportsIndexes(name))
-    .map((name) => new Subject({ name, directory: mkdtempSync(join(folder, 'store-')), count, cacheBytes, isIndexed }));
+    .map((name) => ({ name, build: name === baseline?.name ? baseline.directory : name }))
+    .map((own) => new Subject({ ...own, directory: mkdtempSync(join(folder, 'store-')), count, cacheBytes, isIndexed }));
   try {
     await Promise.all(subjects.map(({ opened }) => opened));
     const results = [];
@@ -68,29 +69,26 @@ async function measureTable({ count: fullCount, isIndexed, workloads }, folder, 
   }
 }
 
-/** Compares the first subject with the best of the others. */
-function printRatios(heading, names, rows) {
+/** Compares the first subject, and the baseline if there is one, with the best of the others. */
+function printRatios(heading, names, baseline, rows) {
   const hasTargets = rows.some(({ target }) => target !== undefined);
+  const rated = [names[0], ...(baseline ? [baseline.name] : [])];
   const compared = rows.map(({ title, figures, field, target, format = duration }) => {
-    const values = names.map((name) => figures.get(name)?.[field]);
-    const others = values.slice(1).filter((value) => value !== undefined);
-    const times = others.length > 0 && values[0] !== undefined ? values[0] / Math.min(...others) : undefined;
-    return { title, target, times, cells: values.map((value) => (value === undefined ? '' : format(value))) };
+    const figure = (name) => figures.get(name)?.[field];
+    const others = names.flatMap((name) => (rated.includes(name) ? [] : (figure(name) ?? [])));
+    const ratios = rated.map((name) => (others.length > 0 && figure(name) ? figure(name) / Math.min(...others) : undefined));
+    const cell = (write) => (value) => (value === undefined ? '' : write(value));
+    return { title, target, times: ratios[0], cells: [...names.map(figure).map(cell(format)), ...ratios.map(cell(ratio))] };
   });
   printTable(heading, [
-    ['', ...names, 'Ratio', ...(hasTargets ? ['Target'] : [])],
-    ...compared.map(({ title, cells, times, target }) => [
-      title,
-      ...cells,
-      times === undefined ? '' : ratio(times),
-      ...(hasTargets ? [ratio(target)] : []),
-    ]),
+    ['', ...names, 'Ratio', ...(baseline ? [`Ratio of ${baseline.name}`] : []), ...(hasTargets ? ['Target'] : [])],
+    ...compared.map(({ title, cells, target }) => [title, ...cells, ...(hasTargets ? [ratio(target)] : [])]),
   ]);
   for (const { title, times, target } of compared)
     if (hasTargets && times !== undefined) printTarget(times <= target, `${title}: ${ratio(times)}, target ${target}×`);
 }
 
-function printResults(names, tables) {
+function printResults(names, baseline, tables) {
   const results = tables.flatMap((table) => table.results);
   const latencies = (field, label) =>
     results
@@ -109,7 +107,7 @@ function printResults(names, tables) {
     ],
     'A directory: CPU time': times.map(({ title, figures }) => ({ title, figures, field: 'cpu' })),
   };
-  for (const [heading, rows] of Object.entries(rowsByHeading)) printRatios(heading, names, rows);
+  for (const [heading, rows] of Object.entries(rowsByHeading)) printRatios(heading, names, baseline, rows);
 }
 
 /** Opening also loads a peer's native module, which may be missing on this platform. */
@@ -127,18 +125,19 @@ async function availablePeers(folder) {
 }
 
 /**
- * @param {{scale: number, turns?: number, subjects?: string[], workloads?: string[], profiles?: string}} plan
+ * @param {{scale: number, turns?: number, subjects?: string[], workloads?: string[], profiles?: string, baseline?: object}} plan
  * `profiles` is a directory for a CPU profile of each workload of the first subject
  */
-export function measureDirectory({ scale, turns = Math.ceil(TURNS * scale), subjects, workloads = ALL_WORKLOADS, profiles }) {
+export function measureDirectory(plan) {
+  const { scale, turns = Math.ceil(TURNS * scale), subjects, workloads = ALL_WORKLOADS, profiles, baseline } = plan;
   const unknown = workloads.find((id) => !ALL_WORKLOADS.includes(id));
   if (unknown !== undefined) throw new RangeError(`There is no workload ${unknown}; choose from ${ALL_WORKLOADS}`);
   if (profiles) mkdirSync(profiles, { recursive: true });
   return inTemporaryFolder(async (folder) => {
-    const names = subjects ?? ['snowglobe', ...(await availablePeers(folder))];
+    const names = [...(subjects ?? ['snowglobe', ...(await availablePeers(folder))]), ...(baseline ? [baseline.name] : [])];
     const tables = [];
     for (const table of TABLES.filter((one) => workloads.some((id) => id in one.workloads)))
-      tables.push(await measureTable(table, folder, { scale, names, selected: workloads, turns, profiles }));
-    printResults(names, tables);
+      tables.push(await measureTable(table, folder, { scale, names, selected: workloads, turns, profiles, baseline }));
+    printResults(names, baseline, tables);
   });
 }

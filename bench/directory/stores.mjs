@@ -55,8 +55,8 @@ function groupCommit(commit) {
   return { putBatch, putConcurrently: (item) => putBatch([item]) };
 }
 
-async function snowglobe({ name, directory, cacheBytes, isIndexed }) {
-  const { Snowglobe } = await import(name === 'snowglobe' ? name : pathToFileURL(join(name, 'dist/entries/node.js')));
+async function snowglobe({ build, directory, cacheBytes, isIndexed }) {
+  const { Snowglobe } = await import(build === 'snowglobe' ? build : pathToFileURL(join(build, 'dist/entries/node.js')));
   const db = await Snowglobe.open({ storage: { directory }, durability: 'strict', cacheBytes });
   await db.createTable(isIndexed ? INDEXED_TABLE : TABLE_DEFINITION);
   const doc = db.documentClient();
@@ -156,5 +156,5 @@ export const PEERS = { 'better-sqlite3': betterSqlite3, 'classic-level': classic
 
 export const supportsIndexes = (name) => PEERS[name] !== classicLevel;
 
-/** `plan.name` is a peer, `snowglobe`, or the directory of another build of the package. */
+/** Unless `plan.name` is a peer, `plan.build` is `snowglobe` or the directory of another build of the package. */
 export const openStore = (plan) => (PEERS[plan.name] ?? snowglobe)(plan);

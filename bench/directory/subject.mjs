@@ -14,7 +14,7 @@ export class Subject {
   #peakStoredBytes = 0;
   #itemsWritten = 0;
 
-  /** @param {{name: string, directory: string, count: number, cacheBytes: number, isIndexed: boolean}} plan */
+  /** @param {{name: string, build?: string, directory: string, count: number, cacheBytes: number, isIndexed: boolean}} plan */
   constructor(plan) {
     this.name = plan.name;
     this.#plan = plan;

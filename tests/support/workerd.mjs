@@ -4,12 +4,13 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 
-/** Bundles `entry` with the packages of `project`. Returns the modules for Miniflare, the entry first. */
-export async function bundleWorker(entry, project) {
+/** Bundles `entry` with the packages of `project`, or those in `alias`. Returns the modules for Miniflare, the entry first. */
+export async function bundleWorker(entry, project, alias = {}) {
   const outdir = join(project, 'bundle');
   await build({
     entryPoints: { worker: entry },
     outdir,
+    alias,
     bundle: true,
     format: 'esm',
     target: 'es2022',
