@@ -166,18 +166,19 @@ async function writeGlue({ name, folder }, profile, glueWriter, compiled) {
   for (const [file, text] of Object.entries(INNER_EXPORTS)) appendFileSync(join(folder, file), text);
 }
 
-/** These passes shorten the core module, but lengthen its compressed download. */
-const SKIPPED_IN_CORE = ['memory-packing', 'simplify-locals', 'simplify-locals-nostructure'];
+/** These passes shorten a module, but lengthen its compressed download. In the full module, the last two cost less than 0.3 %. */
+const SKIPPED = ['memory-packing'];
+const SKIPPED_IN_CORE = [...SKIPPED, 'simplify-locals', 'simplify-locals-nostructure'];
 
 async function optimiseWasm({ name, folder, targetDir }, level) {
   const file = join(folder, basename(wasmFile));
   const before = join(targetDir, 'before-wasm-opt.wasm');
   copyFileSync(file, before);
-  const skipped = name === CORE.name ? SKIPPED_IN_CORE.map((pass) => `--skip-pass=${pass}`) : [];
+  const skipped = (name === CORE.name ? SKIPPED_IN_CORE : SKIPPED).map((pass) => `--skip-pass=${pass}`);
   const [command, args] = nodeTool('binaryen/bin/wasm-opt', `-${level}`, ...skipped, before, '-o', file);
   await run(`${name}: optimise (wasm-opt -${level})`, command, args, {
     log: `${name}-opt`,
     hint: '`npm run build -- --wasm-opt=none` leaves this step out.',
   });
-  if (name === CORE.name) writeFileSync(file, reordered(readFileSync(file)));
+  writeFileSync(file, reordered(readFileSync(file)));
 }

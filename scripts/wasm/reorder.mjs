@@ -8,8 +8,8 @@ import { pruned } from './prune.mjs';
 const GRAM_BYTES = 5;
 /** A sequence that more bodies contain says little about any of them. */
 const HOLDERS_MAX = 400;
-/** The weight of each placed body in the choice of the next, relative to the one after it. */
-const DECAY = 0.8;
+/** A little less than the distance at which gzip can refer to earlier bytes. */
+const WINDOW_BYTES = 24_000;
 
 export function reordered(bytes) {
   const module = parsed(bytes);
@@ -18,23 +18,35 @@ export function reordered(bytes) {
   return written(pruned(module.set(SECTION.code, bodies), bySimilarity(bodies)));
 }
 
-/** Each next body is the one that resembles the last ones most, by the cosine similarity of their sequences. */
+/** Each next body is the one with the largest share of its sequences in the window of the last ones. Rare sequences count more. */
 function bySimilarity(bodies) {
   const grams = bodies.map(gramsOf);
   const holders = new Map();
   for (const [body, own] of grams.entries()) {
     for (const gram of own) (holders.get(gram) ?? holders.set(gram, []).get(gram)).push(body);
   }
-  const norms = grams.map(({ size }) => Math.sqrt(size + 1));
+  const shares = grams.map(({ size }) => 1 / (size + 1));
   const scores = new Float64Array(bodies.length);
+  const window = { bodies: [], bytes: 0, counts: new Map() };
+  /** `sign` is 1 for a body that enters the window, and -1 for one that leaves it. */
+  const move = (body, sign) => {
+    window.bytes += sign * bodies[body].length;
+    for (const gram of grams[body]) {
+      const others = holders.get(gram);
+      if (others.length === 1 || others.length > HOLDERS_MAX) continue;
+      const before = window.counts.get(gram) ?? 0;
+      window.counts.set(gram, before + sign);
+      if (before > 0 && before + sign > 0) continue;
+      const weight = sign / Math.sqrt(others.length);
+      for (const other of others) scores[other] += weight * shares[other];
+    }
+  };
   return bodies.map(() => {
     const next = scores.reduce((best, score, body) => (score > scores[best] ? body : best), 0);
-    for (let body = 0; body < scores.length; body += 1) scores[body] *= DECAY;
     scores[next] = Number.NEGATIVE_INFINITY;
-    for (const gram of grams[next]) {
-      const others = holders.get(gram);
-      if (others.length <= HOLDERS_MAX) for (const body of others) scores[body] += 1 / (norms[next] * norms[body]);
-    }
+    window.bodies.push(next);
+    move(next, 1);
+    while (window.bytes > WINDOW_BYTES && window.bodies.length > 1) move(window.bodies.shift(), -1);
     return next;
   });
 }
