@@ -7,7 +7,16 @@ import { pathToFileURL } from 'node:url';
 import { compiled, coreGlue, glue } from '../lib/paths.mjs';
 import { StepFailed, step } from '../lib/terminal.mjs';
 import { glueFile, wasmFile } from './rust-build.mjs';
-import { bundleOptions, exportsOf, folderInStorageChunk, followersChunk, glueFactory, indexExports } from './script-build.mjs';
+import {
+  bundleOptions,
+  compactText,
+  exportsOf,
+  folderInStorageChunk,
+  followersChunk,
+  glueFactory,
+  indexExports,
+  WHOLE_INDEX,
+} from './script-build.mjs';
 
 /** The exports of `snowglobe` that core lacks. It keeps their types, so that both entries have the same `Snowglobe` type. */
 const FULL_ONLY = ['Cluster', 'Faults', 'Metrics', 'Regions'];
@@ -54,13 +63,13 @@ async function bundle(folder, plugin) {
     const common = bundleOptions(source, hasEngine ? folder : dirname(folder), name);
     return {
       ...common,
-      plugins: [plugin, !isPageBuild && [folderInStorageChunk, followersChunk]],
+      plugins: [plugin, !isPageBuild && [folderInStorageChunk, followersChunk, compactText]],
       preserveEntrySignatures: 'allow-extension',
       transform: {
         ...common.transform,
         define: { isCore: 'true', isPageBuild: String(isPageBuild), hasEngine: String(hasEngine) },
       },
-      output: { ...common.output, chunkFileNames: isPageBuild ? 'page-[name].js' : '[name].js' },
+      output: { ...common.output, ...(isPageBuild ? { chunkFileNames: 'page-[name].js' } : WHOLE_INDEX) },
     };
   };
   try {

@@ -41,7 +41,10 @@ const BUNDLES = {
 const LAZY = ['template.js', 'transfers.js', 'encryption.js', 'rehearsal.js'];
 /** Chunks of the index, loaded on first use. They import shared modules from the index, which therefore exports more than the package does. */
 const CHUNKS = {
+  'life-cycle.js': 'api/life-cycle.js',
   'open-persistent.js': 'api/open-persistent.js',
+  'tabs.js': 'api/tabs-module.js',
+  'unowned.js': 'api/unowned-module.js',
   'joined-regions.js': 'emulator/regions/joined-regions.js',
   'archive.js': 'api/archive-module.js',
 };
@@ -104,6 +107,9 @@ export async function glueFactory(source) {
   return code;
 }
 
+/** Otherwise the modules that several chunks share may get a file of their own, which every import would read. */
+export const WHOLE_INDEX = { codeSplitting: { groups: [{ name: 'index', tags: ['$initial'] }] } };
+
 /** Stands in for two globals in the bundle. */
 const hostText = join(compiled, 'base', 'host-text.js');
 
@@ -120,13 +126,30 @@ export const folderInStorageChunk = {
 export const followersChunk = {
   name: 'followers-chunk',
   transform(code, id) {
-    // Otherwise the modules that all three chunks share would get a file of their own.
-    if ([CHUNKS['archive.js'], 'api/followers.js'].some((file) => id === join(compiled, file)))
+    // Otherwise the modules that these chunks share would get a file of their own.
+    if (id === join(compiled, 'api/followers.js')) return `${code}\nimport './tabs-module.js';`;
+    if (['archive.js', 'tabs.js', 'unowned.js'].some((chunk) => id === join(compiled, CHUNKS[chunk])))
       return `${code}\nimport './open-persistent.js';`;
     if (id === join(compiled, 'index.js')) return `${code}\nexport { provideFollowers } from './api/lazy-modules.js';`;
     return id === join(compiled, CHUNKS['open-persistent.js']) ? `${code}\nglobalThis.CHUNK = import('./followers.js');` : null;
   },
   renderChunk: (code) => code.replace(/^globalThis\.CHUNK = .*\n/m, ''),
+};
+
+/** The glue is generated and its locals have no names, so a line for each function is enough for a stack trace. */
+const withCompactGlue = (code) =>
+  code.replace(/^const createGlue = [\s\S]*?^\}\);$/m, (glueCode) => glueCode.replace(/\n\t{3,}|\n\t\t(?=\})/g, ' '));
+
+/** One character outside ASCII makes a runtime decode the whole file into a string of twice the size. */
+const inAscii = (code) =>
+  code.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
+/** For the index and its chunks, which every start-up parses. It runs last, because Rolldown's printer would undo it. */
+export const compactText = {
+  name: 'compact-text',
+  generateBundle(_, files) {
+    for (const file of Object.values(files)) file.code = inAscii(withCompactGlue(file.code));
+  },
 };
 
 /** Points the imports of one bundle that lead into another at the published file. */
@@ -194,7 +217,7 @@ export const bundleOptions = (source, dist, name) => ({
     dir: dist,
     entryFileNames: name,
     chunkFileNames: ({ facadeModuleId }) =>
-      facadeModuleId === join(compiled, CHUNKS['archive.js']) ? 'archive.js' : '[name].js',
+      Object.keys(CHUNKS).find((chunk) => facadeModuleId === join(compiled, CHUNKS[chunk])) ?? '[name].js',
     format: 'esm',
     // A page without a bundler needs no import map.
     ...(name === 'sync-browser.js' && { paths: { 'snowglobe/core': './core/entries/browser.js' } }),
@@ -215,14 +238,10 @@ async function bundle(dist, publicNames) {
   const shared = sharedWithIndex(publicNames);
   const options = (name) => ({
     ...bundleOptions(BUNDLES[name], dist, name),
-    plugins: [shared[name], bundleLinks(name), folderInStorageChunk, name === 'index.js' && followersChunk],
+    plugins: [shared[name], bundleLinks(name), folderInStorageChunk, name === 'index.js' && [followersChunk, compactText]],
     ...(name === 'index.js' && {
       preserveEntrySignatures: 'allow-extension',
-      // Otherwise the modules that several chunks share may get a file of their own, which every import would read.
-      output: {
-        ...bundleOptions(BUNDLES[name], dist, name).output,
-        codeSplitting: { groups: [{ name: 'index', tags: ['$initial'] }] },
-      },
+      output: { ...bundleOptions(BUNDLES[name], dist, name).output, ...WHOLE_INDEX },
     }),
   });
   const { 'cloudflare.js': _, ...others } = BUNDLES;
@@ -262,7 +281,9 @@ function licence({ moduleIds }) {
   return [...new Set(packages)]
     .map((folder) => {
       const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-      return `/*! ${name} ${version}\n${readFileSync(join(folder, 'LICENSE'), 'utf8').trim()} */\n`;
+      // A Worker's bundle keeps this comment, and should stay ASCII.
+      const text = readFileSync(join(folder, 'LICENSE'), 'utf8').replace(/[“”]/g, '"');
+      return `/*! ${name} ${version}\n${text.trim()} */\n`;
     })
     .join('');
 }

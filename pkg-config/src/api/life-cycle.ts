@@ -1,36 +1,21 @@
-// The life cycle of a database around its opening: the upgrade of its schema, and its deletion.
+// Opens a database with its schema, and registers it for upgrades and deletion. A database in memory loads this without the storage code.
 
 import { isVirtual } from '../base/clock.js';
 import { isCore, isPageBuild } from '../base/edition.js';
-import { missingFeature } from '../base/missing-feature.js';
-import { nodeModule } from '../base/node-modules.js';
 import { StorageError } from '../base/storage-error.js';
 import { blockingJob, jobState, storedJobs } from '../database/engine/restore-state.js';
 import { newerVersionError } from '../database/engine/schema-version.js';
 import { hasSchema, masterKeys, type Settings } from '../database/options/options.js';
-import { deleteStored } from '../database/owner/deletion.js';
-import { abandonedStores } from '../database/owner/persistence.js';
-import { borrow } from '../database/owner/sharing.js';
-import { isStorageAdapter, type StorageAdapter } from '../database/storage/adapter.js';
-import { ENTRIES } from '../database/storage/file-names.js';
-import { MemoryStorage } from '../database/storage/memory.js';
-import { ReadDeadline } from '../database/storage/read-deadline.js';
-import { WriteDeadline } from '../database/storage/write-deadline.js';
 import { rejectMissingFeatures } from '../database/template/core-support.js';
-import { noIndexedDb, refusalOf } from '../hosts/browser/indexeddb-connection.js';
-import { deleteShared } from '../hosts/browser/tabs/deletion.js';
-import { deleteFromOpfs } from '../hosts/browser/tabs/opfs-site.js';
 import { missingKeyError } from '../hosts/browser/tabs/options.js';
-import { DirectoryStorage } from '../hosts/directory/directory.js';
-import { DurableObjectStorage, hostStorageOf } from '../hosts/durable-object/durable-object.js';
 import { lazyModule } from './lazy-modules.js';
-import { isNameOpen, Location, outdate } from './locations.js';
+import { Location, outdate } from './locations.js';
 import { migrate, readTemplate } from './migration.js';
 import type { DatabaseHandle } from './open.js';
 import { OpeningProgress } from './opening-progress.js';
 
 /** A replica always belongs to `snowglobe/core`, whose open databases a deletion by `snowglobe` does not know. Browsers notify their tabs. */
-const CLOSE_REPLICAS = 'snowglobe.closeReplicas';
+export const CLOSE_REPLICAS = 'snowglobe.closeReplicas';
 
 const closeForDeletion = (settings: Settings) =>
   Location.use(settings, true, async (location) => location?.closeOutdated(null));
@@ -141,79 +126,4 @@ function closeWhenCleared({ storage }: Settings, handle: DatabaseHandle): void {
 function requestPersistence({ storage }: Settings): void {
   if (typeof storage !== 'string' || storage === 'memory') return;
   globalThis.navigator?.storage?.persist?.().catch(() => {});
-}
-
-/** @throws StorageError if the storage cannot be used, or the database stays open elsewhere */
-export function deleteDatabase(settings: Settings): Promise<void> {
-  return Location.use(settings, true, (location) => {
-    const remove = () => deleteAt(location, settings);
-    return location?.deleting(remove) ?? remove();
-  });
-}
-
-async function deleteAt(location: Location | undefined, settings: Settings): Promise<void> {
-  const { name, storage } = settings;
-  const closeAll = async (): Promise<void> => {
-    await location?.closeOutdated(null);
-    if (!isCore) await Reflect.get(globalThis, Symbol.for(CLOSE_REPLICAS))?.(settings);
-    await abandonedStores();
-  };
-  if (storage === 'opfs') return deleteFromOpfs(name, () => location!.closeOutdated(null));
-  if (typeof storage === 'string') return deleteFromBrowser(name, storage);
-  if (isStorageAdapter(storage)) {
-    return borrow(storage, async () => {
-      await closeAll();
-      await deleteFrom(storage, settings, mayHaveOwners(storage, name));
-    });
-  }
-  await closeAll();
-  await deleteFromDirectory(settings, storage.directory);
-}
-
-async function deleteFrom(
-  adapter: StorageAdapter,
-  settings: Settings,
-  mayHaveOwners: boolean,
-  release?: () => Promise<void>,
-): Promise<void> {
-  const identity = !isPageBuild && adapter instanceof DurableObjectStorage ? hostStorageOf(adapter) : adapter;
-  WriteDeadline.rejectIfHung(identity, settings.name);
-  const writes = new WriteDeadline(settings, adapter.isExclusive === true ? identity : undefined);
-  const storage = new ReadDeadline(settings).around(adapter, release, writes);
-  const remove = () => deleteStored(storage, settings.name, mayHaveOwners);
-  try {
-    if (isCore || settings.archive === undefined) await remove();
-    else
-      await lazyModule('archive').then(({ deleteArchived, openBucket }) =>
-        deleteArchived(settings, storage, openBucket, remove),
-      );
-  } finally {
-    await storage.close!();
-  }
-}
-
-/** Only this thread can reach a MemoryStorage, though perhaps through another adapter that wraps it. */
-function mayHaveOwners(storage: StorageAdapter, name: string): boolean {
-  return storage.isExclusive !== true && (!(storage instanceof MemoryStorage) || isNameOpen(name));
-}
-
-async function deleteFromBrowser(name: string, storage: 'auto' | 'memory' | 'indexeddb'): Promise<void> {
-  if (storage === 'memory') return;
-  if ('indexedDB' in globalThis) {
-    await deleteShared(name).catch((error) => Promise.reject(refusalOf(name, error)));
-  } else if (storage === 'indexeddb') throw noIndexedDb();
-}
-
-async function deleteFromDirectory(settings: Settings, directory: string): Promise<void> {
-  if (isPageBuild) throw missingFeature('directories in its build for browsers');
-  const { stat } = await nodeModule('node:fs/promises');
-  const { join } = await nodeModule('node:path');
-  // Opening would create it.
-  const isMissing = await stat(join(directory, ENTRIES)).then(
-    () => false,
-    ({ code }) => code === 'ENOENT',
-  );
-  if (isMissing) return;
-  const folder = await DirectoryStorage.open(directory);
-  await deleteFrom(folder, settings, false, () => folder.close());
 }

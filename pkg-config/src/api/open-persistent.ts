@@ -28,7 +28,6 @@ import { type Found, isDamage, recover, survey, warnOfFallback } from '../databa
 import { Reserve } from '../database/owner/reserve.js';
 import { borrow, isInUse, release, share, withShared } from '../database/owner/sharing.js';
 import { type StorageEvent, StorageEvents } from '../database/owner/storage-events.js';
-import { hasConditionalWrites, openShared } from '../database/shared-log/open.js';
 import { isStorageAdapter, type SharedStorage, type StorageAdapter } from '../database/storage/adapter.js';
 import type { EncryptedStorage, MasterKey, Survey } from '../database/storage/encryption/encrypted-storage.js';
 import { cipherKey, isTombstone, sharedMarkerKey } from '../database/storage/keys.js';
@@ -40,10 +39,9 @@ import { IndexedDbStorage } from '../hosts/browser/indexeddb.js';
 import { emptiedError, noIndexedDb, refusalOf } from '../hosts/browser/indexeddb-connection.js';
 import { OpfsStorage } from '../hosts/browser/opfs.js';
 import { SitePersistence } from '../hosts/browser/site-persistence.js';
-import { opfsSite } from '../hosts/browser/tabs/opfs-site.js';
 import { missingKeyError, sharedOptions } from '../hosts/browser/tabs/options.js';
-import { indexedDbSite, type LeaderStorage, type Site } from '../hosts/browser/tabs/site.js';
-import { type Keys, type LockedDatabase, type OpenLocal, Tab } from '../hosts/browser/tabs/tab.js';
+import type { LeaderStorage, Site } from '../hosts/browser/tabs/site.js';
+import type { Keys, LockedDatabase, OpenLocal, Tab } from '../hosts/browser/tabs/tab.js';
 import { DirectoryStorage } from '../hosts/directory/directory.js';
 import { Folder as FolderStorage } from '../hosts/directory/folder.js';
 import { DurableObjectStorage } from '../hosts/durable-object/durable-object.js';
@@ -53,27 +51,26 @@ import { ObjectDatabase, type Opener } from '../hosts/durable-object/object-data
 import { DenoKvStorage } from '../hosts/object-stores/deno-kv.js';
 import { R2Storage } from '../hosts/object-stores/r2.js';
 import { type HeldLock, hostLocks } from '../hosts/remote/web-lock.js';
-import { Corrections } from './correction/corrections.js';
 import { engineJobs, sharedJobs } from './jobs.js';
 import { openJointly } from './joint-opening.js';
 import { importFollowers, lazyModule } from './lazy-modules.js';
 import { Location } from './locations.js';
 import { compact, type SalvageReport, verify } from './maintenance.js';
 import { inMemory, isInMemory, type OpenDatabase, openInMemory, rejectKey, withSession } from './open.js';
-import { openReadOnly } from './read-only.js';
-import { copySegments, correctedSegments, dropDamage, recoverPrefix, SALVAGE_CACHE_BYTES } from './salvage.js';
 import { readSnapshot, type SnapshotSource } from './snapshot-reader.js';
-import { type Format, Source } from './source.js';
+import type { Format, Source } from './source.js';
 import { unarchived } from './status/archive.js';
 import { hasGlobalTables, isNamedAsRegion } from './stored-region.js';
 
-export { connect } from '../hosts/remote/connection.js';
+export { deleteDatabase } from './deletion.js';
 // For the entry for browsers. An export of the index would be public.
 export { provideLazyModules } from './lazy-modules.js';
-export { deleteDatabase, openMigrated, register } from './life-cycle.js';
+export { openMigrated, register } from './life-cycle.js';
 export { databaseStatus, inspect, openingStatus } from './status/status.js';
 export const Folder = (isPageBuild ? undefined : FolderStorage) as typeof FolderStorage;
 export const openInWorker = (isPageBuild ? undefined : openJointly) as typeof openJointly;
+export const importTabs = isPageBuild ? (undefined as never) : () => import('./tabs-module.js');
+export const importUnowned = isPageBuild ? (undefined as never) : () => import('./unowned-module.js');
 export const importArchive = isCore ? (undefined as never) : () => import('./archive-module.js');
 
 /** The writers of a database: one engine in memory, the leader among tabs, the owner among followers, a Durable Object, any number of instances, or one owner. */
@@ -100,6 +97,7 @@ async function deploymentOf(settings: Settings, isRestore: boolean): Promise<Dep
     isTrusted: storage instanceof R2Storage,
     productName: storage instanceof DenoKvStorage ? 'Deno KV' : undefined,
   };
+  const { hasConditionalWrites } = await lazyModule('unowned');
   return (await hasConditionalWrites(storage, settings, traits)) ? 'shared' : 'single';
 }
 
@@ -140,7 +138,7 @@ async function isRegion(settings: Settings, storage: StorageAdapter, isRestore: 
 export async function openStored(settings: Settings, seed: number | undefined): Promise<OpenDatabase> {
   if (settings.readOnly) {
     if (isPageBuild) throw missingFeature('readOnly in its build for browsers');
-    const module = await engineModule();
+    const [module, { openReadOnly }] = await Promise.all([engineModule(), lazyModule('unowned')]);
     return openReadOnly(module, formatOf(module), settings);
   }
   const deployment = await deploymentOf(settings, false);
@@ -172,14 +170,13 @@ export interface OpeningSteps {
   readonly unwrapKey: typeof unwrapKey;
 }
 
-const siteOf = ({ storage, name }: Settings): Site => (storage === 'opfs' ? opfsSite : indexedDbSite)(name);
-
 async function openTab(settings: Settings, seed: number | undefined): Promise<Tab> {
+  const { Tab, siteOf } = await lazyModule('tabs');
   const keys: Keys = {
     encryptionKey: settings.encryptionKey,
     verify: async (leader) => leader['encryptionKey'] && unwrapKey(settings, leader['wrappedKey'] as Uint8Array | undefined),
   };
-  const openLocal: OpenLocal = (...args) => openInTab(settings, keys, ...args);
+  const openLocal: OpenLocal = (...args) => openInTab(settings, siteOf(settings), keys, ...args);
   try {
     const tab = await Tab.open(settings, siteOf(settings), sharedOptions(settings, seed), openLocal, keys);
     await checkKey(settings, tab);
@@ -190,7 +187,7 @@ async function openTab(settings: Settings, seed: number | undefined): Promise<Ta
 }
 
 async function openWithManyWriters(settings: Settings): Promise<OpenDatabase> {
-  const module = await engineModule();
+  const [module, { openShared }] = await Promise.all([engineModule(), lazyModule('unowned')]);
   const storage = (await openStorage(settings)) as SharedStorage;
   const encrypt = (plain: StorageAdapter, surveyed: Survey) => encrypted(settings.name, masterKeys(settings), plain, surveyed);
   return openShared(module, formatOf(module), settings, storage, sharedJobs(settings.host), encrypt);
@@ -266,6 +263,7 @@ async function checkKey(settings: Settings, tab: Tab): Promise<void> {
 /** Opens a stored database in this tab. */
 async function openInTab(
   settings: Settings,
+  site: Site,
   keys: Keys,
   lock: HeldLock | undefined,
   notify: (event: StorageEvent) => void,
@@ -274,7 +272,7 @@ async function openInTab(
   // The module is loaded while the store is opened.
   const loading = engineModule();
   loading.catch(() => {});
-  const storage = await siteOf(settings).open(lock, expected);
+  const storage = await site.open(lock, expected);
   share(storage);
   const module = await loading.catch(async (error) => {
     await release(storage);
@@ -348,6 +346,7 @@ async function restored(
   }
   const module = await engineModule();
   if (deployment === 'tabs') {
+    const { Tab, siteOf } = await lazyModule('tabs');
     const keys: Keys = { encryptionKey: settings.encryptionKey };
     const store = async (notify: (event: StorageEvent) => void): Promise<LockedDatabase> => {
       let storage!: LeaderStorage;
@@ -359,7 +358,7 @@ async function restored(
       const stored = await intoStorage(module, settings, open, bytes, notify);
       return { ...stored, ownership: storage.ownership, lock: storage.lock, storage };
     };
-    const openLocal: OpenLocal = (...args) => openInTab(settings, keys, ...args);
+    const openLocal: OpenLocal = (...args) => openInTab(settings, siteOf(settings), keys, ...args);
     return Tab.restore(settings, siteOf(settings), sharedOptions(settings, seed), store, openLocal, keys);
   }
   if (deployment === 'memory') {
@@ -439,11 +438,14 @@ async function intoStorage(
   }
 }
 
+const salvageTools = async () => (await lazyModule('unowned')).salvage;
+
 /** The copy is committed like a restore, by a single root. */
 export async function salvageDatabase(from: Settings, to: Settings): Promise<SalvageReport> {
   if (isCore) throw missingFeature('salvage');
   return withShared(to.storage, async () => {
     const format = formatOf(await engineModule());
+    const { Corrections, SALVAGE_CACHE_BYTES, Source } = await salvageTools();
     const corrections = new Corrections(from.name);
     // A resident database would load its segments in each trial recovery.
     const source = await Source.open(format, { ...from, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined }, corrections);
@@ -470,6 +472,7 @@ const finishSalvage = (settings: Settings): Promise<void> =>
 /** A single root replaces the damaged segments, so an interruption loses nothing else. */
 export async function salvageInPlace(given: Settings): Promise<SalvageReport> {
   if (isCore) throw missingFeature('salvage');
+  const { dropDamage, SALVAGE_CACHE_BYTES } = await salvageTools();
   const settings = { ...given, cacheBytes: SALVAGE_CACHE_BYTES, onProgress: undefined, mayBeReplica: true };
   const salvage = async (): Promise<SalvageReport> => {
     if ((await deploymentOf(settings, false)) === 'shared')
@@ -497,6 +500,7 @@ export async function salvageInPlace(given: Settings): Promise<SalvageReport> {
 /** Overwrites the segments in which a flipped bit can be corrected. Returns their keys. */
 async function storeCorrections(settings: Settings): Promise<string[]> {
   const { name } = settings;
+  const { Corrections, correctedSegments, Source } = await salvageTools();
   const [format, corrections] = [formatOf(await engineModule()), new Corrections(name)];
   const source = await Source.open(format, settings, corrections);
   const corrected = await correctedSegments(source, corrections).finally(() => source.close());
@@ -512,6 +516,7 @@ async function storeCorrections(settings: Settings): Promise<string[]> {
 }
 
 async function storeReadable(format: Format, source: Source, to: Settings): Promise<SalvageReport> {
+  const { copySegments, recoverPrefix } = await salvageTools();
   const found = await recoverPrefix(source);
   const { engine, damagedJournal } = found;
   let storage: StorageAdapter | undefined;

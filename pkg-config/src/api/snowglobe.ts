@@ -250,7 +250,8 @@ export class Snowglobe {
   ): Promise<Snowglobe> {
     // The module loads concurrently. If that fails, `open` reports it.
     engineModule().catch(() => {});
-    const { openMigrated } = await lazyModule('storing');
+    // A stored database waits for the same import as its deletion, which keeps the two in the order of their calls.
+    const { openMigrated } = await (!isPageBuild && isInMemory(settings) ? lazyModule('lifeCycle') : lazyModule('storing'));
     return (await openMigrated(settings, async (used) => (await open(used)).handle, isRestore)) as Snowglobe;
   }
 
@@ -440,7 +441,7 @@ export class Snowglobe {
    * @throws TypeError if `port` is no port; the error of the opening; Error if the port closes, the owner has another protocol version, or `timeoutMs` passes
    */
   static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
-    const { connect } = await lazyModule('storing');
+    const { connect } = await lazyModule('tabs');
     const connection = await connect(port, settingsOf({ storage: 'memory' }), options);
     const { backend } = connection;
     Object.assign(backend, { [REPLICA_PROBE]: async () => backend.control('database.sync', ['status'], () => {}) });

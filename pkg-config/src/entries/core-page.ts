@@ -3,10 +3,11 @@
 
 import { provideLazyModules } from '../api/lazy-modules.js';
 import * as storing from '../api/open-persistent.js';
+import * as tabs from '../api/tabs-module.js';
 import * as encryption from '../database/storage/encryption/encrypted-storage.js';
 import { provideFiles } from '../index.js';
 
-provideLazyModules({ storing, encryption });
+provideLazyModules({ storing, tabs, encryption });
 
 provideFiles({
   whole: () => new URL('./snowglobe_core_bg.wasm', import.meta.url),

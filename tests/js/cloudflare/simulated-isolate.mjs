@@ -50,8 +50,8 @@ async function buildOf(importModule) {
   const { lazyModule } = await importModule('api/lazy-modules.js');
   const { engineModule } = await importModule('database/engine/engine.js');
   await Promise.all([engineModule(), ...['storing', 'template', 'encryption'].map(lazyModule)]);
-  // An earlier release lacks it.
-  await (async () => lazyModule('archive'))().catch(() => {});
+  // An earlier release lacks these.
+  await Promise.allSettled(['archive', 'lifeCycle', 'tabs', 'unowned'].map(async (name) => lazyModule(name)));
   return { ...(await importModule('integrations/cloudflare/cloudflare.js')), engineModule };
 }
 

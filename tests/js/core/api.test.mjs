@@ -36,7 +36,8 @@ test('it exports everything but the classes of the missing features', () => {
 test('its code calls no method of the engine that its module lacks', NEEDS_MODULE, () => {
   const read = (...path) => readFileSync(join(...path), 'utf8');
   const glue = read(coreGlue, 'snowglobe_wasm.js');
-  const code = ['index.js', 'open-persistent.js'].map((file) => read(packageRoot, 'dist', 'core', file)).join('');
+  const files = ['index.js', 'life-cycle.js', 'open-persistent.js', 'tabs.js', 'unowned.js'];
+  const code = files.map((file) => read(packageRoot, 'dist', 'core', file)).join('');
   const called = new Set([...code.matchAll(/\bengine\.(\w+)\(/g)].map(([, name]) => name));
   // These are in methods that only `db.cluster` and transfers call.
   assert.deepEqual([...called].filter((name) => !glue.includes(` ${name}(`)).sort(), ['observe', 'putLine', 'trace']);

@@ -15,7 +15,15 @@ test('an entry and the index are all that an import reads', () => {
     (host) => join('entries', `${host}.js`),
   );
   // These are imported while the others run, when somebody has a storage, regions, a key or a template, moves data or rehearses a load.
-  const inner = ['archive.js', 'followers.js', 'joined-regions.js', 'open-persistent.js'];
+  const inner = [
+    'archive.js',
+    'followers.js',
+    'joined-regions.js',
+    'life-cycle.js',
+    'open-persistent.js',
+    'tabs.js',
+    'unowned.js',
+  ];
   const later = [...inner, 'encryption.js', 'rehearsal.js', 'template.js', 'transfers.js'];
   assert.deepEqual(
     scripts.sort(),

@@ -1,31 +1,62 @@
 // Budgets for what Node loads from the import to the first put. See "Start-up" in docs/internals/build.md.
 
 import assert from 'node:assert/strict';
+import { isAscii } from 'node:buffer';
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { packageRoot } from '../../support/package.mjs';
 
+/** The bytes of all scripts. Lower a budget when the package shrinks. */
 const BUDGETS = [
-  { entry: 'snowglobe', file: 'snowglobe_wasm_bg.wasm', scriptBytes: 443_000 },
-  { entry: 'snowglobe/core', file: 'core/snowglobe_core_bg.wasm', scriptBytes: 345_000 },
+  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm', memory: 440_000, template: 490_000, directory: 757_000 },
+  {
+    entry: 'snowglobe/core',
+    folder: 'core',
+    file: 'snowglobe_core_bg.wasm',
+    memory: 344_000,
+    template: 395_000,
+    directory: 650_000,
+  },
 ];
 
 const loadedBy = (...args) =>
   JSON.parse(execFileSync(process.execPath, [join(import.meta.dirname, 'start-up-program.mjs'), ...args]));
 
-function assertWithin(sizes, budget) {
-  const bytes = sizes.reduce((sum, size) => sum + size);
+function assertScripts(t, scripts, names, budget) {
+  assert.deepEqual(Object.keys(scripts).sort(), ['index.js', 'node.js', ...names].sort());
+  const bytes = Object.values(scripts).reduce((sum, size) => sum + size);
+  t.diagnostic(`${bytes} bytes`);
   assert.ok(bytes <= budget, `${bytes} bytes exceed the budget of ${budget}`);
 }
 
-for (const { entry, file, scriptBytes } of BUDGETS) {
-  const whole = readFileSync(join(packageRoot, 'dist', file));
+for (const { entry, folder, file, ...budgets } of BUDGETS) {
+  const read = (name) => readFileSync(join(packageRoot, 'dist', folder, name));
+  const wasmBytes = read(file).length;
+  // Core has a chunk for the code that its template readers also use.
+  const forTemplate = ['life-cycle.js', ...(folder === 'core' ? ['upgrade.js'] : [])];
 
-  test(`${entry}: the first put in memory loads two scripts, the wasm module and no built-in module`, () => {
+  test(`${entry}: the first put in memory loads two scripts, the wasm module and no built-in module`, (t) => {
     const { scripts, modules, builtIns } = loadedBy(entry);
-    assert.deepEqual([scripts.length, modules, builtIns], [2, [whole.length], []]);
-    assertWithin(scripts, scriptBytes);
+    assert.deepEqual([modules, builtIns], [[wasmBytes], []]);
+    assertScripts(t, scripts, [], budgets.memory);
+  });
+
+  test(`${entry}: a template in memory loads no storage code and no built-in module`, (t) => {
+    const { scripts, modules, builtIns } = loadedBy(entry, '{}');
+    assert.deepEqual([modules, builtIns], [[wasmBytes], []]);
+    assertScripts(t, scripts, forTemplate, budgets.template);
+  });
+
+  test(`${entry}: a directory loads no code for tabs, shared stores or salvage, and only ASCII`, (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'snowglobe-start-up-'));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const { scripts, modules } = loadedBy(entry, JSON.stringify({ storage: { directory } }));
+    assert.deepEqual(modules, [wasmBytes]);
+    const names = [...forTemplate, 'open-persistent.js', ...(folder === 'core' ? ['header.js'] : [])];
+    assertScripts(t, scripts, names, budgets.directory);
+    for (const name of ['index.js', ...names]) assert.ok(isAscii(read(name)), name);
   });
 }

@@ -8,6 +8,7 @@ import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
+import { preload } from '../support/preload.mjs';
 import { generator } from '../support/random.mjs';
 import { CANCELLED, Isolate } from './hosts/compute.mjs';
 import { ObjectStore } from './hosts/object-store.mjs';
@@ -23,7 +24,7 @@ const HANG_MS = 20_000;
 
 // Imports are real I/O, which simulated time does not wait for.
 await load('api/transfers-module.js');
-await host.until(Snowglobe.open({ storage: new MemoryStorage(), encryptionKey: KEY }).then((db) => db.close()));
+await preload(await load('entries/node.js'));
 const { memory } = await (await load('database/engine/engine.js')).engineModule();
 
 // Nor does it wait for the thread pool, in which the real stream compresses an export.

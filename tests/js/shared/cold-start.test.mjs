@@ -7,19 +7,19 @@ import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
+import { preload } from '../support/preload.mjs';
 import { generator } from '../support/random.mjs';
 import { CANCELLED, Isolate } from './hosts/compute.mjs';
 import { ObjectStore } from './hosts/object-store.mjs';
 import { r2Binding, S3_URL, s3Fetch } from './hosts/services.mjs';
 
 await Isolate.install();
-const { MemoryStorage, R2Storage, S3Storage, Snowglobe } = await load('entries/node.js');
+const { R2Storage, S3Storage, Snowglobe } = await load('entries/node.js');
 const { TableName } = ID_TABLE;
 const KEY = new Uint8Array(32);
 const COLD_CALLS_MAX = 45;
 
-// Imports are real I/O, which simulated time does not wait for.
-await host.until(Snowglobe.open({ storage: new MemoryStorage(), encryptionKey: KEY }).then((db) => db.close()));
+await preload(await load('entries/node.js'));
 
 const send = (handler, endsAt) => new Isolate({ isFreePlan: true }).invoke(handler, endsAt);
 const put = (db, id) => db.documentClient().put({ TableName, Item: { id, text: incompressibleString(200, id) } });

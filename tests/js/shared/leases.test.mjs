@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { host } from '../model/host.mjs';
 import { FATES, raceHandlers, raceUpgrades } from '../model/leases.mjs';
+import { preload } from '../support/preload.mjs';
 import { generator } from '../support/random.mjs';
 import { ObjectStore } from './hosts/object-store.mjs';
 import { customAdapter } from './hosts/services.mjs';
@@ -14,8 +15,7 @@ const { Snowglobe } = await import('snowglobe');
 const { EXCLUSIVE, LEASED_AT, LEASES } = await import('../../released/leases.mjs');
 const { TABLE, TableName } = await import('./store.mjs');
 
-// Imports are real I/O, which simulated time does not wait for.
-await host.until(Snowglobe.open({ template: TABLE }).then((db) => db.close()));
+await preload(await import('snowglobe'));
 
 function simulate(name, run) {
   const store = new ObjectStore(generator(name.length));

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
+import { preload } from '../support/preload.mjs';
 import { generator } from '../support/random.mjs';
 import { ObjectStore } from './hosts/object-store.mjs';
 import { customAdapter } from './hosts/services.mjs';
@@ -13,8 +14,7 @@ host.installImmediates();
 const { Snowglobe } = await import('snowglobe');
 const { TableName } = ID_TABLE;
 
-// Imports are real I/O, which simulated time does not wait for.
-await host.until(Snowglobe.open({ template: ID_TABLE }).then((db) => db.close()));
+await preload(await import('snowglobe'));
 
 function simulate(name, run) {
   const store = new ObjectStore(generator(1));

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
+import { preload } from './preload.mjs';
 
-const { DurableObjectStorage, MemoryStorage, Snowglobe } = await import('snowglobe');
+const { DurableObjectStorage, Snowglobe } = await import('snowglobe');
 const { Store } = await import('../shared/store.mjs');
 
 export const { TableName } = ID_TABLE;
@@ -16,8 +17,7 @@ export const isBlockRead = (method, key) => method === 'get' && key.includes('/s
 export const simulate = (name, run) => test(name, (t) => host.until(run(t)));
 
 const encryptionKey = new Uint8Array(32);
-// Imports are real I/O, which simulated time does not wait for.
-await host.until(Snowglobe.open({ storage: new MemoryStorage(), encryptionKey }).then((db) => db.close()));
+await preload(await import('snowglobe'));
 
 const withRanges = (adapter) => ({
   ...adapter,
