@@ -5,9 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { brotliCompress, gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
-import { bundleWorker } from '../tests/support/workerd.mjs';
-import { inTemporaryFolder } from './large.mjs';
 import { printTable, printTarget } from './report.mjs';
+import { workerSizes } from './worker-size.mjs';
 
 const DIST = join(import.meta.dirname, '../pkg/dist');
 const COLUMNS = ['Uncompressed', 'gzip', 'Brotli'];
@@ -32,13 +31,6 @@ const sizesOf = async (bytes) => [
   (await promisify(brotliCompress)(bytes)).length,
 ];
 const sum = (a, b, sign = 1) => a.map((bytes, column) => bytes + sign * b[column]);
-
-/** Wrangler does not minify by default, and Cloudflare's limit applies to the size with gzip. */
-async function workerSizes() {
-  const modules = await inTemporaryFolder((folder) => bundleWorker(join(import.meta.dirname, 'start-up-worker.mjs'), folder));
-  const bytes = Buffer.concat(modules.map(({ contents }) => Buffer.from(contents)));
-  return [bytes.length, gzipSync(bytes).length];
-}
 
 export async function measureDownload() {
   const script = (contents) => pageScript(contents).then(sizesOf);

@@ -14,7 +14,7 @@ function replaceInPage(title, table) {
   const page = PAGES.find((url) => readFileSync(url, 'utf8').includes(marker));
   if (page === undefined) return console.log('  (no page shows this table)');
   const [before, after] = readFileSync(page, 'utf8').split(marker);
-  writeFileSync(page, before + marker + after.replace(/^(\|.*\n)*/, () => `${table}\n`));
+  writeFileSync(page, before + marker + after.replace(/^(\|.*\n)*\n?/, () => `${table}\n\n`).replace(/\n+$/, '\n'));
 }
 
 function markdown(rows) {
