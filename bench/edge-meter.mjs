@@ -21,9 +21,17 @@ const COUNTERS = {
   delete: noteWrite,
   setAlarm: noteWrite,
   deleteAlarm: noteWrite,
-  exec({ rowsRead, rowsWritten }) {
+  exec(cursor) {
+    const { rowsRead, rowsWritten, toArray } = cursor;
     usage.rowsRead += rowsRead;
     usage.rowsWritten += rowsWritten;
+    // A cursor reads its later rows on demand.
+    cursor.toArray = () => {
+      const rows = toArray.call(cursor);
+      usage.rowsRead += cursor.rowsRead - rowsRead;
+      for (const { value } of rows) usage.bytesRead += value?.byteLength ?? 0;
+      return rows;
+    };
   },
 };
 
@@ -38,7 +46,7 @@ function countCalls(target) {
     target[name] = (...args) => {
       if (Array.isArray(args[0]) || (name === 'put' && args.length === 1)) throw new Error('The meter counts single keys only');
       const result = method(...args);
-      return result instanceof Promise ? result.then(counted) : counted(result);
+      return result instanceof Promise ? result.then(counted) : counted(name === 'list' ? new Map(result) : result);
     };
   }
   return target;
