@@ -50,7 +50,7 @@ export async function startShop(t, config) {
     if (error !== undefined) throw Object.assign(new Error(error.message), error);
     return result;
   }
-  await send('configure', { options: COMPATIBLE, ...config });
+  await send('configure', { options: COMPATIBLE, storageLayout: 'key-value', ...config });
   return {
     configure: (settings) => send('configure', settings),
     state: () => send('state'),

@@ -7,7 +7,7 @@ import * as oldRelease from 'old-release';
 
 const RELEASES = { old: oldRelease, new: newRelease };
 
-/** `template`, `spread`, the `options` of each release, and `releases`: that of the root, and those that further objects get in turn. */
+/** `template`, `spread`, `storageLayout`, the `options` of each release, and `releases`: that of the root, and those that further objects get in turn. */
 const config = {};
 /** The release of each object by its id, in the order of their creation. */
 const assigned = new Map();
@@ -19,9 +19,10 @@ function classOf(release) {
   return class extends RELEASES[release].SnowglobeObject {
     static template = config.template;
     static spread = config.spread;
+    static storageLayout = config.storageLayout;
 
     options() {
-      return config.options[release];
+      return { ...config.options[release], ...(config.isEncrypted && { encryptionKey: new Uint8Array(32) }) };
     }
 
     onStream({ Records }) {
@@ -38,6 +39,16 @@ function classOf(release) {
 
     compact() {
       return this.db.compact();
+    }
+
+    /** The keys and lengths of all values. */
+    async stored() {
+      const { sql } = this.ctx.storage;
+      const hasTable = sql.exec("SELECT 1 FROM sqlite_master WHERE name = 'snowglobe_values'").toArray().length > 0;
+      return {
+        values: [...(await this.ctx.storage.list())].map(([key, value]) => [key, value.length]),
+        rows: hasTable ? sql.exec('SELECT key, length(value) FROM snowglobe_values').toArray() : [],
+      };
     }
 
     async isEmpty() {

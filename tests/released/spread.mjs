@@ -5,6 +5,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { mapBucket, pitr } from '../js/archive/operations-support.mjs';
 import { time } from '../js/cloudflare/simulated-object.mjs';
+import { rowsOf } from '../js/cloudflare/simulated-sql.mjs';
 import { INDEXED, PLAIN, range, Shop, TableName } from '../js/cloudflare/spread-support.mjs';
 
 const fileOf = (name) => new URL(`${name}.json`, import.meta.url);
@@ -88,6 +89,19 @@ async function withTimes() {
   return shop;
 }
 
+/** The table layout, in an interrupted migration: one value is a row, and another has not moved yet. */
+async function tableLayout() {
+  const shop = new Shop({ storageLayout: 'key-value', splitBytes: undefined });
+  await shop.put(FIXTURE_IDS.slice(0, 15), { version: 1 });
+  await shop.inside(shop.root, ({ instance }) => instance.db.compact());
+  await shop.deploy({ storageLayout: undefined });
+  shop.storageFault = () => (rowsOf(shop.root.instance.state.values).length > 0 ? 'error' : undefined);
+  await assert.rejects(shop.wait(shop.db.migrateLayout()));
+  shop.storageFault = () => undefined;
+  await shop.put(FIXTURE_IDS.slice(15), { version: 1 });
+  return shop;
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const name = process.argv[2];
   const shop = await {
@@ -95,6 +109,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     'spread-revisions': rolledBack,
     'spread-backups': withBackups,
     'spread-times': withTimes,
+    'object-table': tableLayout,
     'object-sync': (await import('./object-sync.mjs')).objectSync,
     ...(await import('./archives.mjs')).SCENARIOS,
   }[name]();

@@ -12,6 +12,7 @@ import {
   type ObjectOptions,
   rootIdOf,
   type SpreadOptions,
+  type StorageLayout,
   type SyncOptions,
   watchRemovals,
 } from '../integrations/cloudflare/cloudflare.js';
@@ -20,7 +21,7 @@ import type { SyncUser } from '../integrations/sync/server/types.js';
 import './workerd.js';
 
 export * from './cloudflare-client.js';
-export type { DestroyOptions, ObjectOptions, SpreadOptions, SyncOptions };
+export type { DestroyOptions, ObjectOptions, SpreadOptions, StorageLayout, SyncOptions };
 
 type State = ConstructorParameters<typeof DurableObject>[0];
 /** `DurableObjectId`, for an application that has Cloudflare's types. */
@@ -29,7 +30,7 @@ type IdOf<Context> = Context extends { readonly id: infer Id } ? Id : unknown;
 const checkedClasses = new WeakSet<object>();
 
 /** These mistakes would otherwise have no symptom but a missing table, or items that never expire. */
-function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 'spread', unknown>): void {
+function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 'spread' | 'storageLayout', unknown>): void {
   const { constructor: Class } = object;
   if (checkedClasses.has(Class)) return;
   checkedClasses.add(Class);
@@ -70,6 +71,11 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
    * cannot be removed.
    */
   static spread: SpreadOptions | undefined;
+  /**
+   * Where a new database in a SQLite-backed object keeps its large values. The default, `'table'`, is faster. `'key-value'` keeps it readable
+   * by earlier releases. An existing database keeps its layout until `connect().migrateLayout()`.
+   */
+  static storageLayout: StorageLayout | undefined;
 
   #started: ObjectHost | undefined;
   #rootId: unknown;
@@ -88,7 +94,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     defineOwn(this, 'webSocketMessage', (socket: WebSocket, message: unknown) =>
       this.#receiveSync(socket, message) ? undefined : callOfClass(this, 'webSocketMessage', socket, message),
     );
-    const { template, stream = {}, spread } = new.target as typeof SnowglobeObject;
+    const { template, stream = {}, spread, storageLayout } = new.target as typeof SnowglobeObject;
     if (spread !== undefined) {
       // A socket can only be opened through `fetch`, and other shards forward live queries.
       const value = (request: Request) => this.#host.spread?.live.redeem(request) ?? callOfClass(this, 'fetch', request);
@@ -98,7 +104,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     const started = state.blockConcurrencyWhile(async () => {
       // The subclass initialises its fields first.
       await undefined;
-      warnOfMistakes(this, { template, spread });
+      warnOfMistakes(this, { template, spread, storageLayout });
       const { onFailure } = Object(stream) as SubscribeOptions;
       if (spread !== undefined) this.#rootId = await rootIdOf(state, spread, env);
       // An object that is about to become a shard cannot look up its tenant yet.
@@ -115,6 +121,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
         syncOptions: typeof this.syncOptions === 'function' ? this.syncOptions.bind(this) : undefined,
         awaitsRoot: spread !== undefined && this.#rootId === undefined,
         spread,
+        storageLayout,
         env,
         initialised,
       });

@@ -2,6 +2,7 @@
 
 import { clearTimer, setTimer, timers } from './simulated-isolate.mjs';
 import { cpuMsOf, LIMIT_ERRORS } from './simulated-limits.mjs';
+import { execute, isSql } from './simulated-sql.mjs';
 
 export const never = () => new Promise(() => {});
 export const copyOf = ({ values, alarm }) => ({ values: new Map(values), alarm });
@@ -16,6 +17,11 @@ function bytesOf(values) {
 async function afterTurns(result, turns) {
   for (let turn = 0; turn < turns; turn += 1) await undefined;
   return result;
+}
+
+function listed(values, { prefix, startAfter = '', limit }) {
+  const keys = [...values.keys()].filter((key) => key.startsWith(prefix) && key > startAfter && !isSql(key)).sort();
+  return new Map(keys.slice(0, limit).map((key) => [key, values.get(key)]));
 }
 
 const ROLLBACK = Symbol('rollback');
@@ -48,6 +54,7 @@ export class Instance {
   #blockedUntil = Number.POSITIVE_INFINITY;
   #onYield;
   #isYielding = false;
+  #isInSyncTransaction = false;
 
   constructor(object, onYield) {
     this.object = object;
@@ -140,15 +147,15 @@ export class Instance {
   #storage() {
     const setAlarm = (alarm) => this.#call('setAlarm', (state) => void Object.assign(state, { alarm }));
     return {
-      ...(this.object.hasSqlite && { kv: { get: (key) => this.state.values.get(key) }, sql: this.#sql() }),
+      ...(this.object.hasSqlite && {
+        kv: this.#kv(),
+        sql: this.#sql(),
+        transactionSync: (work) => this.#transactionSync(work),
+      }),
       get: (key) => this.#call('get', ({ values }) => structuredClone(values.get(key))),
       put: (key, value) => this.#write(new Map([[key, structuredClone(value)]])),
       delete: (key) => this.#call('delete', ({ values }) => values.delete(key)),
-      list: ({ prefix, startAfter = '', limit }) =>
-        this.#call('list', ({ values }) => {
-          const keys = [...values.keys()].filter((key) => key.startsWith(prefix) && key > startAfter).sort();
-          return new Map(keys.slice(0, limit).map((key) => [key, values.get(key)]));
-        }),
+      list: (options) => this.#call('list', ({ values }) => listed(values, options)),
       transaction: async (work, rolledBack) => {
         if (work === ROLLBACK) return this.#rollBack(rolledBack);
         const writes = new Map();
@@ -163,15 +170,40 @@ export class Instance {
     };
   }
 
-  /** Its only statement is the package's probe, which allocates so many bytes and fails without a reset. */
+  #kv() {
+    return {
+      get: (key) => this.state.values.get(key),
+      put: (key, value) => void this.#callSync('put', ({ values }) => values.set(key, structuredClone(value)), value),
+      delete: (key) => this.#callSync('delete', ({ values }) => values.delete(key)),
+      list: (options) => listed(this.state.values, options),
+    };
+  }
+
+  /** A fault strikes before it, because a crash within it would store none of it. */
+  #transactionSync(work) {
+    this.#callSync('put', () => {});
+    const before = new Map(this.state.values);
+    this.#isInSyncTransaction = true;
+    try {
+      return work();
+    } catch (error) {
+      this.state.values = before;
+      throw error;
+    } finally {
+      this.#isInSyncTransaction = false;
+    }
+  }
+
+  /** The package's probe allocates so many bytes, and fails without a reset. */
   #sql() {
     const size = () => bytesOf(this.state.values.values());
     return {
       get databaseSize() {
         return size();
       },
-      exec: (_query, bytes) => {
-        throw new Error(this.#hasSpace(bytes) ? 'integer overflow: SQLITE_ERROR' : LIMIT_ERRORS.storageBytes);
+      exec: (query, ...bindings) => {
+        if (!query.includes('space_probe')) return execute(query, bindings, (...call) => this.#callSync(...call));
+        throw new Error(this.#hasSpace(bindings[0]) ? 'integer overflow: SQLITE_ERROR' : LIMIT_ERRORS.storageBytes);
       },
       setMaxPageCountForTest: (pages) => (this.object.limits.storageBytes = pages * 4096),
     };
@@ -195,6 +227,26 @@ export class Instance {
       for (const [key, value] of writes) value === undefined ? values.delete(key) : values.set(key, value);
     };
     return this.#call('put', apply, written);
+  }
+
+  /** Code cannot be stopped within a synchronous call. After a reset, it continues on a state that is never committed. */
+  #callSync(name, work, value) {
+    const { object } = this;
+    const written = bytesOf([value]);
+    if (this.isAlive && written > 0 && !this.#hasSpace(written)) {
+      this.exceed('storageBytes');
+      throw new Error(LIMIT_ERRORS.storageBytes);
+    }
+    const fault = this.isAlive && !this.#isInSyncTransaction ? object.fault(name) : undefined;
+    if (fault === 'error') throw new Error(`${name} has failed`);
+    if (fault !== undefined) object.reset(fault);
+    const result = work(this.state);
+    this.isDirty ||= ['put', 'delete'].includes(name);
+    // A transaction counts as one call.
+    const includedMs = this.#isInSyncTransaction ? cpuMsOf({}) : 0;
+    this.#charge(cpuMsOf({ read: result?.[0]?.value?.byteLength, written }) - includedMs);
+    this.yieldSoon();
+    return result;
   }
 
   #call(name, work, written = 0) {

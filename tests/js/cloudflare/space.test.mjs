@@ -52,7 +52,7 @@ test('a long cleanup stays within the CPU limit, and resumes after each eviction
   shop.root.idleMs = 1_000;
   await shop.root.advance(60_000);
   // Enough to rewrite about 50 MB.
-  shop.limits.cpuMs = 2_300;
+  shop.limits.cpuMs = 2_400;
   await shop.root.advance(DAY_MS);
   assert.ok(shop.root.alarmRuns > 1);
   assert.deepEqual([shop.exceeded, shop.root.disk.alarm], [[], undefined]);

@@ -56,6 +56,7 @@ export const PERIODIC_FEATURES = {
   lastingFaults: (seed) => seed % 4 === 2,
   keyLists: (seed) => seed % 9 > 4,
   uncompressed: (seed) => seed % 10 === 2,
+  layoutMigrations: (seed) => seed % 4 === 3,
 };
 
 /**

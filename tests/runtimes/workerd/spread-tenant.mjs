@@ -84,7 +84,10 @@ function tenantClass(binding) {
     }
 
     async stored() {
-      const values = [...(await this.ctx.storage.list()).values()];
+      const { sql } = this.ctx.storage;
+      const hasTable = sql.exec("SELECT 1 FROM sqlite_master WHERE name = 'snowglobe_values'").toArray().length > 0;
+      const rows = hasTable ? sql.exec('SELECT value FROM snowglobe_values').toArray() : [];
+      const values = [...(await this.ctx.storage.list()).values(), ...rows.map(({ value }) => new Uint8Array(value))];
       const text = values.map((value) => (value instanceof Uint8Array ? new TextDecoder().decode(value) : '')).join();
       return {
         keys: values.length,

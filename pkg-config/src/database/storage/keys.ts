@@ -18,6 +18,7 @@
 // | `term/{epoch}-deleted` | a tombstone: the data of this and all earlier epochs is deleted |
 // | `manifest/001fffffffffffff` | a marker while the database is being deleted |
 // | `manifest/001ffffffffffffe` | a marker that the database is shared, and has the keys of `../shared/keys.ts` |
+// | `manifest/001ffffffffffffd` | a marker that a Durable Object has the segments and the reserve in a SQL table |
 //
 // A value that exceeds the storage's size limit continues under the same key with the suffixes `.1`, `.2` and so on.
 
@@ -72,6 +73,7 @@ export const deletionKey = (database: string): string => manifestKey(`${database
 export const sharedMarkerKey = (database: string): string => manifestKey(`${database}/manifest/`, Number.MAX_SAFE_INTEGER - 1);
 /** The format version of that marker. */
 export const SHARED_FORMAT = 11;
+export const layoutMarkerKey = (database: string): string => manifestKey(`${database}/manifest/`, Number.MAX_SAFE_INTEGER - 2);
 export const tombstoneKey = (database: string, term: number): string => `${termPrefix(database)}${hex(term, 8)}-deleted`;
 export const isTombstone = (key: string): boolean => key.endsWith('-deleted');
 

@@ -1,8 +1,11 @@
-import { fromStore } from '../../base/storage-error.js';
+import { expect } from '../../base/checks.js';
+import { fromStore, storageError } from '../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from '../../database/storage/growing-value.js';
 import { ownBytes } from '../../database/storage/own-bytes.js';
 import { withSpace } from './durable-object-space.js';
+import { markLayout, migrateLayout } from './layout-migration.js';
+import { type ValueTable, valueTableOf } from './value-table.js';
 
 /** The part of a transaction of `ctx.storage` that is used here. */
 export interface DurableObjectTransactionLike {
@@ -55,7 +58,7 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
   const host = hostStorageOf(storage);
   if (isSynchronous.get(host) === false) return undefined;
   try {
-    const value = host.kv?.get(key);
+    const value = valueTableOf(host).get(key) ?? host.kv?.get(key);
     isSynchronous.set(host, true);
     return value instanceof Uint8Array ? value : undefined;
   } catch {
@@ -67,6 +70,21 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
 /** Stores a small value beside the database. Unlike `put()`, it does not reset a full object. */
 export const putRecord = (host: DurableObjectStorageLike, key: string, value: unknown): Promise<void> =>
   withSpace(host, 0, () => host.put(key, value));
+
+/** To be called before the first write of a database that may be new. */
+export async function chooseLayout(storage: DurableObjectStorage, database: string): Promise<void> {
+  const host = hostStorageOf(storage);
+  if (inStore(() => valueTableOf(host).prepare(database))) await fromStore(STORE, markLayout(host, database));
+}
+
+/** Like {@link fromStore}, for the synchronous API. */
+function inStore<Result>(work: () => Result): Result {
+  try {
+    return work();
+  } catch (cause) {
+    throw storageError(STORE, cause);
+  }
+}
 
 type PageVisitor = (values: ReadonlyMap<string, unknown>) => void;
 
@@ -83,7 +101,7 @@ async function listKeys(
     const page = await fromStore(STORE, host.list(options));
     keys.push(...page.keys());
     visit?.(page);
-    if (page.size !== LISTED_MAX) return keys;
+    if (page.size !== LISTED_MAX) return inStore(() => valueTableOf(host).completeListing(prefix, keys));
   }
 }
 
@@ -107,6 +125,7 @@ export class DurableObjectStorage implements StorageAdapter {
   readonly isExclusive = true;
   readonly #growing = new GrowingValue();
   readonly #storage: DurableObjectStorageLike;
+  readonly #table: ValueTable;
 
   /** @throws TypeError if `storage` is not a Durable Object's storage */
   constructor(storage: DurableObjectStorageLike) {
@@ -114,12 +133,13 @@ export class DurableObjectStorage implements StorageAdapter {
       throw new TypeError("DurableObjectStorage expects a Durable Object's `ctx.storage`");
     }
     this.#storage = storage;
+    this.#table = valueTableOf(storage);
     hostStorages.set(this, storage);
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {
-    const value = await fromStore(STORE, this.#storage.get(key));
-    return value instanceof Uint8Array ? value : undefined;
+    const value = inStore(() => this.#table.get(key)) ?? (await fromStore(STORE, this.#storage.get(key)));
+    return value instanceof Uint8Array ? value : inStore(() => this.#table.getMigrated(key));
   }
 
   put(key: string, value: Uint8Array): Promise<void> {
@@ -128,8 +148,19 @@ export class DurableObjectStorage implements StorageAdapter {
   }
 
   #put(key: string, value: Uint8Array): Promise<void> {
-    const written = withSpace(this.#storage, value.length, () => this.#storage.put(key, value));
-    return fromStore(STORE, written);
+    const write = () => this.#writeRows([{ key, value }]) ?? this.#storage.put(key, value);
+    return fromStore(STORE, withSpace(this.#storage, value.length, write));
+  }
+
+  /** Returns undefined if no operation concerns the SQL table. It never throws. */
+  #writeRows(operations: readonly StorageOperation[]): Promise<void> | undefined {
+    try {
+      return operations.some(({ key }) => this.#table.handles(key))
+        ? Promise.resolve(this.#table.write(operations))
+        : undefined;
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   async append(key: string, bytes: Uint8Array): Promise<void> {
@@ -144,7 +175,7 @@ export class DurableObjectStorage implements StorageAdapter {
 
   async delete(key: string): Promise<void> {
     this.#growing.forget(key);
-    await fromStore(STORE, this.#storage.delete(key));
+    await fromStore<unknown>(STORE, this.#writeRows([{ key }]) ?? this.#storage.delete(key));
   }
 
   list(prefix: string): Promise<string[]> {
@@ -153,16 +184,34 @@ export class DurableObjectStorage implements StorageAdapter {
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
     for (const { key } of operations) this.#growing.forget(key);
-    const write = () =>
-      this.#storage.transaction(async (transaction) => {
-        for (const { key, value } of operations) {
-          if (value === undefined) await transaction.delete(key);
-          else await transaction.put(key, ownBytes(value));
-        }
-      });
+    const write = () => this.#writeRows(operations) ?? this.#writeValues(operations);
     const bytes = operations.reduce((sum, { key, value }) => (value === undefined ? sum : sum + key.length + value.length), 0);
     // The check precedes the transaction, whose rollback would also undo the writes beside it.
     await fromStore(STORE, bytes === 0 ? write() : withSpace(this.#storage, bytes, write));
+  }
+
+  #writeValues(operations: readonly StorageOperation[]): Promise<void> {
+    const { batches } = this.#table;
+    const written = this.#storage.transaction(async (transaction) => {
+      for (const { key, value } of operations) {
+        if (value === undefined) await transaction.delete(key);
+        else await transaction.put(key, ownBytes(value));
+      }
+    });
+    batches.add(written);
+    return written.finally(() => batches.delete(written));
+  }
+
+  /**
+   * Moves the large values of a database into a SQL table, where they are faster to read. The database may be open. Each call moves up to 32 MB,
+   * and resolves to true once all are moved. From the first call on, earlier releases reject the database as `newer`.
+   *
+   * @throws TypeError in an object without SQLite; StorageError
+   */
+  async migrateLayout(name = 'snowglobe'): Promise<boolean> {
+    expect(typeof name === 'string' && name !== '', 'name', name, 'the name of a database');
+    if (this.#table.sqlite === undefined) throw new TypeError('migrateLayout() requires a SQLite-backed object');
+    return fromStore(STORE, migrateLayout(this.#storage, name));
   }
 
   /** A `put` resolves before it is on disk. Until then, the host's output gate holds back everything that the object sends. */

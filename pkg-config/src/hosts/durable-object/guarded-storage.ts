@@ -12,6 +12,7 @@ import { allSegmentsPrefix, archiveKey, cipherKey, journalPrefix } from '../../d
 import { ReadDeadline } from '../../database/storage/read-deadline.js';
 import { WriteDeadline } from '../../database/storage/write-deadline.js';
 import {
+  chooseLayout,
   type DurableObjectStorage,
   hostStorageOf,
   listWithValues,
@@ -194,6 +195,7 @@ export class GuardedStorage implements StorageAdapter {
   async #storeId(): Promise<void> {
     const id = crypto.getRandomValues(new Uint8Array(ID_BYTES));
     try {
+      await this.#run(() => chooseLayout(this.storage, this.database));
       await this.#write(this.#idKey, id);
       this.lease.objectId = id.join();
     } finally {

@@ -6,6 +6,7 @@ export { kvTable } from '../kv/table.js';
 export type { DestroyOptions } from './archive/object-archive.js';
 export { type ConnectionOptions, connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
 export { ObjectHost, type ObjectOptions } from './host.js';
+export type { StorageLayout } from './layout.js';
 export type { SyncOptions } from './object-sync.js';
 export { watchRemovals } from './removals.js';
 export { rootIdOf } from './spread/begin.js';

@@ -28,6 +28,7 @@ import { httpOutcome } from './outcome.js';
 import {
   FLUSH_ARCHIVE,
   isUnknownOperation,
+  MIGRATE_LAYOUT,
   READY,
   RESTART_ARCHIVE,
   RESTORE,
@@ -163,6 +164,17 @@ export class ObjectConnection {
     await this.#channel.inquire(options?.restart === true ? RESTART_ARCHIVE : FLUSH_ARCHIVE).catch((error) => {
       throw error.cause instanceof TypeError ? error.cause : error;
     });
+  }
+
+  /**
+   * Moves the large values of every shard into a SQL table, as new databases have them. The database serves requests meanwhile. If it fails,
+   * call it again. Once it has begun, earlier releases reject the database as `newer`.
+   *
+   * @throws ValidationException without SQLite, or with `static storageLayout = 'key-value'`
+   */
+  async migrateLayout(): Promise<void> {
+    const step = async () => JSON.parse(new TextDecoder().decode(await this.#channel.inquire(MIGRATE_LAYOUT)));
+    while ((await step()) !== true);
   }
 
   /** Undefined if the object does not know the operation, because it has no `spread` or is of an earlier release. */

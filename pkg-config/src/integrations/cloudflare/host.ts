@@ -18,9 +18,11 @@ import type { StorageAdapter } from '../../database/storage/adapter.js';
 import type { StreamHandler, SubscribeOptions } from '../../database/streams/streams.js';
 import { DurableObjectStorage } from '../../hosts/durable-object/durable-object.js';
 import type { ObjectDatabase } from '../../hosts/durable-object/object-database.js';
+import { valueTableOf } from '../../hosts/durable-object/value-table.js';
 import { APPLICATION_KEY, SharedAlarm } from './alarm.js';
 import { AlarmWaker } from './alarm-waker.js';
 import { type DestroyOptions, ObjectArchive } from './archive/object-archive.js';
+import { checkLayout } from './layout.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { Maintenance } from './maintenance.js';
 import { ObjectSync, type SyncOptions } from './object-sync.js';
@@ -57,6 +59,8 @@ export interface Application {
   /** `static spread`, and the object's bindings. */
   readonly spread?: unknown;
   readonly env?: unknown;
+  /** `static storageLayout`. */
+  readonly storageLayout?: unknown;
   /** Resolves when the object is initialised, and `onStream` may be called. */
   readonly initialised: Promise<unknown>;
 }
@@ -187,6 +191,9 @@ export class ObjectHost {
       return { ...settings, spread: () => ({ ...spread.engineOption(), hasArchive: settings.archive !== undefined }) };
     };
     this.#settings = settingsFrom(options);
+    const layout = checkLayout(application.storageLayout);
+    valueTableOf(ctx.storage).isDefaultFor = (name) =>
+      name === this.#settings.name && layout === 'table' && this.spread?.inheritedLayout !== 'key-value';
     this.#template = template;
     this.#newKey = async () =>
       settingsOf({ ...((await application.newOptions?.()) ?? options), storage: this.#storage }).encryptionKey;
@@ -214,6 +221,7 @@ export class ObjectHost {
       alarm: this.alarm,
       waker,
       settings: this.#settings,
+      layout,
       instance: () => this.instance,
       isEmpty: () => this.#state === 'destroyed',
       loaded: (use) => this.#loaded(use),
@@ -464,6 +472,7 @@ export class ObjectHost {
   async #replaceDatabase(settings: Settings): Promise<void> {
     const keys = await this.#storage.list(`${this.#settings.name}/`);
     await this.#storage.batch(keys.filter((key) => key !== APPLICATION_KEY).map((key) => ({ key })));
+    valueTableOf(this.#ctx.storage).remove(this.#settings.name);
     // The application may hold `db` already, which refers to these settings.
     this.instance.database.settings = Object.assign(this.#settings, settings);
   }

@@ -41,6 +41,8 @@ export const RESTART_ARCHIVE = '#restartArchive';
 export const READY = '#ready';
 /** Starts a restore from the archive. Repeating it while that runs has no effect. */
 export const RESTORE = '#restore';
+/** One step of `migrateLayout()`. Its response is a JSON boolean: whether the migration is complete. */
+export const MIGRATE_LAYOUT = '#migrateLayout';
 
 /** Whether the bodies of an operation's request and response are arbitrary bytes. */
 export const isOpaque = (operation: string | undefined): boolean => operation?.[0] === '#';

@@ -4,6 +4,7 @@ import type { Settings } from '../../database/options/options.js';
 import type { SharedAlarm } from './alarm.js';
 import type { AlarmWaker } from './alarm-waker.js';
 import type { Instance } from './host.js';
+import type { StorageLayout } from './layout.js';
 import type { ObjectState } from './platform.js';
 import type { ShardIdentity } from './spread/engine.js';
 
@@ -27,6 +28,8 @@ export interface ServiceHost {
   readonly alarm: SharedAlarm;
   readonly waker: AlarmWaker;
   readonly settings: Settings;
+  /** `static storageLayout`. */
+  readonly layout: StorageLayout;
   instance(): Instance;
   /** Whether no database is stored, so that a load would create one. */
   isEmpty(): boolean;

@@ -3,12 +3,19 @@
 import type { Session } from '../../database/engine/session.js';
 import type { ObjectArchive } from './archive/object-archive.js';
 import { objectBackups } from './archive/object-backups.js';
+import { layoutService } from './layout.js';
 import { ObjectRestores } from './restore.js';
 import type { ObjectService, OperationHandler, ServiceHost } from './service.js';
 import { statusService } from './status-service.js';
 
 function createServices(host: ServiceHost, archive: ObjectArchive): ObjectService[] {
-  return [...archive.services, new ObjectRestores(host), objectBackups(host, archive), statusService(host)];
+  return [
+    ...archive.services,
+    new ObjectRestores(host),
+    objectBackups(host, archive),
+    statusService(host),
+    layoutService(host),
+  ];
 }
 
 export class Services {

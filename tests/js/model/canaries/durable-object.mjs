@@ -5,7 +5,7 @@ export default {
     file: 'integrations/cloudflare/stream-trigger.js',
     find: 'this.#alarm.require(Date.now() + RECOVERY_MS);',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 14,
   },
   'an alarm run sets the alarm for the next expiry': {
     file: 'integrations/cloudflare/maintenance.js',

@@ -31,10 +31,12 @@ export default class OwnClass extends Deployment {
   /** So many of the next storage calls are followed by an eviction, at random. */
   #evictions = 0;
   #isDown = false;
+  #name;
 
   steps = {
     evictIdle: { weight: 6, run: evictIdleEngines },
     evictBusy: { weight: 10, run: ({ random }) => (this.#evictions = 1 + random.below(4)) },
+    migrateLayout: { weight: 2, needs: 'layoutMigrations', run: (world) => this.#migrateLayout(world) },
   };
 
   constructor(world) {
@@ -49,7 +51,15 @@ export default class OwnClass extends Deployment {
 
   open(_instance, options) {
     void this.#object.call(never);
+    this.#name = options.name;
     return Snowglobe.open({ ...options, storage: new DurableObjectStorage(this.#object.instance.ctx.storage) });
+  }
+
+  /** It runs beside the requests, and a crash ends it. */
+  #migrateLayout(world) {
+    if (!this.#object.hasSqlite || this.#object.instance?.isAlive !== true) return;
+    const migrated = new DurableObjectStorage(this.#object.instance.ctx.storage).migrateLayout(this.#name);
+    migrated.catch(({ reason, message }) => reason === 'full' || world.report(`migrateLayout() failed: ${message}`));
   }
 
   /** The model sees responses before the output gate, so a crash must keep the writes that it would have waited for. */

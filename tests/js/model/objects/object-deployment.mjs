@@ -54,6 +54,7 @@ export class ObjectDeployment extends Deployment {
     closeDatabase: { weight: 1, needs: 'evictions', run: () => this.#closeDatabase() },
     loseMessages: { weight: 4, needs: 'lostMessages', run: () => this.faults.addForAWhile(this.faults.lossyNetwork()) },
     deploy: { weight: 2, needs: 'deployments', run: () => this.#deploy() },
+    migrateLayout: { weight: 3, needs: 'layoutMigrations', run: () => this.#migrateLayout() },
     setAlarm: { weight: 5, needs: 'alarms', run: () => this.spawnIn(this.root, (_, instance) => this.#alarm.set(instance)) },
     // Around the recovery alarm, and the eviction of an idle object.
     pause: { weight: 4, run: ({ random }) => host.sleep(random.pick([1_000, 9_000, 15_000, 120_000])) },
@@ -72,6 +73,7 @@ export class ObjectDeployment extends Deployment {
     const members = {
       template: this.#template.tables,
       stream: config.stream,
+      storageLayout: world.has.layoutMigrations ? 'key-value' : undefined,
       onStream: (event, instance) => instance.busy(() => this.#handler.handle(event, instance)),
       onAlarm: () => this.#alarm.handle(this.root.instance),
     };
@@ -180,6 +182,18 @@ export class ObjectDeployment extends Deployment {
   #closeDatabase() {
     this.world.disturb();
     this.spawnIn(this.pickObject(), ({ instance }) => instance.db.close());
+  }
+
+  /** The first step deploys a class that permits it. */
+  #migrateLayout() {
+    const { world, namespace } = this;
+    if (!world.config.hasSqlite) return;
+    if (namespace.members.storageLayout !== undefined) {
+      namespace.members.storageLayout = undefined;
+      return this.#reset(namespace.objects);
+    }
+    const fail = ({ message }) => world.check(world.isDisturbed || /full/.test(message), `migrateLayout() failed: ${message}`);
+    world.spawn(() => namespace.db.migrateLayout().catch(fail));
   }
 
   /** A deployment is gradual: objects that keep running have the previous template. */

@@ -1,6 +1,7 @@
 // The host's data in the first message of a split: the id of the root, and the options that the new shard must share with its parent.
 import type { Settings } from '../../../database/options/options.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
+import type { StorageLayout } from '../layout.js';
 import type { ObjectId, ObjectState } from '../platform.js';
 import { digestOf } from '../schema.js';
 import { SHARD_PREFIX } from '../shard-map.js';
@@ -19,6 +20,8 @@ export interface Begin {
   readonly message: readonly number[];
   /** Set if the database has an archive. */
   readonly incarnation?: string | undefined;
+  /** The parent's. Earlier releases send none, and have the key-value layout. */
+  readonly layout?: StorageLayout;
 }
 
 export async function storeBegin({ storage }: ObjectState, { root, incarnation }: Begin): Promise<void> {

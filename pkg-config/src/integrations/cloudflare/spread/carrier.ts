@@ -6,7 +6,9 @@ import { Pending } from '../../../database/engine/pending.js';
 import type { Session } from '../../../database/engine/session.js';
 import { NEVER } from '../../../database/jobs/job.js';
 import type { Settings } from '../../../database/options/options.js';
+import { type ValueTable, valueTableOf } from '../../../hosts/durable-object/value-table.js';
 import { RECOVERY_MS, type SharedAlarm } from '../alarm.js';
+import type { ServiceHost } from '../service.js';
 import { ROOT, type Routing } from '../shard-map.js';
 import { beginOf } from './begin.js';
 import { identityOf, type ShardIdentity, type ShardMessage, type ShardStatus, useShard } from './engine.js';
@@ -23,6 +25,7 @@ export class Carrier {
   /** Set once the engine has demanded that the storage is deleted. */
   erasure: Promise<void> | undefined;
   readonly #peers: Peers;
+  readonly #table: ValueTable;
   readonly #alarm: SharedAlarm;
   readonly #settings: Settings;
   readonly #erase: () => Promise<void>;
@@ -43,10 +46,11 @@ export class Carrier {
   constructor(
     readonly session: Session,
     peers: Peers,
-    { alarm, settings }: { readonly alarm: SharedAlarm; readonly settings: Settings },
+    { ctx, alarm, settings }: Pick<ServiceHost, 'ctx' | 'alarm' | 'settings'>,
     erase: () => Promise<void>,
   ) {
     this.#peers = peers;
+    this.#table = valueTableOf(ctx.storage);
     this.#alarm = alarm;
     this.#settings = settings;
     this.#erase = erase;
@@ -228,7 +232,8 @@ export class Carrier {
     const begin = await beginOf(identity!.root, this.#settings, bytes);
     const { archive, archiveHost } = this.#settings;
     const incarnation = archive && (await archiveHost!.identity()).incarnation;
-    return this.#peers.call(identity!, to, 'begin', encodeJson({ ...begin, incarnation }));
+    const layout = this.#table.holds(this.#settings.name) ? 'table' : 'key-value';
+    return this.#peers.call(identity!, to, 'begin', encodeJson({ ...begin, incarnation, layout }));
   }
 
   #logFailure(error: unknown): undefined {

@@ -9,6 +9,7 @@ import { NEVER } from '../../../database/jobs/job.js';
 import { engineOptions, type Settings } from '../../../database/options/options.js';
 import type { ContinuousWork } from '../alarm-waker.js';
 import type { ObjectArchive } from '../archive/object-archive.js';
+import type { StorageLayout } from '../layout.js';
 import type { Namespace } from '../platform.js';
 import { failureFrame, goneFrame, SHARDS, successFrame, WITH_STORED_BYTES, withRouting } from '../protocol.js';
 import type { Schema } from '../schema.js';
@@ -46,6 +47,8 @@ export interface ShardObject extends ServiceHost {
 
 export class Spread implements Maintainer, ContinuousWork {
   readonly live: LiveForwarder;
+  /** In a child that has just begun, the layout of its parent. So a split never locks out the release that wrote the database. */
+  inheritedLayout: StorageLayout | undefined;
   readonly #object: ShardObject;
   readonly #peers: Peers;
   readonly #template: SpreadTemplate;
@@ -222,6 +225,7 @@ export class Spread implements Maintainer, ContinuousWork {
     const settings = await object.settingsFor(begin.root);
     await checkOptions(begin, settings);
     this.#role = 'child';
+    this.inheritedLayout = begin.layout ?? 'key-value';
     await object.restart(settings, () => storeBegin(object.ctx, begin));
   }
 
