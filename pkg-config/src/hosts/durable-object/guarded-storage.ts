@@ -14,6 +14,7 @@ import { type DirectAppends, directAppends } from '../../database/storage/values
 import { WriteDeadline } from '../../database/storage/write-deadline.js';
 import {
   canPutNow,
+  chooseLayout,
   type DurableObjectStorage,
   hostStorageOf,
   listWithValues,
@@ -216,6 +217,7 @@ export class GuardedStorage implements StorageAdapter {
   async #storeId(): Promise<void> {
     const id = crypto.getRandomValues(new Uint8Array(ID_BYTES));
     try {
+      await this.#run(() => chooseLayout(this.storage, this.database));
       await this.#write(this.#idKey, id);
       this.lease.objectId = id.join();
     } finally {

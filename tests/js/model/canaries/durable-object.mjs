@@ -5,7 +5,7 @@ export default {
     file: 'integrations/cloudflare/stream-trigger.js',
     find: 'this.#alarm.require(Date.now() + RECOVERY_MS);',
     replace: 'if (!CANARY) $&',
-    seed: 0,
+    seed: 17,
   },
   'an alarm run sets the alarm for the next expiry': {
     file: 'integrations/cloudflare/maintenance.js',
@@ -39,7 +39,7 @@ export default {
     find: "isRead(operation, request) ? 'read' : 'none'",
     replace: "CANARY ? 'read' : $&",
     with: ['lostMessages'],
-    seed: 2,
+    seed: 3,
   },
   'the alarm wakes a job that is due': {
     file: 'integrations/cloudflare/alarm-waker.js',
