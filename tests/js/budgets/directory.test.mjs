@@ -19,11 +19,11 @@ import { assertWithin, countPerRequest } from './budget.mjs';
 import { metered, watchInstance } from './metered-module.mjs';
 
 const BUDGETS = {
-  put: { promises: 5.6, turns: 0.11, calls: 25.9, instructions: 184_000 },
-  load: { instructions: 188_000 },
-  miss: { instructions: 71_400 },
-  hit: { instructions: 13_300 },
-  overwrite: { instructions: 448_000 },
+  put: { promises: 5.6, turns: 0.11, calls: 25.9, instructions: 129_000 },
+  load: { instructions: 166_500 },
+  miss: { instructions: 65_900 },
+  hit: { instructions: 12_600 },
+  overwrite: { instructions: 402_000 },
 };
 const SAMPLES = 1_000;
 const CALL_MS = 0.1;
