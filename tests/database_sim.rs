@@ -212,17 +212,6 @@ fn a_batch_in_flight_does_not_take_the_released_reserve() {
     assert_eq!(run_quota(&Scenario { steps, ..scenario(313) }).err(), None);
 }
 
-#[test]
-fn a_root_that_does_not_fit_frees_its_segments() {
-    let steps = "1-29,31-32,38-43,46-52".parse().unwrap();
-    let coverage = run_quota(&Scenario {
-        steps,
-        ..scenario(2_371)
-    })
-    .unwrap();
-    assert!(coverage.count("root that exceeds the quota") > 0);
-}
-
 fn check_steps(seed: u64, steps: &str) {
     let steps = steps.parse().unwrap();
     assert_eq!(

@@ -276,6 +276,19 @@ fn a_checkpoint_that_fills_the_storage_is_deleted_unless_its_root_may_be_stored(
 }
 
 #[test]
+fn a_root_that_does_not_fit_frees_its_segments() {
+    let mut host = Host::new(Ownership::Locked);
+    host.request(Job::Checkpoint);
+    let action = host.run_until(is_root);
+    host.database.complete(action, Outcome::Absent).unwrap();
+    host.fail(action, Failure::Full);
+    assert_eq!(deleted(&host.run().unwrap()).len(), 1);
+    host.request(Job::Checkpoint);
+    let actions = host.run().unwrap();
+    assert!(actions.iter().position(is_segment).unwrap() < actions.iter().position(is_root).unwrap());
+}
+
+#[test]
 fn a_loop_of_reads_yields_instead_of_waiting_if_the_host_can() {
     let mut host = Host::with(Ownership::Locked, Cache::new(usize::MAX, Sizes::default()), true);
     host.put(1);
