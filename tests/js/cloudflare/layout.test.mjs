@@ -132,6 +132,17 @@ test('a missing table is damage, even before the first checkpoint', async () => 
   await assert.rejects(shop.items(), ({ cause }) => cause.reason === 'damaged');
 });
 
+test('status() reports the layout, and a table that was dropped while the database is loaded', async () => {
+  const shop = new Shop({ splitBytes: undefined });
+  await shop.put([0]);
+  const status = () => shop.wait(shop.db.status());
+  assert.equal((await status()).shards[0].storageLayout, 'table');
+  await shop.inside(shop.root, () => dropTable(shop.root.instance.state.values));
+  const [{ code, severity, message }] = (await status()).problems;
+  assert.deepEqual([code, severity], ['storageFailing', 'critical']);
+  assert.match(message, /snowglobe_values/);
+});
+
 test('an object without a database stores nothing for a migration', async () => {
   const shop = new Shop();
   await migrate(shop);

@@ -1,12 +1,16 @@
 // The space in which a database is stored, as far as its host reports it.
 import { isPageBuild } from '../../base/edition.js';
 import { nodeModule } from '../../base/node-modules.js';
-import type { StorageOption } from '../../database/options/options.js';
+import type { Settings, StorageOption } from '../../database/options/options.js';
 import { DurableObjectStorage, hostStorageOf } from '../../hosts/durable-object/durable-object.js';
 import { LIMIT_BYTES } from '../../hosts/durable-object/durable-object-space.js';
+import { valueTableOf } from '../../hosts/durable-object/value-table.js';
 
-/** An object is loaded for most calls of `status()`, and its writes are billed. Its size and limit are known without them. */
-export const isObjectStorage = (storage: StorageOption): boolean => !isPageBuild && storage instanceof DurableObjectStorage;
+/** Undefined outside a Durable Object. @throws StorageError if its table is missing */
+export function objectLayout({ storage, name }: Settings): 'table' | 'key-value' | undefined {
+  if (isPageBuild || !(storage instanceof DurableObjectStorage)) return undefined;
+  return valueTableOf(hostStorageOf(storage)).verify(name) ? 'table' : 'key-value';
+}
 
 /** Undefined for a storage without a known limit. @throws if the host lacks the API */
 export async function hostSpace(storage: StorageOption): Promise<{ usedBytes: number; limitBytes: number } | undefined> {

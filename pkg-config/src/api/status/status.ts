@@ -20,7 +20,7 @@ import {
   unreachable,
   withTimeout,
 } from './report.js';
-import { hostSpace, isObjectStorage } from './space.js';
+import { hostSpace, objectLayout } from './space.js';
 import type { DatabaseStatus, ResourceUsage } from './types.js';
 
 const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnations in an archive may need it: see docs/archive.md#encryption'}`;
@@ -116,16 +116,19 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
   // The probe may find that a failure is limited to one block.
   const probeBlocks = () => session.persistence!.probeBlocks();
   const trialBytes = TRIAL_BYTES + Math.min(Math.floor(report.shard.storedBytes! / 128), 7 * TRIAL_BYTES);
+  const lacksRoom = async (): Promise<boolean> => {
+    const storageLayout = objectLayout(settings);
+    if (storageLayout === undefined) return (await session.persistence!.hasFreeSpace(trialBytes)) === false;
+    // An object is loaded for most calls of `status()`, and its writes are billed. Its size and limit are known without them.
+    report.shard.storageLayout = storageLayout;
+    return false;
+  };
   const [host, probeError, blockError, shortage, trial] = await Promise.all([
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
     probed.catch(describeError),
     withTimeout(CHECK_TIMEOUT_MS, probed.then(probeBlocks)).catch(describeError),
     findShortage(opened, session),
-    !isObjectStorage(settings.storage) &&
-      withTimeout(CHECK_TIMEOUT_MS, session.persistence!.hasFreeSpace(trialBytes)).then(
-        (fits) => fits === false,
-        describeError,
-      ),
+    withTimeout(CHECK_TIMEOUT_MS, lacksRoom()).catch(describeError),
   ]);
   report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
   const { fault, error, readError, isTaken, writingSince = Number.NaN } = backend.storageState()!;

@@ -100,6 +100,8 @@ export interface ShardStatus {
   };
   /** Whether its data or its archive still needs a previous key of `encryptionKey`. */
   readonly usesPreviousKey?: boolean;
+  /** Where a Durable Object keeps its large values. */
+  readonly storageLayout?: 'table' | 'key-value';
 }
 
 /** The use of a limited resource. */

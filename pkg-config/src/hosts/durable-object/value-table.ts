@@ -109,6 +109,13 @@ export class ValueTable {
     return this.#isMarked.get(database) !== false && this.#readMarker(database);
   }
 
+  /** The same, for `status()`. Writes and cached reads do not touch the table. @throws StorageError `damaged` if it is missing */
+  verify(database: string): boolean {
+    const holds = this.holds(database);
+    if (holds && this.#execute(KEYS, 0, 0) === undefined) throw missingTable(database);
+    return holds;
+  }
+
   /** Returns undefined if the table is missing. */
   #execute<Row>(query: string, ...bindings: unknown[]): { rows: Row[]; rowsWritten: number } | undefined {
     try {
