@@ -96,6 +96,34 @@ test('the trial of another process neither fences the owner nor touches its rese
   await put('Drafts', 20, 100);
 });
 
+test('a trial that times out does not take the database from its owner', async (t) => {
+  const storage = new QuotaStorage(100 * MB, false);
+  const { create, put } = await openOn(t, storage);
+  await create('Drafts');
+  let resume;
+  const resumed = new Promise((resolve) => (resume = resolve));
+  const slow = Object.create(storage);
+  slow.put = (key, value) => (key.includes('/reserve/') ? resumed : Promise.resolve()).then(() => storage.put(key, value));
+  slow.batch = (operations) => resumed.then(() => storage.batch(operations));
+  const { db } = await openOn(t, slow, { readTimeoutMs: 50 });
+  assert.deepEqual(await codes(db), ['storageFailing']);
+  resume();
+  await new Promise(setImmediate);
+  assert.deepEqual(await codes(db), []);
+  await put('Drafts', 0, 100);
+});
+
+test('the trial takes two round trips, however small the values are', async (t) => {
+  const storage = Object.assign(new QuotaStorage(100 * MB, false), { maxValueBytes: 4_096 });
+  const { db } = await openOn(t, storage);
+  const [{ put }, held] = [storage, []];
+  storage.put = (...args) => new Promise((resolve) => held.push(resolve)).then(() => put.apply(storage, args));
+  const status = codes(db);
+  while (held.length === 0) await new Promise(setImmediate);
+  for (const resolve of held) resolve();
+  assert.deepEqual([await status, held.length], [[], 32]);
+});
+
 test('a new owner reports a storage whose writes fail', async (t) => {
   const storage = await filledStorage(t);
   const { db } = await openOn(t, storage);

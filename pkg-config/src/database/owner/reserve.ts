@@ -9,6 +9,8 @@ const PIECE_BYTES = 512 * 1024;
 const STEP_BYTES = 8 * 1024;
 const CONCURRENT_PIECES = 4;
 const TRIAL_PIECE = 2 ** 30;
+/** They are written concurrently. */
+const TRIAL_PIECES_MAX = 32;
 /** The limit of `getRandomValues()`. */
 const RANDOM_BYTES_MAX = 65_536;
 
@@ -71,14 +73,14 @@ export class Reserve {
 
   /** Whether `bytes` fit beside it. The trial has its own keys, so it needs no ownership. A release deletes any that a crash has left. */
   async hasFreeSpace(bytes: number): Promise<boolean> {
-    let [piece, fits] = [TRIAL_PIECE, true];
-    try {
-      for (let left = bytes; fits && left > 0; left -= this.#pieceBytes)
-        fits = await this.#put(++piece, randomBytes(Math.min(left, this.#pieceBytes)));
-    } finally {
-      for (; piece > TRIAL_PIECE; piece -= 1) await this.storage.delete(this.#key(piece));
-    }
-    return fits;
+    const size = Math.min(bytes, this.#pieceBytes);
+    const count = Math.min(Math.ceil(bytes / size), TRIAL_PIECES_MAX);
+    const pieces = Array.from({ length: count }, (_, at) => TRIAL_PIECE + at + 1);
+    const writes = pieces.map((piece, at) => this.#put(piece, randomBytes(Math.min(size, bytes - at * size))));
+    await Promise.allSettled(writes);
+    const deletes = pieces.map((piece) => this.storage.delete(this.#key(piece)));
+    await Promise.allSettled(deletes);
+    return (await Promise.all(writes).finally(() => Promise.all(deletes))).every(Boolean);
   }
 
   /** Keeps the whole pieces within `bytes`. */

@@ -14,6 +14,9 @@ export interface DeadlineSettings {
 /** Key material and the archive's progress. No action of the engine writes them, so their callers have to get the timeout. */
 const OUTSIDE_ACTIONS = /\/(key|next-key|archive|ballot\/[^/]+)$/;
 
+/** The pieces of a trial write: see `Reserve.hasFreeSpace`. */
+const TRIAL = /\/reserve\/4[0-9a-f]{7}$/;
+
 /** By exclusive storage and database name, the last deadline that was exceeded. */
 const exceeded = new WeakMap<object, Map<string, WriteDeadline>>();
 
@@ -56,8 +59,20 @@ export class WriteDeadline {
   }
 
   run<Result>(key: string, start: () => Promise<Result>): Promise<Result> {
+    if (!this.exclusive && TRIAL.test(key)) return this.#runTrial(key, start());
     if (this.keepsOutcome && !OUTSIDE_ACTIONS.test(key)) return this.#watch(key, start());
     return new Promise((resolve, reject) => (this.error ? reject(this.error) : this.#watch(key, start(), resolve, reject)));
+  }
+
+  /** Its timeout begins no outage, because the commit that ends one would take the database from its owner. */
+  #runTrial<Result>(key: string, started: Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const write = { ms: this.timeoutMs, expire: () => reject(timeoutError('write', key, write.ms)) };
+      this.#timer.add(write);
+      void Promise.resolve(started)
+        .then(resolve, reject)
+        .then(() => this.#timer.remove(write));
+    });
   }
 
   /** For a write of the engine that returns undefined if it has finished, and then needs no deadline. */
