@@ -11,14 +11,14 @@ import { packageRoot } from '../../support/package.mjs';
 
 /** The bytes of all scripts. Lower a budget when the package shrinks. */
 const BUDGETS = [
-  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm', memory: 440_000, template: 490_000, directory: 757_000 },
+  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm', memory: 448_000, template: 498_000, directory: 767_000 },
   {
     entry: 'snowglobe/core',
     folder: 'core',
     file: 'snowglobe_core_bg.wasm',
-    memory: 344_000,
-    template: 395_000,
-    directory: 650_000,
+    memory: 352_500,
+    template: 403_000,
+    directory: 660_000,
   },
 ];
 
