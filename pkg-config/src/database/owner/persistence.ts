@@ -340,7 +340,9 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   async hasFreeSpace(bytes: number): Promise<boolean> {
     this.#needsTrial ??= this.#savedAt === undefined;
     if (!this.#needsTrial || this.#outage !== undefined || this.#closing !== undefined) return true;
-    this.#needsTrial = !(await this.#log.hasFreeSpace(bytes));
+    const fits = this.#log.hasFreeSpace(bytes);
+    // Without a lock, this may be a reader that has no write access.
+    this.#needsTrial = !(await (this.#log.fencing.isNeeded ? fits.catch(() => true) : fits));
     return !this.#needsTrial;
   }
 
