@@ -341,6 +341,11 @@ impl Database {
         self.journal.inventory.bytes() + journal
     }
 
+    /// Whether the reserve is smaller than its writer would make it. After an opening, that suggests a full storage.
+    pub fn is_reserve_short(&self) -> bool {
+        (self.writer.as_ref()).is_some_and(|writer| writer.maintenance.space.is_short(&self.region))
+    }
+
     /// When obsolete data is due to be deleted by [`Job::Cleanup`].
     pub fn cleanup_due(&self) -> Option<Time> {
         Some(self.writer.as_ref()?.cleanup_due()? + self.region.cluster().calendar().lead)

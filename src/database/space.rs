@@ -346,7 +346,7 @@ impl Space {
     }
 
     /// Whether the reserve has to grow. That starts before the credit is used up, so that writes rarely wait.
-    fn is_short(&self, region: &Region) -> bool {
+    pub fn is_short(&self, region: &Region) -> bool {
         let spare = self.headroom() / 2 + self.unflushed(region) / 8;
         self.held < self.target(region).saturating_sub(spare)
     }

@@ -11,7 +11,7 @@ const WRITE_BYTES: usize = 2 << 20;
 #[wasm_bindgen]
 impl Engine {
     /// The stored bytes, 1 if the storage is full, the memory limit, 1 if the memory is full, 1 if it is too full for a recent request,
-    /// and 1 if the last rejection for lack of space is recent.
+    /// 1 if the last rejection for lack of space is recent, and 1 if the reserve is short.
     pub fn resources(&self) -> Vec<f64> {
         let executor = &self.database.region.executor;
         vec![
@@ -21,6 +21,7 @@ impl Engine {
             (!executor.memory().has_free(MemoryEstimate::Grow(WRITE_BYTES))).into(),
             self.memory.repeats_rejection().into(),
             executor.gate.has_recent_rejection(executor.now()).into(),
+            self.database.is_reserve_short().into(),
         ]
     }
 

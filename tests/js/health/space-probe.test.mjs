@@ -82,43 +82,43 @@ for (const isExclusive of [true, false]) {
   });
 }
 
-test('the trial of another process neither fences the owner nor touches its reserve', async (t) => {
+test('without a lock, a healthy database gets no trial', async (t) => {
   const storage = new QuotaStorage(100 * MB, false);
-  const { create, put } = await openOn(t, storage);
+  const { db: owner, create, put } = await openOn(t, storage);
   await create('Drafts');
-  const { db: other } = await openOn(t, storage);
   for (const id of range(20)) await put('Drafts', id, 300_000);
-  const reserve = () => [...storage.entries].filter(([key]) => key.includes('/reserve/'));
-  await new Promise(setImmediate);
-  const before = reserve();
-  await other.status();
-  assert.ok(before.length > 1 && before.every(([key, value]) => storage.entries.get(key) === value));
-  await put('Drafts', 20, 100);
+  await owner.close();
+  storage.onChange = t.mock.fn();
+  const { db } = await openOn(t, storage);
+  assert.deepEqual([await codes(db), storage.onChange.mock.callCount()], [[], 0]);
 });
 
-test('a trial that times out does not take the database from its owner', async (t) => {
-  const storage = new QuotaStorage(100 * MB, false);
-  const { create, put } = await openOn(t, storage);
-  await create('Drafts');
+test('without a lock, a trial that times out or is denied takes no ownership', async (t) => {
   let resume;
   const resumed = new Promise((resolve) => (resume = resolve));
-  const slow = Object.create(storage);
-  slow.put = (key, value) => (key.includes('/reserve/') ? resumed : Promise.resolve()).then(() => storage.put(key, value));
-  slow.batch = (operations) => resumed.then(() => storage.batch(operations));
-  const { db } = await openOn(t, slow, { readTimeoutMs: 50 });
-  await db.status();
-  resume();
-  for (const _turn of range(10)) await new Promise(setImmediate);
-  await put('Drafts', 0, 100);
+  for (const delay of [() => resumed, () => Promise.reject(new Error('access denied'))]) {
+    const [storage, keys] = [await filledStorage(t, false), []];
+    const { batch } = storage;
+    storage.batch = (operations) => {
+      keys.push(operations[0].key);
+      return delay().then(() => batch.call(storage, operations));
+    };
+    const { db } = await openOn(t, storage, { readTimeoutMs: 50 });
+    assert.deepEqual(await codes(db), []);
+    resume();
+    for (const _turn of range(10)) await new Promise(setImmediate);
+    assert.ok(keys.length > 0 && keys.every((key) => key.includes('/reserve/4')), `${keys}`);
+  }
 });
 
 test('the trial takes two round trips, however small the values are', async (t) => {
-  const storage = Object.assign(new QuotaStorage(100 * MB, false), { maxValueBytes: 4_096 });
+  const storage = Object.assign(new QuotaStorage(100 * MB), { maxValueBytes: 4_096 });
   const { db } = await openOn(t, storage);
   const [{ put }, held] = [storage, []];
   storage.put = (...args) => new Promise((resolve) => held.push(resolve)).then(() => put.apply(storage, args));
   const status = codes(db);
   while (held.length === 0) await new Promise(setImmediate);
+  storage.put = put;
   for (const resolve of held) resolve();
   assert.deepEqual([await status, held.length], [[], 32]);
 });

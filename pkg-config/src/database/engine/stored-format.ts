@@ -97,6 +97,7 @@ export interface StoredEngine {
   saveCorrection(mayWriteUnasked: boolean): void;
   /** For `status()`: see src/js/health.rs. */
   lacksSpace(probes: boolean): boolean;
+  resources(): Float64Array;
   awaits(kind: 'write' | 'read' | 'state', isBehind: boolean): number;
   request(job: Job): number;
   begin(mayCheckpoint: boolean): boolean;

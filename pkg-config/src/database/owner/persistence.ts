@@ -340,9 +340,11 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   async hasFreeSpace(bytes: number): Promise<boolean> {
     this.#needsTrial ??= this.#savedAt === undefined;
     if (!this.#needsTrial || this.#outage !== undefined || this.#closing !== undefined) return true;
+    // This may be a reader, perhaps without write access. So it writes only if the last owner could not complete the reserve.
+    const mayBeReader = !this.mayWriteUnasked;
+    if (mayBeReader && !this.#driver.use((engine) => engine.resources()[6])) return true;
     const fits = this.#log.hasFreeSpace(bytes);
-    // Without a lock, this may be a reader that has no write access.
-    this.#needsTrial = !(await (this.#log.fencing.isNeeded ? fits.catch(() => true) : fits));
+    this.#needsTrial = !(await (mayBeReader ? fits.catch(() => true) : fits));
     return !this.#needsTrial;
   }
 
