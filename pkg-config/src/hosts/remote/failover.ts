@@ -81,7 +81,8 @@ class FencedPersistence implements SessionPersistence {
   }
 
   hasFreeSpace(bytes: number): Promise<boolean> | undefined {
-    return this.local.persistence.hasFreeSpace(bytes);
+    // A browser reports its quota.
+    return this.mayWriteUnasked ? this.local.persistence.hasFreeSpace(bytes) : undefined;
   }
 
   whenStored(kind: ResponseKind): Promise<void> | undefined {
