@@ -284,8 +284,12 @@ impl HostMemory for Memory {
 
     #[cold]
     fn has_spare_range(&self, bytes: u64) -> bool {
-        let margin = self.margin.filter(|_| bytes > UNCHECKED_BYTES as u64);
-        margin.is_none_or(|margin| heap::has_range(bytes, self.limit.saturating_sub(margin)))
+        let Some(margin) = self.margin.filter(|_| bytes > UNCHECKED_BYTES as u64) else {
+            return true;
+        };
+        // Estimates are generous, so the trial itself must not grow the memory.
+        let growth = self.limit.saturating_sub(margin + heap::size());
+        bytes <= growth || heap::has_range(bytes - growth, heap::size())
     }
 
     #[cold]
