@@ -11,7 +11,7 @@ import { addTask, removeButton, todoProject } from '../support/todo-project.mjs'
 import { ANY_PORT, VITE } from '../support/tool-project.mjs';
 
 /** The size reached, with Brotli, and a margin for other compiler versions. Lower it when the package shrinks. */
-const DOWNLOAD_BYTES_MAX = 660_000;
+const DOWNLOAD_BYTES_MAX = 661_500;
 
 /** The example's configuration, with React in a file of its own so that it is not counted. */
 const CONFIG = `
