@@ -5,7 +5,7 @@ import { test as nodeTest } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Snowglobe } from 'snowglobe';
 import { incompressibleBytes, incompressibleString } from '../../support/incompressible.mjs';
-import { ID_TABLE } from '../../support/storage.mjs';
+import { ID_TABLE, until } from '../../support/storage.mjs';
 import { range, TableName, withDatabase } from '../support/layouts.mjs';
 import { TenantStorage } from '../support/tenant-storage.mjs';
 
@@ -276,15 +276,22 @@ test(
     await Promise.all(all.map((db) => db.compact()));
     for (const db of all) assert.equal((await db.storageStats()).runs, 1);
 
-    // Enough for a backfill, but no range of the size of a segment.
+    // It leaves no range of the size of a segment. A backfill may wait for more, but must stay within the limit.
     for (let id = first - 25; id < end; id += 2) await filler.documentClient().delete({ TableName, Key: { id } });
     const [{ KeySchema, AttributeDefinitions }, IndexName] = [ID_TABLE, 'all'];
     const Create = { IndexName, KeySchema, Projection: { ProjectionType: 'ALL' } };
     for (const db of all) {
       await db.updateTable({ TableName, AttributeDefinitions, GlobalSecondaryIndexUpdates: [{ Create }] });
-      const { Table } = await db.describeTable({ TableName });
-      assert.equal(Table.GlobalSecondaryIndexes.length, 1);
       await db.compact();
+    }
+    await filler.close();
+    for (const db of all) {
+      const isActive = async () =>
+        (await db.describeTable({ TableName })).Table.GlobalSecondaryIndexes[0].IndexStatus === 'ACTIVE';
+      await until(isActive);
+      await db.compact();
+      const last = { IndexName, KeyConditionExpression: 'id = :id', ExpressionAttributeValues: { ':id': 23 } };
+      assert.equal((await db.documentClient().query({ TableName, ...last })).Items[0].data.length, LARGE_BYTES);
       for (const id of range(24)) assert.equal(await lengthOf(db, id), LARGE_BYTES);
     }
   },
