@@ -8,6 +8,7 @@ const PIECE_BYTES = 512 * 1024;
 /** The precision with which it fills the rest of a storage. */
 const STEP_BYTES = 8 * 1024;
 const CONCURRENT_PIECES = 4;
+/** `WriteDeadline` recognizes the keys above this number. */
 const TRIAL_PIECE = 2 ** 30;
 /** They are written concurrently. */
 const TRIAL_PIECES_MAX = 32;
@@ -71,7 +72,7 @@ export class Reserve {
     return this.resize(marked || Math.max(this.bytes - Math.max(2 * STEP_BYTES, this.bytes >>> 4), 0));
   }
 
-  /** Whether `bytes` fit beside it. The trial has its own keys, so it needs no ownership. A release deletes any that a crash has left. */
+  /** Whether `bytes` fit beside it. The trial has its own keys, so it needs no ownership. Emptying the reserve deletes any that a crash has left. */
   async hasFreeSpace(bytes: number): Promise<boolean> {
     const size = Math.min(bytes, this.#pieceBytes);
     const count = Math.min(Math.ceil(bytes / size), TRIAL_PIECES_MAX);

@@ -8,7 +8,7 @@ import { valueTableOf } from './value-table.js';
 const STEP_BYTES = 32 * 2 ** 20;
 /** The host holds unflushed writes in memory. Other requests run during a flush. */
 const FLUSH_BYTES = 2 ** 20;
-/** What a value counts for at least. */
+/** The minimum size at which a value is counted. */
 const PAGE_BYTES = 4096;
 
 /** Gives a database the table layout, unless the object is full. */
