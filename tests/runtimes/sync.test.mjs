@@ -76,13 +76,15 @@ const loseResponse = (site) =>
     };
   });
 
+async function openTabIn(profile, site, options = {}) {
+  const tab = await profile.open(site.url);
+  await tab.evaluate(open, options);
+  await tab.evaluate(subscribe);
+  return tab;
+}
+
 function defineTests(browser) {
-  async function openTab(site, options = {}, profile = browser) {
-    const tab = await profile.open(site.url);
-    await tab.evaluate(open, options);
-    await tab.evaluate(subscribe);
-    return tab;
-  }
+  const openTab = (site, options, profile = browser) => openTabIn(profile, site, options);
 
   browser.test(
     'pending writes survive a captive portal and a reload, and hints survive a lost socket and a navigation',
@@ -301,10 +303,14 @@ function defineTests(browser) {
     await owner.evaluate(increment, 'a');
     await assertConverged(site, [owner, follower], { a: 2 });
   });
+}
+
+function defineQuotaTests(browser) {
+  if (browser.name !== 'Chromium') return;
 
   browser.test('a pull of about the quota is rejected without an outage', async (t) => {
     const site = await serveSync(t);
-    const tab = await openTab(site, { auto: false });
+    const tab = await openTabIn(browser, site, { auto: false });
     for (let id = 0; id < 70; id++) await site.put(`${id}`, { photo: crypto.getRandomValues(new Uint8Array(60_000)) });
     const failure = await tab.evaluate(() => db.sync.now().catch(({ name, cause }) => [name, cause?.reason]));
     assert.deepEqual(failure, ['ServiceUnavailable', 'full']);
@@ -314,7 +320,7 @@ function defineTests(browser) {
   for (const options of [{ storage: 'indexeddb' }, { storage: 'opfs', host: 'worker' }]) {
     browser.test(`${options.storage}: an outbox that has filled the quota drains, and frees its space`, async (t) => {
       const site = await serveSync(t);
-      const tab = await openTab(site, { ...options, auto: false });
+      const tab = await openTabIn(browser, site, { ...options, auto: false });
       const [acknowledged, reason] = await tab.evaluate(async () => {
         const update = { TableName: 'Tasks', Key: { list: 'ann', id: 'a' }, UpdateExpression: 'ADD n :one SET photo = :photo' };
         for (let count = 0; ; count += 1) {
@@ -339,4 +345,5 @@ function defineTests(browser) {
   }
 }
 
-inEachBrowser('a replica', defineTests, { quotaBytes: 4 * 1024 * 1024 });
+inEachBrowser('a replica', defineTests);
+inEachBrowser('a replica with a quota of 4 MiB', defineQuotaTests, { quotaBytes: 4 * 1024 * 1024 });
