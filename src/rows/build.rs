@@ -220,10 +220,13 @@ impl Build {
             return Ok(());
         }
         if state.buffer.entries.is_empty() {
-            if !pager.has_room(2 * segment_bytes) {
+            let sizes = [pager.buffer_bytes(), pager.buffer_bytes_min()];
+            let Some(bytes) = sizes.into_iter().find(|bytes| pager.has_room(2 * bytes)) else {
+                // Its own output may hold the memory that it lacks.
+                pager.wants_checkpoint.update(|wants| wants || pager.backlog.get() > 0);
                 return Err(Unread::Failed);
-            }
-            state.buffer.bytes_max = pager.buffer_bytes();
+            };
+            state.buffer.bytes_max = bytes;
         }
         let buffer_bytes = state.buffer.bytes_max;
         let position = state.progress.position.as_ref().map(OrderedBytes::as_bytes);

@@ -150,7 +150,7 @@ impl Pager {
     }
 
     /// That size in a fragmented memory.
-    pub(super) fn buffer_bytes_min(&self) -> usize {
+    pub fn buffer_bytes_min(&self) -> usize {
         self.cache.sizes.segment_bytes / FRAGMENTED_SHARE
     }
 

@@ -181,6 +181,20 @@ async function fragment(filler) {
   return count + 25;
 }
 
+function addIndex(db) {
+  const { KeySchema, AttributeDefinitions } = ID_TABLE;
+  const Create = { IndexName: 'all', KeySchema, Projection: { ProjectionType: 'ALL' } };
+  return db.updateTable({ TableName, AttributeDefinitions, GlobalSecondaryIndexUpdates: [{ Create }] });
+}
+
+const isIndexActive = async (db) =>
+  (await db.describeTable({ TableName })).Table.GlobalSecondaryIndexes[0].IndexStatus === 'ACTIVE';
+
+async function indexedLengthOf(db, id) {
+  const key = { KeyConditionExpression: 'id = :id', ExpressionAttributeValues: { ':id': id } };
+  return (await db.documentClient().query({ TableName, IndexName: 'all', ...key })).Items[0].data.length;
+}
+
 const NO_MEMORY = /Not enough memory/;
 const gets = (count, more) => ({ TransactItems: range(count).map((id) => ({ Get: { TableName, Key: keyOf(id), ...more } })) });
 const statements = (count, statement) => range(count).map((id) => ({ Statement: statement(id) }));
@@ -276,24 +290,38 @@ test(
     await Promise.all(all.map((db) => db.compact()));
     for (const db of all) assert.equal((await db.storageStats()).runs, 1);
 
-    // It leaves no range of the size of a segment. A backfill may wait for more, but must stay within the limit.
+    // It leaves no range of the size of a segment. A backfill waits while the memory is full, and must stay within the limit.
     for (let id = first - 25; id < end; id += 2) await filler.documentClient().delete({ TableName, Key: { id } });
-    const [{ KeySchema, AttributeDefinitions }, IndexName] = [ID_TABLE, 'all'];
-    const Create = { IndexName, KeySchema, Projection: { ProjectionType: 'ALL' } };
     for (const db of all) {
-      await db.updateTable({ TableName, AttributeDefinitions, GlobalSecondaryIndexUpdates: [{ Create }] });
+      await addIndex(db);
       await db.compact();
     }
     await filler.close();
     for (const db of all) {
-      const isActive = async () =>
-        (await db.describeTable({ TableName })).Table.GlobalSecondaryIndexes[0].IndexStatus === 'ACTIVE';
-      await until(isActive);
+      await until(() => isIndexActive(db));
       await db.compact();
-      const last = { IndexName, KeyConditionExpression: 'id = :id', ExpressionAttributeValues: { ':id': 23 } };
-      assert.equal((await db.documentClient().query({ TableName, ...last })).Items[0].data.length, LARGE_BYTES);
+      assert.equal(await indexedLengthOf(db, 23), LARGE_BYTES);
       for (const id of range(24)) assert.equal(await lengthOf(db, id), LARGE_BYTES);
     }
+  },
+  128 * MB,
+);
+
+test(
+  'a backfill completes with small buffers in a fragmented memory',
+  async (open) => {
+    const db = await open(eightMb.copy());
+    const { segments } = await db.storageStats();
+    const filler = await open('memory');
+    const { memory } = filler.session.module;
+    // Growth could still provide a large range.
+    for (let id = await fragment(filler); memory.buffer.byteLength < 117 * MB; id += 1) await put(filler, id, LARGE_BYTES);
+    await addIndex(db);
+    await until(() => isIndexActive(db));
+    await db.compact();
+    assert.equal(await indexedLengthOf(db, 799), ITEM_BYTES);
+    const added = (await db.storageStats()).segments - segments;
+    assert.ok(added > 16, `8 MB in ${added} segments`);
   },
   128 * MB,
 );
