@@ -101,6 +101,8 @@ pub enum Job {
     Compact,
     /// Like a compaction, but merges only what is due: see [`Database::cleanup_due`](super::Database::cleanup_due).
     Cleanup,
+    /// Releases the reserve, reclaims space and commits, because a write of the host has found the storage full.
+    Reclaim,
     /// Checks whether a full storage has space again. Nothing can wait for it.
     Probe,
     /// Stores all changes in one action that waits for no other, because the page runs no further task. Nothing can wait for it.

@@ -256,6 +256,12 @@ impl Writer {
                 let goal = (self.maintenance.debt).plan(contents.region.date(), self.ownership == Ownership::Shared);
                 return Ok(Some(self.maintenance.request_compaction(goal, &mut self.out)));
             }
+            Job::Reclaim => {
+                self.maintenance.space.allow_reclaiming();
+                self.maintenance.space.note_exhaustion();
+                self.step_budgets(contents)?;
+                return Ok(Some(self.next_commit()));
+            }
             Job::Probe => {
                 self.maintenance.space.probe();
                 self.step_budgets(contents)?;

@@ -36,6 +36,7 @@ pub enum JobKind {
     Close = "close",
     Compact = "compact",
     Cleanup = "cleanup",
+    Reclaim = "reclaim",
     Probe = "probe",
     Unload = "unload",
 }
@@ -201,6 +202,7 @@ impl Engine {
             JobKind::Close => Job::Close,
             JobKind::Compact => Job::Compact,
             JobKind::Cleanup => Job::Cleanup,
+            JobKind::Reclaim => Job::Reclaim,
             JobKind::Probe => Job::Probe,
             JobKind::Unload => Job::Unload,
             JobKind::__Invalid => Err(UNKNOWN_NAME)?,

@@ -92,7 +92,7 @@ export function withSession(local: LocalDatabase, settings: Settings, clock?: Cl
   const changeKey = async (key: MasterKey): Promise<void> => {
     // The database may have been deleted, and its successor has another data key.
     await persistence?.confirmOwnership();
-    await changeKeyOf(encryption, key);
+    await changeKeyOf(local, key);
   };
   return { backend, events, encryption, changeKey, close: () => backend.close() };
 }

@@ -40,6 +40,7 @@ export type Job =
   | 'close'
   | 'compact'
   | 'cleanup'
+  | 'reclaim'
   | 'probe'
   | 'unload';
 export type Batches = { first: number; last: number; value: Uint8Array | undefined; checkpointed: number };

@@ -23,7 +23,11 @@ export interface LocalDatabase extends Partial<Omit<StoredDatabase, 'engine'>> {
 }
 
 /** @throws Error if the database is not encrypted */
-export async function changeKeyOf(encryption: EncryptedStorage | undefined, key: MasterKey): Promise<void> {
+export async function changeKeyOf(
+  { encryption, persistence }: { encryption?: EncryptedStorage | undefined; persistence?: LocalDatabase['persistence'] } = {},
+  key: MasterKey,
+): Promise<void> {
   if (encryption === undefined) throw new Error('This database is not encrypted: open it with an encryptionKey first');
-  await encryption.changeKey(key);
+  const change = () => encryption.changeKey(key);
+  await (persistence?.withSpace(change) ?? change());
 }

@@ -348,6 +348,18 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     return !this.#needsTrial;
   }
 
+  /** Runs a repeatable write that bypasses the journal. The reserve may hold the last free bytes, and leaves some once it is refilled. */
+  async withSpace(write: () => Promise<void>): Promise<void> {
+    try {
+      await write();
+    } catch (error) {
+      if (reasonOf(error) !== 'full' || this.#closing !== undefined) throw error;
+      await this.#request('reclaim');
+      await this.#writes.unlessHung(this.#whenIdle());
+      await write();
+    }
+  }
+
   /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
   async save(): Promise<void> {
     if (this.#closing === undefined) void this.#driver.request('probe');

@@ -196,7 +196,7 @@ export async function openShared(
       async changeKey(key: MasterKey): Promise<void> {
         // The database may have been deleted, and its successor has another data key.
         await shared.sync();
-        await changeKeyOf(encryption, key);
+        await changeKeyOf({ encryption }, key);
       },
       close,
     };

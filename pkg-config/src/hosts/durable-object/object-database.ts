@@ -324,7 +324,7 @@ export class ObjectDatabase implements EngineSource {
 
   changeKey(key: MasterKey): Promise<void> {
     const change = async (): Promise<void> => {
-      await changeKeyOf(this.#loaded?.encryption, key);
+      await changeKeyOf(this.#loaded, key);
       this.settings = { ...this.settings, encryptionKey: key };
     };
     return this.#hold(change());

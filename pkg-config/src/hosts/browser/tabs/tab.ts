@@ -262,13 +262,13 @@ export class Tab {
   /** Changes the key as the leader. */
   async changeKey(key: MasterKey): Promise<void> {
     const { encryption } = this;
-    if (encryption === undefined) return changeKeyOf(encryption, key);
+    if (encryption === undefined) return changeKeyOf(undefined, key);
     const former = encryption.masterKey;
     // Followers get it before it is needed, because this tab may end at any moment.
     this.#keyChange = { kind: 'key', key, former };
     this.#broadcast.send(this.#keyChange);
     try {
-      await encryption.changeKey(key);
+      await changeKeyOf(this.backend.local, key);
     } catch (error) {
       this.#broadcast.send({ kind: 'key', key: former, former: key });
       throw error;
