@@ -9,6 +9,7 @@ import type { ArchiveSource } from '../database/archive/local-restore.js';
 import { backfilled } from '../database/engine/backfilled.js';
 import { type Engine, type EngineModule, engineModule } from '../database/engine/engine.js';
 import { checkReplica } from '../database/engine/replica-hooks.js';
+import { isNewerThan, newerVersionError, schemaState } from '../database/engine/schema-version.js';
 import { backfillStall, storageJobs } from '../database/engine/storage-jobs.js';
 import type { StoredEngine, StoredFormat } from '../database/engine/stored-format.js';
 import { instantiate } from '../database/engine/wasm.js';
@@ -250,7 +251,9 @@ async function checkKey(settings: Settings, tab: Tab): Promise<void> {
   if (encryptionKey === undefined) return;
   try {
     const { warnOfPreviousKey } = await lazyModule('encryption');
-    const stored = tab.backend.local?.encryption ?? (await unwrapKey(settings, tab.wrappedKey));
+    const { local } = tab.backend;
+    if (local && isNewerThan(local.engine, settings.version)) return;
+    const stored = local?.encryption ?? (await unwrapKey(settings, tab.wrappedKey));
     if (stored === undefined || stored.masterKey === encryptionKey || !settings.previousKeys.includes(stored.masterKey)) return;
     const rotate = async () => tab.backend.control('database.changeKey', [encryptionKey], () => tab.changeKey(encryptionKey));
     await rotate().catch((error) => warnOfPreviousKey(name, error));
@@ -574,7 +577,8 @@ async function fromStorage(
     if (!isCore && guard) guard.journalAfter = await (await importArchive()).supersededKey(guard, settings.name);
     const surveyed = encryptionKey && (await survey(format, given, settings.name));
     const options = () => storedEngineOptions(settings);
-    if (isCore && surveyed?.liveKeys.length) await checkBeforeEncrypting(format, given, settings, options);
+    if ((isCore || settings.version !== undefined) && surveyed?.liveKeys.length)
+      await checkBeforeEncrypting(format, given, settings, options);
     const encryption = surveyed && (await encrypted(settings.name, keys, given, surveyed));
     storage = encryption ?? given;
     const found = await recover(format, storage, settings.name, options, settings);
@@ -602,9 +606,11 @@ async function fromStorage(
       unarchived.set(persistence.hooks, given);
     // Even a stale read must not show a batch that the rival's first one would void.
     if (await hasRivalClaim(storage, found)) await persistence.confirmOwnership();
-    // Tabs rotate in `checkKey`.
-    await encryption?.encryptRest(tabKeys ? encryption.masterKey : encryptionKey!, () => persistence!.compact());
-    if (tabKeys === undefined) await encryption?.rewrap(encryptionKey!);
+    if (encryption && !isNewerThan(engine, settings.version)) {
+      // Tabs rotate in `checkKey`.
+      await encryption.encryptRest(tabKeys ? encryption.masterKey : encryptionKey!, () => persistence!.compact());
+      if (tabKeys === undefined) await encryption.rewrap(encryptionKey!);
+    }
     if (shipper) shipper.start();
     return stored;
   } catch (error) {
@@ -628,11 +634,11 @@ async function attachShipper(
   });
 }
 
-/** A first key is stored before the data is read. A database that `snowglobe/core` rejects must not get one. */
+/** A first key is stored before the data is read. A database that rejects this opening must not get one. */
 async function checkBeforeEncrypting(
   format: StoredFormat<Engine>,
   storage: StorageAdapter,
-  { name, replica }: Settings,
+  { name, replica, version }: Settings,
   options: () => unknown,
 ): Promise<void> {
   if ((await getValue(storage, cipherKey(name))) !== undefined) return;
@@ -640,8 +646,11 @@ async function checkBeforeEncrypting(
     // The opening reports any other error.
     (error: Error) => (error.name === 'MissingFeatureError' ? Promise.reject(error) : undefined),
   );
-  checkReplica(found?.engine, replica?.user);
-  found?.engine?.free();
+  const engine = found?.engine;
+  if (isCore) checkReplica(engine, replica?.user);
+  const newer = engine && isNewerThan(engine, version) && newerVersionError(name, schemaState(engine), version!);
+  engine?.free();
+  if (newer) throw newer;
 }
 
 /** The storage with everything encrypted. */

@@ -35,6 +35,10 @@ export function parseSchemaState(names: (source: string) => string[]): SchemaSta
 
 export const schemaVersion = (engine: Engine): number => schemaState(engine).version;
 
+/** Whether an opening with this `version` is going to be rejected, so that it must not change the encryption. */
+export const isNewerThan = (engine: Engine, version: number | undefined): boolean =>
+  version !== undefined && schemaState(engine).target > version;
+
 /** The removals and the additions are in the same commit batch. */
 export function setSchemaState(engine: Engine, state: SchemaState): void {
   for (const source of [VERSION, UPGRADE]) {

@@ -29,5 +29,5 @@ export async function changeKeyOf(
 ): Promise<void> {
   if (encryption === undefined) throw new Error('This database is not encrypted: open it with an encryptionKey first');
   const change = () => encryption.changeKey(key);
-  await (persistence?.withSpace(change) ?? change());
+  await (persistence?.writeDirectly(change) ?? change());
 }

@@ -7,6 +7,7 @@ import { DatabaseClosedError } from '../../base/errors.js';
 // biome-ignore lint/style/noRestrictedImports: the pause of `'relaxed'` is part of group commit.
 import { backgroundTimeout, clearHostTimeout, elapsedMs, hostMicrotask } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
+import { Queue } from '../../base/queue.js';
 import { StorageError } from '../../base/storage-error.js';
 import { hasSlices, isUnlimited } from '../../base/time-slice.js';
 import type { StorageState } from '../engine/backend.js';
@@ -109,6 +110,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   readonly #spaceProbe: Job;
   readonly #trim: Job;
   readonly #cleanup: Cleanup;
+  readonly #directWrites = new Queue();
   /** Set on a page's main thread. A commit batch, and the writes that it unblocks, each take a time slice or more. */
   readonly #slices: SliceQueue | undefined;
 
@@ -120,6 +122,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   /** Resolves when the last call of {@link compact} has ended. */
   #compacted: Promise<void> = Promise.resolve();
   #isCompactionUnfinished = false;
+  /** The last attempt of {@link writeDirectly}, which must not outlast the lock. */
+  #directWrite: Promise<void> | undefined;
   /** Whether {@link hasFreeSpace} has to write. */
   #needsTrial: boolean | undefined;
   #isTrimDue = false;
@@ -348,16 +352,24 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     return !this.#needsTrial;
   }
 
-  /** Runs a repeatable write that bypasses the journal. The reserve may hold the last free bytes, and leaves some once it is refilled. */
-  async withSpace(write: () => Promise<void>): Promise<void> {
-    try {
-      await write();
-    } catch (error) {
-      if (reasonOf(error) !== 'full' || this.#closing !== undefined) throw error;
-      await this.#request('reclaim');
-      await this.#writes.unlessHung(this.#whenIdle());
-      await write();
-    }
+  /** Runs a repeatable write that bypasses the journal, as the owner and after earlier such writes. */
+  writeDirectly(write: () => Promise<void>): Promise<void> {
+    const attempt = async (): Promise<void> => {
+      // A successor may have rotated the key, or deleted the database.
+      await this.confirmOwnership();
+      if (this.#closing !== undefined) throw new DatabaseClosedError();
+      this.#directWrite = write();
+      return this.#directWrite;
+    };
+    return this.#directWrites.run(() =>
+      attempt().catch(async (error) => {
+        if (reasonOf(error) !== 'full' || this.#closing !== undefined) throw error;
+        // The reserve may hold the last free bytes. It leaves some once it is refilled.
+        await this.#request('reclaim');
+        await this.#writes.unlessHung(this.#whenIdle());
+        return attempt();
+      }),
+    );
   }
 
   /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
@@ -468,6 +480,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     const abandoning = isCore ? undefined : this.#log.observer?.abandon();
     await this.#writes.unlessHung(this.#driver.stop(new DatabaseClosedError()).then(() => abandoning)).catch(() => {});
     if (this.#needsTrial) await this.#writes.unlessHung(this.#log.whenReserved).catch(() => {});
+    if (this.#directWrite) await this.#writes.unlessHung(this.#directWrite).catch(() => {});
     this.#log.segments.close();
     await release(this.#storage);
   }

@@ -2,6 +2,7 @@
 
 import { StorageError, storageError } from '../../base/storage-error.js';
 import type { Engine, EngineModule } from '../engine/engine.js';
+import { isNewerThan } from '../engine/schema-version.js';
 import type { StoredEngine, StoredFormat } from '../engine/stored-format.js';
 import type { Jobs } from '../jobs/jobs.js';
 import type { Settings } from '../options/options.js';
@@ -179,7 +180,8 @@ export async function openShared(
     backend = shared;
     await shared.catchUp();
     await encryption?.encryptRest(encryptionKey!, () => shared.compact().then(() => conversion.mark()));
-    await encryption?.rewrap(encryptionKey!);
+    if (encryption && !shared.session?.use((engine) => isNewerThan(engine, settings.version)))
+      await encryption.rewrap(encryptionKey!);
     return {
       backend,
       events,
