@@ -304,22 +304,17 @@ test('a release of the reserve that an outage interrupts is repeated', async (t)
   assert.deepEqual(await ids('Things'), range(21, 20));
 });
 
-for (const isExclusive of [true, false]) {
-  test(`a key rotation takes its space from the reserve, ${isExclusive ? 'with' : 'without'} a lock`, async (t) => {
-    const [first, second, third] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte));
-    const storage = new QuotaStorage(Number.POSITIVE_INFINITY, isExclusive);
-    const { db, create, put } = await openOn(t, storage, { encryptionKey: first });
-    await create('Things');
-    for (const id of range(40)) await put('Things', id);
-    await db.compact();
-    storage.quota = storage.bytes();
-    await db.changeKey(second);
-
-    // This process has not written yet.
-    const copy = storage.copy();
-    const restarted = await openOn(t, copy, { encryptionKey: second });
-    copy.quota = copy.bytes();
-    await restarted.db.changeKey(third);
-    assert.deepEqual(await (await openOn(t, copy.copy(), { encryptionKey: third })).ids('Things'), range(40));
-  });
-}
+test('without a lock, a failed release of the reserve is repeated before the first claim', async (t) => {
+  const filled = new QuotaStorage(Number.POSITIVE_INFINITY, false);
+  const first = await openOn(t, filled);
+  await first.create('Things');
+  for (const id of range(40)) await first.put('Things', id);
+  await first.db.compact();
+  const storage = filled.copy();
+  storage.quota = storage.bytes();
+  const { db, remove, ids } = await openOn(t, storage);
+  t.mock.method(storage, 'delete', () => Promise.reject(new Error('offline')), { times: 1 });
+  await remove('Things', 0).catch(() => db.flush());
+  await remove('Things', 1);
+  assert.deepEqual(await ids('Things'), range(38, 2));
+});

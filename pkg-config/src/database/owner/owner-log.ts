@@ -95,6 +95,7 @@ export class OwnerLog implements CommitLog {
   }
 
   async claim(): Promise<number> {
+    if (this.#hasFailedRelease) await this.#retryRelease();
     this.#garbage = await this.fencing.claim();
     return this.fencing.term!;
   }
@@ -140,7 +141,7 @@ export class OwnerLog implements CommitLog {
     return fits;
   }
 
-  /** The engine releases the reserve only once for each reclamation, and no checkpoint fits until that has succeeded. */
+  /** The engine releases the reserve only once for each reclamation, and no claim or checkpoint fits until that has succeeded. */
   #retryRelease(): Promise<unknown> {
     return Promise.allSettled([this.reserve(0)]);
   }
