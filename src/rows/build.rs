@@ -195,6 +195,11 @@ impl Build {
         self.under.build().is_none()
     }
 
+    /// Whether there is memory for its smallest buffer.
+    pub fn has_memory(&self) -> bool {
+        self.under.pager.has_room(2 * self.under.pager.buffer_bytes_min())
+    }
+
     /// Its progress so far.
     pub fn progress(&self) -> BuildProgress {
         self.state.borrow().progress.clone()

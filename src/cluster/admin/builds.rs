@@ -21,6 +21,8 @@ const UNBUDGETED_BACKLOG_BYTES: usize = 16 << 20;
 const RESUME_DELAY: Span = Span::from_ms(1);
 /// The interval at which a backfill checks whether its output has been stored.
 const BACKLOG_DELAY: Span = Span::from_ms(100);
+/// Other databases may hold the memory, so a backfill checks so many times at that interval before a lack of it is a failure.
+const MEMORY_POLLS: u32 = 100;
 /// The first delay after a failure. It grows to about a minute.
 const RETRY_DELAY: Span = Span::from_ms(64);
 
@@ -31,6 +33,7 @@ pub(super) struct Building {
     /// The input rows of the first one that this process has read.
     rows: u64,
     backoff: Backoff,
+    memory_polls: u32,
     /// The indexes whose propagators are waiting for them.
     pub indexes: Vec<IndexId>,
 }
@@ -123,6 +126,7 @@ impl Admin {
                 unbudgeted_rows: if is_large { 0 } else { UNBUDGETED_ROWS },
                 rows: 0,
                 backoff: Backoff::default(),
+                memory_polls: 0,
                 indexes: Vec::new(),
             };
             self.building.insert(id, building);
@@ -197,12 +201,16 @@ impl Admin {
             build.advance()
         } {
             Err(Unread::Miss) => out.runtime.stall(ActorId::Admin, ActorId::Admin, message),
+            Err(Unread::Failed) if !lacks_space && building.memory_polls < MEMORY_POLLS && !build.has_memory() => {
+                building.memory_polls += 1;
+                out.set_timer(BACKLOG_DELAY, step);
+            }
             Err(Unread::Failed) => {
                 building.backoff.fail(0, RETRY_DELAY.micros());
                 out.set_timer(Span::from_micros(building.backoff.retry_at), step);
             }
             Ok(()) => {
-                building.backoff = Backoff::default();
+                (building.backoff, building.memory_polls) = (Backoff::default(), 0);
                 building.rows = build.result().map_or(building.rows + SLICE_ROWS as u64, |_| 0);
                 let unbudgeted = building.unbudgeted_rows.checked_sub(SLICE_ROWS);
                 building.unbudgeted_rows = unbudgeted.unwrap_or(0);

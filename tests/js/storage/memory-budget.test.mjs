@@ -326,6 +326,19 @@ test(
   128 * MB,
 );
 
+test('concurrent backfills wait for memory without failing', async (open) => {
+  const all = await Promise.all(range(20).map(() => open(eightMb.copy())));
+  // After ten seconds, a wait counts as a failure.
+  const patienceEnd = performance.now() + 9_000;
+  await Promise.all(all.map(addIndex));
+  await until(async () => {
+    const jobs = (await Promise.all(all.map((db) => db.storageStats()))).flatMap(({ jobs }) => jobs);
+    assert.ok(performance.now() > patienceEnd || jobs.every(({ failures }) => failures < 2), JSON.stringify(jobs));
+    return (await Promise.all(all.map(isIndexActive))).every(Boolean);
+  });
+  for (const db of all) assert.equal(await indexedLengthOf(db, 799), ITEM_BYTES);
+});
+
 test('JSON that is six times the size of its items stays within the limit', async (open) => {
   const db = await open('memory');
   for (const id of range(25)) await db.putItem({ TableName, Item: { ...keyOf(id), text: { S: '\x01'.repeat(LARGE_BYTES) } } });

@@ -45,7 +45,9 @@ export function storageJobs(engine: Engine): StorageJob[] {
 
 function jobError(job: StorageJob, engine: Engine | undefined): StorageError {
   const cause = (engine && loaders.get(engine)?.latestFailure) as Error | undefined;
-  const message = `the ${describeJob(job)} has failed: ${cause?.message ?? 'call db.status()'}`;
+  const [, , , isMemoryFull] = engine?.resources() ?? [];
+  const advice = isMemoryFull ? 'the memory is full. Raise memoryLimitBytes' : 'call db.status()';
+  const message = `the ${describeJob(job)} has failed: ${cause?.message ?? advice}`;
   return new StorageError(job.reason ?? 'failed', message, { cause });
 }
 
