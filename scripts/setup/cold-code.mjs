@@ -1,4 +1,4 @@
-// Compiles the core module's cold functions for size, and its hot ones for speed. Stable Rust has one optimisation level per crate, but
+// Compiles a module's cold functions for size, and its hot ones for speed. Stable Rust has one optimisation level per crate, but
 // LLVM accepts attributes by symbol name. So a first compiler run lists the functions, without optimising them or generating code.
 
 import { createHash } from 'node:crypto';
@@ -25,6 +25,18 @@ const WARM = [
 ];
 /** Parts of those modules that are cold: errors, formatting, retries and splits. */
 const COLD = /::fault::|core::fmt::(?:Debug|Display)|::(?:again|members|split|take_over)::<impl/;
+/** The full module compiles only these for size: the control plane, and the code around a call between shards or regions. */
+const CONTROL_PLANE = [
+  'error|lab|metrics::(?:query|settings)|persistence::survey|transfer::(?:archived_export|backup_requests)',
+  'cluster::(?:backup|faults|inspect|restore|admin(?!::(?:builds|fill|growth|statistics)))',
+  'shard|global::(?:coordination|copy|cross_region|quorum|settings|stored)|replica::(?:election|install|probe|split)',
+  'js::(?:archive|backups|cluster|explore|faults|health|inspect|metrics|options|policy|regions|restore|salvage|shard)',
+  'request::plan::(?:annotation|backup|kinesis|restore|table|transfer|transfer_arn)',
+  'request::respond::(?:annotation|backup|control|describe|kinesis|scaling|transfer)',
+  'request::validate::(?:annotation|change|schema|table|vectors)',
+  'store::(?:chunk|manifest|page|scaling_fields|stored)',
+  'table::(?:annotation|arn|backup|busy|change|global|kinesis|quota|resource|scaling|spec|transfer)',
+];
 
 const isOwn = (path) => /^<?&?(?:mut )?snowglobe::/.test(path);
 const inModules = (modules) => new RegExp(`^<?&?(?:mut )?snowglobe::(?:${modules.join('|')})\\b`);
@@ -47,11 +59,11 @@ export async function functionsIn(file) {
 
 const symbolsIn = (line) => [...line.matchAll(/@(?:"([^"]+)"|([\w.$]+))/g)].map(([, quoted, plain]) => quoted ?? plain);
 
-/** The symbols of the functions in `modules`, and of the libraries' generic functions that they use. */
-function symbolsOf(functions, modules) {
-  const pattern = inModules(modules);
-  const isCold = ({ path, isCold }) => isCold || COLD.test(path);
-  const symbols = new Set([...functions].filter(([, it]) => !isCold(it) && pattern.test(it.path)).map(([symbol]) => symbol));
+const isCold = ({ path, isCold }) => isCold || COLD.test(path);
+
+/** The symbols of the selected functions, and of the libraries' generic functions that they use. */
+function symbolsOf(functions, isSelected) {
+  const symbols = new Set([...functions].filter(([, it]) => isSelected(it)).map(([symbol]) => symbol));
   // The iteration includes the elements that it adds.
   for (const symbol of symbols) {
     for (const callee of functions.get(symbol).references) {
@@ -62,20 +74,31 @@ function symbolsOf(functions, modules) {
   return symbols;
 }
 
-/** The attributes to add, in LLVM's CSV format. */
-export function sizeAttributes(functions) {
-  const [hot, warm] = [symbolsOf(functions, HOT), symbolsOf(functions, WARM)];
+/** The attributes to add to the core module, in LLVM's CSV format. */
+export function coreAttributes(functions) {
+  const [hot, warm] = [HOT, WARM]
+    .map(inModules)
+    .map((pattern) => symbolsOf(functions, (it) => !isCold(it) && pattern.test(it.path)));
   const rows = (symbol) => (hot.has(symbol) ? '' : `${symbol},optsize\n${warm.has(symbol) ? '' : `${symbol},minsize\n`}`);
   return [...functions.keys()].map(rows).join('');
 }
 
+/** The same for the full module. */
+export function fullAttributes(functions) {
+  const pattern = inModules(CONTROL_PLANE);
+  const isControl = (it) => isCold(it) || pattern.test(it.path);
+  const hot = symbolsOf(functions, (it) => isOwn(it.path) && !isControl(it));
+  const cold = [...symbolsOf(functions, isControl)].filter((symbol) => !hot.has(symbol));
+  return cold.map((symbol) => `${symbol},optsize\n${symbol},minsize\n`).join('');
+}
+
 /** Returns the compiler's flags. `rustc` runs the compiler on the crate, with cargo's output in `targetDir`. */
-export async function coldCodeFlags(targetDir, rustc) {
+export async function coldCodeFlags(targetDir, rustc, attributesOf) {
   const listing = join(targetDir, 'unoptimised.ll');
   // The objects stay bitcode, and the linker only prints its version.
   const withoutCode = ['-C', 'linker-plugin-lto', '-C', 'no-prepopulate-passes', '-C', 'link-arg=--version'];
   await rustc('list the functions', [...withoutCode, `--emit=llvm-ir=${listing}`]);
-  const table = sizeAttributes(await functionsIn(listing));
+  const table = attributesOf(await functionsIn(listing));
   // cargo notices a change of the name, not of the content. The path is relative, because rustc splits LLVM's arguments at spaces.
   const file = inRoot('target', `cold-${createHash('sha256').update(table).digest('hex').slice(0, 16)}.csv`);
   mkdirSync(inRoot('target'), { recursive: true });

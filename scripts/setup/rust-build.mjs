@@ -19,7 +19,7 @@ import { fingerprint, isDone, unlessDone } from '../lib/stamp.mjs';
 import { ensureGlueWriter, ensureToolchain } from '../toolchain.mjs';
 import { reordered } from '../wasm/reorder.mjs';
 import { isKept, keepBuilt, takeBuilt } from './built-modules.mjs';
-import { coldCodeFlags } from './cold-code.mjs';
+import { coldCodeFlags, coreAttributes, fullAttributes } from './cold-code.mjs';
 import { ensureNpm, nodeTool } from './npm.mjs';
 
 const TARGET = 'wasm32-unknown-unknown';
@@ -59,8 +59,8 @@ export function __wbg_finalize_init(instance: WebAssembly.Instance, module: WebA
 /** For each kind of build: cargo's profile, and the folder that it builds into. */
 const PROFILES = { release: ['module', 'module'], quick: ['quick', 'quick'], dev: ['dev', 'debug'] };
 
-const FULL = { name: 'wasm', folder: glue, targetDir: cargoTargets.wasm };
-const CORE = { name: 'wasm-core', folder: coreGlue, targetDir: cargoTargets.core };
+const FULL = { name: 'wasm', folder: glue, targetDir: cargoTargets.wasm, attributesOf: fullAttributes };
+const CORE = { name: 'wasm-core', folder: coreGlue, targetDir: cargoTargets.core, attributesOf: coreAttributes };
 
 const RELEASE = { profile: 'release', optimise: 'O1' };
 const INPUTS = [
@@ -148,7 +148,7 @@ async function compile(module, profile, env) {
   if (isRelease) sharedDependencies ??= shareDependencies(env);
   await sharedDependencies;
   const invoke = (action, flags) => rustc(module, profile, env, action, flags);
-  const sizeFlags = isRelease && module === CORE ? await coldCodeFlags(module.targetDir, invoke) : [];
+  const sizeFlags = isRelease ? await coldCodeFlags(module.targetDir, invoke, module.attributesOf) : [];
   await invoke(isRelease ? 'compile (release, several minutes)' : 'compile', [...LINKER, ...sizeFlags]);
   return join(module.targetDir, TARGET, PROFILES[profile][1], 'snowglobe.wasm');
 }

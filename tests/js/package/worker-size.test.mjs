@@ -6,7 +6,7 @@ import { workerSizes } from '../../../bench/worker-size.mjs';
 import { NEEDS_MODULE } from '../core/support.mjs';
 
 /** The size reached, and a margin for other compiler versions. Lower it when the package shrinks. */
-const WORKER_BYTES_MAX = 2_145_000;
+const WORKER_BYTES_MAX = 2_070_000;
 
 test('a Worker with snowglobe/cloudflare stays within its size limit', NEEDS_MODULE, async (t) => {
   const [, bytes] = await workerSizes();
