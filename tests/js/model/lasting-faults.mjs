@@ -45,7 +45,7 @@ async function breakWrites(world, instance, settle) {
   const faults = new WriteFaults(plan);
   switches.writeFaults = faults;
   traffic(world);
-  const Item = { id: -1, text: incompressibleString(100_000) };
+  const Item = { id: -1, text: incompressibleString(100_000, 'lasting fault') };
   await settle(
     'put',
     Promise.all([ledger.append(instance), instance.request('put', () => doc.put({ TableName: 'Ledger', Item }))]),
