@@ -157,11 +157,19 @@ impl Gate {
                     let (growth, buffer) = (cost.memory as usize, total.memory as usize);
                     !memory.has_free(MemoryEstimate::GrowWithBuffer { growth, buffer })
                 };
+                let must_wait = || match work {
+                    // A change of settings takes memory even if it adds no data.
+                    Work::Control(_) => matches!(
+                        MemoryEstimate::of(work, cluster),
+                        MemoryEstimate::Grow(growth) if memory.must_wait(growth as u64, total.memory + growth as u64)
+                    ),
+                    _ => cost.grows && memory.must_wait(cost.memory, total.memory),
+                };
                 is_paused
                     || lacks_space
                     || !is_first && total.memory > limits.batch_bytes
                     || (!is_first || limits.is_flushing) && lacks_memory()
-                    || cost.grows && memory.must_wait(cost.memory, total.memory)
+                    || must_wait()
             }
         };
         if !self.is_holding {

@@ -28,6 +28,8 @@ const UNDO: u64 = 7;
 const SLICE_ENTRIES: usize = 128;
 /// Progress is stored after so many segments of input, because a sparse index may never fill one with output.
 const UNSTORED_SEGMENTS: usize = 2;
+/// A buffer has this share more capacity for its last entry.
+const BUFFER_SLACK_SHARE: usize = 16;
 /// Restores of restores nest only while each is incomplete.
 const DEPTH_MAX: usize = 64;
 
@@ -87,7 +89,14 @@ struct Buffered {
 
 impl Buffer {
     fn push(&mut self, entry: &Entry<'_>) {
-        let start = self.bytes.len();
+        let (start, length) = (
+            self.bytes.len(),
+            entry.key.len() + entry.value.map_or(0, |value| value.bytes.len()),
+        );
+        if start + length >= self.bytes_max {
+            // The last entry must not double it.
+            self.bytes.reserve_exact(length);
+        }
         self.bytes.extend_from_slice(entry.key);
         let key = start..self.bytes.len();
         self.bytes
@@ -232,6 +241,12 @@ impl Build {
                 return Err(Unread::Failed);
             };
             state.buffer.bytes_max = bytes;
+            // Concurrent backfills must not count on the same free memory.
+            let expected = under.bytes().min(bytes as u64) as usize;
+            state
+                .buffer
+                .bytes
+                .reserve_exact(expected + expected / BUFFER_SLACK_SHARE);
         }
         let buffer_bytes = state.buffer.bytes_max;
         let position = state.progress.position.as_ref().map(OrderedBytes::as_bytes);

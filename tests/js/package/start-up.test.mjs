@@ -11,7 +11,7 @@ import { packageRoot } from '../../support/package.mjs';
 
 /** The bytes of all scripts. Lower a budget when the package shrinks. */
 const BUDGETS = [
-  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm', memory: 448_000, template: 498_000, directory: 767_000 },
+  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm', memory: 448_000, template: 498_000, directory: 768_000 },
   {
     entry: 'snowglobe/core',
     folder: 'core',

@@ -135,6 +135,18 @@ test('pressure writes only to databases that the process owns, and writes resume
   await put(owner, 40, LARGE_BYTES);
 });
 
+test('a change of settings waits for the flushes of other databases', async (open) => {
+  let resume;
+  const resumed = new Promise((resolve) => (resume = resolve));
+  const [db, storages] = [await open(newStorage()), range(5).map(() => journalOnly.copy())];
+  for (const storage of storages) await open(storage);
+  for (const storage of storages) storage.latency = (method) => method === 'batch' && resumed;
+  await fill(await open('memory'), 0, ITEM_BYTES);
+  const changed = db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } });
+  const [{ TimeToLiveSpecification }] = await Promise.all([changed, nextTurn().then(resume)]);
+  assert.equal(TimeToLiveSpecification.Enabled, true);
+});
+
 test(
   'large items are rejected if only small blocks are free',
   async (open) => {
@@ -332,7 +344,7 @@ test('concurrent backfills wait for memory without failing', async (open) => {
   const patienceEnd = performance.now() + 9_000;
   await Promise.all(all.map(addIndex));
   await until(async () => {
-    const jobs = (await Promise.all(all.map((db) => db.storageStats()))).flatMap(({ jobs }) => jobs);
+    const jobs = (await Promise.all(all.map((db) => db.storageStats()))).flatMap(({ jobs = [] }) => jobs);
     assert.ok(performance.now() > patienceEnd || jobs.every(({ failures }) => failures < 2), JSON.stringify(jobs));
     return (await Promise.all(all.map(isIndexActive))).every(Boolean);
   });
