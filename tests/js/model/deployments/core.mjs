@@ -25,6 +25,7 @@ export default class Core extends DiskDeployment {
   constructor(world) {
     super(world, { hasLock: world.chance(0.5) });
     world.has.salvage = false;
+    this.lacksLock = !world.config.hasLock;
   }
 
   /** The bundle is not patched, so its storage faults are in the adapter. */

@@ -17,8 +17,8 @@ export default class Lazy extends DiskDeployment {
 
   openDatabase(options, instance) {
     const db = this.constructor.entry.Snowglobe.lazy(options);
-    // The model takes an upgrade for complete when the opening has resolved.
-    if (!this.world.has.queues || this.world.has.upgrades) return db.ready();
+    // The model takes an upgrade for complete, and a key for valid or rotated, when the opening has resolved.
+    if (!this.world.has.queues || this.world.has.upgrades || this.world.keys.length > 1) return db.ready();
     const opening = db.ready().catch((error) => {
       if (!instance.isAlive || instance.isClosing) return;
       if (!instance.isDisturbed) this.world.report(`the opening failed with ${error.name}: ${error.message}`, error);
