@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { attribute, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { load } from '../support/compiled.mjs';
 import { SimulatedObject, sleep, time } from './simulated-object.mjs';
 
 const MINUTE_MS = 60_000;
@@ -105,6 +106,23 @@ test('a database that cannot be loaded is retried with backoff, and its work is 
   assert.equal(object.hasNearAlarm, false);
   assert.equal(object.disk.values.has('snowglobe/alarm-failures'), false);
   assert.equal(await count(object), 0);
+});
+
+test('an object without work runs again if its count of failed runs could not be deleted', async (t) => {
+  const { SharedAlarm } = await load('integrations/cloudflare/alarm.js');
+  const [values, alarms] = [new Map([['snowglobe/alarm-failures', 1]]), []];
+  const storage = {
+    get: async (key) => values.get(key),
+    delete: async (key) => values.delete(key),
+    getAlarm: async () => null,
+    setAlarm: async (at) => alarms.push(at),
+  };
+  const run = () => new SharedAlarm(storage, { nextTime: () => Number.POSITIVE_INFINITY, run: async () => {} }).run(false);
+  t.mock.method(storage, 'delete', () => Promise.reject(new Error('offline')), { times: 1 });
+  await run();
+  assert.deepEqual([values.size, alarms.length], [1, 1]);
+  await run();
+  assert.deepEqual([values.size, alarms.length], [0, 1]);
 });
 
 test('a handler that always fails is retried once a minute until its records are a day old', async () => {

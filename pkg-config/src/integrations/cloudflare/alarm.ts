@@ -61,6 +61,8 @@ export class SharedAlarm {
   /** True if the fields above may differ from the storage: a write has failed, or the application's transaction may have been rolled back. */
   #isInDoubt = false;
   #writes = 0;
+  /** When to retry the deletion of the count of failures, which would keep a destroyed object stored. */
+  #resetTime = NEVER;
 
   constructor(storage: ObjectStorage, work: BackgroundWork) {
     this.#storage = storage;
@@ -219,7 +221,7 @@ export class SharedAlarm {
     // Work that has failed may still be due. In the same millisecond, the host could take the next alarm for this one.
     const soonest = Date.now() + (workRetryTime === undefined ? 1 : WORK_RETRY_MS);
     const workTime = Math.max(this.#work.nextTime() ?? workRetryTime ?? retryTime(WORK_RETRY_MS, 0), soonest);
-    const next = Math.min(Math.max(this.#applicationTime, Date.now() + 1), workTime, this.#continuationTime);
+    const next = Math.min(Math.max(this.#applicationTime, Date.now() + 1), workTime, this.#continuationTime, this.#resetTime);
     // The host deletes the alarm that has fired.
     if (next !== NEVER || this.#scheduled !== NEVER) await this.#set(next);
   }
@@ -227,10 +229,12 @@ export class SharedAlarm {
   /** Returns the time of the retry if it fails. */
   async #runWork(until: number, interrupted: Promise<void>): Promise<number | undefined> {
     const failures = ((await this.#storage.get(FAILURES_KEY)) as number | undefined) ?? 0;
+    this.#resetTime = NEVER;
     try {
       await this.#work.run(until, interrupted);
       // Counting a failure of this would store the key again, even in a destroyed object.
-      if (failures > 0) await this.#storage.delete(FAILURES_KEY).catch(() => {});
+      if (failures > 0)
+        await this.#storage.delete(FAILURES_KEY).catch(() => (this.#resetTime = retryTime(WORK_RETRY_MS, failures)));
       return undefined;
     } catch (error) {
       console.error('snowglobe: background work failed, and will be retried', error);
