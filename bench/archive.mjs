@@ -45,11 +45,12 @@ async function subject(folder, isArchived) {
 
 /** Counts the bytes that a database writes to its journal. */
 function journalMeter(db) {
-  const { journal } = db.session.persistence.parts.log;
-  const [write, meter] = [journal.write.bind(journal), { bytes: 0 }];
-  journal.write = (batches, overtakes) => {
-    meter.bytes += batches.value?.length ?? 0;
-    return write(batches, overtakes);
+  const { engine } = db.session;
+  const [poll, meter] = [engine.poll.bind(engine), { bytes: 0 }];
+  engine.poll = (decoder) => {
+    const output = poll(decoder);
+    meter.bytes += output?.[1]?.batches?.value?.length ?? 0;
+    return output;
   };
   return meter;
 }
