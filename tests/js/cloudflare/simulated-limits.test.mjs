@@ -98,11 +98,17 @@ test('an isolate that exceeds its memory is replaced, with all its objects', asy
   await shop.inside(shop.object('neighbour'), () => {});
   const { memory } = await currentBuild.engineModule();
   shop.limits.memoryBytes = memory.buffer.byteLength + 100_000;
-  await assert.rejects(
-    shop.wait(shop.doc.put({ TableName, Item: itemOf(2, { text: incompressibleString(300_000) }) })),
-    /memory limit/,
-  );
+  const acknowledged = [itemOf(1)];
+  // The first ones may fit in free memory.
+  await assert.rejects(async () => {
+    for (let id = 2; id < 10; id += 1) {
+      const Item = itemOf(id, { text: incompressibleString(300_000) });
+      await shop.wait(shop.doc.put({ TableName, Item }));
+      acknowledged.push(Item);
+    }
+  }, /memory limit/);
   assert.deepEqual(shop.exceeded, ['memoryBytes', 'memoryBytes']);
   assert.notEqual((await currentBuild.engineModule()).memory, memory);
-  assert.deepEqual(await shop.items(), [itemOf(1)]);
+  shop.limits.memoryBytes = Number.POSITIVE_INFINITY;
+  assert.deepEqual(await shop.items(), acknowledged);
 });
