@@ -30,11 +30,11 @@ const CONTROL_PLANE = [
   'error|lab|metrics::(?:query|settings)|persistence::survey|transfer::(?:archived_export|backup_requests)',
   'cluster::(?:backup|faults|inspect|restore|admin(?!::(?:builds|fill|growth|statistics)))',
   'shard|global::(?:coordination|copy|cross_region|quorum|settings|stored)|replica::(?:election|install|probe|split)',
-  'js::(?:archive|backups|cluster|explore|faults|health|inspect|metrics|options|policy|regions|restore|salvage|shard)',
+  'js::(?:archive|backups|cluster|engine::attach_shard|explore|faults|health|inspect|metrics|options|policy|regions|restore|salvage|shard)',
   'request::plan::(?:annotation|backup|kinesis|restore|table|transfer|transfer_arn)',
   'request::respond::(?:annotation|backup|control|describe|kinesis|scaling|transfer)',
-  'request::validate::(?:annotation|change|schema|table|vectors)',
-  'store::(?:chunk|manifest|page|scaling_fields|stored)',
+  'request::(?:inputs::(?:tables|transfers)|members::echo|policy::read|validate::(?:annotation|change|schema|table|vectors))',
+  'runs::damage|store::(?:chunk|manifest|page|records::(?:definition|RecordWriter::table)|scaling_fields|stored)',
   'table::(?:annotation|arn|backup|busy|change|global|kinesis|quota|resource|scaling|spec|transfer)',
 ];
 
@@ -89,7 +89,9 @@ export function fullAttributes(functions) {
   const isControl = (it) => isCold(it) || pattern.test(it.path);
   const hot = symbolsOf(functions, (it) => isOwn(it.path) && !isControl(it));
   const cold = [...symbolsOf(functions, isControl)].filter((symbol) => !hot.has(symbol));
-  return cold.map((symbol) => `${symbol},optsize\n${symbol},minsize\n`).join('');
+  // LLVM inlines a function with one caller even if it is `#[cold]`, and V8 would then optimise it with that caller.
+  const outlined = [...functions].filter(([, it]) => it.isCold && isOwn(it.path)).map(([symbol]) => `${symbol},noinline\n`);
+  return [...cold.map((symbol) => `${symbol},optsize\n${symbol},minsize\n`), ...outlined].join('');
 }
 
 /** Returns the compiler's flags. `rustc` runs the compiler on the crate, with cargo's output in `targetDir`. */

@@ -157,7 +157,9 @@ impl Cluster {
             eras: &|table| Some(self.backups.history(table)?.eras().clone()),
         };
         let result = act(&mut self.admin, &mut out);
-        self.apply_effects(effects);
+        if !effects.is_empty() {
+            self.apply_effects(effects);
+        }
         result
     }
 

@@ -13,6 +13,7 @@ use crate::time::Time;
 
 impl Database {
     /// Writes rows: see [`crate::executor::restore`]. Before the first split, they are at most one batch.
+    #[inline(never)]
     pub fn restore_rows(&mut self, now: Time, rows: &[u8]) -> CallResult {
         self.restore_step(now, Input::RestoreRows(rows), |region| {
             let caller = Caller {
@@ -38,6 +39,7 @@ impl Database {
     }
 
     /// Executes an encoded [`Command`]. It is throttled while requests are in its way.
+    #[inline(never)]
     pub fn restore_command(&mut self, now: Time, command: &[u8]) -> CallResult {
         let Some(command) = Command::decode(command) else {
             return CallResult::rejected(Error::InternalServerError);

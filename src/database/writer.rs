@@ -483,6 +483,7 @@ impl Writer {
         }
     }
 
+    #[cold]
     fn begin_rewrite(&mut self, contents: &mut Contents<'_>) -> Result<Stage, Violation> {
         let mode = *self.rewrite.get_or_insert_default();
         if self.maintenance.retry_root() {
@@ -639,6 +640,7 @@ impl Writer {
         }
     }
 
+    #[cold]
     fn fail_maintenance(&mut self, contents: &mut Contents<'_>, failure: Failure, reason: String) {
         let restarts = failure == Failure::Full && self.maintenance.predates_reclamation();
         let retries = restarts || failure == Failure::Full && self.maintenance.space.note_exhaustion();

@@ -39,6 +39,10 @@ impl StoredVersions {
 
     /// Writes the versions that have changed since the last commit batch.
     pub fn write_changes(&mut self, global: &GlobalTables, out: &mut RecordWriter) {
+        let had_none = self.tables.is_empty() && self.witnessed.is_empty();
+        if had_none && global.tables.is_empty() && global.quorum.witness.has_no_tables() {
+            return;
+        }
         let now = StoredVersions::of(global);
         now.write_since(self, out);
         *self = now;

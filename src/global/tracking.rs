@@ -32,8 +32,18 @@ impl GlobalTables {
     }
 
     fn compare_tables(&mut self, executor: &mut Executor) {
-        let (tables, now) = (global_tables(executor), executor.now());
-        for table in &tables {
+        let tables = global_tables(executor);
+        if !(tables.is_empty() && self.tables.is_empty() && self.before_quorum.is_empty()) {
+            self.track_tables(executor, &tables);
+        }
+        self.record(executor);
+        self.seen = Some(executor.cluster.image_version());
+    }
+
+    #[inline(never)]
+    fn track_tables(&mut self, executor: &Executor, tables: &[Rc<Table>]) {
+        let now = executor.now();
+        for table in tables {
             let requires_quorum = self.requires_quorum(executor, table);
             let version = self.next_version(executor, table);
             let rows = executor.cluster.snapshot(table, Source::Table);
@@ -52,8 +62,6 @@ impl GlobalTables {
         let exists = |id: TableId| tables.iter().any(|table| table.id == id);
         self.tables.retain(|id, _| exists(*id));
         self.before_quorum.retain(|id, _| exists(*id));
-        self.record(executor);
-        self.seen = Some(executor.cluster.image_version());
     }
 
     /// Whether every write to a table now belongs to a round. Until its last replica is active, a STRONG table accepts writes without one.

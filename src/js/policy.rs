@@ -16,18 +16,17 @@ extern "C" {
 /// Warns about the policy that an accepted request attaches, if any.
 #[inline]
 pub(super) fn warn_about(request: Request<'_>, response: &Response) {
-    let Request {
-        caller,
-        operation,
-        tree,
-    } = request;
-    if Feature::Access.is_built()
-        && matches!(operation, Operation::PutResourcePolicy | Operation::CreateTable)
-        && !matches!(response, Response::Failed(_))
-    {
-        let knows_source_ip = caller.is_some_and(|caller| caller.environment.source_ip.is_some());
-        for warning in warnings(operation, tree, knows_source_ip) {
+    #[cold]
+    fn warn_all(request: Request<'_>) {
+        let knows_source_ip = (request.caller).is_some_and(|caller| caller.environment.source_ip.is_some());
+        for warning in warnings(request.operation, request.tree, knows_source_ip) {
             let _ = warn(&format!("snowglobe: {warning}"));
         }
+    }
+    if Feature::Access.is_built()
+        && matches!(request.operation, Operation::PutResourcePolicy | Operation::CreateTable)
+        && !matches!(response, Response::Failed(_))
+    {
+        warn_all(request);
     }
 }

@@ -79,6 +79,8 @@ pub struct Place {
     heat: Heat,
     /// Requests that were answered at once, by operation: where messages take no time, all are.
     at_once: [u32; Operation::ALL.len()],
+    /// The latencies of the other requests. A key of `others` is slow to compare.
+    latencies: Vec<(Operation, Sample)>,
     others: OrderedMap<Key, Sample>,
 }
 
@@ -107,6 +109,7 @@ impl Place {
             recent: 0,
             heat: Heat::default(),
             at_once: [0; Operation::ALL.len()],
+            latencies: Vec::new(),
             others: OrderedMap::new(),
         }
     }
@@ -156,9 +159,18 @@ impl Place {
     pub fn answer(&mut self, operation: Operation, took: Span) {
         if took == Span::ZERO {
             self.at_once[operation as usize] += 1;
+        } else if let Some((_, sample)) = self.latencies.iter_mut().find(|(own, _)| *own == operation) {
+            sample.spread(took.micros());
         } else {
-            self.spread(latency(operation), took.micros());
+            self.add_operation(operation, took);
         }
+    }
+
+    #[cold]
+    fn add_operation(&mut self, operation: Operation, took: Span) {
+        let mut sample = Sample::default();
+        sample.spread(took.micros());
+        self.latencies.push((operation, sample));
     }
 
     /// Counts anything else.
@@ -233,6 +245,9 @@ impl Place {
                     &consumed[access as usize],
                 );
             }
+        }
+        for (operation, sample) in &self.latencies {
+            (samples.get_or_insert_with(latency(*operation), Sample::default)).merge(sample);
         }
         for (operation, count) in Operation::ALL.iter().zip(self.at_once) {
             if count > 0 {

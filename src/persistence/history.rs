@@ -50,10 +50,21 @@ impl StoredTable {
             self.recovery = None;
             self.history = StoredHistory::default();
         }
-        let Some((recovery, history)) = pitr.filter(|_| Feature::Backups.is_built()) else {
-            self.write_rows(rows, out);
-            return;
-        };
+        match pitr.filter(|_| Feature::Backups.is_built()) {
+            Some(pitr) => self.write_seconds(rows, pitr, now, out),
+            None => drop(self.write_rows(rows, out)),
+        }
+    }
+
+    #[inline(never)]
+    fn write_seconds(
+        &mut self,
+        rows: TableSnapshot,
+        (recovery, history): (Recovery, &PitrHistory),
+        now: Time,
+        out: &mut RecordWriter,
+    ) {
+        let id = self.table.id;
         let aligned = |state: TableSnapshot| state.partitioned(rows.boundaries());
         let earliest = history.retained_from(&recovery, now);
         if self.recovery.is_none() {

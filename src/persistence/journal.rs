@@ -250,6 +250,7 @@ impl Journal {
     }
 
     /// Asserts that the skipped tables and streams would add nothing to the batch. It works on a copy, so that all builds store the same.
+    #[cold]
     fn check_skipped(&self, region: &Region) -> Result<(), Corrupt> {
         let (committed, mut out) = (region.executor.committed(), RecordWriter::new());
         let mut copy = Journal {
@@ -314,6 +315,7 @@ impl Journal {
     }
 
     /// Expired jobs need no record: the next checkpoint omits them.
+    #[cold]
     fn write_transfers(&mut self, cluster: &Cluster, out: &mut RecordWriter) -> Result<(), Corrupt> {
         if !Feature::Transfers.is_built() {
             return Ok(());
@@ -345,6 +347,7 @@ impl Journal {
         Ok(())
     }
 
+    #[cold]
     fn write_backups(&mut self, cluster: &Cluster, out: &mut RecordWriter) -> Result<(), Corrupt> {
         for (backup, rows) in backup::list(cluster) {
             if self.tables.contains_key(&backup.rows) {
@@ -369,6 +372,7 @@ impl Journal {
     }
 
     /// Drops precede creations, because a new table may reuse a name.
+    #[cold]
     fn write_dropped(&mut self, cluster: &Cluster, committed: &Committed, out: &mut RecordWriter) {
         let mut tables: Vec<u32> = committed.tables.iter().map(|(table, _)| table.id.0).collect();
         tables.extend(backup::list(cluster).map(|(backup, _)| backup.rows.0));
@@ -415,6 +419,7 @@ impl Journal {
         Ok(())
     }
 
+    #[inline(never)]
     fn write_stream(
         &mut self,
         stream: Rc<ChangeStream>,

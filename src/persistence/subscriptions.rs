@@ -151,6 +151,11 @@ impl Subscriptions {
         if self.stored_revision == self.revision {
             return Ok(());
         }
+        self.write_difference(out)
+    }
+
+    #[inline(never)]
+    fn write_difference(&mut self, out: &mut RecordWriter) -> Result<(), Corrupt> {
         for key in self.stored.keys().filter(|key| !self.current.contains_key(*key)) {
             write(key, SubscriptionChange::Removed, out)?;
         }

@@ -236,6 +236,28 @@ impl Region {
                 Err(held) => (plan, must_load) = (*held, true),
             }
         }
+        Some(self.enqueue(
+            now,
+            (request, ticket),
+            plan,
+            is_write,
+            reader,
+            overlap.filter(|_| !must_load),
+        ))
+    }
+
+    /// Queues a request as a follower of the write at `overlap`, or else as a write that has to load.
+    #[inline(never)]
+    fn enqueue(
+        &mut self,
+        now: Time,
+        (request, ticket): (Request<'_>, Option<Ticket>),
+        plan: Plan,
+        is_write: bool,
+        reader: Reader,
+        overlap: Option<usize>,
+    ) -> CallResult {
+        let queue_length = self.scheduler.writes.len();
         // A write that is going to be rejected need not load.
         let least = if is_write {
             MemoryEstimate::Delete
@@ -244,14 +266,11 @@ impl Region {
         };
         let admitted = self.executor.admit_work(&plan.work, least);
         if let Err(error) = admitted.and_then(|()| ticket.map_or_else(|| self.check_queue(request), |_| Ok(()))) {
-            return Some(self.serve(now, request, Err(error)));
+            return self.serve(now, request, Err(error));
         }
         let queued = self.queued(now, Some(request), ticket);
         let (result, scheduler) = (CallResult::pending(queued.ticket, is_write), &mut self.scheduler);
-        if let Some(write) = overlap
-            .filter(|_| !must_load)
-            .and_then(|at| scheduler.writes.get_mut(at))
-        {
+        if let Some(write) = overlap.and_then(|at| scheduler.writes.get_mut(at)) {
             write.followers.push_back(queued);
         } else {
             scheduler.footprints.push(&plan.work, queue_length);
@@ -266,7 +285,7 @@ impl Region {
                 scheduler.load_writes(&self.executor, false);
             }
         }
-        Some(result)
+        result
     }
 
     /// The plan to execute, or the rejection of the request. A write that has to wait gets its plan back as the error.

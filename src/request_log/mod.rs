@@ -73,6 +73,7 @@ impl BoundedQueue {
 
 impl RequestLog {
     /// Records a request that is about to run. [`RequestLog::respond`] must follow.
+    #[inline(never)]
     pub fn start(&mut self, executor: &mut Executor, now: Time, request: Request<'_>) {
         // Planned as the owner's, so that a request that is denied or throttled has its keys too.
         let plan = executor.plan(Request::new(request.operation, request.tree)).ok();
@@ -81,6 +82,7 @@ impl RequestLog {
     }
 
     /// Records the immediate response to the request that was started last.
+    #[inline(never)]
     pub fn respond(&mut self, response: &Response) {
         let Some(mut entry) = self.current.take() else { return };
         match response {

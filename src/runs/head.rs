@@ -150,6 +150,7 @@ pub fn verify_checksums(segment: &[u8], head_bytes: usize, head_checksum: u32) -
 
 impl Head {
     /// Decodes the head of a segment that has `segment_bytes` in all, and ends with the key `last`.
+    #[inline(never)]
     pub fn read(bytes: &[u8], segment_bytes: u32, last: &[u8]) -> Result<Head, FieldError> {
         let mut head = Head {
             bytes: bytes.into(),
@@ -281,7 +282,8 @@ impl Head {
 
     /// False if the segment lacks a key.
     pub fn may_have(&self, key: KeyHashes) -> bool {
-        filter::admits(self.slice(&self.key_filter), key.whole)
-            && filter::admits(self.slice(&self.hash_filter), key.partition)
+        // The smaller filter is more likely to be in the CPU's cache.
+        filter::admits(self.slice(&self.hash_filter), key.partition)
+            && filter::admits(self.slice(&self.key_filter), key.whole)
     }
 }

@@ -214,6 +214,7 @@ impl ShardState {
     }
 
     /// Writes what has changed since the last commit batch. A value that was added and removed meanwhile costs nothing.
+    #[inline(never)]
     pub fn write_changes(&mut self, out: &mut RecordWriter) {
         for (key, stored) in std::mem::take(&mut self.stored) {
             let value = self.bytes(&key).unwrap_or_default();

@@ -122,6 +122,7 @@ fn needs_bucket(region: &Region, request: Request<'_>) -> bool {
 
 impl BackupRequests {
     /// Makes a request wait for the host, if it needs the bucket.
+    #[inline(never)]
     pub fn intercept(&mut self, region: &Region, request: Request<'_>) -> Option<CallResult> {
         if !needs_bucket(region, request) {
             return None;

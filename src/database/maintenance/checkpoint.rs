@@ -192,6 +192,7 @@ impl Maintenance {
         self.merger.is_active() && (is_quiet || self.ends_merges())
     }
 
+    #[inline(never)]
     pub(super) fn seal(&mut self) {
         let ends_merges = self.ends_merges();
         let Some(running) = &mut self.running else { return };

@@ -242,6 +242,7 @@ impl Maintenance {
         Ok(())
     }
 
+    #[inline(never)]
     fn step_merger(&mut self, contents: &mut Contents<'_>, out: &mut Outbox) -> Result<(), Violation> {
         let has_catalogue = self
             .running
@@ -258,6 +259,7 @@ impl Maintenance {
     }
 
     /// `None` at the end of a flush. Deletions come first: under steady writes there is always another checkpoint to write.
+    #[inline(never)]
     fn next_action(
         &mut self,
         contents: &mut Contents<'_>,
@@ -298,6 +300,7 @@ impl Maintenance {
     }
 
     /// Takes the successful outcome of the action in flight.
+    #[inline(never)]
     pub fn complete(
         &mut self,
         contents: &mut Contents<'_>,

@@ -184,9 +184,13 @@ impl GlobalTables {
             self.expire_restores(executor, now);
         }
         let quorum = &self.quorum;
-        if quorum.rounds.is_empty() && quorum.inbox.is_empty() && quorum.confirmations.is_empty() {
-            return;
+        if !(quorum.rounds.is_empty() && quorum.inbox.is_empty() && quorum.confirmations.is_empty()) {
+            self.participate(executor, now, execute);
         }
+    }
+
+    #[inline(never)]
+    fn participate(&mut self, executor: &mut Executor, now: Time, execute: impl Execute) {
         let global = self;
         let mut participant = Participant { global, executor, now };
         participant.collect_results();

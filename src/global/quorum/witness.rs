@@ -43,6 +43,11 @@ pub struct Witness {
 }
 
 impl Witness {
+    /// Whether its image is empty.
+    pub fn has_no_tables(&self) -> bool {
+        self.tables.is_empty()
+    }
+
     /// Adds or updates a table whose rows a replica starts sending.
     pub fn add_table(&mut self, table: &TableName, replicas: &[Rc<str>], clock: &VersionClock) {
         let known = self.tables.get_or_insert_with(table.clone(), || TableState {
@@ -199,6 +204,11 @@ impl Witness {
 pub struct WitnessImage(OrderedMap<(TableName, u64), (WitnessedTable, Tree<VersionedRow>)>);
 
 impl WitnessImage {
+    /// Whether it has no tables.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Writes how it differs from an earlier one.
     pub fn write_since(&self, before: &WitnessImage, out: &mut RecordWriter) {
         for (_, (table, _)) in before.0.iter().filter(|(id, _)| !self.0.contains_key(*id)) {

@@ -37,6 +37,7 @@ pub struct Request<'a> {
 ///
 /// # Errors
 /// AccessDeniedException
+#[inline(never)]
 pub fn authorize(request: &Request<'_>, plan: &Plan, catalog: &Catalog) -> Result<(), Error> {
     Feature::Access.assert_built();
     let targets = targets(request, plan, catalog);
