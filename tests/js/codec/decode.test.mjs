@@ -232,6 +232,26 @@ test('a reader is made of eight maps of one shape; after a miss it takes sixteen
   assert.equal(patience(new RecordReaders(false), placeOf('a'), 1), undefined, 'values that may be read once only');
 });
 
+test('a reader notices a change of any byte or of the length of a name, also at the end of its buffer', () => {
+  const read = (decoding, name) => {
+    const bytes = writeTree({ m: { Item: { attributes: { [name]: { NULL: true } } } } });
+    const memory = new Uint8Array(256);
+    memory.set(bytes, memory.length - bytes.length);
+    return decoding.decode(memory.length - bytes.length, {}, new MemoryWindow(memory)).Item;
+  };
+  for (const length of [1, 2, 3, 4, 5, 7, 8, 11, 12, 126, 127]) {
+    const name = 'n'.repeat(length);
+    const changed = Array.from(name, (_, at) => `${name.slice(0, at)}m${name.slice(at + 1)}`);
+    for (const other of [...changed, name.slice(1), `${name}n`, '']) {
+      const decoding = new Decoder(new MemoryWindow(new Uint8Array(0)), 'native');
+      window.bytes.set(writeTree({ m: { Item: { attributes: { [name]: { NULL: true } } } } }));
+      for (let round = 0; round < 10; round++) decoding.decode(0, {}, window);
+      assert.ok(decoding.names.root.first.reader);
+      assert.deepEqual([read(decoding, other), read(decoding, name)], [{ [other]: null }, { [name]: null }]);
+    }
+  }
+});
+
 test('a function that wraps numbers is asked once for each, also where shapes change', () => {
   const asked = [];
   const read = native({ wrapNumbers: (text) => asked.push(text) });

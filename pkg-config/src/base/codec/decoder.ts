@@ -27,10 +27,10 @@ export type ValueForm = 'native' | 'json';
 
 export class Decoder implements RecordSource {
   private bytes: Uint8Array<ArrayBuffer>;
-  private view: DataView<ArrayBuffer>;
+  view: DataView<ArrayBuffer>;
   /** From here on eight bytes are no longer there to be read at once. */
-  private wordsEnd = 0;
-  private at = 0;
+  wordsEnd = 0;
+  at = 0;
   private readonly names: NameTable;
   /** Pages evaluate no code, so their bundles omit it. */
   private readonly readers: RecordReaders | undefined;
@@ -126,7 +126,7 @@ export class Decoder implements RecordSource {
   }
 
   /** Reads the name expected, if it stands here. */
-  follows(expected: NamePlace): boolean {
+  private follows(expected: NamePlace): boolean {
     const at = this.at;
     const view = this.view;
     if (at >= this.wordsEnd || (view.getInt32(at, true) & expected.headMask) !== expected.head) return false;

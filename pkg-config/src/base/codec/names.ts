@@ -44,14 +44,14 @@ export class NamePlace {
 }
 
 /** Up to `count` bytes from `from` on as a little-endian signed word; bytes that are not there are zero. */
-function word(bytes: Uint8Array, from: number, count: number): number {
+export function word(bytes: Uint8Array, from: number, count: number): number {
   let value = 0;
   for (let i = count - 1; i >= 0; i--) value = (value << 8) | (bytes[from + i] ?? 0);
   return value;
 }
 
 /** The mask of a word of at most `max` bytes of which `there` are there. */
-function mask(there: number, max: number): number {
+export function mask(there: number, max: number): number {
   const bits = Math.min(Math.max(there, 0), max) * 8;
   return bits === 32 ? -1 : (1 << bits) - 1;
 }

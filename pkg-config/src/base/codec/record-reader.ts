@@ -4,14 +4,16 @@
 // policy would report the attempt, and Workers forbid it. There, and where Node itself was told to refuse, maps are read member by member.
 // The protobuf and MessagePack libraries have long done the same.
 
-import type { NamePlace } from './names.js';
+import { mask, type NamePlace, word } from './names.js';
 
 /** What a reader reads from: a decoder that stands before a map's count. */
 export interface RecordSource {
+  readonly view: DataView;
+  /** The last address at which eight bytes can be read. */
+  readonly wordsEnd: number;
+  at: number;
   /** Reads how many members there are. */
   count(): number;
-  /** Reads `expected` if that name stands here. */
-  follows(expected: NamePlace): boolean;
   /** Reads the value of a name. */
   value(name: NamePlace): unknown;
 }
@@ -70,12 +72,24 @@ export class RecordReaders {
   }
 }
 
+/** The code that compares a name and its length with constants, four bytes at a time, and skips them. */
+function skipName(name: Uint8Array): string {
+  const bytes = Uint8Array.of(name.length, ...name);
+  const offsets = Array.from({ length: Math.ceil(bytes.length / 4) }, (_, index) => 4 * index);
+  const differs = (offset: number): string =>
+    `(view.getInt32(at + ${offset}, true) & ${mask(bytes.length - offset, 4)}) !== ${word(bytes, offset, 4)}`;
+  const conditions = [`at + ${offsets.at(-1)! - 4} > wordsEnd`, ...offsets.map(differs)];
+  return `at = source.at; if (${conditions.join(' || ')}) return; source.at = at + ${bytes.length};`;
+}
+
 /** The code of a function that gives the reader. Names get into it as JSON strings, which are string literals. */
 function source(names: NamePlace[]): string {
-  const reads = names.map((_, i) => `if (!source.follows(name${i})) return; const value${i} = source.value(name${i});`);
+  const reads = names.map(({ bytes }, i) => `${skipName(bytes)} const value${i} = source.value(name${i});`);
   const members = names.map(({ name }, i) => `${JSON.stringify(name)}: value${i}`);
   return `return (source) => {
     if (source.count() !== ${names.length}) return;
+    const { view, wordsEnd } = source;
+    let at;
     ${reads.join('\n    ')}
     return { ${members.join(', ')} };
   };`;
