@@ -232,6 +232,22 @@ test('a failed check or heartbeat does not end the ownership', (t) =>
     await storage.put('key', of(1));
   }));
 
+test('a short write of the lock is continued, and does not end the ownership if the rest fails', (t) =>
+  simulate(async ({ volume, a, b }) => {
+    const { mock } = t.mock.method(volume, 'fitting', (_, __, requested) => Math.min(requested, 10));
+    const storage = await open(a.spawn());
+    await host.sleep(10_000);
+    await storage.put('key', of(1));
+    mock.mockImplementation((_, start, requested) => {
+      if (start >= 10) throw systemError('EFBIG');
+      return Math.min(requested, 10 - start);
+    });
+    await host.sleep(10_000);
+    mock.restore();
+    await assert.rejects(take(b.spawn()), BUSY);
+    await storage.put('key', of(2));
+  }));
+
 test('a process that has no descriptors left removes its lock, but not that of a successor', (t) =>
   simulate(async ({ volume, a, b }) => {
     const openAtLimit = async () => {
