@@ -1,10 +1,11 @@
 // Counts what Cloudflare bills for SQLite-backed Durable Objects. SQL cursors report their rows. The key-value and alarm methods do not,
-// so each key that they read, list, write or delete counts as a row, and so does a read that finds nothing.
+// so they count as workerd counts the same statements on a table without rowids: a missing key reads no row, and a deletion reads its row.
 
 /** The totals of all objects in the isolate. */
 export const usage = { rowsRead: 0, rowsWritten: 0, bytesRead: 0, alarms: 0, wakes: 0 };
 
 function noteRead(value) {
+  if (value === undefined) return;
   usage.rowsRead += 1;
   usage.bytesRead += value?.byteLength ?? 0;
 }
@@ -16,9 +17,12 @@ const noteWrite = () => {
 const COUNTERS = {
   get: noteRead,
   getAlarm: noteRead,
-  list: (values) => (values.size === 0 ? noteRead() : values.forEach(noteRead)),
+  list: (values) => values.forEach(noteRead),
   put: noteWrite,
-  delete: noteWrite,
+  delete(wasStored) {
+    usage.rowsRead += Number(wasStored);
+    noteWrite();
+  },
   setAlarm: noteWrite,
   deleteAlarm: noteWrite,
   exec(cursor) {
