@@ -22,7 +22,7 @@ const BUDGETS = {
   put: { promises: 5.6, turns: 0.11, calls: 25.9, instructions: 129_000 },
   load: { instructions: 166_500 },
   miss: { instructions: 65_900 },
-  hit: { instructions: 12_600 },
+  hit: { instructions: 12_500 },
   overwrite: { instructions: 402_000 },
 };
 const SAMPLES = 1_000;

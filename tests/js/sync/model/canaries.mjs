@@ -216,7 +216,7 @@ export const CANARIES = {
     '!CANARY && $&',
     'docRules',
   ),
-  'a refused push is halved': canary(PROGRESS, 0, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
+  'a refused push is halved': canary(PROGRESS, 1, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
   'a refused pull is halved': canary(PROGRESS, 0, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
   'status() names the stuck write': canary(
     PROGRESS,
