@@ -30,7 +30,7 @@ export function measureStored({ rounds, count, baseline }) {
     const figures = (id) => results[subjects.get(id)?.name];
     // PGlite takes seconds to open.
     const ids = [...subjects.keys()].filter((id) => id !== 'pglite');
-    for (const [id, times] of firstPuts(ids, Math.ceil(rounds / 8), plan)) figures(id)[FIRST] = summary(times);
+    for (const [id, times] of firstPuts(ids, Math.ceil(rounds / 3), plan)) figures(id)[FIRST] = summary(times);
     printComparison('In a directory, in Node', results, Object.keys(TARGETS), subjects.get('floor').name);
     for (const [operation, limit] of Object.entries(TARGETS)) {
       const best = Math.min(...PEERS.map((id) => figures(id)?.[operation].median ?? Number.POSITIVE_INFINITY));
