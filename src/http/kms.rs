@@ -27,10 +27,10 @@ impl Edge {
         let arn = origin.encryption_key(None);
         match key_id(request.body) {
             Some(key) if origin.encryption_key(Some(&key)) == arn => {
-                exchange.respond(200, JSON_1_1, &metadata(&arn, &account))
+                exchange.respond(200, JSON_1_1, metadata(&arn, &account))
             }
-            Some(_) => exchange.respond(400, JSON_1_1, NOT_FOUND),
-            None => exchange.respond(400, JSON_1_1, NO_KEY_ID),
+            Some(_) => exchange.respond(400, JSON_1_1, NOT_FOUND.into()),
+            None => exchange.respond(400, JSON_1_1, NO_KEY_ID.into()),
         }
     }
 }

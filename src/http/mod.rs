@@ -428,9 +428,9 @@ impl Exchange {
             return self.empty();
         }
         let tree = self.endpoints.as_deref().unwrap_or(tree);
-        let mut body = Vec::with_capacity(tree.len() * 2);
+        let mut body = Vec::with_capacity(tree.len() * 2 + response::HEAD_BYTES);
         match write_body(tree, &mut body) {
-            Ok(()) => self.respond(200, self.content_type, &body),
+            Ok(()) => self.respond(200, self.content_type, body),
             Err(Malformed) => {
                 debug_assert!(false, "operations answer with response trees");
                 self.fail(&Error::InternalServerError)
@@ -438,41 +438,39 @@ impl Exchange {
         }
     }
 
-    /// As [`Exchange::succeed`] for a large tree, in buffers of the exact size.
+    /// As [`Exchange::succeed`] for a large tree, in a buffer of the exact size.
     ///
     /// # Errors
-    /// ServiceUnavailable if they do not fit.
+    /// ServiceUnavailable if it does not fit.
     #[cold]
-    pub fn succeed_within(&self, tree: Vec<u8>, memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
-        let mut body = memory.buffer(body_bytes_max(&tree).map_err(|_| Error::InternalServerError)?)?;
-        write_body(&tree, &mut body).map_err(|_| Error::InternalServerError)?;
-        drop(tree);
-        // The response is a copy of the body.
-        core::hint::black_box(memory.buffer(body.len() + response::HEAD_BYTES)?);
-        Ok(self.respond(200, self.content_type, &body))
+    pub fn succeed_within(&self, tree: &[u8], memory: &dyn ResponseMemory) -> Result<Vec<u8>, Error> {
+        let bytes = body_bytes_max(tree).map_err(|_| Error::InternalServerError)?;
+        let mut body = memory.buffer(bytes + response::HEAD_BYTES)?;
+        write_body(tree, &mut body).map_err(|_| Error::InternalServerError)?;
+        Ok(self.respond(200, self.content_type, body))
     }
 
     /// The response tree of a refusal or failure.
     pub fn fail(&self, error: &Error) -> Vec<u8> {
-        self.respond(error.http_status(), self.content_type, &write_error(error))
+        self.respond(error.http_status(), self.content_type, write_error(error))
     }
 
     fn empty(&self) -> Vec<u8> {
-        self.respond(200, self.content_type, &[])
+        self.respond(200, self.content_type, Vec::new())
     }
 
     fn health(&self, region: &str, method: &str) -> Vec<u8> {
         let body = format!("healthy: dynamodb.{region}.amazonaws.com ");
         let sent = if method == "HEAD" { "" } else { &body };
-        self.write(200, "text/plain", Some(crc32(body.as_bytes())), &[], sent.as_bytes())
+        self.write(200, "text/plain", Some(crc32(body.as_bytes())), &[], sent.into())
     }
 
     fn unknown(&self) -> Vec<u8> {
-        self.respond(404, "text/xml", UNKNOWN_OPERATION_XML)
+        self.respond(404, "text/xml", UNKNOWN_OPERATION_XML.into())
     }
 
     fn xml(&self, status: u16, body: &str) -> Vec<u8> {
-        self.respond(status, "text/xml", body.as_bytes())
+        self.respond(status, "text/xml", body.into())
     }
 
     fn preflight(&self, request: &Request<'_>) -> Vec<u8> {
@@ -482,11 +480,11 @@ impl Exchange {
             ("access-control-allow-headers", asked.unwrap_or(CLIENT_HEADERS)),
             ("access-control-max-age", PREFLIGHT_SECONDS),
         ];
-        self.write(200, "text/plain", Some(crc32(&[])), &allowed, &[])
+        self.write(200, "text/plain", Some(crc32(&[])), &allowed, Vec::new())
     }
 
-    fn respond(&self, status: u16, content_type: &str, body: &[u8]) -> Vec<u8> {
-        let crc32 = (!self.is_summed_by_host).then(|| crc32(body));
+    fn respond(&self, status: u16, content_type: &str, body: Vec<u8>) -> Vec<u8> {
+        let crc32 = (!self.is_summed_by_host).then(|| crc32(&body));
         self.write(status, content_type, crc32, &[], body)
     }
 
@@ -497,7 +495,7 @@ impl Exchange {
         content_type: &str,
         crc32: Option<u32>,
         further: &[(&str, &str)],
-        body: &[u8],
+        body: Vec<u8>,
     ) -> Vec<u8> {
         let crc32 = crc32.map(|crc32| crc32.to_string());
         let own = [("content-type", content_type), ("x-amzn-requestid", &self.request_id)];

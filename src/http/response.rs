@@ -12,13 +12,13 @@ pub(super) struct Response<'a> {
     /// Names in lower case, in groups.
     pub headers: [&'a [(&'a str, &'a str)]; 4],
     /// The body.
-    pub body: &'a [u8],
+    pub body: Vec<u8>,
 }
 
 impl Response<'_> {
-    /// The response tree: M {status, headers, body}.
-    pub fn write_flat(&self) -> Vec<u8> {
-        let mut writer = Writer::appending(Vec::with_capacity(self.body.len() + HEAD_BYTES));
+    /// The response tree: M {status, headers, body}. It reuses the body's buffer, because a fragmented memory may have no second one.
+    pub fn write_flat(self) -> Vec<u8> {
+        let mut writer = Writer::appending(Vec::with_capacity(HEAD_BYTES));
         let tree = writer.open(Tag::M, 3);
         writer.text(b"status");
         writer.scalar(Tag::N, self.status.to_string().as_bytes());
@@ -30,7 +30,9 @@ impl Response<'_> {
         }
         writer.close(headers);
         writer.text(b"body");
-        writer.scalar(Tag::B, self.body);
+        writer.tag(Tag::B);
+        writer.varint(self.body.len());
+        let mut writer = writer.prepend_to(self.body);
         writer.close(tree);
         writer.into_bytes()
     }

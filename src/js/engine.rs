@@ -496,7 +496,7 @@ impl Engine {
         let response = match result {
             Ok(tree) if self.memory.fits_any_json(tree.len()) => exchange.succeed(&tree),
             Ok(tree) => exchange
-                .succeed_within(tree, self.response_memory())
+                .succeed_within(&tree, self.response_memory())
                 .unwrap_or_else(|shortage| {
                     // A rejection would say that the write had no effect.
                     exchange.fail(&if self.is_write {

@@ -100,6 +100,18 @@ impl Writer {
         self.bytes.splice(at..=at, varint.bytes);
     }
 
+    /// Continues after `rest`, in its buffer, with everything written so far in front of it.
+    #[must_use]
+    pub fn prepend_to(self, mut rest: Vec<u8>) -> Self {
+        let (head, length) = (self.bytes, rest.len());
+        rest.reserve_exact(head.len());
+        rest.extend_from_slice(&head);
+        rest.copy_within(..length, head.len());
+        rest[..head.len()].copy_from_slice(&head);
+        rest.shrink_to_fit();
+        Writer { bytes: rest }
+    }
+
     /// How many bytes have been written: a place to [`Writer::rewind`] to.
     pub fn len(&self) -> usize {
         self.bytes.len()

@@ -239,7 +239,8 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
       async (open) => {
         const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
         for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
-        await fill(filler, await fragment(filler), LARGE_BYTES);
+        const first = await fragment(filler);
+        const end = await fill(filler, first, LARGE_BYTES);
         if (kind === 'stored') await db.compact();
         for (const [operation, input, allowed] of LARGE_REQUESTS) {
           await send(db, operation, input).catch((error) => assert.match(error.message, allowed, operation));
@@ -250,6 +251,10 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
         assert.match((await db.status()).problems[0].code, /^memory(Low|Full)$/);
         assert.equal((await send(db, 'TransactGetItems', gets(2))).Responses.length, 2);
         assert.ok((await send(db, 'Scan', { TableName })).Count > 0);
+
+        // Only the headroom becomes contiguous. It has room for a response and its JSON, but not for stored items too.
+        for (let id = first - 25; id < end; id += 1) await filler.documentClient().delete({ TableName, Key: { id } });
+        if (kind === 'memory') assert.equal((await send(db, ...LARGE_REQUESTS[3])).Responses.length, 25);
 
         await filler.close();
         assert.equal((await send(db, 'TransactGetItems', gets(10))).Responses.length, 10);
