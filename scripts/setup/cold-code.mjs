@@ -38,6 +38,10 @@ const CONTROL_PLANE = [
   'table::(?:annotation|arn|backup|busy|change|global|kinesis|quota|resource|scaling|spec|transfer)',
 ];
 
+/** Generic code with an instance for each operation. As with a library's, its users decide how an instance is compiled. */
+const PER_OPERATION = /^snowglobe::request::(?:tree::read::decode|(?:operation::Operation::plan|dispatch::staged)::\{)/;
+const STAGES = 'snowglobe::request::dispatch::staged';
+
 const isOwn = (path) => /^<?&?(?:mut )?snowglobe::/.test(path);
 const inModules = (modules) => new RegExp(`^<?&?(?:mut )?snowglobe::(?:${modules.join('|')})\\b`);
 
@@ -61,14 +65,14 @@ const symbolsIn = (line) => [...line.matchAll(/@(?:"([^"]+)"|([\w.$]+))/g)].map(
 
 const isCold = ({ path, isCold }) => isCold || COLD.test(path);
 
-/** The symbols of the selected functions, and of the libraries' generic functions that they use. */
-function symbolsOf(functions, isSelected) {
+/** The symbols of the selected functions, and of the generic functions that they use. */
+function symbolsOf(functions, isSelected, isGeneric = (path) => !isOwn(path)) {
   const symbols = new Set([...functions].filter(([, it]) => isSelected(it)).map(([symbol]) => symbol));
   // The iteration includes the elements that it adds.
   for (const symbol of symbols) {
     for (const callee of functions.get(symbol).references) {
       const it = functions.get(callee);
-      if (it !== undefined && !isCold(it) && !isOwn(it.path)) symbols.add(callee);
+      if (it !== undefined && !isCold(it) && isGeneric(it.path)) symbols.add(callee);
     }
   }
   return symbols;
@@ -86,9 +90,14 @@ export function coreAttributes(functions) {
 /** The same for the full module. */
 export function fullAttributes(functions) {
   const pattern = inModules(CONTROL_PLANE);
-  const isControl = (it) => isCold(it) || pattern.test(it.path);
-  const hot = symbolsOf(functions, (it) => isOwn(it.path) && !isControl(it));
-  const cold = [...symbolsOf(functions, isControl)].filter((symbol) => !hot.has(symbol));
+  const calleesOf = (it) => [...it.references].flatMap((symbol) => functions.get(symbol) ?? []);
+  const isControlPlan = ({ path }) => path.startsWith('snowglobe::request::plan::') && pattern.test(path);
+  // All instances have the same path, so the plan that their closure calls identifies the operation.
+  const isControlOperation = (it) => it.path === STAGES && calleesOf(it).flatMap(calleesOf).some(isControlPlan);
+  const isControl = (it) => isCold(it) || pattern.test(it.path) || isControlOperation(it);
+  const isGeneric = (path) => !isOwn(path) || PER_OPERATION.test(path);
+  const hot = symbolsOf(functions, (it) => !isGeneric(it.path) && !isControl(it), isGeneric);
+  const cold = [...symbolsOf(functions, isControl, isGeneric)].filter((symbol) => !hot.has(symbol));
   // LLVM inlines a function with one caller even if it is `#[cold]`, and V8 would then optimise it with that caller.
   const outlined = [...functions].filter(([, it]) => it.isCold && isOwn(it.path)).map(([symbol]) => `${symbol},noinline\n`);
   return [...cold.map((symbol) => `${symbol},optsize\n${symbol},minsize\n`), ...outlined].join('');
