@@ -126,7 +126,7 @@ describe('the HTTP edge', () => {
     assert.deepEqual([health.status, health.text], [200, 'healthy: dynamodb.local-1.amazonaws.com ']);
     assertDressed(health);
     const head = await ask({ method: 'HEAD' });
-    assert.deepEqual([head.status, head.text, head.headers.get('content-length')], [200, '', '0']);
+    assert.deepEqual([head.status, head.text, head.headers.get('content-length')], [200, '', null]);
     for (const path of ['/shell', '/shards/1', '/health']) {
       assert.deepEqual([(await ask({ method: 'GET', path })).status], [404], path);
     }

@@ -188,8 +188,9 @@ function fail(response: ServerResponse, error: unknown): void {
   send(response, json(500, { __type: 'com.amazonaws.dynamodb.v20120810#InternalServerError', message }));
 }
 
-/** `node:http` omits the body in the response to a HEAD request. */
+/** `node:http` omits the body in the response to a HEAD request. If the handler has omitted it already, its length is unknown. */
 function send(response: ServerResponse, { status, headers, body }: BodyReply): void {
-  response.writeHead(status, { ...headers, 'content-length': Buffer.byteLength(body) });
+  const isOmitted = body.length === 0 && response.req.method === 'HEAD';
+  response.writeHead(status, isOmitted ? headers : { ...headers, 'content-length': Buffer.byteLength(body) });
   response.end(body);
 }
