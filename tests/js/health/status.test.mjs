@@ -166,6 +166,46 @@ test('failing checkpoints are a warning', async (t) => {
   await untilHealthy(db);
 });
 
+const isCheckpoint = ({ key, value }) => value !== undefined && /\/(manifest|segments?)\//.test(key);
+const OUTAGES = {
+  async writes(storage, { put }) {
+    storage.onChange = fail;
+    await assert.rejects(put('Items', 0));
+  },
+  async space(storage, { put }) {
+    storage.quota = 0;
+    await assert.rejects(put('Items', 0, 300_000));
+    storage.quota = Number.POSITIVE_INFINITY;
+  },
+};
+
+for (const [name, Storage] of Object.entries({ 'one owner': QuotaStorage, 'a shared store': SharedStorage })) {
+  for (const [kind, interrupt] of Object.entries(OUTAGES)) {
+    for (const isRepaired of [false, true]) {
+      test(`${name}: after an outage of ${kind}, checkpoints are ${isRepaired ? 'healthy' : 'still failing'}`, async (t) => {
+        const storage = new Storage();
+        const opened = await openOn(t, storage);
+        const { db, create, put } = opened;
+        await create('Items');
+        let attempts = 0;
+        const failCheckpoints = (changes) => changes.some(isCheckpoint) && ++attempts && fail();
+        storage.onChange = failCheckpoints;
+        await put('Items', 0);
+        await assert.rejects(db.compact());
+        assert.deepEqual(await codes(db), ['checkpointFailing']);
+
+        await interrupt(storage, opened);
+        storage.onChange = isRepaired ? () => {} : failCheckpoints;
+        await until(async () => (await db.status()).state !== 'critical');
+        assert.deepEqual(await codes(db), isRepaired ? [] : ['checkpointFailing']);
+        const before = attempts;
+        await db.status();
+        assert.equal(attempts, before);
+      });
+    }
+  }
+}
+
 test('a backfill that needs a damaged block is a failed job', async (t) => {
   const storage = new QuotaStorage();
   const first = await openOn(t, storage);

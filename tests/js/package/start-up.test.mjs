@@ -11,14 +11,14 @@ import { packageRoot } from '../../support/package.mjs';
 
 /** The bytes of all scripts. Lower a budget when the package shrinks. */
 const BUDGETS = [
-  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm', memory: 449_000, template: 499_000, directory: 769_000 },
+  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm', memory: 449_000, template: 499_000, directory: 771_000 },
   {
     entry: 'snowglobe/core',
     folder: 'core',
     file: 'snowglobe_core_bg.wasm',
     memory: 352_500,
     template: 403_000,
-    directory: 661_000,
+    directory: 663_000,
   },
 ];
 

@@ -111,6 +111,24 @@ simulate('a takeover of the first write leaves no storage failure reported', asy
   }
 });
 
+simulate('a status() that ends while it repeats a failed checkpoint leaves that to the next one', async () => {
+  const { send, db, increment, store } = await coldWorker();
+  db.on('storage', () => {});
+  const codes = async (endsAt) => (await send(() => db.status(), endsAt)).problems?.map(({ code }) => code);
+  for (let endsAt = 0, outcome; outcome === undefined; endsAt += 1 + (endsAt >> 2)) {
+    await send(() => increment(2));
+    store.faultOf = ({ key }) => (key?.includes('/segment/') ? 'lost' : undefined);
+    await assert.rejects(send(() => db.compact()));
+    assert.deepEqual(await codes(), ['checkpointFailing']);
+    store.faultOf = () => 'lost';
+    await assert.rejects(send(() => increment(2)));
+    store.faultOf = () => undefined;
+    await send(() => increment(2));
+    outcome = await codes(endsAt);
+    assert.deepEqual(await codes(), [], `after event ${endsAt}`);
+  }
+});
+
 simulate('a request that ends during close() blocks neither a read in flight nor another close()', async () => {
   for (let endsAt = 0, outcome = CANCELLED; outcome === CANCELLED; endsAt += 1) {
     const { send, get, increment, db } = await coldWorker();

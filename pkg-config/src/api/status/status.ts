@@ -110,7 +110,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
 }
 
 async function checkStorage(report: Report, { opened, settings }: StatusSource, session: Session): Promise<void> {
-  const { backend, events } = opened;
+  const { backend } = opened;
   const holder = session.use((engine) => engine.largestHolder());
   const probed = withTimeout(CHECK_TIMEOUT_MS, backend.probeStorage());
   // The probe may find that a failure is limited to one block.
@@ -123,15 +123,19 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     report.shard.storageLayout = storageLayout;
     return false;
   };
+  const knownShortage = findShortage(opened, session);
+  // Either probe may end an outage.
+  const probeCheckpoint = Promise.all([probed, knownShortage]).then(() => retryCheckpoint(opened, session));
   const [host, probeError, blockError, shortage, trial] = await Promise.all([
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
     probed.catch(describeError),
     withTimeout(CHECK_TIMEOUT_MS, probed.then(probeBlocks)).catch(describeError),
-    findShortage(opened, session),
+    knownShortage,
     withTimeout(CHECK_TIMEOUT_MS, lacksRoom()).catch(describeError),
+    withTimeout(CHECK_TIMEOUT_MS, probeCheckpoint).catch(() => {}),
   ]);
   report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
-  const { fault, error, readError, isTaken, writingSince = Number.NaN } = backend.storageState()!;
+  const { fault, error, readError, checkpointError, isTaken, writingSince = Number.NaN } = backend.storageState()!;
   const writingMs = elapsedMs() - writingSince;
   const trialError = typeof trial === 'string' ? trial : undefined;
   const failure =
@@ -145,8 +149,9 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
   if (failure !== undefined && !isOverflow)
     report.add('critical', 'storageFailing', describeError(failure), isLost ? 'Open the database again' : 'Check the storage');
   else if (blockError !== undefined) report.add('warning', 'blockUnreadable', blockError, 'Check the storage');
-  if (events.growth) report.add('warning', 'checkpointFailing', describeError(events.growth), 'Check the storage');
-  const { remedy = FREE_SPACE } = (error ?? events.growth ?? {}) as { remedy?: string };
+  if (checkpointError !== undefined && failure === undefined && !space.isFull)
+    report.add('warning', 'checkpointFailing', describeError(checkpointError), 'Check the storage, and call db.compact()');
+  const { remedy = FREE_SPACE } = (error ?? checkpointError ?? {}) as { remedy?: string };
   if (space.isFull) report.add('critical', 'storageFull', `The storage is full${holder}`, remedy);
   else if (
     shortage ||
@@ -154,6 +159,13 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
   )
     report.add('warning', 'spaceLow', `The storage is almost full${holder}`, FREE_SPACE);
+}
+
+function retryCheckpoint({ backend, shared }: OpenDatabase, session: Session): unknown {
+  if (backend.storageState()!.checkpointError === undefined) return undefined;
+  const retry = async (current: Session) => void (await current.persistence!.probeCheckpoint());
+  // In a Worker, only a task of a shared store may write.
+  return shared?.control('database.status', [], retry) ?? retry(session);
 }
 
 /**

@@ -99,6 +99,8 @@ export interface StorageState {
   readonly isTaken?: boolean;
   /** Why reads from the storage are failing. */
   readonly readError?: unknown;
+  /** Why the last checkpoint has failed. */
+  readonly checkpointError?: unknown;
   /** When the oldest write in flight began, on the scale of `elapsedMs()`. */
   readonly writingSince?: number | undefined;
 }

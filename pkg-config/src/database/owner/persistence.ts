@@ -132,6 +132,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   #isWorking = false;
   /** Resolves when the engine has no more work. */
   #idle: Deferred | undefined;
+  #checkpointEnd: Deferred | undefined;
   #isBeginning = false;
   /** The writes that have waited for a commit since the last one began. */
   #newWrites = 0;
@@ -319,6 +320,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       error,
       isTaken: isTaken(error),
       readError: this.#health.readError,
+      checkpointError: this.#health.checkpointError,
       writingSince: this.#driver.writingSince,
     };
   }
@@ -339,6 +341,14 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
 
   probeSpace(): Promise<void> | undefined {
     return this.#spaceProbe.failures > 0 ? this.#spaceProbe.runIfDue() : this.#tryReserve(true).catch(() => {});
+  }
+
+  probeCheckpoint(): Promise<void> | undefined {
+    if (!this.#health.doubtsCheckpoints || this.#closing !== undefined) return undefined;
+    this.touch(true);
+    this.#checkpointEnd ??= deferred();
+    // Under sustained writes, the engine is never idle.
+    return Promise.race([this.#checkpointEnd.promise, this.#whenIdle()]);
   }
 
   async hasFreeSpace(bytes: number): Promise<boolean> {
@@ -588,8 +598,17 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.#isCompactionUnfinished = event.isUnfinished || !this.#hasRoot;
       this.#hasRoot = true;
       this.#health.endGrowth();
-    } else if (event.kind === 'checkpointFailed' && this.#outage === undefined)
-      this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
+      this.#onCheckpointEnd();
+    } else if (event.kind === 'checkpointFailed') {
+      if (this.#outage === undefined) this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
+      else this.#health.checkpointError = error;
+      this.#onCheckpointEnd();
+    }
+  }
+
+  #onCheckpointEnd(): void {
+    this.#checkpointEnd?.resolve();
+    this.#checkpointEnd = undefined;
   }
 
   #onCommit(): void {

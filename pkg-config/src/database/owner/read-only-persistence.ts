@@ -76,6 +76,7 @@ export class ReadOnlyPersistence implements SessionPersistence {
   cleanUp(): void {}
   whenReserved(): undefined {}
   probeSpace(): undefined {}
+  probeCheckpoint(): undefined {}
 
   hasFreeSpace(): undefined {}
   whenStored(): undefined {}

@@ -33,8 +33,6 @@ export function checkHandler(event: string, handler: unknown): void {
 export class StorageEvents {
   /** The latest event, apart from warnings. */
   latest: StorageEvent = { state: 'saved' };
-  /** Why checkpoints are failing, if they are. */
-  growth: Error | undefined;
   readonly #handlers = new Set<StorageEventHandler>();
   readonly #listeners = new Set<StorageEventHandler>();
 
@@ -64,7 +62,6 @@ export class StorageEvents {
   /** Without `isLogged`, an event that has no handler is dropped. */
   tell(event: StorageEvent, isLogged = true): void {
     if (!isWarning(event)) this.latest = event;
-    if (event.state === 'growing' || event.state === 'saved') this.growth = event.error;
     for (const listener of this.#listeners) listener(event);
     if (isLogged && this.#handlers.size === 0) tellLog(event);
     for (const handler of [...this.#handlers]) {

@@ -34,6 +34,8 @@ const succeeds = async (attempt: Promise<unknown>): Promise<boolean> =>
 export class StorageHealth {
   /** The segments in which a merge has found bytes that stay unreadable. */
   readonly badSegments = new Set<string>();
+  /** Why the last checkpoint has failed. Only a successful one clears it. */
+  checkpointError: unknown;
   /** The latest failure of each kind that has not recovered. */
   readonly #failures = new Map<ReadKind, Failure>();
   /** Their failures are no outage, or one of them would take every instance out of service. */
@@ -67,14 +69,21 @@ export class StorageHealth {
     // The commit that ends a write outage has checked the ownership.
     if (event.state === 'saved') this.#failures.delete('check');
     this.#isGrowing = event.state === 'growing';
-    if (!this.#isGrowing) this.#reported = event.state;
+    if (this.#isGrowing) this.checkpointError = event.error;
+    else this.#reported = event.state;
     this.notify(event);
     this.#report();
   }
 
   /** Records a successful checkpoint. During an outage, the `saved` at its end covers both. */
   endGrowth(): void {
+    this.checkpointError = undefined;
     if (this.#isGrowing && this.#reported === 'saved') this.tell({ state: 'saved' });
+  }
+
+  /** Whether an outage has ended since the last checkpoint failed, so that only another one can tell whether it was the cause. */
+  get doubtsCheckpoints(): boolean {
+    return this.checkpointError !== undefined && !this.#isGrowing && this.#reported === 'saved';
   }
 
   /** Records the outcome of `attempt`, and returns that promise. */

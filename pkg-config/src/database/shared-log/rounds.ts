@@ -172,6 +172,7 @@ export class Rounds {
       error,
       isTaken: this.isDeleted,
       readError: this.store.health.readError,
+      checkpointError: this.store.health.checkpointError,
       writingSince: this.#isInherited ? undefined : this.#loaded.driver?.writingSince,
     };
   }
@@ -221,6 +222,10 @@ export class Rounds {
       probe: () => this.probeWrites(),
       probeBlocks: () => this.store.health.retryBadBlocks(),
       probeSpace: () => this.upkeep.probeSpace(),
+      probeCheckpoint: () => {
+        const isNeeded = () => this.store.health.doubtsCheckpoints;
+        return isNeeded() ? this.run({ job: 'checkpoint', isNeeded, prepare: () => {} }) : undefined;
+      },
       hasFreeSpace: () => undefined,
       whenStored: (kind, order) => this.#whenStored(kind, order),
       // A failed commit replaces the engine, so a session never serves an outage.

@@ -80,6 +80,10 @@ class FencedPersistence implements SessionPersistence {
     return this.local.persistence.probeSpace();
   }
 
+  probeCheckpoint(): Promise<unknown> | undefined {
+    return this.local.persistence.probeCheckpoint();
+  }
+
   hasFreeSpace(bytes: number): Promise<boolean> | undefined {
     // A browser reports its quota.
     return this.mayWriteUnasked ? this.local.persistence.hasFreeSpace(bytes) : undefined;
