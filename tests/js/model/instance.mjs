@@ -129,9 +129,10 @@ export class Instance {
   }
 
   /** A request that has waited for longer than this. */
-  overdue(ms) {
+  overdue(ms, compactionMs = ms) {
     if (this.isPaused) for (const request of this.#pending) request.sentMs = host.elapsed;
-    return [...this.#pending].find(({ sentMs }) => host.elapsed - sentMs > ms)?.what;
+    return [...this.#pending].find(({ what, sentMs }) => host.elapsed - sentMs > (what === 'compact' ? compactionMs : ms))
+      ?.what;
   }
 
   flush() {
