@@ -23,7 +23,8 @@ test('a server is not ready once any of its databases has lost its directory', a
 test('a HEAD request gets the length of the GET response, or none', async (t) => {
   const server = await startServer();
   t.after(() => server.stop());
-  const lengthOf = async (path, method) => (await fetch(new URL(path, server.endpoint), { method })).headers.get('content-length');
+  const lengthOf = async (path, method) =>
+    (await fetch(new URL(path, server.endpoint), { method })).headers.get('content-length');
   assert.equal(await lengthOf('/ready', 'HEAD'), await lengthOf('/ready', 'GET'));
   assert.equal(await lengthOf('/', 'HEAD'), null);
 });

@@ -130,6 +130,35 @@ test('a new owner reports a storage whose writes fail', async (t) => {
   assert.deepEqual(await codes(db), ['storageFailing']);
 });
 
+test('a failed trial is only a warning once a commit has succeeded', async (t) => {
+  const storage = new QuotaStorage();
+  const { db, create } = await openOn(t, storage);
+  storage.onChange = ([{ key }]) => assert.doesNotMatch(key, /\/reserve\//);
+  assert.deepEqual(await codes(db), ['storageFailing']);
+  await create('Drafts');
+  assert.deepEqual(await codes(db), ['spaceLow']);
+  storage.onChange = () => {};
+  assert.deepEqual(await codes(db), []);
+});
+
+for (const [name, Storage] of Object.entries({ 'one owner': QuotaStorage, 'a shared store': SharedStorage })) {
+  test(`${name}: the end of an outage is not reported as a recovery while the storage is full`, async (t) => {
+    const storage = new Storage(2 * MB);
+    const { db, client, create, put, events } = await openOn(t, storage);
+    await create('Drafts');
+    await assert.rejects(async () => {
+      for (let id = 0; ; id += 1) await put('Drafts', id);
+    }, isFull);
+    assert.equal(events.at(-1), 'failing full');
+    storage.onChange = () => assert.fail('the disk is gone');
+    await assert.rejects(client.delete({ TableName: 'Drafts', Key: { id: 0 } }));
+    assert.equal(events.at(-1), 'failing failed');
+    storage.onChange = () => {};
+    assert.deepEqual(await codes(db), ['storageFull']);
+    assert.equal(events.at(-1), 'failing full');
+  });
+}
+
 test('status() writes nothing in a read-only database, which needs no space', async (t) => {
   const storage = await filledStorage(t);
   storage.onChange = t.mock.fn();

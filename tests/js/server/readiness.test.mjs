@@ -14,6 +14,7 @@ async function visit({ status }) {
 
 const OUTAGES = {
   'failing writes': (method) => ['put', 'create'].includes(method) && failure(),
+  'failing commits': (method, key) => method !== 'get' && method !== 'list' && /\/(journal|slot)\//.test(key) && failure(),
   'failing reads': (method, key) => isBlockRead(method, key) && failure(),
   'hanging reads': (method, key) => isBlockRead(method, key) && never(),
 };
@@ -50,6 +51,46 @@ simulate('a shared database reports the end of a write outage by itself, and lea
   assert.doesNotMatch([...store.values.keys()].join(), /probe/);
   await db.close();
 });
+
+simulate('failing deletes neither prolong nor hide a write outage of a shared database', async () => {
+  const opened = await openCold('shared');
+  const { db, doc, hooks } = opened;
+  const failDeletes = (method) => method === 'delete' && failure();
+  for (const id of [1, 2]) {
+    hooks.before = (method) => OUTAGES['failing writes'](method) || failDeletes(method);
+    await assert.rejects(doc.put({ Item: { id } }));
+    assert.deepEqual(await visit(opened), [200, 503]);
+    hooks.before = failDeletes;
+    assert.deepEqual(await visit(opened), [200, 200]);
+  }
+  // The probe's key has stayed among the slots.
+  const other = await openOn(opened.store, 'shared');
+  await other.doc.put({ Item: { id: 3 } });
+  await other.db.compact();
+  assert.deepEqual(await other.db.verify(), []);
+  await Promise.all([db.close(), other.db.close()]);
+});
+
+for (const isRepaired of [false, true]) {
+  simulate(
+    `a shared database ${isRepaired ? 'repeats a checkpoint that has hung' : 'warns of checkpoints that hang'}`,
+    async () => {
+      const { db, doc, hooks, states } = await openCold('shared');
+      const codes = async () => (await host.sleep(60_000).then(() => db.status())).problems.map(({ code }) => code);
+      await doc.put({ Item: { id: 1 } });
+      hooks.before = (method, key) => method === 'put' && key.includes('/segment/') && never();
+      await assert.rejects(db.compact());
+      if (isRepaired) hooks.before = undefined;
+      assert.deepEqual(await codes(), isRepaired ? [] : ['checkpointFailing']);
+      await codes();
+      // Polling causes no further outage.
+      const { length } = states;
+      assert.deepEqual(await codes(), isRepaired ? [] : ['checkpointFailing']);
+      assert.equal(states.length, length);
+      await db.close();
+    },
+  );
+}
 
 simulate('an idle owner finds out that it has lost the database', async () => {
   const opened = await openCold('fenced');

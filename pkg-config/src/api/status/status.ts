@@ -27,6 +27,7 @@ const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnation
 /** Databases briefly take turns in a busy process. */
 const MEMORY_WAIT_MS = 1_000;
 const FREE_MEMORY = 'Delete data, or raise memoryLimitBytes';
+const RETRY_JOB = 'Call db.verify(). If it finds nothing, check the storage, and call db.compact()';
 const STREAM_LAG_MS = 5 * 60_000;
 /** A tenth of a large disk is plenty for a small database. */
 const AMPLE_BYTES = 2 ** 28;
@@ -91,7 +92,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
     );
   if (memoryWaitMs() >= MEMORY_WAIT_MS) report.add('warning', 'memoryLow', 'Work is waiting for memory', FREE_MEMORY);
   for (const job of jobs)
-    if (job.failures > 0) report.add('warning', 'jobFailed', `The ${describeJob(job)} has failed`, 'Call db.verify()');
+    if (job.failures > 0) report.add('warning', 'jobFailed', `The ${describeJob(job)} has failed`, RETRY_JOB);
   for (const table of session.use(damagedTables))
     report.add(
       'warning',

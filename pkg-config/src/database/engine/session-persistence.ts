@@ -43,7 +43,7 @@ export interface SessionPersistence {
   probeBlocks(): Promise<void>;
   /** Checks whether a full storage has space again, unless that was done recently; or whether another one has space for a rejected write. It never rejects. */
   probeSpace(): Promise<void> | undefined;
-  /** Repeats a failed checkpoint, once after each outage. Otherwise polling would add the garbage of one each time. */
+  /** Repeats a failed checkpoint after an outage, but only once. Otherwise polling would add the garbage of one each time. */
   probeCheckpoint(): Promise<unknown> | undefined;
   /** An owner does not know whether the previous one has found the storage full. Unless it has committed first, this writes `bytes` until they have fitted once. */
   hasFreeSpace(bytes: number): Promise<boolean> | undefined;

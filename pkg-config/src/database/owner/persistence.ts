@@ -344,7 +344,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   }
 
   probeCheckpoint(): Promise<void> | undefined {
-    if (!this.#health.doubtsCheckpoints || this.#closing !== undefined) return undefined;
+    if (this.#closing !== undefined || !this.#health.claimCheckpointRetry()) return undefined;
     this.touch(true);
     this.#checkpointEnd ??= deferred();
     // Under sustained writes, the engine is never idle.
@@ -358,7 +358,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     const mayBeReader = !this.mayWriteUnasked;
     if (mayBeReader && !this.#driver.use((engine) => engine.resources()[6])) return true;
     const fits = this.#log.hasFreeSpace(bytes);
-    this.#needsTrial = !(await (mayBeReader ? fits.catch(() => true) : fits));
+    // After a commit has succeeded, a failed trial is no outage.
+    this.#needsTrial = !(await (mayBeReader || this.#savedAt !== undefined ? fits.catch(() => mayBeReader) : fits));
     return !this.#needsTrial;
   }
 
@@ -601,7 +602,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.#onCheckpointEnd();
     } else if (event.kind === 'checkpointFailed') {
       if (this.#outage === undefined) this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
-      else this.#health.checkpointError = error;
+      else this.#health.noteFailedCheckpoint(error);
       this.#onCheckpointEnd();
     }
   }

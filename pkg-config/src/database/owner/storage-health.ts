@@ -44,6 +44,8 @@ export class StorageHealth {
   #reported: StorageEvent['state'] = 'saved';
   readonly #job: Job;
   #isGrowing = false;
+  /** The repetition of the failed checkpoint. It is not repeated itself, because it may have caused the outage. */
+  #retry: 'started' | 'failed' | undefined;
   #isClosed = false;
 
   constructor(
@@ -69,7 +71,7 @@ export class StorageHealth {
     // The commit that ends a write outage has checked the ownership.
     if (event.state === 'saved') this.#failures.delete('check');
     this.#isGrowing = event.state === 'growing';
-    if (this.#isGrowing) this.checkpointError = event.error;
+    if (this.#isGrowing) this.noteFailedCheckpoint(event.error);
     else this.#reported = event.state;
     this.notify(event);
     this.#report();
@@ -77,13 +79,22 @@ export class StorageHealth {
 
   /** Records a successful checkpoint. During an outage, the `saved` at its end covers both. */
   endGrowth(): void {
-    this.checkpointError = undefined;
+    this.checkpointError = this.#retry = undefined;
     if (this.#isGrowing && this.#reported === 'saved') this.tell({ state: 'saved' });
   }
 
-  /** Whether an outage has ended since the last checkpoint failed, so that only another one can tell whether it was the cause. */
-  get doubtsCheckpoints(): boolean {
-    return this.checkpointError !== undefined && !this.#isGrowing && this.#reported === 'saved';
+  /** Emits no event, as is right during an outage. */
+  noteFailedCheckpoint(error: unknown): void {
+    this.checkpointError = error;
+    this.#retry = this.#retry === 'started' ? 'failed' : undefined;
+  }
+
+  /** Whether the caller is to repeat the failed checkpoint, because an outage has ended that may have been the cause. */
+  claimCheckpointRetry(): boolean {
+    if (this.checkpointError === undefined || this.#isGrowing || this.#reported !== 'saved' || this.#retry === 'failed')
+      return false;
+    this.#retry = 'started';
+    return true;
   }
 
   /** Records the outcome of `attempt`, and returns that promise. */

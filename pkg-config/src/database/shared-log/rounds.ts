@@ -15,7 +15,7 @@ import { COMMIT_RETRY } from '../jobs/kinds.js';
 import { messageOf, reasonOf } from '../owner/driver.js';
 import { Committer, type Step, type StepOutcome } from './committer.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
-import { PLACEHOLDER, probeKey } from './keys.js';
+import { commitProbeKey, PLACEHOLDER } from './keys.js';
 import { portableDeferred } from './portable-promise.js';
 import { slowLoadDetector } from './request-driver.js';
 import { SessionProgress } from './session-progress.js';
@@ -98,7 +98,7 @@ export class Rounds {
     private readonly tasks: Tasks,
     private readonly staleMs: number,
   ) {
-    this.#probeKey = probeKey(store.database);
+    this.#probeKey = commitProbeKey(store.database);
     this.committer = new Committer(store, (outcome) => this.#checkpointEnded(outcome));
     store.space.log = store.log;
     store.writes.onChange = (hasSucceeded) => this.#followHungWrite(hasSucceeded);
@@ -223,7 +223,7 @@ export class Rounds {
       probeBlocks: () => this.store.health.retryBadBlocks(),
       probeSpace: () => this.upkeep.probeSpace(),
       probeCheckpoint: () => {
-        const isNeeded = () => this.store.health.doubtsCheckpoints;
+        const isNeeded = () => this.store.health.claimCheckpointRetry();
         return isNeeded() ? this.run({ job: 'checkpoint', isNeeded, prepare: () => {} }) : undefined;
       },
       hasFreeSpace: () => undefined,
@@ -510,7 +510,10 @@ export class Rounds {
     if (failure === undefined || !isCurrent()) return;
     try {
       await log.copy().sync();
-      await storage.create(key, PLACEHOLDER).finally(() => storage.delete(key));
+      // Commits need no deletes. If those fail, the key of an earlier probe is still there.
+      const isCreated = await storage.create(key, PLACEHOLDER);
+      if (!isCreated) await storage.put(key, PLACEHOLDER);
+      await storage.delete(key).catch(() => {});
       if (!isCurrent()) return;
       this.#recovered();
       this.wake();
@@ -536,7 +539,7 @@ export class Rounds {
 
   #recovered(): void {
     if (this.store.writes.error !== undefined) return;
-    if (this.#failure !== undefined) this.store.health.tell({ state: 'saved' });
+    if (this.#failure !== undefined) this.upkeep.reportSpace();
     this.#failure = undefined;
     this.#endBackoff();
   }
@@ -571,8 +574,8 @@ export class Rounds {
       else {
         // A backfill would request the next one at once.
         this.#backOff(outcome.error);
-        if (outcome.error !== this.store.writes.error)
-          this.store.health.tell({ state: 'growing', ...described(outcome.error) });
+        if (outcome.error === this.store.writes.error) this.store.health.noteFailedCheckpoint(outcome.error);
+        else this.store.health.tell({ state: 'growing', ...described(outcome.error) });
       }
     } else if (!this.#isStopped) this.store.health.endGrowth();
     this.#onChange?.();

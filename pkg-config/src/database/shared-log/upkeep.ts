@@ -177,7 +177,7 @@ export class Upkeep {
   /** Starts to make room in a full store, unless another job is running. If it `isAwaited` and fails, the next round rejects the write. */
   recover(isAwaited: boolean): void {
     if (this.running !== undefined) return;
-    const { health, log, space } = this.store;
+    const { log, space } = this.store;
     const now = this.host.loaded().engine.now();
     const end = (): void => {
       const { isFull } = space;
@@ -187,10 +187,15 @@ export class Upkeep {
         : undefined;
       if (isFull === this.#isReported) return;
       this.#isReported = isFull;
-      health.tell(isFull ? { state: 'failing', reason: 'full', error: fullError() } : { state: 'saved' });
+      if (this.host.isHealthy()) this.reportSpace();
     };
     this.isRecovering = true;
     this.#start(this.#recover().then(end, end));
+  }
+
+  /** Emits whether the store is full. During an outage, that waits for its end. */
+  reportSpace(): void {
+    this.store.health.tell(this.#isReported ? { state: 'failing', reason: 'full', error: fullError() } : { state: 'saved' });
   }
 
   async #recover(): Promise<void> {
