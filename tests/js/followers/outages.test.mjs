@@ -1,4 +1,4 @@
-// Failovers while no lock file can be created.
+// Failovers while the storage fails.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -14,6 +14,10 @@ fs.openSync = (path, flags, mode) => {
   if (flags === 'wx' && faults.has(path)) throw Object.assign(new Error('simulated'), { code: faults.get(path) });
   return openSync(path, flags, mode);
 };
+let failsSegments = false;
+const { rename } = fs.promises;
+fs.promises.rename = async (from, to) =>
+  failsSegments && to.includes('segment') ? assert.fail('simulated') : rename(from, to);
 syncBuiltinESMExports();
 
 async function followersWithoutOwner(t, code) {
@@ -73,4 +77,21 @@ describe('followers that cannot create the lock', { concurrency: true }, () => {
     const followers = await afterFullDisk(t);
     assert.deepEqual((await Promise.all(followers.map((db) => add(db)))).sort(), [2, 3]);
   });
+});
+
+test('a failover ends the warning about the checkpoints of the former owner', async (t) => {
+  const { open } = sharedDirectory(t);
+  const all = [await open(), await open(), await open()];
+  const [owner, ...followers] = all;
+  const states = new Map();
+  for (const db of all) db.on('storage', ({ state }) => states.set(db, state));
+  const untilAll = (state) => until(() => followers.every((db) => states.get(db) === state));
+  await add(owner);
+  failsSegments = true;
+  await assert.rejects(owner.compact());
+  await untilAll('growing');
+  await owner.close();
+  failsSegments = false;
+  await untilAll('saved');
+  for (const db of followers) assert.equal((await db.status()).state, 'ok');
 });

@@ -33,6 +33,8 @@ export function checkHandler(event: string, handler: unknown): void {
 export class StorageEvents {
   /** The latest event, apart from warnings. */
   latest: StorageEvent = { state: 'saved' };
+  /** Whether no `saved` has followed the last `growing`. */
+  isGrowing = false;
   readonly #handlers = new Set<StorageEventHandler>();
   readonly #listeners = new Set<StorageEventHandler>();
 
@@ -62,6 +64,7 @@ export class StorageEvents {
   /** Without `isLogged`, an event that has no handler is dropped. */
   tell(event: StorageEvent, isLogged = true): void {
     if (!isWarning(event)) this.latest = event;
+    if (event.state === 'growing' || event.state === 'saved') this.isGrowing = event.state === 'growing';
     for (const listener of this.#listeners) listener(event);
     if (isLogged && this.#handlers.size === 0) tellLog(event);
     for (const handler of [...this.#handlers]) {

@@ -223,7 +223,7 @@ export class ObjectDatabase implements EngineSource {
       this.#abandon(failure);
     };
     if (!isUnchanged && this.backend.isOpen) this.#onRewind?.();
-    if (this.events.state !== 'saved') this.events.tell({ state: 'saved' });
+    if (this.events.state !== 'saved' || this.events.isGrowing) this.events.tell({ state: 'saved' });
     if (this.backend.isOpen) await this.onLoad?.(session);
   }
 

@@ -224,8 +224,8 @@ export class RemoteBackend extends SwitchingBackend {
 
   /** An owner does not know of its predecessor's outage, so it would never report the end. */
   protected endOutage(isNewOwner = true): void {
-    const { state } = this.events;
-    if (state === 'unreadable' || (state === 'failing' && isNewOwner)) this.events.tell({ state: 'saved' });
+    const { state, isGrowing } = this.events;
+    if (state === 'unreadable' || ((state === 'failing' || isGrowing) && isNewOwner)) this.events.tell({ state: 'saved' });
   }
 
   #update(status: Status): void {
