@@ -82,6 +82,7 @@ pub struct ShardChain {
 impl ShardChain {
     /// The open shard must be last in `history`. The chain reads no log until it is subscribed.
     pub fn new(id: ShardChainId, recording: Rc<Recording>, mut history: History) -> Self {
+        history.distinguish_second(recording.stream);
         for shard in &mut history.shards {
             shard.shard_chain = id;
         }

@@ -90,6 +90,21 @@ impl History {
                 .last()
                 .map_or(ShardChainId::default(), |last| last.shard_chain),
         });
+        self.distinguish_second(stream);
+    }
+
+    /// If the first shard ends empty within its first millisecond, its child gets the same id. So that takes one from the first's starting
+    /// sequence number, which no other id uses. Earlier releases have stored such pairs.
+    #[cold]
+    pub(super) fn distinguish_second(&mut self, stream: StreamId) {
+        if let [first, second, later @ ..] = &mut self.shards[..]
+            && first.id == second.id
+        {
+            second.id = ShardId::new(stream, first.id.opened_ms(), first.first);
+            if let Some(third) = later.first_mut() {
+                third.parent = Some(second.id);
+            }
+        }
     }
 
     /// Closes the open shard. An empty shard ends at its starting sequence number.
@@ -136,4 +151,40 @@ fn kind_of(change: &RowChange) -> Option<ChangeKind> {
 
 fn same(a: &Item, b: &Item) -> bool {
     a.bytes() == b.bytes() || equal_maps(a.attributes(), b.attributes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::table::RecordNumber;
+    use crate::value::key::PartitionHash;
+
+    const STREAM: StreamId = StreamId(1);
+
+    /// Three empty shards of one millisecond.
+    fn rolled_over() -> History {
+        let mut history = History::new(PartitionHash(0), RecordNumber::first_of(0));
+        for _ in 0..3 {
+            history.close(Time::from_whole_ms(5));
+            history.open(STREAM, history.shards.last().map(|parent| parent.id), 5);
+        }
+        history
+    }
+
+    #[test]
+    fn empty_shards_of_one_millisecond_have_different_ids() {
+        let shards = rolled_over().shards;
+        let [first, second, third] = [0, 1, 2].map(|at| shards[at].id);
+        assert!(first != second && second != third && first != third);
+        assert_eq!([shards[1].parent, shards[2].parent], [Some(first), Some(second)]);
+    }
+
+    #[test]
+    fn equal_ids_of_an_earlier_release_are_distinguished() {
+        let mut stored = rolled_over();
+        let id = stored.shards[0].id;
+        (stored.shards[1].id, stored.shards[2].parent) = (id, Some(id));
+        stored.distinguish_second(STREAM);
+        assert_eq!(stored.shards, rolled_over().shards);
+    }
 }

@@ -12,7 +12,7 @@ const ROLLED_BACK = 'rolled back';
 export default class Spread extends ObjectDeployment {
   static seeds = 10;
   /** They lose stream records if a table is ACTIVE before all shards have its change. */
-  static regressionSeeds = [18, 29, 140, 179];
+  static regressionSeeds = [18, 29, 140, 179, 8105];
   static callOrderSeeds = 0;
   static features = {
     ...super.features,
