@@ -4,6 +4,8 @@
 export interface Ownership {
   /** Called as soon as a transaction finds that there is a later owner. */
   onLost: () => void;
+  /** Whether a fence has found that already. */
+  readonly isLost?: boolean;
   /** Set if there is no fence. A failed write then has an unknown outcome, and counts as lost. */
   readonly isUnfenced?: boolean;
   /** Set for a directory. Its owner deduplicates its own writes, and may write without a request. */

@@ -267,6 +267,10 @@ export class Fence implements Ownership, SiteData {
     this.confirm().catch(() => {});
   }
 
+  get isLost(): boolean {
+    return this.#lost?.reason === 'taken';
+  }
+
   #hasLease(ms: number): boolean {
     const confirmed = this.#confirmed;
     if (confirmed === undefined || this.#lost !== undefined) return false;

@@ -491,6 +491,8 @@ export class Tab {
     this.#broadcast.send({ kind: 'here' });
     try {
       const local = await this.#openLocal(lock, (event) => this.#onStorageEvent(term, event), this.#identity?.instance);
+      // A read that the opening can do without may have found a later owner. The fence reports that only once.
+      if (local.ownership.isLost) this.#wasFenced = term.isOver = true;
       if (!this.#isClosed && !term.isOver && this.#admitLocal(local)) return this.#lead(term, local);
       await local.persistence.close().finally(() => local.engine.free());
     } catch (error) {
