@@ -13,8 +13,8 @@ const instantiate = new Function(
 
 export default class Sliced extends Tabs {
   static seeds = 12;
-  /** A tab loses the database while it opens it. */
-  static regressionSeeds = [8107];
+  /** A tab loses the database while it opens it; another leads after the browser has dropped its locks. */
+  static regressionSeeds = [8107, 8318];
   static optInFeatures = [];
   static scenarioCoverage = ['waits for a slice'];
 

@@ -417,6 +417,9 @@ export class Tab {
     if (!this.#isFollower) return;
     this.#lockRequest = new AbortController();
     const { signal } = this.#lockRequest;
+    // Without that lock, a leader would be taken for one of an earlier release.
+    if (this.#presenceLock !== undefined && !isPage()) await this.#rejoinIfDropped().catch(() => {});
+    if (signal.aborted) return;
     await this.#holdPresenceLock().catch((error) => this.#opening?.reject(error));
     if (signal.aborted) return;
     this.#sayHello();
