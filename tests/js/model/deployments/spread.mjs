@@ -61,6 +61,11 @@ export default class Spread extends ObjectDeployment {
     return db;
   }
 
+  /** A request that an unresponsive shard has delayed beyond its timeout is throttled instead of retried. */
+  outcomeOf(error, instance) {
+    return error.name === 'ThrottlingException' && instance.isDisturbed ? 'rejected' : super.outcomeOf(error, instance);
+  }
+
   /** Shards must not split any more, or they would never be full. */
   prepareQuota() {
     this.namespace.members.splitBytes = 1e9;

@@ -13,6 +13,7 @@ const { Snowglobe } = await load('entries/node.js');
 
 /** Long enough for a failover after a failed opening, and for a worker to notice that it was away. */
 const SETTLE_MS = 15_000;
+const READ_TIMEOUT_MS = 30_000;
 /** How long a tab is away. No user leaves a page and returns faster. */
 const PAUSES_MS = [500, 1_500, 9_000, 20_000];
 const LEASE_MS = 2_000;
@@ -213,7 +214,10 @@ export default class Tabs extends Deployment {
     await host.sleep(PAUSES_MS[0]);
     for (const instance of [...world.instances]) await this.#resume(instance);
     await host.sleep(SETTLE_MS);
-    const outdated = world.instances.find((instance) => this.#pages.get(instance).version < this.#required);
+    const findOutdated = () => world.instances.find((instance) => this.#pages.get(instance).version < this.#required);
+    // A former leader rejoins after its last request has ended, which may wait for a read that hangs.
+    if (world.has.readFaults && findOutdated() !== undefined) await host.sleep(READ_TIMEOUT_MS);
+    const outdated = findOutdated();
     world.check(outdated === undefined, `${outdated?.name} has got no versionchange event`);
   }
 
