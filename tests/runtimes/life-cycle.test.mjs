@@ -285,12 +285,19 @@ inEachBrowser('the life cycle', (browser) => {
         await tab.evaluate(open, { durability });
         await tab.evaluate(() =>
           addEventListener('pagehide', () => {
+            const { transaction } = IDBDatabase.prototype;
+            IDBDatabase.prototype.transaction = function (stores, mode, options) {
+              sessionStorage.firstMode ??= mode;
+              return transaction.call(this, stores, mode, options);
+            };
             // Random bytes, because Chromium compresses a value before it compares its size with the limit for Blobs.
             const parts = [0, 1].map(() => crypto.getRandomValues(new Uint8Array(50_000)));
             void doc.put({ TableName: 'Notes', Item: { id: 'large', parts } });
           }),
         );
         assert.deepEqual(await idsAfterReload(tab), ['large']);
+        // The browser may abort a write that is queued behind a read.
+        assert.equal(await tab.evaluate(() => sessionStorage.firstMode), 'readwrite');
       });
     }
   }

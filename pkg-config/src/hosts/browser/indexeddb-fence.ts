@@ -328,7 +328,10 @@ export class Fence implements Ownership, SiteData {
 
   /** Reads are fenced too: a former owner would take its successor's keys for garbage. */
   read<T>(ask: (entries: IDBObjectStore) => IDBRequest<T>): Promise<T> {
-    return this.#transact('readonly', (entries, transaction) => this.#readOwned(ask(entries), entries, transaction));
+    const start = () =>
+      this.#transact('readonly', (entries, transaction) => this.#readOwned(ask(entries), entries, transaction));
+    // A page that unloads never gets the result, and the browser may abort its last write if that is queued behind a read.
+    return this.#isPageHidden ? delay(0).then(start) : start();
   }
 
   async #readOwned<T>(request: IDBRequest<T>, entries: IDBObjectStore, transaction: IDBTransaction): Promise<T> {
