@@ -311,6 +311,11 @@ impl Database {
         self.journal.needs_checkpoint(&self.region) || self.writer.as_deref().is_some_and(is_behind)
     }
 
+    /// Whether the journal exceeds its limit. After an opening, that shows that a checkpoint is overdue.
+    pub fn is_journal_overlong(&self) -> bool {
+        (self.writer.as_ref()).is_some_and(|writer| writer.maintenance.buffer.exceeds(1))
+    }
+
     /// Under memory pressure: requests a checkpoint if that frees overlays. Returns about how many bytes are going to be freed.
     pub fn relieve(&self, is_urgent: bool, may_write_unasked: bool) -> u64 {
         let Some(pager) = paging::pager(self.region.cluster()).filter(|pager| !pager.is_resident()) else {

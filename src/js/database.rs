@@ -126,7 +126,8 @@ impl From<Violation> for JsValue {
 /// Each error is an `InvariantError`, after which the database does nothing more.
 #[wasm_bindgen]
 impl Engine {
-    pub fn attach(&mut self, ownership: Ownership, layout: Layout, found: &Attachment) -> Result<(), JsValue> {
+    /// Returns whether the journal that was found exceeds its limit.
+    pub fn attach(&mut self, ownership: Ownership, layout: Layout, found: &Attachment) -> Result<bool, JsValue> {
         self.database.attach(StorageOptions {
             ownership: match ownership {
                 Ownership::Locked => database::Ownership::Locked,
@@ -163,7 +164,7 @@ impl Engine {
             is_interactive: found.is_interactive() == Some(true),
             journal_divisor: found.journal_divisor().map_or(1, |divisor| divisor as u64),
         });
-        Ok(())
+        Ok(self.database.is_journal_overlong())
     }
 
     pub fn revision(&mut self) -> u32 {
