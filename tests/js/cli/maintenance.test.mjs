@@ -189,6 +189,19 @@ test('commands find the only database, and state their limits without followers'
   assert.match((await cli('import', items, '--data', data, '--table', TableName)).stderr, /not backed up/);
 });
 
+test('commands that write print the name that they have chosen first', async (t) => {
+  const { folder, data } = await filled(t, { name: 'shop' });
+  const items = join(folder, 'items.jsonl');
+  await writeFile(items, '{"id":1}');
+  const importInto = (table, ...flags) => cli('import', items, '--data', data, '--table', table, ...flags);
+  const notice = /^Using the database "shop"/;
+  const [imported, failed] = [await importInto(TableName), await importInto('Missing')];
+  assert.deepEqual([imported.code, failed.code], [0, 1]);
+  for (const { stderr } of [imported, failed, await cli('salvage', '--data', data, '--in-place')]) assert.match(stderr, notice);
+  for (const { stderr } of [await importInto(TableName, '--name', 'shop'), await cli('verify', '--data', data)])
+    assert.doesNotMatch(stderr, notice);
+});
+
 test('an encrypted database needs its key', async (t) => {
   const encryptionKey = new Uint8Array(32).fill(7);
   const { folder, data, to } = await filled(t, { encryptionKey });

@@ -20,6 +20,8 @@ export interface DataFlags extends KeyFlags {
   readonly data?: string | undefined;
   readonly name?: string | undefined;
   readonly endpoint?: string | undefined;
+  /** The console writes through an owner. */
+  readonly write?: boolean | undefined;
 }
 
 interface Opened {
@@ -46,7 +48,8 @@ export class DataDirectory {
     if (flags.endpoint !== undefined) throw new UsageError('--data and --endpoint are mutually exclusive');
     if (!existsSync(data)) throw new UsageError(`--data: directory not found: ${data}`);
     const keys = await readKeys(flags);
-    const directory = new DataDirectory(data, flags.name ?? defaultName(data), { ...options, ...keys });
+    const name = flags.name ?? defaultName(data, !options.readOnly || flags.write === true);
+    const directory = new DataDirectory(data, name, { ...options, ...keys });
     await directory.database();
     return directory;
   }
@@ -144,9 +147,12 @@ function databasesIn(folder: string): string[] {
   });
 }
 
-export function defaultName(directory: string): string {
+/** A command that writes prints its choice, because `open()` and `serve` would use another database. */
+export function defaultName(directory: string, writes: boolean): string {
   const names = databasesIn(join(directory, ENTRIES));
   if (names.length === 0 || existsSync(join(directory, ENTRIES, DEFAULT_NAME))) return DEFAULT_NAME;
-  if (names.length === 1) return names[0]!;
-  throw new UsageError(`--name is required, because ${directory} has several databases: ${names.sort().join(', ')}`);
+  if (names.length > 1)
+    throw new UsageError(`--name is required, because ${directory} has several databases: ${names.sort().join(', ')}`);
+  if (writes) console.error(`Using the database "${names[0]}", the only one in ${directory}. Pass --name to select another.`);
+  return names[0]!;
 }

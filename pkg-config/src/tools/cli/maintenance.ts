@@ -37,10 +37,10 @@ const commonOptions = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-async function sourceOf({ data, name, ...flags }: DataFlags): Promise<OpenOptions> {
+async function sourceOf({ data, name, ...flags }: DataFlags, writes = false): Promise<OpenOptions> {
   if (!data) throw new UsageError('--data is required');
   if (!existsSync(join(data, 'entries'))) throw new Error(`${data} is not a database directory`);
-  return { name: name ?? defaultName(data), storage: { directory: data }, ...(await readKeys(flags)) };
+  return { name: name ?? defaultName(data, writes), storage: { directory: data }, ...(await readKeys(flags)) };
 }
 
 export async function verifyDatabase(args: string[]): Promise<void> {
@@ -72,7 +72,7 @@ export async function salvageDatabase(args: string[]): Promise<void> {
   });
   if (values.help) return void process.stdout.write(salvageHelp);
   const { to } = values;
-  const options = async () => ({ ...(await sourceOf(values)), compression: !values['no-compression'] });
+  const options = async () => ({ ...(await sourceOf(values, true)), compression: !values['no-compression'] });
   if (values['in-place']) {
     if (to !== undefined) throw new UsageError('--in-place cannot be combined with --to');
     const salvaged = await Snowglobe.salvage(await options(), { inPlace: true }).catch((error) => {
