@@ -2,84 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { ID_TABLE } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
-import { load } from '../support/compiled.mjs';
-import { temporaryDirectory } from '../support/layouts.mjs';
-import { DAY_MS, Snowglobe } from './shipping-support.mjs';
+import { backUp, backupsOf, codes, incarnationOf, setUp, TableName } from './histories-support.mjs';
+import { DAY_MS } from './shipping-support.mjs';
 
-const { archiveCommand } = await load('tools/cli/archive/commands.js');
-
-const { TableName } = ID_TABLE;
 const [OLD_KEY, NEW_KEY] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
-
-const codes = async (db) => (await db.status()).problems.map(({ code }) => code);
-const incarnationOf = async (db) => (await db.status()).archive.incarnation;
-const backupsOf = async (db) => (await db.listBackups({})).BackupSummaries.length;
-const backUp = async (db) => (await db.createBackup({ TableName, BackupName: 'backup' })).BackupDetails;
-
-async function setUp(t, storage) {
-  const opened = [];
-  t.after(() => Promise.allSettled(opened.map((db) => db.close())));
-  const root = await temporaryDirectory(t);
-  const [bucket, logged, realNow] = [join(root, 'bucket'), [], Date.now];
-  let [offset, id] = [0, 0];
-  Date.now = () => realNow() + offset;
-  t.after(() => (Date.now = realNow));
-  for (const level of ['log', 'warn', 'error']) t.mock.method(console, level, (line) => logged.push(line));
-  const archive = { storage: storage ?? { directory: bucket }, intervalMs: DAY_MS };
-  const optionsOf = (name, { days, restoreIfEmpty, ...options } = {}) => ({
-    storage: { directory: join(root, name) },
-    archive: { ...archive, days, restoreIfEmpty },
-    template: ID_TABLE,
-    ...options,
-  });
-  const keep = (db) => opened.push(db) && db;
-  const site = {
-    logged,
-    pathOf: (name) => join(root, name),
-    pass: (ms) => (offset += ms),
-    open: (name, options) => Snowglobe.open(optionsOf(name, options)).then(keep),
-    restore: (name, point, options) => Snowglobe.restore({ archive, ...point }, optionsOf(name, options)).then(keep),
-    delete: (name) => Snowglobe.delete(optionsOf(name)),
-    copy: (from, to) => cp(join(root, from), join(root, to), { recursive: true }),
-    files: async (pattern) => (await readdir(bucket, { recursive: true })).filter((path) => pattern.test(path)).sort(),
-    lose: (path) => rm(join(bucket, path), { recursive: true }),
-    /** Returns a time after the writes. */
-    async write(db, count = 1) {
-      for (let n = 0; n < count; n += 1) await db.documentClient().put({ TableName, Item: { id: id++ } });
-      await db.flushArchive();
-      offset += 10_000;
-      return Date.now() - 5_000;
-    },
-    /** A closed database with so many items. */
-    async closed(name, count, options) {
-      const db = await site.open(name, options);
-      await site.write(db, count);
-      return incarnationOf(db).finally(() => db.close());
-    },
-    async count(point, options) {
-      const db = await Snowglobe.restore({ archive, ...point }, options);
-      return (await db.scan({ TableName }).finally(() => db.close())).Count;
-    },
-    async cli(...args) {
-      logged.length = 0;
-      await archiveCommand([...args, '--archive', bucket]);
-      return logged.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line));
-    },
-    states: async () => (await site.cli('list', '--json')).map(({ state, verdict }) => `${state} ${verdict}`),
-    async pruneAfter(days) {
-      for (const ms of [days * DAY_MS, DAY_MS]) {
-        offset += ms;
-        await site.cli('prune');
-      }
-    },
-  };
-  return site;
-}
 
 describe('a lost database', () => {
   async function afterLoss(t) {
@@ -146,15 +76,15 @@ describe('a restored database', () => {
     assert.equal(await site.count(), 5);
   });
 
-  for (const isAbandoned of [true, false]) {
-    test(`that is deleted ${isAbandoned ? 'expires with its abandoned source' : 'spares a source that has uploaded since'}`, async (t) => {
+  for (const isIdle of [true, false]) {
+    test(`that is deleted ${isIdle ? 'spares an idle source' : 'spares a source that has uploaded since'}`, async (t) => {
       const site = await setUp(t);
       await site.closed('source', 2);
       await site.write(await site.restore('next'));
-      if (!isAbandoned) await site.closed('source', 1);
+      if (!isIdle) await site.closed('source', 1);
       await site.delete('next');
       await site.pruneAfter(36);
-      assert.deepEqual(await site.states(), isAbandoned ? [] : ['live ok']);
+      assert.deepEqual(await site.states(), isIdle ? ['replaced ok'] : ['live ok']);
     });
   }
 
@@ -245,14 +175,14 @@ describe('a copy', () => {
     });
   }
 
-  test('that has restarted the archive expires it when it is deleted', async (t) => {
+  test('that has restarted the archive expires only its own incarnation when it is deleted', async (t) => {
     const site = await setUp(t);
     await site.closed('data', 3);
     await site.copy('data', 'copy');
     await (await site.open('copy')).flushArchive({ restart: true });
     await site.delete('copy');
     await site.pruneAfter(36);
-    assert.deepEqual(await site.states(), []);
+    assert.deepEqual([await site.states(), await site.count()], [['replaced ok'], 3]);
   });
 
   test("that uploads first fails the original's flush and backup, until that forks", async (t) => {

@@ -58,6 +58,17 @@ for (const [name, splitBytes] of Object.entries({ 'one object': undefined, 'a sp
       assert.deepEqual([await codes(shop), (await shop.items()).length, await archived(shop)], [[], 30, 30]);
     });
 
+    test('that was restored expires with its ancestor after destroy()', async () => {
+      const shop = await shopOf(splitBytes);
+      for (const object of shop.objects) object.restore({ values: new Map() });
+      await shop.wait(shop.db.restore({}));
+      await shop.untilAsleep();
+      await destroy(shop);
+      assert.equal(shop.bucket.keys.filter((key) => key.startsWith('_databases/')).length, 2);
+      await pruneLater(shop);
+      assert.deepEqual(shop.bucket.keys, []);
+    });
+
     test('keeps its archive if a rollback undoes destroy()', async () => {
       const shop = await shopOf(splitBytes);
       const rollBack = bookmark(shop);

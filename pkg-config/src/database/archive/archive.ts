@@ -27,7 +27,7 @@ import {
   unescaped,
   windowPrefix,
 } from './layout.js';
-import type { Extent } from './lineage.js';
+import type { Destruction, Ending, Extent } from './lineage.js';
 import { ShardHistory } from './shard-history.js';
 import { Timeline } from './timeline.js';
 import { type ArchiveId, type Cut, isAtOrBefore, type Position, type RestorableWindow, ROOT_SHARD } from './types.js';
@@ -311,8 +311,8 @@ export class Archive {
   }
 
   /** Retention erases the archive `days` after this time, unless it grows beyond `extent`. */
-  async markDestroyed(time: number, extent?: Extent): Promise<void> {
-    await this.bucket.put(destroyedKey(this.id), await encodeValue(destroyedKey(this.id), { time, extent }));
+  async markDestroyed(time: number, extent?: Extent, scope?: Pick<Ending, 'withAncestors'>): Promise<void> {
+    await this.bucket.put(destroyedKey(this.id), await encodeValue(destroyedKey(this.id), { time, extent, ...scope }));
   }
 
   unmarkDestroyed(): Promise<void> {
@@ -320,6 +320,6 @@ export class Archive {
   }
 
   async destruction() {
-    return (await ArchiveValue.find<{ time: number; extent?: Extent }>(this.bucket, destroyedKey(this.id)))?.header;
+    return (await ArchiveValue.find<Destruction>(this.bucket, destroyedKey(this.id)))?.header;
   }
 }

@@ -1,4 +1,4 @@
-// Lets retention expire the archive of a deleted database.
+// Lets retention expire the incarnation of a deleted database. Its ancestors stay.
 
 import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
@@ -7,7 +7,8 @@ import { messageOf } from '../owner/driver.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { Archive } from './archive.js';
 import type { BucketOpener } from './bucket.js';
-import { History } from './histories.js';
+import { leftoverNotice } from './errors.js';
+import { History, historiesOf } from './histories.js';
 import { homeOf, readState } from './shipping-state.js';
 import { ROOT_SHARD } from './types.js';
 
@@ -46,9 +47,24 @@ export async function deleteArchived(
       throw new Error("a copy that has diverged from it may be in use. If none is, run 'snowglobe archive remove'");
     }
     await history.archive.markDestroyed(Date.now(), extent);
+    const leftovers = await leftoversOf(history);
+    if (leftovers.length > 0) console.warn(`snowglobe: ${leftoverNotice(name, leftovers)}`);
   } catch (error) {
     console.warn(`snowglobe: the archive of the deleted database "${name}" will not expire: ${messageOf(error)}`);
   } finally {
     cancel();
+  }
+}
+
+/** The ancestors that stay. If the bucket fails or is too slow, these are only the direct ones. */
+async function leftoversOf({ archive: { bucket, id }, origin }: History): Promise<readonly { incarnation: string }[]> {
+  const parents = origin?.predecessors.filter(({ isAncestor }) => isAncestor) ?? [];
+  if (origin !== undefined && parents.length === 0) return [];
+  try {
+    const all = await historiesOf(bucket, id.source);
+    const deleted = all.find(({ incarnation }) => incarnation === id.incarnation)!;
+    return all.filter((history) => history.isLeftover && history.descendants.has(deleted));
+  } catch {
+    return parents;
   }
 }

@@ -6,7 +6,7 @@ import type { MasterKey } from '../storage/encryption/wrapped-key.js';
 import { type Archive, isDuringRestore, LATEST } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import type { Choice } from './cut.js';
-import { ambiguousSource, ignoreDamage, isoTime, noArchive } from './errors.js';
+import { ambiguousSource, ignoreDamage, isoTime, leftoverNotice, noArchive } from './errors.js';
 import { timeAt } from './headers.js';
 import { asPredecessor, type History, historiesOf, isLegacyAncestor, rivalsOf, SHARDS_MAX } from './histories.js';
 import { createdAt, logKey } from './layout.js';
@@ -192,6 +192,12 @@ const pointOf = (
   lineage: { kind, parent: { ...archive.id, time: cut.time }, predecessors },
 });
 
+/** Whether an incarnation without items may be an accidental empty start. One that was chosen, or continues a later one, is not. */
+function mayHide({ incarnation, origin, notes }: History, leftovers: readonly History[]): boolean {
+  if (notes.lastNumber('live') >= 0) return false;
+  return leftovers.some((leftover) => origin?.kind === 'new' || leftover.incarnation > incarnation);
+}
+
 /**
  * The latest state of the only live history. Undefined if the archive is empty or destroyed.
  *
@@ -205,14 +211,20 @@ export async function findContinuation(
   const all = await historiesOf(bucket, source, { keys });
   const live = all.filter(({ ending }) => ending === undefined);
   const filled = live.filter(({ hasItems }) => hasItems);
-  const heads = filled.length > 0 ? filled : live.filter(({ isComplete }) => isComplete);
+  const leftovers = all.filter(({ hasItems, isLeftover }) => hasItems && isLeftover);
+  const heads = filled.length > 0 ? filled : live.filter((history) => history.isComplete && !mayHide(history, leftovers));
   const kept = all.filter(({ hasItems, ending }) => hasItems && ending?.kind !== 'destroyed');
   const isDestroyed = all.some(({ ending }) => ending?.kind === 'destroyed') && kept.length === 0;
   if (heads.length === 0 ? kept.length > 0 : rivalsOf(heads[0]!, heads).length > 0) {
     const list = (heads.length === 0 ? kept : heads).map(describe).join(', ');
     const advice = "Select one with 'snowglobe archive choose', or erase one with 'snowglobe archive remove'";
-    throw new StorageError('taken', `the history of the database "${source}" is ambiguous: the archive has ${list}. ${advice}`);
+    const cause = heads.length === 0 && leftovers.length > 0 ? 'it or a copy of it was deleted, and ' : '';
+    throw new StorageError(
+      'taken',
+      `the history of the database "${source}" is ambiguous: ${cause}the archive has ${list}. ${advice}`,
+    );
   }
+  if (leftovers.length > 0) console.warn(`snowglobe: ${leftoverNotice(source, leftovers)}`);
   // An empty incarnation may have been abandoned before the database was destroyed.
   const last = all.findLast(({ ending }) => ending?.kind === 'destroyed')?.incarnation ?? '';
   const [chosen, cut] = (await choosePoint(isDestroyed ? heads.filter((head) => head.incarnation > last) : heads, {})) ?? [];

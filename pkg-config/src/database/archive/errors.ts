@@ -55,3 +55,8 @@ export const noArchive = (source: string, advice = ''): Error =>
   clientError('ResourceNotFoundException', `The archive has no database "${source}"${advice}`);
 
 export const ambiguousSource = (message: string): Error => clientError('ValidationException', message);
+
+export const leftoverNotice = (source: string, leftovers: readonly { readonly incarnation: string }[]): string =>
+  `the archive of "${source}" keeps the ancestors of a deleted database, because another directory may still need them: ` +
+  `${leftovers.map(({ incarnation }) => incarnation).join(', ')}. ` +
+  "To continue from one, run 'snowglobe archive choose'. To erase one, run 'snowglobe archive remove --incarnation ID'";

@@ -37,6 +37,8 @@ export class History {
   ending: Ending | undefined;
   /** The incarnations that directly descend from it. */
   readonly heirs = new Set<History>();
+  /** Whether a descendant was destroyed, and has been erased since. */
+  hadDeletedHeir = false;
   readonly #timelines = new Map<number, Timeline>();
   #shards: number[] | undefined;
 
@@ -67,8 +69,19 @@ export class History {
     return (this.origin?.kind ?? 'legacy') === 'legacy';
   }
 
+  get isDestroyed(): boolean {
+    return this.ending?.kind === 'destroyed';
+  }
+
   get isErasing(): boolean {
-    return this.ending?.kind === 'destroyed' && this.ending.time === ERASING;
+    return this.isDestroyed && this.ending!.time === ERASING;
+  }
+
+  /** Whether it is an ancestor of a deleted database and of no live one. Only an operator knows whether it is still needed. */
+  get isLeftover(): boolean {
+    const line = [...this.descendants];
+    const hasDeletion = line.some(({ isDestroyed, hadDeletedHeir }) => isDestroyed || hadDeletedHeir);
+    return !this.isDestroyed && hasDeletion && line.every(({ ending }) => ending !== undefined);
   }
 
   get uploadedAt(): number {
@@ -140,36 +153,47 @@ export async function readHistories(
   const decide = async ({ history, endings }: { history: History; endings: Ending[] }): Promise<void> => {
     const noted = (await history.notes.read('end'))?.header;
     for (const heir of noted?.heirs ?? []) if (claims.has(heir)) history.heirs.add(claims.get(heir)!.history);
-    // A noted destruction was inherited, so the heirs that it has now decide again.
-    const own: Ending | undefined =
-      noted?.kind === 'destroyed' && history.heirs.size > 0 ? { ...noted, kind: 'replaced' } : noted;
+    // A noted destruction was inherited, so the heirs that it has now decide again. Release 0.3.0 also noted that of a directory.
+    const isVoid = noted?.kind === 'destroyed' && (history.heirs.size > 0 || !noted.withAncestors);
+    const own: Ending | undefined = isVoid ? { kind: 'replaced', time: noted.time, extent: noted.extent } : noted;
     const claimed = [...endings, own, await destructionOf(history, shardsMax)].filter((ending) => ending !== undefined);
     const extent = claimed.length === 0 ? {} : await history.extent(shardsMax);
     const valid = claimed.filter((ending) => !hasGrown(extent, ending.extent));
     history.ending = valid.sort((a, b) => PRECEDENCE.indexOf(b.kind) - PRECEDENCE.indexOf(a.kind) || a.time - b.time)[0];
+    history.hadDeletedHeir = own !== undefined && valid.includes(own) && (isVoid || noted?.hadDeletedHeir === true);
   };
   await mapConcurrently([...claims.values()], decide, bucket.concurrentReads);
-  // An abandoned ancestor shares the fate of its heirs. This is derived, so that an heir that returns cancels it too.
-  for (const history of all.toReversed()) {
-    const fates = [...history.heirs].map(({ ending, isErasing }) => (isErasing ? undefined : ending));
-    if (history.ending === undefined || history.ending.kind === 'destroyed' || fates.length === 0) continue;
-    if (!fates.every((fate) => fate?.kind === 'destroyed')) continue;
-    history.ending = {
-      ...history.ending,
-      kind: 'destroyed',
-      time: Math.max(history.ending.time, ...fates.map((fate) => fate!.time)),
-    };
-  }
+  for (const history of all.toReversed()) history.ending = endingByHeirs(history);
   return all;
 }
 
+/** What the fate of its heirs makes of an ending. This is derived, so that an heir that returns cancels it too. */
+function endingByHeirs(history: History): Ending | undefined {
+  const { ending, incarnation } = history;
+  if (ending === undefined || history.isDestroyed) return ending;
+  const heirs = [...history.heirs];
+  // A deleted directory may have been a rehearsal beside an idle or stopped database, so only an object takes its ancestors along.
+  if (heirs.some((heir) => heir.ending?.withAncestors) && heirs.every((heir) => heir.isDestroyed && !heir.isErasing)) {
+    const time = Math.max(ending.time, ...heirs.map((heir) => heir.ending!.time));
+    return { kind: 'destroyed', time, extent: ending.extent, withAncestors: true };
+  }
+  if (ending.kind !== 'continued') return ending;
+  // An explicit restore may have gone back in time, so it does not stand in for a deleted continuation.
+  const remaining = heirs.filter((heir) => !heir.isDestroyed || [...heir.descendants].some(({ isDestroyed }) => !isDestroyed));
+  const replaces = ({ origin }: History): boolean =>
+    origin?.predecessors.some((other) => other.incarnation === incarnation && other.kind === 'replaced') === true;
+  return remaining.length > 0 && remaining.every(replaces) ? { ...ending, kind: 'replaced' } : ending;
+}
+
 async function destructionOf(history: History, shardsMax: number | undefined): Promise<Ending | undefined> {
-  const { time, extent } = (await history.archive.destruction().catch(ignoreDamage)) ?? {};
+  const { time, extent, withAncestors } = (await history.archive.destruction().catch(ignoreDamage)) ?? {};
   if (time === undefined) return undefined;
   if (extent !== undefined) {
     // A fork is the same database, so only a copy was deleted.
-    const isForked = [...history.heirs].some(({ origin }) => origin?.kind === 'forked');
-    return { kind: isForked ? 'replaced' : 'destroyed', time, extent };
+    if ([...history.heirs].some(({ origin }) => origin?.kind === 'forked')) return { kind: 'replaced', time, extent };
+    // The marker of release 0.3.0 does not tell an object from a directory, but only an object has a name or several shards.
+    const isObject = withAncestors || history.notes.lastNumber('name') >= 0 || (await history.shards()).length > 1;
+    return { kind: 'destroyed', time, extent, ...(isObject && { withAncestors: true }) };
   }
   // The marker of an earlier release has only its time.
   if (time !== ERASING && (history.uploadedAt > time || history.notes.lastNumber('live') >= 0)) return undefined;
@@ -205,8 +229,12 @@ export async function preserve(history: History, time: number): Promise<void> {
 }
 
 /** Stores an ending in the incarnation itself. */
-export const recordEnding = ({ notes }: History, ending: Ending, heirs: Iterable<History>): Promise<void> =>
-  notes.add('end', { ...ending, heirs: [...heirs].map(({ incarnation }) => incarnation) });
+export const recordEnding = ({ notes, hadDeletedHeir }: History, ending: Ending, heirs: Iterable<History>): Promise<void> =>
+  notes.add('end', {
+    ...ending,
+    heirs: [...heirs].map(({ incarnation }) => incarnation),
+    ...(hadDeletedHeir && { hadDeletedHeir }),
+  });
 
 /** Makes one history the only live one, and returns those that it replaces. Nothing is deleted. */
 export async function chooseHistory(chosen: History, all: readonly History[], time: number): Promise<History[]> {

@@ -18,7 +18,12 @@ export interface Ending {
   readonly kind: 'replaced' | 'continued' | 'destroyed';
   readonly time: number;
   readonly extent: Extent;
+  /** Set by an object's `destroy()`. An ID has only one object, so no ancestor can still be in use. */
+  readonly withAncestors?: true;
 }
+
+/** The marker `destroyed`. That of an early release has only its time. */
+export type Destruction = Pick<Ending, 'time'> & Partial<Pick<Ending, 'extent' | 'withAncestors'>>;
 
 /** An incarnation that another one ends. */
 export interface Predecessor {

@@ -10,8 +10,11 @@ import { ArchiveValue, encodeValue } from './value.js';
 /** The header of each kind. They are a stored format: members may be added, but never changed. */
 interface Headers {
   readonly origin: Origin;
-  /** For an ending that no origin records. `heirs` descend from the incarnation through one that was erased. */
-  readonly end: Ending & { readonly heirs?: readonly string[] };
+  /**
+   * For an ending that no origin records. `heirs` descend from the incarnation through one that was erased, and `hadDeletedHeir` says
+   * that an erased descendant had been destroyed.
+   */
+  readonly end: Ending & { readonly heirs?: readonly string[]; readonly hadDeletedHeir?: true };
   /** Counts as an upload, and so cancels all endings. */
   readonly live: object;
   /** A database has stopped its uploads, because the log has another's commits. `copies` counts those that were not deleted since. */

@@ -37,6 +37,8 @@ export interface PruneOptions {
   readonly own?: { readonly incarnation: string; readonly days: number };
   /** It stops after about so many deletions. */
   readonly deletesMax?: number | undefined;
+  /** Receives the remaining ancestors of deleted databases. */
+  readonly onLeftovers?: (leftovers: readonly History[]) => void;
 }
 
 export interface Pruned {
@@ -72,6 +74,7 @@ export function prune(bucket: ArchiveBucket, source: string, options: PruneOptio
         damage ??= error;
       }
     }
+    options.onLeftovers?.([...all].filter(({ isLeftover }) => isLeftover));
     if (damage !== undefined) throw damage;
   }
   return collect(bucket, garbage(), options.deletesMax);
@@ -94,6 +97,7 @@ async function handDown(erased: History, all: Set<History>): Promise<void> {
   for (const other of all) {
     const isAncestor = other.heirs.delete(erased);
     if (isAncestor) for (const heir of erased.heirs) other.heirs.add(heir);
+    other.hadDeletedHeir ||= isAncestor && (erased.isDestroyed || erased.hadDeletedHeir);
     const isNamed = erased.origin?.predecessors.some(({ incarnation }) => incarnation === other.incarnation);
     if (other.ending !== undefined && !other.isErasing && (isAncestor || isNamed))
       await recordEnding(other, other.ending, other.heirs);
@@ -176,10 +180,10 @@ async function* expiredBackups(archive: Archive, start: number, now: number): As
   return kept.filter((cut) => cut !== undefined);
 }
 
-/** If the bucket has lost all that followed it, it is the latest copy. */
+/** If all that followed it was deleted, or lost by the bucket, it is the latest copy. */
 async function hasIntactHeir(history: History): Promise<boolean> {
-  for (const { archive, isErasing } of [...history.descendants].slice(1).reverse()) {
-    const cut = isErasing ? undefined : (await archive.choose().catch(ignoreDamage))?.cut;
+  for (const { archive, isDestroyed } of [...history.descendants].slice(1).reverse()) {
+    const cut = isDestroyed ? undefined : (await archive.choose().catch(ignoreDamage))?.cut;
     if (cut !== undefined && (await succeeds(archive.checkWithKeys(cut)))) return true;
   }
   return false;

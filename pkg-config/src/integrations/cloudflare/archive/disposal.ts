@@ -117,7 +117,8 @@ export class Disposal {
     for (const history of job.deletes ? [] : await readHistories(bucket, ids)) {
       const { archive, incarnation, hasItems, ending } = history;
       const expires = incarnation !== successor && (incarnation === job.incarnation || !hasItems);
-      if (expires && ending?.kind !== 'destroyed') await archive.markDestroyed(job.destroyedAt, await history.extent());
+      if (expires && ending?.kind !== 'destroyed')
+        await archive.markDestroyed(job.destroyedAt, await history.extent(), { withAncestors: true });
     }
     if (successor !== undefined) await this.uploads.withShipper(async (shipper) => shipper.recheck());
     if (job !== this.#job) return;

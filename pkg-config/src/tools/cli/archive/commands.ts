@@ -4,7 +4,8 @@ import { openBucket } from '../../../api/archive-bucket.js';
 import { StorageError } from '../../../base/storage-error.js';
 import { Archive } from '../../../database/archive/archive.js';
 import type { ArchiveBucket } from '../../../database/archive/bucket.js';
-import { chooseHistory, listArchives, readHistories } from '../../../database/archive/histories.js';
+import { leftoverNotice } from '../../../database/archive/errors.js';
+import { chooseHistory, type History, listArchives, readHistories } from '../../../database/archive/histories.js';
 import { findNamed } from '../../../database/archive/names.js';
 import { prune, removeHistory } from '../../../database/archive/retention.js';
 import type { ArchiveId } from '../../../database/archive/types.js';
@@ -162,6 +163,9 @@ async function verify(archive: Archive): Promise<void> {
 }
 
 async function pruneOne(bucket: ArchiveBucket, source: string, days: number | undefined): Promise<void> {
-  const { deleted } = await prune(bucket, source, { now: Date.now(), days });
+  const onLeftovers = (leftovers: readonly History[]): void => {
+    if (leftovers.length > 0) console.log(`${source}: ${leftoverNotice(source, leftovers)}`);
+  };
+  const { deleted } = await prune(bucket, source, { now: Date.now(), days, onLeftovers });
   console.log(`${source}: deleted ${count(deleted, 'value')}`);
 }
