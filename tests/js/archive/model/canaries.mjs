@@ -35,8 +35,19 @@ export const CANARIES = {
         { file: 'database/archive/histories.js', find: "await notes.add('live', {});", replace: '$& if (CANARY) return;' },
       ],
       ...copies,
-      seed: 0,
+      seed: 5,
     },
+    'a deleted directory spares its ancestors': canary('retention', 'histories', 'heir.ending?.withAncestors', '$& || CANARY', {
+      ...intact,
+      seed: 1,
+    }),
+    'a destroyed heir is no copy of a continued history': canary(
+      'retention',
+      'retention',
+      'const cut = isDestroyed',
+      '$& && !CANARY',
+      { ...intact, seed: 2 },
+    ),
     'another live history is critical': canary('conflict', 'auditor', '!isEnded(other)', '$& && !CANARY', {
       ...intact,
       seed: 0,
@@ -47,7 +58,7 @@ export const CANARIES = {
     }),
     'a restore ends its source': canary('false alarm', 'discovery', "pointOf('restored', chosen, cut,", '$& CANARY ? [] :', {
       ...intact,
-      seed: 3,
+      seed: 7,
     }),
   },
   object: {

@@ -23,14 +23,19 @@ export class History {
   /** The histories that were restored or forked from it. */
   heirs = [];
   isFork = false;
+  /** Whether `restoreIfEmpty` has begun it. */
+  isContinuation = false;
+  /** Set if it was past its period before a deletion or a removal stopped its expiry. */
+  mayBeErased = false;
   /** The server on which it began. */
   home;
   /** The copies that have diverged from it, and were not deleted. */
   stoppedCopies = 0;
   since = Date.now();
 
-  constructor(id, days) {
+  constructor({ id, isDirectory }, days) {
     this.id = id;
+    this.isDirectory = isDirectory;
     this.days = days;
   }
 
@@ -44,22 +49,47 @@ export class History {
 
   /** Whether its latest state and its backups must be restorable. */
   get isKept() {
-    return !this.isDamaged && this.fate !== 'erased' && this.states.length > 0 && this.expiryStart > this.windowStart + STEP_MS;
+    return !this.isDamaged && this.fate !== 'erased' && this.states.length > 0 && !this.mayHaveExpired;
   }
 
-  /** An abandoned ancestor may expire with an heir. */
-  get expiryStart() {
-    return Math.min(
-      this.fate === 'continued' && this.backups.length > 0 ? Number.POSITIVE_INFINITY : this.expiresFrom,
-      this.#destroyedAt,
-    );
+  get mayHaveExpired() {
+    return this.mayBeErased || this.#expiryStart(this.heirs) <= this.windowStart + STEP_MS;
   }
 
+  /** Whether retention must erase it in the end. An explicit restore need not stand in for a deleted continuation. */
+  get mustExpire() {
+    return Number.isFinite(this.#expiryStart(this.heirs.filter(({ isContinuation }) => isContinuation)));
+  }
+
+  /** It includes itself. */
+  get descendants() {
+    return [this, ...this.heirs.flatMap(({ descendants }) => descendants)];
+  }
+
+  get isDestroyed() {
+    return Number.isFinite(this.#destroyedAt);
+  }
+
+  /** Whether it has certainly ended, as have all its descendants, and one of those was deleted. */
+  get isLeftover() {
+    const all = this.descendants;
+    const hasEnded = all.every(({ fate, mayBeLive, isDamaged }) => fate !== 'live' && !mayBeLive && !isDamaged);
+    return this.isKept && !this.isDestroyed && hasEnded && all.some(({ isDestroyed }) => isDestroyed);
+  }
+
+  /** A continued history may expire only while another has its data. */
+  #expiryStart(heirs) {
+    const hasCopy = heirs.some(({ descendants }) => descendants.some((one) => one.fate !== 'erased' && !one.isDestroyed));
+    const isPinned = !hasCopy || (this.fate === 'continued' && this.backups.length > 0);
+    return Math.min(isPinned ? Number.POSITIVE_INFINITY : this.expiresFrom, this.#destroyedAt);
+  }
+
+  /** Only the ancestors of an object expire with it. */
   get #destroyedAt() {
     const isForked = this.heirs.some(({ isFork, fate }) => isFork && fate !== 'erased');
     if (this.destroyedAt !== undefined && !isForked) return this.destroyedAt;
     const heirs = this.heirs.filter(({ fate, heirs, destroyedAt }) => fate !== 'erased' || heirs.length > 0 || destroyedAt);
-    return heirs.length === 0 || this.fate === 'live'
+    return this.isDirectory || heirs.length === 0 || this.fate === 'live'
       ? Number.POSITIVE_INFINITY
       : Math.max(...heirs.map((heir) => heir.#destroyedAt));
   }

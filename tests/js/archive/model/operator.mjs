@@ -8,9 +8,11 @@ import {
   checkExpiry,
   checkIdleStatus,
   checkItems,
+  checkLeftovers,
   checkNames,
   checkProblems,
   checkWindowEnd,
+  observe,
   restoreBackups,
 } from './oracle.mjs';
 import { itemsOf, TableName, TENANT } from './world.mjs';
@@ -46,7 +48,7 @@ const keptHistories = (world) => world.historiesOf().filter(({ isKept }) => isKe
 const isRunning = (world, history) => world.sites.some((site) => site.history === history);
 
 function beginHistory(world, server, parent) {
-  const history = new History(world.deployment.id, server.days);
+  const history = new History(world.deployment, server.days);
   history.home = server;
   if (parent?.id === history.id) parent.heirs.push(history);
   world.histories.push(history);
@@ -67,6 +69,11 @@ function addSite(world, server, items, parent) {
 function removeSite(world, site) {
   site.server.lose();
   world.sites = world.sites.filter((other) => other !== site);
+}
+
+/** It precedes a step that may stop an expiry, which cannot bring back what retention has erased. */
+function settleExpiries(world) {
+  for (const history of world.histories) history.mayBeErased ||= history.isDirectory && history.mayHaveExpired;
 }
 
 function replaceAll(world) {
@@ -168,12 +175,14 @@ const STARTS = {
       if (live.length > 1) return check(error?.reason === 'taken', `conflict: an ambiguous history gives ${error}`);
       const hasReplaced = world.histories.some(({ fate }) => fate === 'replaced' || fate === 'continued');
       if (live.length === 0 && hasReplaced && error?.reason === 'taken') return;
+      const leftover = live.length === 0 && world.histories.find(({ isLeftover }) => isLeftover);
+      check(!leftover, `conflict: restoreIfEmpty gives ${error ?? 'a database'} beside the leftover ${leftover?.incarnation}`);
       const items = error ?? (await itemsOf(server.db));
       checkItems({ items, error }, [live[0] ?? { items: {} }], 'restorable: restoreIfEmpty');
       // An upload that has met the fault is reported until its retry.
       if (live.length === 0) return host.sleep(60_000).then(() => fill(world, server));
       live[0].end('continued', began);
-      addSite(world, server, items, live[0]);
+      addSite(world, server, items, live[0]).history.isContinuation = true;
     },
   },
 };
@@ -234,14 +243,33 @@ const SITE_STEPS = {
       const erases = !isDirectory && world.chance(0.2);
       world.log(`  ${history.incarnation}${erases ? ' with its archive' : ''}`);
       const destroy = () => server.destroy(erases ? { archive: 'delete' } : {});
+      const logged = world.trace.length;
       await (isDirectory ? destroy() : world.withFaults(server, destroy));
       removeSite(world, site);
+      settleExpiries(world);
       if (erases) for (const erased of world.historiesOf()) erased.end('erased');
       // Of two directories that have diverged, either may be the original.
       else if (isDirectory && site.isStopped) history.stoppedCopies = Math.max(history.stoppedCopies - 1, 0);
       else if (!isDirectory || server === history.home)
         history.end(isDirectory && history.stoppedCopies > 0 ? 'replaced' : 'destroyed', began);
       if (world.historiesOf().length > 1) world.current = undefined;
+      const warnings = world.warningsSince(logged);
+      const ancestors = world.histories.filter(({ descendants }) => descendants.includes(history));
+      if (history.isDestroyed && !history.isShared) checkLeftovers(ancestors, warnings, 'a deletion');
+    },
+  },
+  /** A second directory starts from the archive of an idle or stopped database, and is deleted. */
+  rehearse: {
+    weight: 5,
+    when: (world) => world.sites.length === 1 && world.current?.isKept && STARTS.restoreIfEmpty.when(world),
+    async run(world, site) {
+      if (world.chance(0.7)) removeSite(world, site);
+      await world.random.pick([STARTS.restoreIfEmpty, STARTS.restoreDefault]).run(world);
+      const rehearsal = world.sites.find((other) => other !== site);
+      if (rehearsal === undefined) return;
+      await rehearsal.server.db.flushArchive();
+      await observe(world, rehearsal);
+      await SITE_STEPS.destroy.run(world, rehearsal);
     },
   },
   fork: {
@@ -308,6 +336,7 @@ const BUCKET_STEPS = {
       // Those that it has replaced return.
       if (removed.fate === 'live' || removed.mayBeLive)
         for (const other of world.historiesOf()) other.mayBeLive = other.fate !== 'live';
+      settleExpiries(world);
       removed.end('erased');
       world.current = undefined;
     },
@@ -385,4 +414,6 @@ export async function play(world) {
   }
   await audit(world, { isThorough: true });
   checkExpiry(world);
+  if (world.histories.every(({ isDamaged }) => !isDamaged))
+    checkLeftovers(world.histories, (await world.command('prune')).join(), 'prune');
 }

@@ -1,7 +1,7 @@
 // Checks the archive's guarantees after each step. A failure begins with the name of the guarantee:
 //
 //   restorable   the times and the backups that a database reports restore exactly, and a loss is reported
-//   retention    no history ends or shrinks before its own period allows that, and a destroyed one does end
+//   retention    no history ends or shrinks before its own period allows that, a destroyed one does end, and its ancestors that stay are named
 //   conflict     a lost, duplicated or diverged database is critical, and a restore names what it passes over
 //   names        the bucket and the key suffice to find a tenant, and without the key its name is unreadable
 //   false alarm  every problem has a cause
@@ -55,7 +55,7 @@ export async function audit(world, { flushes = true, isThorough = false } = {}) 
 }
 
 /** Reads the status, and learns which of two copies has continued their history. */
-async function observe(world, site) {
+export async function observe(world, site) {
   const { server, history, states } = site;
   site.status = await server.db.status();
   if (hasProblem(site.status, 'archiveGap')) {
@@ -202,16 +202,24 @@ export async function checkNames(world) {
   }
 }
 
+export function checkLeftovers(histories, output, subject) {
+  for (const { incarnation } of histories.filter(({ isLeftover }) => isLeftover))
+    check(
+      output.includes(incarnation) && output.includes('archive remove'),
+      `retention: ${subject} does not name ${incarnation}`,
+    );
+}
+
 /** After all periods have passed, and retention has run. */
 export function checkExpiry(world) {
-  for (const { id, incarnation, expiryStart, fate } of world.histories) {
+  for (const { id, incarnation, mustExpire, fate } of world.histories) {
     const isCertain = world
       .historiesOf(id)
       .every((other) => !other.isDamaged && !other.mayBeLive && (other.fate !== 'erased' || fate === 'erased'));
-    if (!isCertain || !(fate === 'erased' || Number.isFinite(expiryStart))) continue;
+    if (!isCertain || !(fate === 'erased' || mustExpire)) continue;
     world.count('expired histories');
     // That includes the incarnations of interrupted steps.
-    const isAll = world.historiesOf(id).every((other) => Number.isFinite(other.expiryStart));
+    const isAll = world.historiesOf(id).every((other) => other.mustExpire);
     const left = world.bucket.keys.find((key) => key.includes(isAll ? `${id}/` : incarnation));
     check(left === undefined, `retention: ${left} is left of a history that was ${fate}`);
   }

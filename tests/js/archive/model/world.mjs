@@ -94,6 +94,14 @@ export class World {
     this.failure ??= { message, cause };
   }
 
+  /** What the product has logged since the trace had this length. */
+  warningsSince(length) {
+    return this.trace
+      .slice(length)
+      .filter((line) => line.includes(' log: '))
+      .join();
+  }
+
   /** Runs `snowglobe archive`, and returns its output. */
   async command(...args) {
     const [{ log }, lines] = [console, []];
@@ -122,13 +130,7 @@ export class World {
       const { TableNames } = await db.listTables({});
       const items = TableNames.includes(TableName) ? await itemsOf(db) : {};
       await db.close();
-      return {
-        items,
-        warnings: this.trace
-          .slice(logged)
-          .filter((line) => line.includes(' log: '))
-          .join(),
-      };
+      return { items, warnings: this.warningsSince(logged) };
     } catch (error) {
       return { error };
     }
