@@ -68,36 +68,13 @@ async function compile() {
   }
 }
 
-/** The glue repeats these calls in hundreds of places. The minifier can shorten a function's name, but not a property's. */
-function withHelpers(source) {
-  const shortened = source
-    .replaceAll('wasm.__wbindgen_add_to_stack_pointer(', 'moveStackPointer(')
-    .replace(/getDataViewMemory0\(\)\.getInt32\((retptr \+ 4 \* \d+), true\)/g, 'readInt32($1)')
-    .replaceAll('retptr + 4 * 0', 'retptr')
-    .replace(/passStringToWasm0\((\w+), wasm\.__wbindgen_malloc, wasm\.__wbindgen_realloc\)/g, 'passString($1)')
-    .replace(/passArray8ToWasm0\((\w+), wasm\.__wbindgen_malloc\)/g, 'passBytes($1)')
-    .replace(/\(typeof FinalizationRegistry === 'undefined'\)\s+\?.*\s+: new FinalizationRegistry\(/g, 'newRegistry(')
-    .replaceAll('wasm.__wbindgen_free(', 'freeBytes(');
-  return `${shortened}
-    const moveStackPointer = (bytes) => wasm.__wbindgen_add_to_stack_pointer(bytes);
-    const readInt32 = (address) => getDataViewMemory0().getInt32(address, true);
-    const passString = (text) => passStringToWasm0(text, wasm.__wbindgen_malloc, wasm.__wbindgen_realloc);
-    const passBytes = (bytes) => passArray8ToWasm0(bytes, wasm.__wbindgen_malloc);
-    function newRegistry(free) {
-      return typeof FinalizationRegistry === 'undefined' ? { register() {}, unregister() {} } : new FinalizationRegistry(free);
-    }
-    const freeBytes = (address, length, alignment) => wasm.__wbindgen_free(address, length, alignment);`;
-}
-
 /**
  * wasm-bindgen keeps its one instance in a variable of the module. Inside a function, each call has its own: see pkg-config/src/database/engine/wasm.ts.
  * The glue is a fifth of the index, so it is minified. The parentheses make V8 parse the function once instead of twice.
  */
 export async function glueFactory(source) {
   const names = [...source.matchAll(/^export (?:class|function) (\w+)/gm)].map(([, name]) => name);
-  const body = withHelpers(source)
-    .replace(/^export \{.*$/gm, '')
-    .replace(/^export /gm, '');
+  const body = source.replace(/^export \{.*$/gm, '').replace(/^export /gm, '');
   const factory = `export const createGlue = (function () {\n${body}\nreturn { ${names.join(', ')}, __wbg_get_imports, __wbg_finalize_init };\n});`;
   const { minifySync } = await import('rolldown/utils');
   const options = { compress: { target: 'es2022' }, mangle: { keepNames: { class: true, function: false } } };

@@ -7,11 +7,9 @@ import { after, before, describe, test } from 'node:test';
 import { brotliCompressSync } from 'node:zlib';
 import { NEEDS_MODULE } from '../js/core/support.mjs';
 import { launchChromium } from '../support/chromium.mjs';
+import { assertSize } from '../support/size-limits.mjs';
 import { addTask, removeButton, todoProject } from '../support/todo-project.mjs';
 import { ANY_PORT, VITE } from '../support/tool-project.mjs';
-
-/** The size reached, with Brotli, and a margin for other compiler versions. Lower it when the package shrinks. */
-const DOWNLOAD_BYTES_MAX = 661_500;
 
 /** The example's configuration, with React in a file of its own so that it is not counted. */
 const CONFIG = `
@@ -60,8 +58,8 @@ describe('examples/todo', () => {
     const sizeOf = async (path) => brotliCompressSync(await readFile(join(project.project, 'dist', path))).length;
     const sizes = await Promise.all(ours.map(sizeOf));
     const bytes = sizes.reduce((sum, size) => sum + size);
-    t.diagnostic(`${sizes.join(' + ')} = ${bytes} bytes`);
-    assert.ok(bytes <= DOWNLOAD_BYTES_MAX, `${bytes} bytes with Brotli`);
+    t.diagnostic(sizes.join(' + '));
+    assertSize(t, 'examples/todo, Brotli', bytes);
   });
 
   test('input before the wasm module arrives is marked, stored later, and there offline', NEEDS_MODULE, async (t) => {

@@ -4,8 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { brotliCompressSync } from 'node:zlib';
 import { build } from 'esbuild';
+import { assertSize } from '../../support/size-limits.mjs';
 
-test('snowglobe/connect and snowglobe/react take at most 25,000 bytes with Brotli, and refer to no other file', async (t) => {
+test('snowglobe/connect and snowglobe/react stay within their size limit, and refer to no other file', async (t) => {
   const { outputFiles } = await build({
     stdin: { contents: "export * from 'snowglobe/connect'; export * from 'snowglobe/react'", resolveDir: import.meta.dirname },
     bundle: true,
@@ -18,7 +19,5 @@ test('snowglobe/connect and snowglobe/react take at most 25,000 bytes with Brotl
   });
   const [{ text }] = outputFiles;
   assert.equal(/\.wasm|WebAssembly|import\(|import\.meta/.exec(text)?.[0], undefined);
-  const bytes = brotliCompressSync(text).length;
-  t.diagnostic(`${bytes} bytes`);
-  assert.ok(bytes <= 25_000, `${bytes} bytes`);
+  assertSize(t, 'connect and react, Brotli', brotliCompressSync(text).length);
 });

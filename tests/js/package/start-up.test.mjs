@@ -1,4 +1,4 @@
-// Budgets for what Node loads from the import to the first put. See "Start-up" in docs/internals/build.md.
+// Limits for what Node loads from the import to the first put. See "Start-up" in docs/internals/build.md.
 
 import assert from 'node:assert/strict';
 import { isAscii } from 'node:buffer';
@@ -8,31 +8,23 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { packageRoot } from '../../support/package.mjs';
+import { assertSize } from '../../support/size-limits.mjs';
 
-/** The bytes of all scripts. Lower a budget when the package shrinks. */
-const BUDGETS = [
-  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm', memory: 449_000, template: 499_000, directory: 771_000 },
-  {
-    entry: 'snowglobe/core',
-    folder: 'core',
-    file: 'snowglobe_core_bg.wasm',
-    memory: 352_500,
-    template: 403_000,
-    directory: 663_000,
-  },
+const ENTRIES = [
+  { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm' },
+  { entry: 'snowglobe/core', folder: 'core', file: 'snowglobe_core_bg.wasm' },
 ];
 
 const loadedBy = (...args) =>
   JSON.parse(execFileSync(process.execPath, [join(import.meta.dirname, 'start-up-program.mjs'), ...args]));
 
-function assertScripts(t, scripts, names, budget) {
+function assertScripts(t, scripts, names, limit) {
   assert.deepEqual(Object.keys(scripts).sort(), ['index.js', 'node.js', ...names].sort());
   const bytes = Object.values(scripts).reduce((sum, size) => sum + size);
-  t.diagnostic(`${bytes} bytes`);
-  assert.ok(bytes <= budget, `${bytes} bytes exceed the budget of ${budget}`);
+  assertSize(t, limit, bytes);
 }
 
-for (const { entry, folder, file, ...budgets } of BUDGETS) {
+for (const { entry, folder, file } of ENTRIES) {
   const read = (name) => readFileSync(join(packageRoot, 'dist', folder, name));
   const wasmBytes = read(file).length;
   // Core has a chunk for the code that its template readers also use.
@@ -41,13 +33,13 @@ for (const { entry, folder, file, ...budgets } of BUDGETS) {
   test(`${entry}: the first put in memory loads two scripts, the wasm module and no built-in module`, (t) => {
     const { scripts, modules, builtIns } = loadedBy(entry);
     assert.deepEqual([modules, builtIns], [[wasmBytes], []]);
-    assertScripts(t, scripts, [], budgets.memory);
+    assertScripts(t, scripts, [], `${entry} scripts, memory`);
   });
 
   test(`${entry}: a template in memory loads no storage code and no built-in module`, (t) => {
     const { scripts, modules, builtIns } = loadedBy(entry, '{}');
     assert.deepEqual([modules, builtIns], [[wasmBytes], []]);
-    assertScripts(t, scripts, forTemplate, budgets.template);
+    assertScripts(t, scripts, forTemplate, `${entry} scripts, template`);
   });
 
   test(`${entry}: a directory loads no code for tabs, shared stores or salvage, and only ASCII`, (t) => {
@@ -56,7 +48,7 @@ for (const { entry, folder, file, ...budgets } of BUDGETS) {
     const { scripts, modules } = loadedBy(entry, JSON.stringify({ storage: { directory } }));
     assert.deepEqual(modules, [wasmBytes]);
     const names = [...forTemplate, 'open-persistent.js', ...(folder === 'core' ? ['header.js'] : [])];
-    assertScripts(t, scripts, names, budgets.directory);
+    assertScripts(t, scripts, names, `${entry} scripts, directory`);
     for (const name of ['index.js', ...names]) assert.ok(isAscii(read(name)), name);
   });
 }

@@ -1,9 +1,10 @@
-// The download of a page with a replica. The engine's hooks are part of core, whose limit is in tests/packaging/todo.test.mjs.
+// The download of a page with a replica. The engine's hooks are part of core, whose size is checked in tests/packaging/todo.test.mjs.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { brotliCompressSync } from 'node:zlib';
 import { rolldown } from 'rolldown';
+import { assertSize } from '../../support/size-limits.mjs';
 
 async function scriptBytes(entry, name) {
   const page = {
@@ -24,8 +25,8 @@ async function scriptBytes(entry, name) {
   return output.reduce((sum, { code }) => sum + brotliCompressSync(code).length, 0);
 }
 
-test('snowglobe/sync adds at most 17,000 bytes to snowglobe/core with Brotli', async (t) => {
+test('what snowglobe/sync adds to snowglobe/core stays within its size limit', async (t) => {
   const bytes = (await scriptBytes('snowglobe/sync', 'openReplica')) - (await scriptBytes('snowglobe/core', 'Snowglobe'));
-  t.diagnostic(`${bytes} bytes`);
-  assert.ok(bytes > 1_000 && bytes <= 17_000, `${bytes} bytes`);
+  assert.ok(bytes > 1_000, `${bytes} bytes cannot include the replica`);
+  assertSize(t, 'sync beyond core, Brotli', bytes);
 });
