@@ -58,7 +58,8 @@ const WORKER = `
   addEventListener('message', async ({ data: { run } }) => {
     if (run !== undefined) postMessage({ outcome: await eval(run)().catch((error) => 'failed: ' + error.message) });
   });
-  (${open})().then(() => db.serve(globalThis));`;
+  // The page gets no event for an unhandled rejection, and would wait for the database forever.
+  (${open})().then(() => db.serve(globalThis)).catch((error) => reportError(error));`;
 
 /** Runs in a page. */
 function startWorker() {
@@ -78,8 +79,8 @@ async function siteOf(t, browser) {
     },
     async tab({ inWorker = false } = {}) {
       const tab = await browser.open(address);
-      if (inWorker) await tab.evaluate(startWorker);
-      await tab.evaluate(open);
+      if (inWorker) await tab.step('start the worker', startWorker);
+      await tab.step(inWorker ? 'connect to the worker' : 'open the database', open);
       return tab;
     },
   };
@@ -304,12 +305,15 @@ inEachBrowser('the life cycle', (browser) => {
 
   browser.test('a terminated worker fails waiting calls, later calls and live queries', async (t) => {
     const tab = await (await siteOf(t, browser)).tab({ inWorker: true });
-    const errors = await tab.evaluate(async () => {
-      const live = new Promise((resolve) => doc.live({ TableName: 'Notes' }, () => {}, resolve));
-      worker.terminate();
-      const failure = (id) => put(id).catch((error) => error);
-      return [await failure('waiting'), await failure('later'), await live].map(({ name }) => name);
-    });
+    const errors = [
+      await tab.step('the call that waits when the worker is terminated', () => {
+        globalThis.live = new Promise((resolve) => doc.live({ TableName: 'Notes' }, () => {}, resolve));
+        worker.terminate();
+        return put('waiting').catch(({ name }) => name);
+      }),
+      await tab.step('a call after the termination', () => put('later').catch(({ name }) => name)),
+      await tab.step('the error of the live query', async () => (await live).name),
+    ];
     assert.deepEqual(errors, Array(3).fill('ServiceUnavailable'));
   });
 

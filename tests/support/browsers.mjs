@@ -10,6 +10,7 @@
 
 import { after, describe, test } from 'node:test';
 import { BROWSER_NAMES, browsersAreRequired, findBrowser, missingBrowser } from '../../scripts/setup/browser.mjs';
+import { PendingCalls, section } from './browsers/evidence.mjs';
 import { launchChromium, launchFirefox } from './browsers/puppeteer.mjs';
 import { startSink } from './browsers/sink.mjs';
 import { Tab } from './browsers/tab.mjs';
@@ -19,6 +20,7 @@ import { servePages } from './page-server.mjs';
 
 const LAUNCHERS = { Chromium: launchChromium, Firefox: launchFirefox, WebKit: launchWebKit };
 const TEST_TIMEOUT_MS = 300_000;
+const EVIDENCE_TIMEOUT_MS = 10_000;
 
 /** An empty page that can `import('snowglobe')`. */
 export const PAGE = `<!doctype html><link rel="icon" href="data:,">
@@ -37,27 +39,37 @@ class Browser {
   #sink;
   #driver;
   #tabs = [];
+  /** The other instances of the current test. */
+  #profiles = [];
+  #pending = new PendingCalls();
 
   constructor(name, options) {
     this.#options = options;
     this.name = name;
   }
 
-  /** Like `test` of node:test. The test's tabs are closed when it ends. */
+  /** Like `test` of node:test. The test's tabs are closed when it ends. If it fails or times out, it first reports their state. */
   test(title, ...rest) {
     const body = rest.pop();
     const isSkipped = findBrowser(this.name) === undefined && !browsersAreRequired();
     const options = { timeout: TEST_TIMEOUT_MS, ...rest[0], ...(isSkipped && { skip: `${this.name} is not installed` }) };
-    test(title, options, (t) => {
-      t.after(() => this.#closeTabs());
-      return body(t);
+    test(title, options, async (t) => {
+      let hasPassed = false;
+      t.after(async () => {
+        if (!hasPassed) t.diagnostic((await this.evidence()).join('\n'));
+        this.#profiles = [];
+        await this.#closeTabs();
+      });
+      await body(t);
+      hasPassed = true;
     });
   }
 
   /** Opens a tab, and resolves when its page has loaded. */
   async open(url) {
     this.#driver ??= this.#launch();
-    const tab = new Tab(await (await this.#driver).newPage(url));
+    const driver = await this.#pending.track('launch', this.#driver);
+    const tab = new Tab(await this.#pending.track(`new tab for ${url}`, driver.newPage(url)));
     this.#tabs.push(tab);
     await tab.waitFor(() => true);
     return tab;
@@ -66,8 +78,19 @@ class Browser {
   /** Another instance of this browser with a separate profile, until the test ends. */
   newProfile(t) {
     const other = new Browser(this.name, this.#options);
+    this.#profiles.push(other);
     t.after(() => other.quit());
     return other;
+  }
+
+  /** The pending calls, console output, page errors and Web Locks of each tab, as lines of text. */
+  async evidence(deadlineMs = EVIDENCE_TIMEOUT_MS) {
+    const pending = section(`Pending calls of ${this.name}`, this.#pending.lines());
+    const sections = await Promise.all([
+      ...this.#tabs.map(async (tab, at) => section(`Tab ${at + 1}`, await tab.evidence(deadlineMs))),
+      ...this.#profiles.map(async (other, at) => section(`Profile ${at + 2}`, await other.evidence(deadlineMs))),
+    ]);
+    return [...pending, ...sections.flat()];
   }
 
   async #launch() {

@@ -6,8 +6,23 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { OMNIBOX_FEATURES, QUIET } from '../../../scripts/lib/chromium.mjs';
+import { LOG_LINES_MAX } from './evidence.mjs';
 
 const TIMEOUT_MS = 180_000;
+
+/** Returns a function for the page's latest console output and uncaught errors, across navigations. */
+function recordLog(page) {
+  const lines = [];
+  const add = (line) => lines.push(line) > LOG_LINES_MAX && lines.shift();
+  page.on('console', (message) => {
+    add(`console.${message.type()}: ${message.text()}`);
+    // A handle would keep its object from being garbage collected.
+    for (const handle of message.args()) handle.dispose().catch(() => {});
+  });
+  page.on('pageerror', (error) => add(`uncaught: ${error?.message ?? error}`));
+  page.on('error', (error) => add(`crash: ${error.message}`));
+  return async () => lines;
+}
 
 async function launch(options, prepare) {
   const puppeteer = createRequire(new URL('../../runtimes/', import.meta.url))('puppeteer-core');
@@ -15,12 +30,14 @@ async function launch(options, prepare) {
   return {
     async newPage(url) {
       const page = await browser.newPage();
+      const log = recordLog(page);
       await prepare?.(browser, url);
       await page.goto(url, { timeout: TIMEOUT_MS });
       return {
         run: (expression) => page.evaluate(expression),
         traverse: (expression) => page.evaluate(expression),
         setLifecycle: async (state) => (await page.createCDPSession()).send('Page.setWebLifecycleState', { state }),
+        log,
         close: () => page.close(),
       };
     },

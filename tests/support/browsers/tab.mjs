@@ -1,7 +1,8 @@
-// A tab with the same behaviour in every browser, on top of a driver's page: `run(expression)`, `close()`, and
-// `traverse(expression)` for an expression that moves through the history.
+// A tab with the same behaviour in every browser, on top of a driver's page: `run(expression)`, `close()`, `log()` for its
+// console output and errors, and `traverse(expression)` for an expression that moves through the history.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { labelOf, PendingCalls, section, withinDeadline } from './evidence.mjs';
 
 const WAIT_MS = 120_000;
 const POLL_MS = 50;
@@ -18,8 +19,16 @@ async function outcomeOf(run, args) {
   }
 }
 
+/** Runs in the page. */
+async function locksOf() {
+  const { held, pending } = (await navigator.locks?.query()) ?? { held: [], pending: [] };
+  const lines = (state, locks) => locks.map(({ name, mode, clientId }) => `${state}: ${name} (${mode}, client ${clientId})`);
+  return [...lines('held', held), ...lines('requested', pending)];
+}
+
 export class Tab {
   #page;
+  #pending = new PendingCalls();
   #isClosed = false;
 
   constructor(page) {
@@ -27,19 +36,32 @@ export class Tab {
   }
 
   /** Calls a function in the page and awaits it. Arguments and result are JSON. An error keeps its `name`, `message` and `reason`. */
-  async evaluate(run, ...args) {
+  evaluate(run, ...args) {
+    return this.step(labelOf(run), run, ...args);
+  }
+
+  /** Like `evaluate`, with a label that identifies the wait if the test fails during it. */
+  step(label, run, ...args) {
+    return this.#pending.track(label, this.#call(run, args));
+  }
+
+  async #call(run, args) {
     const { value, error } = JSON.parse(await this.#page.run(`(${outcomeOf})(${run}, ${JSON.stringify(args)})`));
     if (error !== undefined) throw Object.assign(new Error(error.message), error);
     return value;
   }
 
   /** Polls a function in the loaded page, also across navigations, and returns its first truthy result. */
-  async waitFor(condition, ...args) {
+  waitFor(condition, ...args) {
+    return this.#pending.track(`waitFor ${labelOf(condition)}`, this.#poll(condition, args));
+  }
+
+  async #poll(condition, args) {
     const deadline = Date.now() + WAIT_MS;
     let cause;
     while (Date.now() < deadline && !this.#isClosed) {
       try {
-        const value = await this.evaluate(`(...args) => ${IS_LOADED} && (${condition})(...args)`, ...args);
+        const value = await this.#call(`(...args) => ${IS_LOADED} && (${condition})(...args)`, args);
         if (value) return value;
       } catch (error) {
         cause = error;
@@ -65,13 +87,26 @@ export class Tab {
   /** The page navigates by itself: the drivers' own commands lose track of pages in the back/forward cache. */
   async #navigate(run, start, url) {
     const mark = Math.random();
-    await run(`(globalThis.navigationMark = ${mark}, setTimeout(${start}, 0, ${JSON.stringify(url)}), '')`);
-    await this.waitFor((left) => globalThis.navigationMark !== left, mark);
+    const navigation = async () => {
+      await run(`(globalThis.navigationMark = ${mark}, setTimeout(${start}, 0, ${JSON.stringify(url)}), '')`);
+      await this.#poll((left) => globalThis.navigationMark !== left, [mark]);
+    };
+    await this.#pending.track(`navigation ${labelOf(start)}`, navigation());
   }
 
   /** `'frozen'` or `'active'`. Only Chromium supports it. */
   setLifecycle(state) {
     return this.#page.setLifecycle(state);
+  }
+
+  /** The tab's state as lines of text. It resolves within `deadlineMs`, even if the page does not respond. */
+  async evidence(deadlineMs) {
+    const pending = this.#pending.lines();
+    const [log, locks] = await Promise.all([
+      withinDeadline(this.#page.log(), deadlineMs),
+      this.#isClosed ? ['unknown: the tab is closed'] : withinDeadline(this.#call(locksOf, []), deadlineMs),
+    ]);
+    return [...section('Pending calls', pending), ...section('Console and page errors', log), ...section('Web Locks', locks)];
   }
 
   async close() {

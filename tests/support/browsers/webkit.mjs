@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../free-ports.mjs';
+import { LOG_LINES_MAX } from './evidence.mjs';
 
 const TIMEOUT_MS = 180_000;
 /** A script of a busy page times out after this time, and is polled again. */
@@ -18,6 +19,25 @@ const SCRIPT_MS = 2_000;
 const POLL = `const result = globalThis[Symbol.for('result ' + arguments[0])];
   if (result === undefined) throw new Error('The page navigated while a script was running');
   return Promise.race([result, new Promise((resolve) => setTimeout(resolve, 100, null))]);`;
+
+/** Runs in the page before each script. WebDriver has no log, so each document records its own from its first script on. */
+function recordLog(linesMax) {
+  const key = Symbol.for('log');
+  if (key in globalThis) return;
+  const lines = [];
+  globalThis[key] = lines;
+  const add = (line) => lines.push(line) > linesMax && lines.shift();
+  const textOf = (value) => (Object(value) === value && !(value instanceof Error) ? '[object]' : String(value));
+  for (const level of ['debug', 'log', 'info', 'warn', 'error']) {
+    const print = console[level];
+    console[level] = (...values) => {
+      add(`console.${level}: ${values.map(textOf).join(' ')}`);
+      print.apply(console, values);
+    };
+  }
+  addEventListener('error', ({ message }) => add(`uncaught: ${message}`));
+  addEventListener('unhandledrejection', ({ reason }) => add(`uncaught: ${textOf(reason)}`));
+}
 
 /** Starts the display and the driver. Returns the driver's address, and a function that stops both. */
 async function startDriver({ WEBKIT_DRIVER, XVFB }, sinkPort) {
@@ -118,7 +138,8 @@ export async function launchWebKit(programs, sinkPort) {
           });
         async function run(expression) {
           const id = ++scripts;
-          let result = await execute(`globalThis[Symbol.for('result ${id}')] = ${expression};\n${POLL}`, id);
+          const prelude = `(${recordLog})(${LOG_LINES_MAX});`;
+          let result = await execute(`${prelude}\nglobalThis[Symbol.for('result ${id}')] = ${expression};\n${POLL}`, id);
           while (result === null) result = await execute(POLL, id);
           return result;
         }
@@ -137,6 +158,7 @@ export async function launchWebKit(programs, sinkPort) {
             const isLeft = async () => (await send(handle, 'GET', '/cookie')).some(({ value }) => value === mark);
             await until(isLeft, 'The page was not left');
           },
+          log: async () => JSON.parse(await run("JSON.stringify(globalThis[Symbol.for('log')])")),
           close: () => send(handle, 'DELETE', '/window'),
         };
       },
