@@ -1,17 +1,26 @@
-// Many databases under the memory limit of one process.
+// Many databases under the memory limit of one process. Time is virtual and finalizers never run, so each run builds the same heap.
+// MEMORY_SEEDS is the number of ways to fragment it.
 
 import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Snowglobe } from 'snowglobe';
 import { incompressibleBytes, incompressibleString } from '../../support/incompressible.mjs';
-import { ID_TABLE, until } from '../../support/storage.mjs';
-import { range, TableName, withDatabase } from '../support/layouts.mjs';
+import { host } from '../model/host.mjs';
+import { generator } from '../support/random.mjs';
 import { TenantStorage } from '../support/tenant-storage.mjs';
+
+host.installImmediates();
+FinalizationRegistry.prototype.register = () => {};
+// The package keeps the timers that it finds when it is imported.
+const { Snowglobe } = await import('snowglobe');
+const { ID_TABLE, until } = await import('../../support/storage.mjs');
+const { range, TableName, withDatabase } = await import('../support/layouts.mjs');
 
 const MB = 2 ** 20;
 const ITEM_BYTES = 10_000;
 const LARGE_BYTES = 390_000;
+const SEEDS = range(Number(process.env.MEMORY_SEEDS ?? 1));
+
+const nextTurn = () => host.sleep(0.1);
 
 const put = (db, id, bytes = ITEM_BYTES) =>
   db.documentClient().put({ TableName, Item: { id, data: incompressibleBytes(bytes, id) } });
@@ -35,30 +44,49 @@ async function fill(db, first, bytes) {
 
 async function stored(count, isCompacted) {
   const storage = newStorage();
-  await withDatabase({ storage, template: ID_TABLE }, async (db) => {
-    await putAll(db, count);
-    if (isCompacted) await db.compact();
-  });
+  await host.until(
+    withDatabase({ storage, template: ID_TABLE }, async (db) => {
+      await putAll(db, count);
+      if (isCompacted) await db.compact();
+    }),
+  );
   return storage;
 }
 
+// Imports take real time, during which the virtual clock would skip to the next timer. These load the chunks that the tests use.
+for (const isExclusive of [true, false])
+  await withDatabase({ storage: new TenantStorage({ isExclusive }), template: ID_TABLE }, () => {});
+
 const [eightMb, journalOnly] = [await stored(800, true), await stored(40, false)];
 
-/** Wasm memory never shrinks, so each test gets a new instance, as after a trap. */
-function test(name, run, memoryLimitBytes = 64 * MB) {
+/** Wasm memory never shrinks, so each test gets a new instance, as after a trap. `run` gets a function that opens a database, and a generator. */
+function test(name, run, memoryLimitBytes = 64 * MB, seed = 0) {
   nodeTest(name, async (t) => {
     await withDatabase({ storage: 'memory' }, (db) => db.session.module.traps.noteTrap());
+    // The instantiation takes real time too.
+    const { memory } = await withDatabase({ storage: 'memory', memoryLimitBytes }, (db) => db.session.module);
+    const startMs = Math.ceil(host.elapsed) + 60_000;
+    host.reset(seed);
+    await host.until(host.sleep(startMs));
+
     const all = [];
-    t.after(() => Promise.all(all.map((db) => db.close())));
-    await run(async (storage, options) => {
+    t.after(() => host.until(Promise.all(all.map((db) => db.close()))));
+    const open = async (storage, options) => {
       const db = await Snowglobe.open({ storage, template: ID_TABLE, memoryLimitBytes, ...options });
       all.push(db);
       return db;
-    });
-    const { byteLength } = all[0].session.module.memory.buffer;
-    t.diagnostic(`${byteLength / MB} MB`);
+    };
+    await host.until(run(open, generator(seed)));
+    assert.equal(all[0].session.module.memory, memory);
+    const { byteLength } = memory.buffer;
+    t.diagnostic(`${byteLength / MB} MB after ${Math.round(host.elapsed - startMs)} ms`);
     assert.ok(byteLength <= memoryLimitBytes, `${byteLength / MB} MB`);
   });
+}
+
+/** A test that calls `fragment()`, for each seed. */
+function fragmentedTest(name, run) {
+  for (const seed of SEEDS) test(`${name}, seed ${seed}`, run, 128 * MB, seed);
 }
 
 test('reads evict from the coldest caches, but not from a resident database, and writes still succeed', async (open) => {
@@ -186,9 +214,10 @@ const largeBatch = {
 const putBatch = (count) => ({ RequestItems: { [TableName]: largeBatch.RequestItems[TableName].slice(0, count) } });
 
 /** Leaves most of the memory free, in holes that no large item fits. Returns the next id. */
-async function fragment(filler) {
-  const count = await fill(filler, 0, ITEM_BYTES);
-  for (const id of range(count)) if (id % 8 > 0) await filler.documentClient().delete({ TableName, Key: { id } });
+async function fragment(filler, random) {
+  const count = await fill(filler, 0, ITEM_BYTES - 1_000 + random.below(2_000));
+  const kept = new Set(range(Math.ceil(count / 8)).map((group) => 8 * group + random.below(8)));
+  for (const id of range(count)) if (!kept.has(id)) await filler.documentClient().delete({ TableName, Key: { id } });
   for (const id of range(25)) await put(filler, count + id, LARGE_BYTES);
   return count + 25;
 }
@@ -232,77 +261,89 @@ const LARGE_REQUESTS = [
   ['BatchWriteItem', putBatch(9), NO_MEMORY],
 ];
 
-for (const [name, send] of Object.entries(TRANSPORTS)) {
-  for (const kind of ['memory', 'stored']) {
-    test(
-      `large responses stay within a fragmented memory: ${kind}, ${name}`,
-      async (open) => {
-        const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
-        for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
-        const first = await fragment(filler);
-        const end = await fill(filler, first, LARGE_BYTES);
-        if (kind === 'stored') await db.compact();
-        for (const [operation, input, allowed] of LARGE_REQUESTS) {
-          await send(db, operation, input).catch((error) => assert.match(error.message, allowed, operation));
-          assert.ok(db.session.module.memory.buffer.byteLength <= 128 * MB, operation);
-        }
-        // The first write makes the second one queue.
-        await Promise.allSettled([send(db, 'DeleteItem', { TableName, Key: keyOf(39) }), send(db, ...LARGE_REQUESTS[6])]);
-        assert.match((await db.status()).problems[0].code, /^memory(Low|Full)$/);
-        assert.equal((await send(db, 'TransactGetItems', gets(2))).Responses.length, 2);
-        assert.ok((await send(db, 'Scan', { TableName })).Count > 0);
+/** The ids of small items. A deletion passes in a full memory, and gives a checkpoint something to write. */
+const SPARE_IDS = LARGE_REQUESTS.map((_, at) => 100 + at);
 
-        // Only the headroom becomes contiguous. It has room for a response and its JSON, but not for stored items too.
-        for (let id = first - 25; id < end; id += 1) await filler.documentClient().delete({ TableName, Key: { id } });
-        if (kind === 'memory') assert.equal((await send(db, ...LARGE_REQUESTS[3])).Responses.length, 25);
-
-        await filler.close();
-        assert.equal((await send(db, 'TransactGetItems', gets(10))).Responses.length, 10);
-        assert.equal((await send(db, ...LARGE_REQUESTS[3])).Responses.length, 25);
-      },
-      128 * MB,
-    );
-  }
-
-  test(
-    `items do not take the memory that pages have added: ${name}`,
-    async (open) => {
-      const filler = await open('memory');
-      const db = await open('memory');
-      await send(db, 'BatchWriteItem', putBatch(3));
-      let id = await fragment(filler);
-      for (const _round of range(150)) {
-        assert.equal((await send(db, 'Scan', { TableName })).Count, 3);
-        await send(db, 'DescribeTable', { TableName });
-        await put(filler, id++, 200_000).catch((error) => assert.match(error.message, NO_MEMORY));
-      }
-    },
-    128 * MB,
-  );
-
-  test(
-    `a write whose response does not fit is not reported as rejected: ${name}`,
-    async (open) => {
-      const [db, filler] = [await open('memory'), await open('memory')];
-      await send(db, 'BatchWriteItem', putBatch(25));
-      await fill(filler, await fragment(filler), LARGE_BYTES);
-      const backup = await db.fork();
-      const Statements = statements(25, (id) => `DELETE FROM "${TableName}" WHERE id = ${id} RETURNING ALL OLD *`);
-      await assert.rejects(send(db, 'BatchExecuteStatement', { Statements }), /internal/i);
-      assert.equal((await db.scan({ TableName })).Count, 0);
-      await backup.close();
-    },
-    128 * MB,
-  );
+/** Calls `request` while a checkpoint holds its buffers, and waits for both. */
+async function duringCheckpoint(db, storage, random, request) {
+  const { writes, latency } = storage;
+  const writeMs = 20 + random.below(80);
+  storage.latency = (method) => (method === 'batch' ? host.sleep(writeMs) : latency());
+  let isRunning = true;
+  const checkpoint = db.compact().finally(() => (isRunning = false));
+  await until(() => storage.writes > writes);
+  await host.sleep(random.below(writeMs));
+  assert.ok(isRunning);
+  await Promise.all([request(), checkpoint]);
+  storage.latency = latency;
 }
 
-test(
+for (const [name, send] of Object.entries(TRANSPORTS)) {
+  for (const kind of ['memory', 'checkpoint before', 'checkpoint during', 'checkpoint after']) {
+    fragmentedTest(`large responses stay within a fragmented memory: ${kind}, ${name}`, async (open, random) => {
+      const storage = kind === 'memory' ? kind : newStorage();
+      const [db, filler] = [await open(storage), await open('memory')];
+      for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
+      for (const id of SPARE_IDS) await put(db, id, 200);
+      const first = await fragment(filler, random);
+      const end = await fill(filler, first, LARGE_BYTES);
+      if (kind === 'checkpoint before') await db.compact();
+      for (const [at, [operation, input, allowed]] of LARGE_REQUESTS.entries()) {
+        const request = () => send(db, operation, input).catch((error) => assert.match(error.message, allowed, operation));
+        if (kind === 'checkpoint during') {
+          await db.deleteItem({ TableName, Key: keyOf(SPARE_IDS[at]) });
+          await duringCheckpoint(db, storage, random, request);
+        } else await request();
+        assert.ok(db.session.module.memory.buffer.byteLength <= 128 * MB, operation);
+      }
+      // The first write makes the second one queue.
+      await Promise.allSettled([send(db, 'DeleteItem', { TableName, Key: keyOf(39) }), send(db, ...LARGE_REQUESTS[6])]);
+      assert.match((await db.status()).problems[0].code, /^memory(Low|Full)$/);
+      if (kind === 'checkpoint after') await db.compact();
+      assert.equal((await send(db, 'TransactGetItems', gets(2))).Responses.length, 2);
+      assert.ok((await send(db, 'Scan', { TableName })).Count > 0);
+
+      // Only the headroom becomes contiguous. It has room for a response and its JSON, but not for stored items too.
+      for (let id = first - 25; id < end; id += 1) await filler.documentClient().delete({ TableName, Key: { id } });
+      if (kind === 'memory') assert.equal((await send(db, ...LARGE_REQUESTS[3])).Responses.length, 25);
+
+      await filler.close();
+      assert.equal((await send(db, 'TransactGetItems', gets(10))).Responses.length, 10);
+      assert.equal((await send(db, ...LARGE_REQUESTS[3])).Responses.length, 25);
+    });
+  }
+
+  fragmentedTest(`items do not take the memory that pages have added: ${name}`, async (open, random) => {
+    const filler = await open('memory');
+    const db = await open('memory');
+    await send(db, 'BatchWriteItem', putBatch(3));
+    let id = await fragment(filler, random);
+    for (const _round of range(150)) {
+      assert.equal((await send(db, 'Scan', { TableName })).Count, 3);
+      await send(db, 'DescribeTable', { TableName });
+      await put(filler, id++, 200_000).catch((error) => assert.match(error.message, NO_MEMORY));
+    }
+  });
+
+  fragmentedTest(`a write whose response does not fit is not reported as rejected: ${name}`, async (open, random) => {
+    const [db, filler] = [await open('memory'), await open('memory')];
+    await send(db, 'BatchWriteItem', putBatch(25));
+    await fill(filler, await fragment(filler, random), LARGE_BYTES);
+    const backup = await db.fork();
+    const Statements = statements(25, (id) => `DELETE FROM "${TableName}" WHERE id = ${id} RETURNING ALL OLD *`);
+    await assert.rejects(send(db, 'BatchExecuteStatement', { Statements }), /internal/i);
+    assert.equal((await db.scan({ TableName })).Count, 0);
+    await backup.close();
+  });
+}
+
+fragmentedTest(
   'concurrent checkpoints, merges and a backfill of large items stay within a fragmented memory',
-  async (open) => {
+  async (open, random) => {
     const all = await Promise.all(range(3).map(() => open(newStorage())));
     for (const db of all) for (const id of range(24)) await put(db, id, LARGE_BYTES);
     const filler = await open('memory');
-    const first = await fragment(filler);
+    const first = await fragment(filler, random);
     const end = await fill(filler, first, LARGE_BYTES);
     await Promise.all(all.map((db) => db.compact()));
     for (const db of all) assert.equal((await db.storageStats()).runs, 1);
@@ -321,36 +362,33 @@ test(
       for (const id of range(24)) assert.equal(await lengthOf(db, id), LARGE_BYTES);
     }
   },
-  128 * MB,
 );
 
-test(
-  'a backfill completes with small buffers in a fragmented memory',
-  async (open) => {
-    const db = await open(eightMb.copy());
-    const { segments } = await db.storageStats();
-    const filler = await open('memory');
-    const { memory } = filler.session.module;
-    // Growth could still provide a large range.
-    for (let id = await fragment(filler); memory.buffer.byteLength < 117 * MB; id += 1) await put(filler, id, LARGE_BYTES);
-    await addIndex(db);
-    await until(() => isIndexActive(db));
-    await db.compact();
-    assert.equal(await indexedLengthOf(db, 799), ITEM_BYTES);
-    const added = (await db.storageStats()).segments - segments;
-    assert.ok(added > 16, `8 MB in ${added} segments`);
-  },
-  128 * MB,
-);
+fragmentedTest('a backfill completes with small buffers in a fragmented memory', async (open, random) => {
+  const db = await open(eightMb.copy());
+  const { segments } = await db.storageStats();
+  const filler = await open('memory');
+  const { memory } = filler.session.module;
+  // Growth could still provide a large range.
+  for (let id = await fragment(filler, random); memory.buffer.byteLength < 117 * MB; id += 1)
+    await put(filler, id, LARGE_BYTES);
+  await addIndex(db);
+  await until(() => isIndexActive(db));
+  await db.compact();
+  assert.equal(await indexedLengthOf(db, 799), ITEM_BYTES);
+  const added = (await db.storageStats()).segments - segments;
+  assert.ok(added > 16, `8 MB in ${added} segments`);
+});
 
 test('concurrent backfills wait for memory without failing', async (open) => {
   const all = await Promise.all(range(20).map(() => open(eightMb.copy())));
-  // After ten seconds, a wait counts as a failure.
-  const patienceEnd = performance.now() + 9_000;
   await Promise.all(all.map(addIndex));
   await until(async () => {
     const jobs = (await Promise.all(all.map((db) => db.storageStats()))).flatMap(({ jobs = [] }) => jobs);
-    assert.ok(performance.now() > patienceEnd || jobs.every(({ failures }) => failures < 2), JSON.stringify(jobs));
+    assert.ok(
+      jobs.every(({ failures }) => failures < 2),
+      JSON.stringify(jobs),
+    );
     return (await Promise.all(all.map(isIndexActive))).every(Boolean);
   });
   for (const db of all) assert.equal(await indexedLengthOf(db, 799), ITEM_BYTES);
@@ -366,33 +404,29 @@ test('JSON that is six times the size of its items stays within the limit', asyn
 
 for (const [name, send] of Object.entries(TRANSPORTS)) {
   for (const kind of ['memory', 'stored']) {
-    test(
-      `large batches stay within a fragmented memory: ${kind}, ${name}`,
-      async (open) => {
-        const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
-        for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
-        await fragment(filler);
+    fragmentedTest(`large batches stay within a fragmented memory: ${kind}, ${name}`, async (open, random) => {
+      const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
+      for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
+      await fragment(filler, random);
 
-        for (const _retry of range(3)) await assert.rejects(send(db, 'BatchWriteItem', largeBatch), /Not enough memory/);
-        assert.match((await db.status()).problems[0].code, /^memory(Low|Full)$/);
-        const ids = [];
-        for (let RequestItems = { [TableName]: { Keys: range(40).map(keyOf) } }; RequestItems[TableName] !== undefined; ) {
-          const { Responses, UnprocessedKeys } = await send(db, 'BatchGetItem', { RequestItems });
-          ids.push(...Responses[TableName].map(({ id }) => Number(id.N)));
-          RequestItems = UnprocessedKeys;
-        }
-        assert.deepEqual(
-          ids.sort((a, b) => a - b),
-          range(40),
-        );
+      for (const _retry of range(3)) await assert.rejects(send(db, 'BatchWriteItem', largeBatch), /Not enough memory/);
+      assert.match((await db.status()).problems[0].code, /^memory(Low|Full)$/);
+      const ids = [];
+      for (let RequestItems = { [TableName]: { Keys: range(40).map(keyOf) } }; RequestItems[TableName] !== undefined; ) {
+        const { Responses, UnprocessedKeys } = await send(db, 'BatchGetItem', { RequestItems });
+        ids.push(...Responses[TableName].map(({ id }) => Number(id.N)));
+        RequestItems = UnprocessedKeys;
+      }
+      assert.deepEqual(
+        ids.sort((a, b) => a - b),
+        range(40),
+      );
 
-        await send(db, 'BatchWriteItem', putBatch(1));
+      await send(db, 'BatchWriteItem', putBatch(1));
 
-        await filler.close();
-        await send(db, 'BatchWriteItem', putBatch(5));
-      },
-      128 * MB,
-    );
+      await filler.close();
+      await send(db, 'BatchWriteItem', putBatch(5));
+    });
   }
 }
 
