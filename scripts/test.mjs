@@ -1,5 +1,6 @@
 // `npm test` runs the quick tests, on the module of `npm start` unless a release build exists. `npm run test:extended [-- SUITE...]` runs the
 // others, and `npm test -- SUITE...` whole suites, both on the release build. --dev tests a build with debug assertions instead.
+// `npm test -- --repeat N FILE` runs one Node test file N times, and fails if any run does.
 //
 // Each sets up what is missing, continues after a failure, and ends with `N passed, N failed, N skipped`. With CI=true, an unexpected skip
 // is a failure.
@@ -18,7 +19,7 @@ import { cargoTargets, inRoot, isCi } from './lib/paths.mjs';
 import { ask, runInBackground, runOpen, sideBySide } from './lib/run.mjs';
 import { add, cargoCounts, failUnexpectedSkips, NONE, nextestCounts, result, summary } from './lib/tally.mjs';
 import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
-import { nativeRuns, omissions, planOf } from './lib/test-plan.mjs';
+import { nativeRuns, omissions, planOf, repetitionOf } from './lib/test-plan.mjs';
 import { runStages, stagesOf } from './lib/test-schedule.mjs';
 import { availableBrowsers } from './setup/browser.mjs';
 import { ensureLibraries, ensurePackaging, ensureRuntimes, ensureStacks } from './setup/npm.mjs';
@@ -206,6 +207,11 @@ async function record(title, work) {
 
 const LANE_NOTES = { background: ' (in the background)', exclusive: ' (alone)' };
 
+/** A suite that counts no test fails. */
+const requireTests = (counts) => (counts.note ? counts : result(0, counts));
+
+const recordBuild = (kind) => record('Build', () => build(kind).then(() => NONE));
+
 /** Returns the rows of the closing table. */
 async function runPlan(plan, part, kind) {
   const stages = stagesOf(plan);
@@ -214,16 +220,26 @@ async function runPlan(plan, part, kind) {
   const rows = await runStages(stages, async ({ suite: name, tests, lane }, signal) => {
     const suite = SUITES[name];
     if (name === 'fuzz') await precompiled;
-    if (suite.built) built ??= record('Build', () => build(kind).then(() => NONE));
+    if (suite.built) built ??= recordBuild(kind);
     const lacksPackage = suite.built && (await built).outcome.failed > 0;
     return record(suite.title + (LANE_NOTES[lane] ?? ''), async () => {
       if (lacksPackage) return { ...NONE, failed: 1, note: 'not run: no package' };
-      const counts = await (lane === 'background' ? suite.runInBackground(tests, part, signal) : suite.run(tests, part));
-      // A suite that counts no test fails.
-      return counts.note ? counts : result(0, counts);
+      return requireTests(await (lane === 'background' ? suite.runInBackground(tests, part, signal) : suite.run(tests, part)));
     });
   });
   return built ? [await built, ...rows] : rows;
+}
+
+/** Returns the rows of the closing table. The runs are sequential, because a file may not expect a second run beside it. */
+async function runRepeatedly({ suite, file, times }, kind) {
+  const rows = [await recordBuild(kind)];
+  if (rows[0].outcome.failed > 0) return rows;
+  for (let run = 1; run <= times; run += 1) {
+    rows.push(
+      await record(`${file}: run ${run} of ${times}`, async () => requireTests(await SUITES[suite].run([file], 'all'))),
+    );
+  }
+  return rows;
 }
 
 const timeColumns = ({ elapsedMs, cpuMs }) =>
@@ -249,14 +265,18 @@ function printTable(rows) {
 
 await main(async () => {
   const { values, positionals } = parseArgs({
-    options: { ...buildOptions, extended: { type: 'boolean' } },
+    options: { ...buildOptions, extended: { type: 'boolean' }, repeat: { type: 'string' } },
     allowPositionals: true,
   });
   const part = values.extended ? 'extended' : positionals.length > 0 ? 'all' : 'quick';
   // Builds that npm starts during the tests use the same profile.
   if (values.dev) process.env.SNOWGLOBE_BUILD = 'dev';
-  const kind = buildKind(values, part === 'quick' ? 'quick' : 'release');
-  const { value: rows, ...time } = await measure(() => runPlan(planOf(part, positionals), part, kind));
+  // npm runs a script in the root, and names the caller's folder in INIT_CWD.
+  const repetition = values.repeat === undefined ? undefined : repetitionOf(values.repeat, positionals, process.env.INIT_CWD);
+  const kind = buildKind(values, part === 'quick' || repetition?.isQuick ? 'quick' : 'release');
+  const { value: rows, ...time } = await measure(() =>
+    repetition ? runRepeatedly(repetition, kind) : runPlan(planOf(part, positionals), part, kind),
+  );
   const total = rows.map(({ outcome }) => outcome).reduce(add);
 
   printSlowest(nodeTests.times);

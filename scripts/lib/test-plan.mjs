@@ -1,7 +1,7 @@
 // Divides the tests into two parts: 'quick' for `npm test`, and 'extended' for `npm run test:extended`. The part 'all' has both.
 // Whatever is not listed as quick is extended, so a new test always runs.
 
-import { relative, sep } from 'node:path';
+import { relative, resolve, sep } from 'node:path';
 import { root } from './paths.mjs';
 import { filesUnder } from './stamp.mjs';
 import { StepFailed } from './terminal.mjs';
@@ -84,7 +84,8 @@ export const QUICK_NODE = {
 /** These run in both parts, and divide their seeds by `MODEL_PART`. */
 export const MODELS = ['tests/js/model/model.test.mjs', 'tests/js/sync/model/model.test.mjs'];
 
-const pathsUnder = (folder) => filesUnder(folder).map((file) => relative(root, file).split(sep).join('/'));
+const pathOf = (file) => relative(root, file).split(sep).join('/');
+const pathsUnder = (folder) => filesUnder(folder).map(pathOf);
 const nodeFiles = (suite) => pathsUnder(`tests/${suite}`).filter((file) => file.endsWith('.test.mjs'));
 
 function nativeTargets() {
@@ -129,6 +130,18 @@ export function planOf(part, names = []) {
     else if (names.length > 0) throw new StepFailed(`The suite ${name} has no such tests.`, `run \`npm test -- ${name}\`.`);
   }
   return plan;
+}
+
+/** The plan of `npm test -- --repeat N FILE`: `times` runs of one Node test file of `suite`. `paths` are relative to `folder`. */
+export function repetitionOf(count, paths, folder = root) {
+  const usage = 'run `npm test -- --repeat N FILE`, with one *.test.mjs file under tests/.';
+  if (!/^[1-9]\d*$/.test(count)) throw new StepFailed(`--repeat needs a positive integer, not ${count}.`, usage);
+  if (paths.length !== 1) throw new StepFailed(`--repeat needs one file, not ${paths.length}.`, usage);
+  const file = pathOf(resolve(folder, paths[0]));
+  const [suite, { isQuick } = {}] =
+    Object.entries(SUITES).find(([name, { list }]) => list === nodeFiles && list(name).includes(file)) ?? [];
+  if (suite === undefined) throw new StepFailed(`There is no Node test file ${file}.`, usage);
+  return { suite, file, times: Number(count), isQuick: isQuick?.(file) === true && !MODELS.includes(file) };
 }
 
 /** The arguments of each `cargo test` of a part. Both parts use one build of the quick targets. */

@@ -10,7 +10,7 @@ import { NodeTests } from '../../../scripts/lib/node-tests.mjs';
 import { inRoot, root } from '../../../scripts/lib/paths.mjs';
 import { filesUnder } from '../../../scripts/lib/stamp.mjs';
 import { summary } from '../../../scripts/lib/tally.mjs';
-import { MODELS, nativeRuns, planOf, QUICK_NODE } from '../../../scripts/lib/test-plan.mjs';
+import { MODELS, nativeRuns, planOf, QUICK_NODE, repetitionOf } from '../../../scripts/lib/test-plan.mjs';
 
 const [quick, extended, gradual] = [planOf('quick'), planOf('extended'), planOf('all', ['gradual'])];
 const testsOf = (...plans) => plans.flatMap(Object.values).flat().sort();
@@ -53,6 +53,21 @@ test('the quick part names files that exist, and none that needs the release bui
     quick.js.filter((file) => /^import .*NEEDS_MODULE/m.test(read(file))),
     [],
   );
+});
+
+test('--repeat finds the suite and the build of a file, and rejects other arguments', () => {
+  const file = 'tests/js/package/test-plan.test.mjs';
+  assert.deepEqual(repetitionOf('20', [file]), { suite: 'js', file, times: 20, isQuick: true });
+  assert.deepEqual(repetitionOf('1', ['./life-cycle.test.mjs'], inRoot('tests', 'runtimes')), {
+    suite: 'runtimes',
+    file: 'tests/runtimes/life-cycle.test.mjs',
+    times: 1,
+    isQuick: false,
+  });
+  for (const count of ['0', '-1', '1.5', '', file]) assert.throws(() => repetitionOf(count, [file]), /a positive integer/);
+  for (const files of [[], [file, file]]) assert.throws(() => repetitionOf('2', files), /needs one file/);
+  for (const path of ['js', 'browser', 'tests/js', 'tests/support/browsers.mjs', 'tests/js/missing.test.mjs'])
+    assert.throws(() => repetitionOf('2', [path]), /no Node test file/);
 });
 
 test('.ci/run, and the Linux jobs of the workflow, run both parts', () => {
