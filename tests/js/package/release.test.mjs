@@ -1,4 +1,4 @@
-// The release workflow's step for npm. It publishes nothing: npm is either a shell function, or has a local registry that is empty.
+// The version, and the release workflow's step for npm. That publishes nothing: npm is either a shell function, or has a local registry that is empty.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { load } from 'js-yaml';
-import { packPrebuilt } from '../../../scripts/release.mjs';
+import { packPrebuilt, releaseNotes } from '../../../scripts/release.mjs';
 import { servePages } from '../../support/page-server.mjs';
 
 const workflow = load(await readFile(new URL('../../../.github/workflows/release.yml', import.meta.url), 'utf8'));
@@ -25,6 +25,21 @@ async function workspace(t) {
     bash: (script, more) => promisify(execFile)('bash', ['--norc', '-ec', script], { cwd, env: { ...env, ...more } }),
   };
 }
+
+test('the manifests, lock files, changelog and guides have one version', async () => {
+  const read = (file) => readFile(new URL(`../../../${file}`, import.meta.url), 'utf8');
+  const { version } = JSON.parse(await read('package.json'));
+  assert.doesNotThrow(() => releaseNotes(version));
+  const places = {
+    'package-lock.json': /"version": "(.+)"/,
+    'Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
+    'fuzz/Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
+    'CHANGELOG.md': /^## (\S+)/m,
+    'docs/installing.md': /snowglobe-([\d.]+)\.tgz/,
+  };
+  for (const [file, pattern] of Object.entries(places)) assert.equal(pattern.exec(await read(file))?.[1], version, file);
+  for (const file of ['CHANGELOG.md', 'docs/upgrading.md']) assert.ok((await read(file)).includes(`\n| ${version} |`), file);
+});
 
 test('only a pushed tag publishes, and only if npm is configured', { skip }, async (t) => {
   const { bash } = await workspace(t);
