@@ -111,6 +111,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     'spread-times': withTimes,
     'object-table': tableLayout,
     'object-sync': (await import('./object-sync.mjs')).objectSync,
+    'equal-shard-ids': (await import('./equal-shard-ids.mjs')).equalShardIds,
     ...(await import('./archives.mjs')).SCENARIOS,
   }[name]();
   const encoded = ([key, value]) => [

@@ -1,10 +1,11 @@
-// A follower written against tests/released/followers.json alone, as a process of that release would be. It imports no part of the protocol.
+// A follower written against tests/released/followers.json and follower-hello.json alone, as a process of that release would be. It imports no part of the protocol.
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { readJson } from '../../released/values.mjs';
 import { load } from '../support/compiled.mjs';
 import { read } from './counters.mjs';
 import { sharedDirectory } from './support.mjs';
@@ -26,14 +27,18 @@ async function* framesOf(socket) {
   }
 }
 
-/** Opens the fixture's database, and proves write access to its owner. */
-async function handshake(t) {
+async function openFixture(t) {
   const { directory, open, lock } = sharedDirectory(t);
   for (const [path, content] of Object.entries(fixture.files)) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), bytesOf(content));
   }
-  const db = await open({ encryptionKey: bytesOf(fixture.masterKey) });
+  return { directory, lock, db: await open({ encryptionKey: bytesOf(fixture.masterKey) }) };
+}
+
+/** Proves write access to the owner of the fixture's database. */
+async function handshake(t, opened) {
+  const { directory, lock, db } = opened ?? (await openFixture(t));
   const { token, followers, sockets } = lock();
   assert.equal(followers, fixture.lock.followers);
   const [address] = fixture.addresses[process.platform] ?? fixture.addresses.darwin;
@@ -89,4 +94,19 @@ test('write access without the data key is not enough', async (t) => {
   const { send, receive, proofOf } = await handshake(t);
   send({ kind: 'proof', proof: ['bytes', 32] }, proofOf('owner'));
   assert.equal(await receive('proof'), undefined);
+});
+
+test('an owner raises its id above the latest one that a released follower knows', async (t) => {
+  const [opened, hello] = [await openFixture(t), readJson('follower-hello')];
+  async function join() {
+    const { send, receive, proofOf } = await handshake(t, opened);
+    send({ kind: 'proof', proof: ['bytes', 32] }, proofOf('follower'));
+    await receive('proof');
+    send(hello);
+    return { receive, owner: JSON.parse((await receive('welcome')).json).content.owner };
+  }
+  const { owner, receive } = await join();
+  assert.ok(owner < hello.content.latest);
+  assert.ok(await receive('leave'));
+  assert.ok((await join()).owner > hello.content.latest);
 });

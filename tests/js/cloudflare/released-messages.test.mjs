@@ -1,0 +1,45 @@
+// The frozen calls of tests/released/object-messages.mjs.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadFixture } from '../../released/spread.mjs';
+import { fromBase64, readJson, toBase64 } from '../../released/values.mjs';
+import { isSql, rowsOf } from './simulated-sql.mjs';
+import { Shop, TableName } from './spread-support.mjs';
+
+const TABLE_MARKER = 'snowglobe/manifest/001ffffffffffffd';
+const { begin, migrateLayout, address, failures } = readJson('object-messages');
+
+const replay = (shop, { object, request, hint }) => shop.wait(shop.get(object).snowglobe(fromBase64(request), hint));
+
+for (const [layout, call] of Object.entries(begin)) {
+  test(`a new shard takes the ${layout} layout from the first message of a released parent`, async () => {
+    const shop = new Shop({});
+    assert.equal(toBase64(await replay(shop, call)), call.response);
+    assert.equal(shop.object(call.object).disk.values.has(TABLE_MARKER), layout === 'table');
+  });
+}
+
+test('an object completes its migration for a released client', async () => {
+  const shop = new Shop({ splitBytes: undefined });
+  await loadFixture(shop, 'object-table');
+  assert.equal(toBase64(await replay(shop, migrateLayout)), migrateLayout.response);
+  const { values } = shop.root.disk;
+  const unmoved = [...values.keys()].filter((key) => !isSql(key) && key.includes('/segment/'));
+  assert.deepEqual([unmoved, rowsOf(values).length > 0, (await shop.items()).length], [[], true, 30]);
+});
+
+test('DescribeEndpoints returns the address that a released client sends', async () => {
+  const response = Buffer.from(await replay(new Shop({ splitBytes: undefined }), address));
+  const bodyOf = (frame) => JSON.parse(frame.subarray(frame.indexOf('{"Endpoints"')));
+  assert.equal(bodyOf(response).Endpoints[0].Address, 'https://shop.example/db');
+  assert.deepEqual(bodyOf(response), bodyOf(Buffer.from(address.response, 'base64')));
+});
+
+for (const [failureCode, response] of Object.entries(failures)) {
+  test(`a client reads the code ${failureCode} of a released object`, async () => {
+    const shop = new Shop({});
+    shop.get = () => ({ snowglobe: async () => fromBase64(response) });
+    await assert.rejects(shop.wait(shop.doc.put({ TableName, Item: { id: 1 } })), { name: 'ServiceUnavailable', failureCode });
+  });
+}
