@@ -9,12 +9,23 @@ import { unlessDone } from '../lib/stamp.mjs';
 import { StepFailed } from '../lib/terminal.mjs';
 
 /** The releases that can run beside this one, newest first. */
-const COMMITS = ['16f3d10eb51ba6084f627e1e7c84744df2393906', '6413c3ba2f8c7bc86a112ecd4029312f83f018ed'];
+const COMMITS = [
+  'd2c99c2fb220c8d95f9e19f9160540fa4e89f0ef',
+  '16f3d10eb51ba6084f627e1e7c84744df2393906',
+  '6413c3ba2f8c7bc86a112ecd4029312f83f018ed',
+];
 
 const COMMIT = COMMITS.find((commit) => commit.startsWith(process.env.SNOWGLOBE_RELEASED_COMMIT ?? ''));
 if (COMMIT === undefined) throw new Error(`SNOWGLOBE_RELEASED_COMMIT must be one of ${COMMITS.join(', ')}, or a prefix of it`);
 
 export const releasedCommit = COMMIT.slice(0, 8);
+
+/** Whether the selected release is `commit` or a later one. */
+export function isReleasedSince(commit) {
+  const at = COMMITS.findIndex((known) => known.startsWith(commit));
+  if (at < 0) throw new Error(`${commit} is not one of ${COMMITS.join(', ')}`);
+  return COMMITS.indexOf(COMMIT) <= at;
+}
 
 const given = process.env.SNOWGLOBE_RELEASED;
 const checkout = given ? resolve(given) : join(cache, 'released', COMMIT);

@@ -1,9 +1,9 @@
-// The table layout of Durable Objects beside the previous release, which cannot read it.
+// The table layout of Durable Objects beside the previous release. Those before d2c99c2f cannot read it.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ID_TABLE } from '../support/storage.mjs';
-import { range } from './releases.mjs';
+import { OLD_HAS, range } from './releases.mjs';
 import { eventually, startShop } from './shop.mjs';
 
 const { TableName } = ID_TABLE;
@@ -12,6 +12,21 @@ const count = async (shop) => (await shop.doc('old', 'scan', { TableName })).Cou
 
 async function write(shop, items) {
   for (const id of range(items)) await shop.doc('old', 'put', { TableName, Item: { id, text: 'x'.repeat(300) } });
+}
+
+async function assertServed(shop, items) {
+  await shop.deploy(0, 'old');
+  assert.equal(await count(shop), items);
+  await shop.doc('old', 'update', {
+    TableName,
+    Key: { id: 0 },
+    UpdateExpression: 'REMOVE #text',
+    ExpressionAttributeNames: { '#text': 'text' },
+  });
+  await shop.call(0, 'compact');
+  await shop.deploy(0, 'new');
+  assert.deepEqual((await shop.doc('new', 'get', { TableName, Key: { id: 0 } })).Item, { id: 0 });
+  assert.deepEqual([await count(shop), await shop.call(0, 'verify')], [items, []]);
 }
 
 async function assertNewer(shop, items) {
@@ -24,30 +39,38 @@ async function assertNewer(shop, items) {
   assert.equal(await count(shop), items);
 }
 
+const assertRollback = OLD_HAS.tableLayout ? assertServed : assertNewer;
+
 for (const isEncrypted of [false, true]) {
   const database = isEncrypted ? 'an encrypted database' : 'a database';
+  const outcome = OLD_HAS.tableLayout ? 'is served' : 'is rejected as newer, and left unchanged,';
 
-  test(`the previous release rejects ${database} with the table layout as newer, and leaves it unchanged`, async (t) => {
+  test(`${database} with the table layout ${outcome} by the previous release`, async (t) => {
     const shop = await start(t, { releases: ['new'], isEncrypted });
     await write(shop, 3);
-    await assertNewer(shop, 3);
+    await assertRollback(shop, 3);
+    await write(shop, 3);
     await shop.call(0, 'compact');
     assert.notDeepEqual((await shop.call(0, 'stored')).rows, []);
-    await assertNewer(shop, 3);
+    await assertRollback(shop, 3);
   });
 
-  test(`${database} of the previous release stays readable by it until it is migrated`, async (t) => {
-    const shop = await start(t, { releases: ['old'], isEncrypted });
+  test(`${database} of the previous release keeps the key-value layout until it is migrated`, async (t) => {
+    const shop = await start(t, { releases: ['old'], isEncrypted, storageLayout: 'key-value' });
     await write(shop, 3);
+    await shop.configure({ storageLayout: 'table' });
     await shop.deploy(0, 'new');
     await write(shop, 5);
     await shop.call(0, 'compact');
     await shop.deploy(0, 'old');
     assert.equal(await count(shop), 5);
-    await assert.rejects(shop.db('new', 'migrateLayout'));
+    assert.deepEqual((await shop.call(0, 'stored')).rows, []);
+    if (OLD_HAS.tableLayout) await shop.db('new', 'migrateLayout');
+    else await assert.rejects(shop.db('new', 'migrateLayout'));
     await shop.deploy(0, 'new');
     await shop.db('new', 'migrateLayout');
-    await assertNewer(shop, 5);
+    assert.notDeepEqual((await shop.call(0, 'stored')).rows, []);
+    await assertRollback(shop, 5);
   });
 }
 

@@ -2,20 +2,20 @@
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { releasedCommit, releasedPackage } from '../../scripts/setup/released-build.mjs';
+import { isReleasedSince, releasedCommit, releasedPackage } from '../../scripts/setup/released-build.mjs';
 import { packageRoot } from '../support/package.mjs';
 
 export const PACKAGES = { old: releasedPackage, new: packageRoot };
 
-const isRecent = releasedCommit !== '6413c3ba';
-
 /** What depends on the release that `old` is. */
 export const OLD_HAS = {
-  compression: isRecent,
-  replicas: isRecent,
-  archives: isRecent,
-  upgradeMarks: isRecent,
-  opfsTabs: isRecent,
+  compression: isReleasedSince('16f3d10e'),
+  replicas: isReleasedSince('16f3d10e'),
+  archives: isReleasedSince('16f3d10e'),
+  upgradeMarks: isReleasedSince('16f3d10e'),
+  opfsTabs: isReleasedSince('16f3d10e'),
+  tableLayout: isReleasedSince('d2c99c2f'),
+  receiptsInPulls: isReleasedSince('d2c99c2f'),
   // A defect: without a lock, such a cleanup fences the owner.
   cleanupsByReaders: releasedCommit === '16f3d10e',
 };

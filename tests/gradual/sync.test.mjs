@@ -135,7 +135,7 @@ describe('offline sync', { skip: !OLD_HAS.replicas && 'not applicable: that rele
       [await client.ids(), subscriptions.map(({ isStale }) => isStale)],
       [
         ['a', 'blocked', 'w'],
-        [true, undefined],
+        [OLD_HAS.receiptsInPulls ? undefined : true, undefined],
       ],
     );
     await client.sync.withdraw(stuckWrite.id);
