@@ -189,6 +189,32 @@ describe('offline sync', { skip: !OLD_HAS.replicas && 'not applicable: that rele
     assert.deepEqual(await client.ids(), ['a']);
   });
 
+  for (const [clientRelease, writerRelease, serverRelease] of range(8).map((n) =>
+    [1, 2, 4].map((bit) => (n & bit ? 'new' : 'old')),
+  )) {
+    test(`a client of ${clientRelease} gets a transaction that ${writerRelease} has logged from a server of ${serverRelease}, after a fault`, async (t) => {
+      t.mock.method(console, 'error', () => {});
+      let broken;
+      const writer = await siteOf(t, writerRelease);
+      const authorize = ({ Key }) => (Key.list === broken ? assert.fail('a defect') : 'write');
+      const site = await siteOf(t, serverRelease, { db: writer.db, authorize });
+      const [lists, storage] = [['home', 'work'], new CrashingStorage()];
+      const client = await clientOf(t, clientRelease, site, { storage, partitions: lists.map((list) => partition(list)) });
+      await client.sync.now();
+      await writer.server.transactWrite({
+        TransactItems: lists.map((list) => ({ Put: { TableName: 'Tasks', Item: { list, id: list } } })),
+      });
+      broken = 'work';
+      await assert.rejects(client.sync.now(), { name: 'ServiceUnavailable' });
+      if (![clientRelease, writerRelease, serverRelease].includes('old')) assert.deepEqual(await client.ids(), []);
+      else if (clientRelease === 'new') assert.deepEqual(await client.ids(), ['home']);
+      await client.db.close();
+      broken = undefined;
+      const other = await clientOf(t, clientRelease === 'new' ? 'old' : 'new', site, { storage, partitions: [] });
+      await assertConverged(site, other, await site.items());
+    });
+  }
+
   test("an old client adopts the result of a new server's transform", async (t) => {
     const transform = ({ version, actions: [{ Put }] }) => {
       const { rating, ...item } = Put.Item;

@@ -15,6 +15,8 @@ const states = async ({ sync }) =>
 
 /** The responses of a server without receipts and failed pages. */
 const asEarlierServer = (text, deliver) => deliver(JSON.stringify({ ...JSON.parse(text), writers: undefined }));
+/** Those of a server that reports no ties. replica-ties.test.mjs has the others. */
+const withoutTies = (text, deliver) => deliver(JSON.stringify({ ...JSON.parse(text), others: undefined }));
 
 test('pushes and pulls that exceed a body limit are halved', async (t) => {
   const site = await startSite(t);
@@ -121,8 +123,8 @@ test('without receipts, only the partitions of a write in doubt wait for it', as
   assert.deepEqual([await client.items(), await states(client)], [await site.items(), ['loaded', 'loaded']]);
 });
 
-for (const [server, intercept] of Object.entries({ 'this release': undefined, 'an earlier release': asEarlierServer })) {
-  test(`a failing partition keeps its items and its accepted writes, with a server of ${server}`, async (t) => {
+for (const [server, intercept] of Object.entries({ 'without ties': withoutTies, 'without receipts': asEarlierServer })) {
+  test(`a failing partition keeps its items and its accepted writes, with a server ${server}`, async (t) => {
     t.mock.method(console, 'error', () => {});
     let isBroken = false;
     const site = await startSite(t, { authorize: ({ Key }) => (isBroken && Key.list === 'work' ? JSON.parse('') : 'write') });
@@ -136,7 +138,7 @@ for (const [server, intercept] of Object.entries({ 'this release': undefined, 'a
     await Promise.all([site.put('seen'), site.put('unseen', { list: 'work' })]).then(site.drained);
     first.network.intercept = (text, deliver) => {
       isBroken ||= 'pull' in JSON.parse(text);
-      return intercept ? intercept(text, deliver) : deliver(text);
+      return intercept(text, deliver);
     };
     await assert.rejects(first.sync.now(), { name: 'ServiceUnavailable' });
     assert.deepEqual(await states(first), ['loaded', 'loaded stale ServiceUnavailable']);

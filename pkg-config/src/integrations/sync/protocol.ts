@@ -84,7 +84,7 @@ export interface PushResult {
 /** Only the server reads a cursor. Without one, it reloads the partition. */
 export type Pull = readonly (WirePartition & {
   readonly cursor?: string | undefined;
-  /** The replica has no space for its pages, and only needs to know whether it is denied. */
+  /** The replica has no space for its pages, or could not install them, and only needs to know whether it is denied. */
   readonly isPaused?: boolean;
 })[];
 
@@ -110,7 +110,17 @@ export interface PullRequest {
   readonly writers?: readonly ReceiptRequest[];
   /** A lower limit for the response, after one was refused. */
   readonly bytesMax?: number | undefined;
+  /**
+   * Requests `ties`, and names the replica's partitions that `pull` omits. Each is a {@link WirePartition} as JSON in base64, so that a
+   * proxy that refuses one key does not refuse the pulls of the others.
+   */
+  readonly others?: readonly string[];
+  /** Set if the replica has more partitions than `pull` and `others` name. */
+  readonly isPartial?: boolean;
 }
+
+/** In `ties`, it stands for any partition that a partial request does not name. */
+export const UNNAMED = -1;
 
 export interface PullResult {
   /** In the order of the request. Null if neither the items nor the cursor have changed. A failed partition has made no progress. */
@@ -127,6 +137,11 @@ export interface PullResult {
   readonly receipts?: readonly PushResult[];
   /** The positions of the partitions that the user may read but not write, if there are any. */
   readonly readOnly?: readonly number[];
+  /**
+   * By the position of a page: the partitions that its transactions have also written, as positions in `pull` followed by `others`.
+   * Earlier servers omit it.
+   */
+  readonly ties?: Readonly<Record<number, readonly number[]>>;
 }
 
 export type SyncRequest = Envelope & ({ readonly push: Push } | PullRequest);

@@ -118,9 +118,9 @@ export class Backend {
   }
 
   async #authorize({ user: { id }, Key, doc }) {
-    const { has, history, obstacles } = this.#world;
+    const { has, history, obstacles, partitionFaults } = this.#world;
     const partition = nameOf(Key);
-    if (obstacles.failsAuthorize(id, partition)) throw errorOf('TypeError');
+    if (obstacles.failsAuthorize(id, partition) || partitionFaults.hits('rule', partition)) throw errorOf('TypeError');
     if (!has.docRules || partition !== 'club') return accessOf(history.current, id, partition);
     const { Item } = await doc.get(addressOf(`${id}/0`));
     return accessOf({ grants: history.current.grants, items: { [`${id}/0`]: Item } }, id, partition);
@@ -164,6 +164,7 @@ export class Backend {
       );
     }
     if (world.obstacles.throttles(costOf(name, input))) throw errorOf('ThrottlingException');
+    if (world.partitionFaults.failsRead(name, input)) throw errorOf(world.random.pick(OUTAGES));
     const requests = [...instance.requests];
     const execute = async (ms) => {
       await world.pause(ms);

@@ -41,7 +41,7 @@ function describe({ push, pull, error }) {
     ];
     return `${page.isReset ? 'reset' : ''}[${changes}]`;
   });
-  return `${pull.state} ${pages.join(' ')} ${pull.receipts.map((receipt) => describe({ push: receipt })).join('; ')}`;
+  return `${pull.state} ${pages.join(' ')} ${pull.receipts.map((receipt) => describe({ push: receipt })).join('; ')} ${JSON.stringify(pull.ties)}`;
 }
 
 export class Network {
@@ -65,7 +65,8 @@ export class Network {
     const deliver = (ms, body = text) => world.spawn(() => world.pause(ms).then(() => this.#deliver(request, body)));
     const { networkMs } = world.config;
     if (request.pull?.length) this.onPull?.();
-    if (world.obstacles.refuses(request, request.writes)) {
+    const isRefused = request.pull?.some(({ Key }) => world.partitionFaults.hits('proxy', nameOf(Key)));
+    if (isRefused || world.obstacles.refuses(request, request.writes)) {
       await world.pause(networkMs);
       // As the HTTP transport reports it.
       throw Object.assign(new Error('a proxy refuses the request'), { name: 'ServiceUnavailable' });
@@ -94,7 +95,7 @@ export class Network {
 
   #read(text) {
     const world = this.#world;
-    const { push, pull, version } = JSON.parse(text);
+    const { push, pull, version, isPartial } = JSON.parse(text);
     const { oracle } = this.#replica;
     const writes = push?.writes.flatMap(({ actions: [first] }) => (first ? world.writes.identify(first) : [])) ?? [];
     const name = `m${++world.messages}`;
@@ -114,7 +115,7 @@ export class Network {
     const { subscriptions } = oracle;
     const isReload = ({ Key, cursor }) => !cursor && subscriptions[nameOf(Key)].isPulled;
     if (world.has.quotas && pull?.some(isReload)) world.count('reloads for lack of space');
-    return { name, kind, writes, push, pull, version, login: this.login, restores: world.backend.restores };
+    return { name, kind, writes, push, pull, version, isPartial, login: this.login, restores: world.backend.restores };
   }
 
   #deliver(request, text) {
@@ -140,7 +141,7 @@ export class Network {
     });
   }
 
-  #checkPull({ name, pull, login, receivedAt }, { pages, state }) {
+  #checkPull({ name, pull, isPartial, login, receivedAt }, { pages, state }) {
     const world = this.#world;
     world.count(`pulls that end with ${state}`);
     for (const [at, page] of pages.entries()) {
@@ -154,6 +155,7 @@ export class Network {
         mayRead && keys.every((key) => partitionOf(key) === partition),
         `${name} discloses ${partition} [${keys}] to ${login}`,
       );
+      if (pull[at].cursor && (page.isReset || isPartial)) this.#replica.oracle.unknownTies.add(partition);
       if (pull[at].cursor) world.count(page.isReset ? 'reloads despite a cursor' : 'incremental pages');
     }
   }

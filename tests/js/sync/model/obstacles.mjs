@@ -2,6 +2,7 @@
 
 import { host } from '../../model/host.mjs';
 import { nameOf, partitionOf, permits } from './application.mjs';
+import { checkHeldBack } from './partition-faults.mjs';
 
 /** The share of seeds that have each. */
 export const OBSTACLES = { bodyLimit: 0.2, firewall: 0.15, brokenWrites: 0.15, brokenPartitions: 0.2, lowCapacity: 0.15 };
@@ -117,9 +118,11 @@ export class Obstacles {
     const { status, pending } = await replica.use((client) => replica.observe(client));
     const check = (holds, what) => world.check(holds, `progress: ${replica.name} ${what}: ${JSON.stringify(status)}`);
 
+    const held = checkHeldBack(world, replica, status);
     for (const { Key, state, isStale, isReadOnly, error } of status.subscriptions) {
       const name = nameOf(Key);
       if (this.#isBroken(user, name)) check(error && (state !== 'loaded' || isStale), `does not report ${name}`);
+      else if (held.includes(name)) check(permits(world.history.current, user, name), `has not revoked ${name}`);
       else {
         const [mayRead, mayWrite] = [false, true].map((isWrite) => permits(world.history.current, user, name, isWrite));
         check(state === (mayRead ? 'loaded' : 'denied') && !isStale && !error, `has not pulled ${name}`);
@@ -128,7 +131,8 @@ export class Obstacles {
       }
     }
     const awaitsPull = (write) =>
-      write.appliedAt !== undefined && write.written.some((key) => this.#isBroken(user, partitionOf(key)));
+      write.appliedAt !== undefined &&
+      write.written.map(partitionOf).some((name) => this.#isBroken(user, name) || held.includes(name));
     const writes = pending.map(({ id }) => oracle.writeOf(id));
     const stuck = status.stuckWrite && oracle.writeOf(status.stuckWrite.id);
     check(!stuck || (writes.includes(stuck) && this.#blocks(stuck)), `reports ${stuck} without cause`);

@@ -2,10 +2,14 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { isTask, KEYS, nameOf, PARTITIONS, partitionOf, permits, showItems } from './application.mjs';
-import { explain } from './views.mjs';
+import { explain, explanations } from './views.mjs';
 
 const DEPENDENCY = 'DependencyRejectedException';
 export const TASKS = KEYS.filter(isTask);
+
+/** Whether a transaction that replicas see atomically has written all these partitions. */
+const ties = (write, names) => !write.isDirect && names.every((name) => write.written.map(partitionOf).includes(name));
+const basesOfOnly = (name) => Object.fromEntries(PARTITIONS.map((one) => [one, one === name ? 'server' : 'unknown']));
 
 export class Oracle {
   /**
@@ -21,6 +25,8 @@ export class Oracle {
   subscriptions = Object.fromEntries(PARTITIONS.map((name) => [name, { isActive: false }]));
   /** In a full storage, accepted writes may leave the outbox without a rebase. Their partitions are then loading again. */
   wasFull = false;
+  /** The partitions that may wait for any other: they were reloaded, or pulled by a request that did not name all the others. */
+  unknownTies = new Set();
   /** The oldest server state that the replica may show, and the one at the start of its last successful round. */
   #since = 0;
   #roundAt = 0;
@@ -54,6 +60,7 @@ export class Oracle {
     this.#rounds = { ...other.#rounds };
     this.#flushed = other.#flushed;
     this.wasFull = other.wasFull;
+    this.unknownTies = new Set(other.unknownTies);
     for (const write of this.entries.keys()) write.isShared = true;
   }
 
@@ -206,6 +213,7 @@ export class Oracle {
       if (states[name] === 'loaded') this.#partitionSince[name] = since;
       if (states[name] === 'stale') this.#checkStale(name, items, pending);
     }
+    this.#checkTransactions(states, { since, items, pending, bases });
     if (pending.some((write) => world.history.states[since].applied.has(write)))
       world.count('writes that wait for a partition');
     world.count(pending.length > 0 ? 'views with pending writes' : 'views without pending writes');
@@ -214,11 +222,44 @@ export class Oracle {
 
   /** By itself, a stale partition still shows one state of the server, and never goes back. */
   #checkStale(name, items, pending) {
-    const bases = Object.fromEntries(PARTITIONS.map((one) => [one, one === name ? 'server' : 'unknown']));
+    const bases = basesOfOnly(name);
     const since = explain(this.#world.history.states, { since: this.#partitionSince[name] ?? 0, items, pending, bases });
     this.#require(2, since >= 0, `no server state, with [${pending}] pending, gives the stale ${name} in ${showItems(items)}`);
     this.#partitionSince[name] = since;
     this.#world.count('stale partitions');
+  }
+
+  /** A stale partition and any other loaded one show states that agree on each transaction of both. */
+  #checkTransactions(states, view) {
+    const { history, writes } = this.#world;
+    const stale = PARTITIONS.filter((name) => states[name] === 'stale');
+    if (stale.length === 0) return;
+    const current = explanations(history.states, view);
+    const statesOf = (name) =>
+      stale.includes(name)
+        ? explanations(history.states, { ...view, since: this.#partitionSince[name], bases: basesOfOnly(name) })
+        : current;
+    const loaded = PARTITIONS.filter((name) => states[name] === 'loaded' || stale.includes(name));
+    for (const pair of stale.flatMap((name) => loaded.flatMap((other) => (other === name ? [] : [[name, other]])))) {
+      const shared = writes.all.filter((write) => ties(write, pair));
+      const [one, other] = pair.map((name) =>
+        statesOf(name).map(({ applied }) => shared.filter((write) => applied.has(write)).join()),
+      );
+      this.#require(
+        2,
+        one.some((list) => other.includes(list)),
+        `${pair.join(' and ')} show half a transaction in ${showItems(view.items)}`,
+      );
+    }
+  }
+
+  /** Whether a loaded partition may have a reason to wait for another. */
+  mayBeTied(name, other) {
+    const { states, current } = this.#world.history;
+    const { applied } = states[this.#partitionSince[name] ?? 0];
+    return (
+      this.unknownTies.has(name) || [...current.applied].some((write) => !applied.has(write) && ties(write, [name, other]))
+    );
   }
 
   #checkRejection(write, error) {

@@ -320,7 +320,7 @@ export class Replica {
     const { isDone, error } = await client.request(
       'calls now()',
       ({ db }) => db.sync.now(),
-      () => !world.isCalm || world.obstacles.isActive,
+      () => !world.isCalm || world.obstacles.isActive || world.partitionFaults.isActive,
     );
     world.count(isDone ? 'successful rounds' : 'failed rounds');
     if (['UnauthorizedException', 'UpgradeRequiredException'].includes(error?.name)) world.count(error.name);

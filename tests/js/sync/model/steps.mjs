@@ -162,6 +162,7 @@ export const STEPS = {
     isAimed: true,
     run: (world, { user }) => world.obstacles.breakPartition(user),
   },
+  failPartition: { weight: 16, needs: 'partitionFaults', run: (world, replica) => world.partitionFaults.strike(replica) },
   leaveClub: { weight: 4, needs: 'docRules', run: leaveClub },
   changeSubscription: { weight: 8, needs: 'subscriptionChanges', isAimed: true, run: operation(changeSubscription) },
   leaveAndReturn: { weight: 5, needs: 'subscriptionChanges', run: leaveAndReturn },

@@ -19,7 +19,12 @@ function groupsOf(pending) {
  * The index of the first state from `since` on that explains `items`, or -1. `bases` says for each partition what lies beneath the pending
  * writes: `server`, `empty`, `denied` or `unknown`. Only the keys in `shown` are compared.
  */
-export function explain(states, { since, items, pending, bases, shown = KEYS }) {
+export const explain = (states, view) => states.findIndex(explains(view));
+
+/** All the states that it could find. */
+export const explanations = (states, view) => states.filter(explains(view));
+
+function explains({ since, items, pending, bases, shown = KEYS }) {
   const baseOf = (key) => bases[partitionOf(key)];
   const knownGroups = (writes) => groupsOf(writes).filter(({ keys }) => keys.every((key) => baseOf(key) !== 'unknown'));
   const imagesOf = (state, key) =>
@@ -49,5 +54,5 @@ export function explain(states, { since, items, pending, bases, shown = KEYS }) 
     const rest = pending.map((write) => (applied.has(write) ? write.restrictedTo((key) => baseOf(key) !== 'server') : write));
     return rest.every(({ keys }) => keys.length > 0) ? knownGroups(rest) : undefined;
   };
-  return states.findIndex((state, index) => index >= since && groupsIn(state)?.every((group) => matches(state, group, {}, 0)));
+  return (state, index) => index >= since && groupsIn(state)?.every((group) => matches(state, group, {}, 0));
 }

@@ -6,6 +6,7 @@ import { KEYS, PARTITIONS, partitionOf, USERS } from './application.mjs';
 import { Backend } from './backend.mjs';
 import { History } from './history.mjs';
 import { OBSTACLES, Obstacles } from './obstacles.mjs';
+import { PartitionFaults } from './partition-faults.mjs';
 import { Replica } from './replica.mjs';
 import { fillQuota, interruptInstallation, STEPS } from './steps.mjs';
 import { Writes } from './writes.mjs';
@@ -82,7 +83,12 @@ export class World {
       name,
       this.chance(share),
     ]);
-    this.has = { ...Object.fromEntries(drawn), ...Deployment.periodicFeatures?.(seed), ...forced };
+    this.has = {
+      ...Object.fromEntries(drawn),
+      partitionFaults: seed % 3 === 2,
+      ...Deployment.periodicFeatures?.(seed),
+      ...forced,
+    };
     const required = this.has.docRules ? ['team', 'club', USERS[0]] : ['team'];
     this.config = {
       features: Object.keys(this.has).filter((name) => this.has[name]),
@@ -97,6 +103,7 @@ export class World {
     };
     this.deployment = new Deployment(this);
     this.obstacles = new Obstacles(this);
+    this.partitionFaults = new PartitionFaults(this);
     this.writes = new Writes(this);
     this.history = new History(this);
     this.backend = new Backend(this);
@@ -211,6 +218,7 @@ export class World {
     if (this.has.directWrites) await backend.deliverStream(Infinity, 0);
     for (const replica of replicas) replica.isDisturbed = false;
     await this.obstacles.audit();
+    await this.partitionFaults.audit();
     for (const replica of [...replicas, ...replicas.slice(0, -1)]) await replica.sync();
     await host.sleep(1_000);
     await backend.audit();

@@ -1,6 +1,7 @@
 // The writes and partitions that fail while the server is reachable, and when an automatic round retries each.
 import { elapsedMs } from '../../../base/host-timers.js';
-import { MESSAGE_BYTES_MAX } from '../protocol.js';
+import { MESSAGE_BYTES_MAX, syncError } from '../protocol.js';
+import { plainError } from './exchange.js';
 import { BACKOFF_MS_MAX, retryMs } from './transport.js';
 
 /** A retry repeats the download that had to be discarded, so each of its messages lengthens the backoff, up to an hour. */
@@ -11,6 +12,8 @@ interface Failure {
   readonly error: unknown;
   readonly count: number;
   readonly retryAt: number;
+  /** Set if the partition has not failed itself, but is held back by this one. */
+  readonly blocker?: string;
 }
 
 /** By write id or partition id. */
@@ -31,6 +34,28 @@ export class Failures extends Map<string, Failure> {
     const delayMs = retryMs(count, BACKOFF_MS_MAX) + Math.min(discardedMs, DISCARDED_MS_MAX);
     this.set(id, { error, count, retryAt: elapsedMs() + delayMs });
     this.#recent.add(id);
+  }
+
+  /** By partition id, the one for which it waits. The current round may still pull them. */
+  holdBack(held: ReadonlyMap<string, string>): void {
+    for (const [id, missing] of held) {
+      const blocker = this.get(missing)?.blocker ?? missing;
+      const cause = blocker !== id && this.isFailing(blocker) ? `: ${plainError(this.get(blocker)!.error).name}` : '';
+      const message = `The partition may share a transaction with ${blocker === id ? missing : blocker}, which is not pulled yet${cause}`;
+      const error = syncError('PartitionHeldBackException', message);
+      this.set(id, { error, count: 0, retryAt: elapsedMs() + BACKOFF_MS_MAX, blocker });
+    }
+  }
+
+  /** Whether it has a failure of its own. */
+  isFailing(id: string): boolean {
+    return this.has(id) && this.get(id)!.blocker === undefined;
+  }
+
+  /** The error of a round: a cause rather than its effect. */
+  get error(): unknown {
+    const all = [...this.values()];
+    return (all.find(({ blocker }) => !blocker) ?? all[0])?.error;
   }
 
   hasFailedNow(id: string): boolean {

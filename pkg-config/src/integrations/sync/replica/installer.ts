@@ -3,9 +3,10 @@ import { itemId } from '../keys.js';
 import { isOutOfSpace, MESSAGE_BYTES_MAX, syncError, type WireItem } from '../protocol.js';
 import { Gate } from './gate.js';
 import type { Download, Subscription } from './outbox.js';
-import { continues, isDamage, PAGES_TABLE, Pages, type Pulled } from './pages.js';
+import { continues, emptied, isDamage, PAGES_TABLE, Pages, type Pulled } from './pages.js';
 import { acceptedIn, type Change, rebase } from './rebase.js';
 import { type ReplicaStore, type Row, STEP_ROWS_MAX } from './store.js';
+import { companionsOf } from './ties.js';
 
 /** An idle replica stores the time of its last pull only this often. */
 const PULL_TIME_MS = 600_000;
@@ -90,7 +91,7 @@ export class Installer {
     const { accepted, rejected, open } = outbox.classify();
     const [written, inUse] = [outbox.partitionsOf(accepted), outbox.partitionsOf(open)];
     const changes = new Map<string, Change>();
-    const large = new Map<string, Pulled>();
+    const [large, small] = [new Map<string, Pulled>(), new Map<string, Pulled>()];
     const budget = { rows: STEP_ROWS_MAX, bytes: 2 * MESSAGE_BYTES_MAX };
     for (const [id, subscription] of outbox.subscriptions) {
       const isRemoved = subscription.isLeaving && !inUse.has(id);
@@ -107,8 +108,13 @@ export class Installer {
       const isSame = JSON.stringify({ ...subscription, ...fields }) === JSON.stringify(subscription);
       if (isSame && !isRemoved && pages.rows.size === 0 && !(isReset && cursor !== null) && !written.has(id)) continue;
       const rows = await this.#rowsIfFew(pages, budget);
-      if (!rows) large.set(id, pages);
+      (rows ? small : large).set(id, pages);
       changes.set(id, { fields: isRemoved ? undefined : fields, isPulled: true, ...(rows && { rows, isReset }) });
+    }
+    // Only downloads survive an interruption.
+    for (const id of companionsOf(outbox, large, small)) {
+      large.set(id, small.get(id)!);
+      changes.set(id, { fields: changes.get(id)!.fields, isPulled: true });
     }
     const isTimeDue = time && !(Math.abs(time - outbox.times.get('pull')!) < PULL_TIME_MS);
     if (changes.size + rejected.size + this.#countUnwritten() === 0) {
@@ -163,7 +169,7 @@ export class Installer {
   #begin(id: string, fields: Partial<Download>, includes?: string[]): void {
     const { outbox } = this.store;
     const download = outbox.downloadOf(outbox.subscriptions.get(id))!;
-    outbox.downloads.set(download.id, { ...download, base: undefined, isStarted: true, ...fields });
+    outbox.downloads.set(download.id, { ...download, base: undefined, isStarted: true, ties: undefined, ...fields });
     outbox.update(id, { cursor: undefined, isStale: true, includes });
   }
 
@@ -290,5 +296,3 @@ export class Installer {
     }
   }
 }
-
-const emptied = (base: Subscription): Pulled => ({ base, cursor: undefined, isReset: true, rows: new Map(), bytes: 0 });

@@ -34,6 +34,8 @@ export interface Download {
   /** The items and deletions so far, and their bytes as JSON. */
   readonly items: number;
   readonly bytes: number;
+  /** The ids of the partitions that the transactions in its pages have also written. Any may be tied to one without it. */
+  readonly ties?: readonly string[] | undefined;
   /** Set once the partition's items have begun to change; `isEmptied` once the earlier ones of a reset are deleted. */
   readonly isStarted?: boolean;
   readonly isEmptied?: boolean;

@@ -107,9 +107,9 @@ export class Owner implements ReplicaOwner {
     this.#failures.beginRound(isForced);
     try {
       await new Round(this.#context).run();
-      const [failure] = this.#failures.values();
-      this.#error = failure && plainError(failure.error);
-      return failure?.error;
+      const { error, size } = this.#failures;
+      this.#error = size > 0 ? plainError(error) : undefined;
+      return error;
     } catch (error) {
       this.#error = plainError(error);
       void this.#store.session.whenRecovered().then((isRecovered) => isRecovered && this.#resume());

@@ -20,9 +20,21 @@ export interface Pulled {
   isReset: boolean;
   /** By item id. */
   readonly rows: Map<string, Row>;
+  /** The ids of the partitions that their transactions have also written. */
+  readonly ties: Set<string>;
   /** Estimated from the lengths of their responses. */
   bytes: number;
 }
+
+/** The pages that remove a partition's items. */
+export const emptied = (base: Subscription): Pulled => ({
+  base,
+  cursor: undefined,
+  isReset: true,
+  rows: new Map(),
+  ties: new Set(),
+  bytes: 0,
+});
 
 /** False if the partition was unsubscribed or reset after its pages were requested. */
 export const continues = ({ base }: Pulled, subscription: Subscription | undefined): boolean =>
@@ -40,7 +52,17 @@ export class Pages {
     const { store } = this;
     const { outbox } = store;
     const { base, cursor, isReset } = pulled;
-    const empty = { id: randomId(), base: base.cursor, isReset, first: 0, end: 0, items: 0, bytes: 0 };
+    const empty: Download = {
+      id: randomId(),
+      base: base.cursor,
+      cursor,
+      isReset,
+      first: 0,
+      end: 0,
+      items: 0,
+      bytes: 0,
+      ...(!isReset && { ties: [] }),
+    };
     const old = (isReset ? undefined : outbox.downloadOf(base)) ?? empty;
     const parts: Row[] = [];
     let { bytes } = old;
@@ -60,7 +82,8 @@ export class Pages {
     if (parts.length > 0) await this.#createTable();
     await store.commit(() => {
       const items = old.items + pulled.rows.size;
-      outbox.downloads.set(old.id, { ...old, cursor, end: old.end + parts.length, items, bytes });
+      const ties = old.ties && [...new Set([...old.ties, ...pulled.ties])];
+      outbox.downloads.set(old.id, { ...old, cursor, end: old.end + parts.length, items, bytes, ties });
       outbox.update(partition, { download: old.id });
       pulled.rows.clear();
       Object.assign(pulled, { base: outbox.subscriptions.get(partition), isReset: false, bytes: 0 });

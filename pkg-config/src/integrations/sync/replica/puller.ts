@@ -1,6 +1,15 @@
 // Requests the next pages of partitions, and collects them in memory.
+import { base64 } from '../../../base/bytes.js';
 import { itemId } from '../keys.js';
-import { MESSAGE_BYTES_MAX, type Page, type PullResult, type ReceiptRequest, syncError, type WireItem } from '../protocol.js';
+import {
+  MESSAGE_BYTES_MAX,
+  type Page,
+  type PullResult,
+  type ReceiptRequest,
+  syncError,
+  UNNAMED,
+  type WireItem,
+} from '../protocol.js';
 import { check, type Exchange, plainError } from './exchange.js';
 import type { Failures } from './failures.js';
 import type { Outbox } from './outbox.js';
@@ -12,6 +21,8 @@ import type { Row } from './store.js';
 const CHANGES_MAX = 3;
 /** A response shrinks to a quarter after each refusal, and at most to 32 KB. */
 const HALVINGS_MAX = 5;
+/** What each part of a divided pull spends on naming the other partitions. */
+const DIVIDED_OTHERS_BYTES = 1024;
 
 export interface Response {
   readonly state: PullResult['state'];
@@ -27,6 +38,11 @@ export class Puller {
   readonly isReadOnly = new Map<string, boolean>();
   /** Whether the server is of a release that knows receipts and paused partitions. */
   isServerCurrent = false;
+  /** Whether a server of a release that reports ties has responded. */
+  hasTies = false;
+  /** The partitions that requests only authorize. */
+  paused: ReadonlySet<string> = new Set();
+  #othersBytes = Number.POSITIVE_INFINITY;
   #partitionsMax = Number.POSITIVE_INFINITY;
   #isReachable = false;
   /** By partition id: how often it has changed between the halves of a pull. */
@@ -47,7 +63,9 @@ export class Puller {
       } catch (error) {
         if (ids.length === 0 || !isRefusal(error)) throw error;
         if (!this.#isReachable) await this.#request([], []).catch(() => Promise.reject(error));
+        this.#othersBytes = Math.min(this.#othersBytes, DIVIDED_OTHERS_BYTES);
         if (ids.length > 1) this.#partitionsMax = ids.length - 1;
+        else if (this.#othersBytes > 0 && this.outbox.subscriptions.size > 1) return this.#pullAlone(ids[0]!, writers);
         else {
           this.failures.add(ids[0]!, error);
           return writers.length > 0 ? this.#request([], writers) : { state: 'complete', advanced: [] };
@@ -74,6 +92,14 @@ export class Puller {
     return { ...second, advanced, state: isUnchanged ? 'complete' : 'busy' };
   }
 
+  /** Names no other partition, in case that was why the request was refused. */
+  async #pullAlone(id: string, writers: readonly ReceiptRequest[]): Promise<Response> {
+    this.#othersBytes = 0;
+    const response = await this.pull([id], writers);
+    if (this.failures.hasFailedNow(id)) this.#othersBytes = DIVIDED_OTHERS_BYTES;
+    return response;
+  }
+
   /** Finds those that are denied among partitions for whose pages there is no space. */
   async authorize(ids: readonly string[]): Promise<void> {
     const pull = ids.map((id) => ({ ...this.#partitionOf(id), isPaused: true }));
@@ -89,10 +115,41 @@ export class Puller {
     let pulled = this.pulled.get(id);
     if (!pulled || !continues(pulled, base)) {
       const { cursor } = this.outbox.downloadOf(base) ?? base;
-      pulled = { base, cursor, isReset: typeof cursor !== 'string', rows: new Map(), bytes: 0 };
+      pulled = { base, cursor, isReset: typeof cursor !== 'string', rows: new Map(), ties: new Set(), bytes: 0 };
       this.pulled.set(id, pulled);
     }
-    return { TableName: base.TableName, Key: base.Key, cursor: pulled.cursor ?? undefined };
+    return {
+      TableName: base.TableName,
+      Key: base.Key,
+      cursor: pulled.cursor ?? undefined,
+      ...(this.paused.has(id) && { isPaused: true }),
+    };
+  }
+
+  /** Names the partitions that a request omits, as many as fit. A page with further ties counts as tied to all the unnamed ones. */
+  #othersOf(ids: readonly string[]) {
+    const { outbox, failures } = this;
+    const omitted =
+      ids.length > 0 ? [...outbox.subscriptions].filter(([id, { cursor }]) => cursor !== null && !ids.includes(id)) : [];
+    omitted.sort(([a], [b]) => Number(failures.has(b)) - Number(failures.has(a)));
+    const [named, unnamed, others]: [string[], string[], string[]] = [[...ids], [], []];
+    let bytes = 0;
+    for (const [id, { TableName, Key }] of omitted) {
+      const text = base64(new TextEncoder().encode(JSON.stringify({ TableName, Key })));
+      bytes += text.length;
+      if (bytes <= this.#othersBytes) others.push(text);
+      (bytes <= this.#othersBytes ? named : unnamed).push(id);
+    }
+    const idsAt = (position: number): string[] => {
+      check(position === UNNAMED || typeof named[position] === 'string');
+      return position === UNNAMED ? unnamed : [named[position]!];
+    };
+    return { fields: { others, ...(unnamed.length > 0 && { isPartial: true }) }, idsAt };
+  }
+
+  /** The server reports no tie to a partition that it denies, or that was not subscribed yet. So the pages in memory may have any. */
+  #tieToBuffers(id: string): void {
+    for (const { base, cursor, ties } of this.pulled.values()) if (cursor !== base.cursor) ties.add(id);
   }
 
   async #request(ids: readonly string[], writers: readonly ReceiptRequest[]): Promise<Response> {
@@ -102,18 +159,26 @@ export class Puller {
     // The response may be what a proxy refuses.
     const refusals = Math.max(0, ...failures.map(({ error, count }) => (isRefusal(error) && !Object(error).cause ? count : 0)));
     const bytesMax = refusals > 0 ? MESSAGE_BYTES_MAX >> Math.min(2 * refusals, HALVINGS_MAX) : undefined;
-    const { result, rows, receipts, length } = await this.exchange(
-      { pull, writers, bytesMax },
+    const { fields, idsAt } = this.#othersOf(ids);
+    const { result, rows, ties, receipts, length } = await this.exchange(
+      { pull, writers, bytesMax, ...fields },
       ({ pull: result }, { length }) => {
         const { pages, state, readOnly = [] } = result;
         check(pages.length === ids.length && ['complete', 'more', 'busy'].includes(state) && Array.isArray(readOnly));
-        check(state !== 'complete' || pages.every((page, at) => page !== null || pulled[at]!.cursor !== undefined));
+        check(
+          state !== 'complete' ||
+            pages.every((page, at) => page !== null || pulled[at]!.cursor !== undefined || pull[at]!.isPaused),
+        );
         const rows = pages.map((page, at) => (page === null || 'error' in page ? [] : rowsOf(ids[at]!, pulled[at]!, page)));
-        return { result, rows, receipts: receiptsOf(writers, result), length };
+        const ties = pages.map((_, at) => result.ties?.[at]?.flatMap(idsAt) ?? []);
+        return { result, rows, ties, receipts: receiptsOf(writers, result), length };
       },
     );
     this.#isReachable = true;
     this.isServerCurrent = receipts !== undefined;
+    this.hasTies ||= result.ties !== undefined;
+    for (const [at, page] of result.pages.entries())
+      if (Object(page).isReset && typeof pulled[at]!.base.cursor !== 'string') this.#tieToBuffers(ids[at]!);
     const rowBytes = length / rows.reduce((count, { length }) => count + length, 1);
     const advanced: string[] = [];
     for (const [at, page] of result.pages.entries()) {
@@ -127,8 +192,11 @@ export class Puller {
       if (!page) continue;
       if (page.cursor !== pages.cursor) advanced.push(id);
       stage(pages, page, rows[at]!);
+      for (const other of ties[at]!) pages.ties.add(other);
       pages.bytes += rowBytes * rows[at]!.length;
     }
+    for (const [at, page] of result.pages.entries())
+      if (Object(page).cursor === null && typeof pulled[at]!.base.cursor === 'string') this.#tieToBuffers(ids[at]!);
     return { state: result.state, advanced, receipts };
   }
 }

@@ -3,11 +3,13 @@ import { type Envelope, isOutOfSpace, MESSAGE_BYTES_MAX, syncError } from '../pr
 import type { Exchange } from './exchange.js';
 import type { Failures } from './failures.js';
 import { type Installation, type Installer, InstallFailure } from './installer.js';
+import type { Subscription } from './outbox.js';
 import { continues, isDamage, type Pulled } from './pages.js';
 import { Puller, type Response } from './puller.js';
 import { Pusher } from './pusher.js';
 import { dropAccepted } from './rebase.js';
 import type { ReplicaStore } from './store.js';
+import { canHoldBack, holdBack, isTied } from './ties.js';
 
 /** Consecutive responses that bring a round no closer to its end. */
 const SETBACKS_MAX = 8;
@@ -35,6 +37,8 @@ export class Round {
   readonly #deferred = new Set<string>();
   /** Those with pages that the next round would otherwise repeat. */
   readonly #unfinished = new Set<string>();
+  /** Those that the last installation has held back. */
+  #held: ReadonlyMap<string, string> = new Map();
   #setbacks = 0;
 
   constructor(private readonly context: RoundContext) {
@@ -74,6 +78,22 @@ export class Round {
     return failures.isWaiting(id) && isOutOfSpace(failures.get(id)!.error);
   }
 
+  /** Whether it is held back by a failing partition. Until that one recovers, further pages would only fill the storage. */
+  #isBlocked(id: string): boolean {
+    const { failures, store } = this.context;
+    const { blocker = '' } = failures.get(id) ?? {};
+    return failures.isFailing(blocker) && canHoldBack(store.outbox.subscriptions.get(blocker));
+  }
+
+  /** The same, also for a pull that is not complete yet. */
+  #awaitsFailure(id: string): boolean {
+    const { failures, store } = this.context;
+    const pages = this.#puller.hasTies && this.#puller.pulled.get(id);
+    const holds = ([other, subscription]: [string, Subscription]) =>
+      pages && other !== id && failures.hasFailedNow(other) && canHoldBack(subscription) && isTied(store.outbox, pages, other);
+    return this.#isBlocked(id) || [...store.outbox.subscriptions].some(holds);
+  }
+
   #isCurrent(id: string): boolean {
     const { cursor, isStale } = this.context.store.outbox.subscriptions.get(id) ?? {};
     return typeof cursor === 'string' && !isStale;
@@ -102,8 +122,12 @@ export class Round {
     const [pusher, puller] = [this.#pusher, this.#puller];
     await pusher.push();
     const requested = this.#partitions();
+    const blocked = requested.filter((id) => this.#isBlocked(id));
+    puller.paused = new Set(blocked);
     const response = await puller.pull(requested, pusher.writers());
-    const ids = requested.filter((id) => !failures.hasFailedNow(id) && puller.pulled.has(id));
+    const hasResult = (id: string) =>
+      puller.pulled.has(id) && (!blocked.includes(id) || puller.pulled.get(id)!.cursor === null);
+    const ids = requested.filter((id) => !failures.hasFailedNow(id) && hasResult(id));
     const hasLostWrites = await pusher.apply(response.receipts);
     if (response.state !== 'complete' || hasLostWrites) {
       if (response.state !== 'more' || response.advanced.length === 0) this.#setbacks += 1;
@@ -118,7 +142,9 @@ export class Round {
     for (const id of ids) if (uncertain.has(id)) failures.delete(id);
     const time = Date.now();
     const isInstalled = await this.#install(certain, { time, isReadOnly: puller.isReadOnly });
-    const isLast = isInstalled && this.#deferred.size === 0 && !this.#hasUnsentWrites && !this.#hasReturned(requested);
+    const isReleased = blocked.some((id) => failures.get(id)?.blocker && !this.#isBlocked(id));
+    const isLast =
+      isInstalled && this.#deferred.size === 0 && !isReleased && !this.#hasUnsentWrites && !this.#hasReturned(requested);
     if (isInstalled) {
       this.context.onPull(time);
       this.#setbacks = 0;
@@ -154,7 +180,7 @@ export class Round {
     const hasChanges = (id: string): boolean => {
       const { cursor, isStale } = outbox.subscriptions.get(id) ?? {};
       const pulled = this.#puller.pulled.get(id);
-      return pulled !== undefined && (pulled.cursor !== cursor || isStale === true);
+      return pulled !== undefined && !this.#held.has(id) && (pulled.cursor !== cursor || isStale === true);
     };
     const hasRejections = [...outbox.outcomes.values()].some(Boolean);
     if (hasRejections || ids.some((id) => !rest.includes(id) && hasChanges(id))) for (const id of rest) this.#deferred.add(id);
@@ -178,11 +204,21 @@ export class Round {
 
   /** Returns false if the pull has to continue. */
   async #install(ids: readonly string[], more: Omit<Installation, 'pulled'>): Promise<boolean> {
-    const { installer, failures } = this.context;
-    const all = this.#puller.pulled;
-    const pulled = new Map(ids.map((id) => [id, all.get(id)!]));
-    if (!(await this.#withSpace(() => installer.install({ pulled, ...more }), ids))) return false;
-    for (const id of ids) for (const collection of [all, failures, this.#backlog, this.#unfinished]) collection.delete(id);
+    const { store, installer, failures } = this.context;
+    const { pulled: all, hasTies } = this.#puller;
+    const state = new Map(ids.map((id) => [id, all.get(id)!]));
+    const install = async () => {
+      const { pulled, held } = hasTies ? holdBack(store.outbox, state) : { pulled: state, held: new Map<string, string>() };
+      // Recorded first, so that the status that shows them as stale also has the reason.
+      failures.holdBack(held);
+      for (const id of held.keys()) this.#unfinished.add(id);
+      if (more.time) this.#held = held;
+      return (await installer.install({ pulled, ...more })) && ids.filter((id) => !held.has(id));
+    };
+    const installed = await this.#withSpace(install, ids);
+    if (!installed) return false;
+    for (const id of installed)
+      for (const collection of [all, failures, this.#backlog, this.#unfinished]) collection.delete(id);
     return true;
   }
 
@@ -254,6 +290,7 @@ export class Round {
     const isContinued = pulled && continues(pulled, outbox.subscriptions.get(id));
     if (
       isOutOfSpace(error) &&
+      !this.#awaitsFailure(id) &&
       (await installer.installEarly(id).catch((cause) => (isOutOfSpace(cause) ? false : Promise.reject(cause))))
     ) {
       if (isContinued) pulled.base = outbox.subscriptions.get(id)!;

@@ -18,6 +18,7 @@ import {
 } from './records.js';
 import { type Store, shrinking } from './store.js';
 import { distinct, type ItemKey, type Partition } from './tables.js';
+import { tiesOf } from './ties.js';
 
 export type Heads = ReadonlyMap<string, Head | undefined>;
 
@@ -123,19 +124,25 @@ export class Log {
     );
   }
 
-  /** Commits `actions` together with the entries for `keys`. Resolves to undefined after a conflict. */
+  /**
+   * Commits `actions` together with the entries for `keys`. Resolves to undefined after a conflict.
+   *
+   * @param transactions the keys that each transaction of the application among `actions` writes
+   */
   async append(
     heads: Heads,
     keys: readonly ItemKey[],
     actions: readonly Action[],
+    transactions: readonly (readonly ItemKey[])[] = [],
     requestToken?: string,
   ): Promise<true | undefined> {
     const partitions = partitionsOf(keys);
+    const ties = tiesOf(transactions);
     const next = partitions.map(({ id }) => ({ number: (heads.get(id)?.number ?? 0) + 1, token: randomId() }));
     const puts = partitions.flatMap((partition, index) => {
       const previous = heads.get(partition.id);
       const sortKeys = keys.filter((key) => key.partition.id === partition.id).map(({ Key }) => partition.table.sortKeyOf(Key));
-      const entry = { ...next[index]!, previous: previous?.token ?? '', keys: sortKeys };
+      const entry = { ...next[index]!, previous: previous?.token ?? '', keys: sortKeys, ties: ties.get(partition.id) };
       this.#recent.delete(partition.id);
       return [putHead(partition, entry, previous), putEntry(partition, entry.number % this.length, entry)];
     });

@@ -1,5 +1,5 @@
 // Reads the changes of partitions since their cursors, as many as fit one message.
-import { byteLength, type WireItem } from '../protocol.js';
+import { byteLength, SUBSCRIPTIONS_MAX, type WireItem } from '../protocol.js';
 import type { Log } from './log.js';
 import { isCount, isId, parseJson } from './reader.js';
 import type { Head } from './records.js';
@@ -11,6 +11,8 @@ const CONCURRENT_LOGS = 10;
 /** No further logs are read for a message once it has this many changed keys. */
 const CHANGES_MAX = 20_000;
 const FIRST_QUERY_LIMIT = 256;
+/** Room for the positions that a page is tied to. */
+const TIES_BYTES = 3 * SUBSCRIPTIONS_MAX;
 
 /** The client has the changes up to this commit, and the first `skip` keys of the next one. */
 type Position = Head & { readonly skip?: number | undefined };
@@ -42,6 +44,8 @@ export interface Page {
   readonly deleted: string[];
   /** The ids of the keys that came from the log. */
   readonly changed: Set<string>;
+  /** Those of the entries that were read. The client passes all of them before its pull is complete. */
+  readonly ties: Set<string>;
 }
 
 type Change = ItemKey & { readonly page: Page; position: Position };
@@ -75,6 +79,7 @@ export function newPage(partition: Partition, text: unknown, epoch: string): Pag
     items: [],
     deleted: [],
     changed: new Set(),
+    ties: new Set(),
   };
 }
 
@@ -137,6 +142,7 @@ export class PageReader {
       const found = await this.#changes(page!);
       if (found.length > 0) changes.set(page!, found);
       count += found.length;
+      if (page!.ties.size > 0) this.freeBytes -= TIES_BYTES;
     };
     for (const { after = '' } of pages) this.freeBytes -= 7 * after.length;
     const { allowance } = this.log;
@@ -181,7 +187,8 @@ export class PageReader {
     this.entriesRead += entries?.length ?? 0;
     if (!cursor || !entries) return reset();
     const changes = new Map<string, Change>();
-    for (const { number, token, previous, keys } of entries) {
+    for (const { number, token, previous, keys, ties = [] } of entries) {
+      for (const digest of ties) page.ties.add(digest);
       const first = number === cursor.number + 1 ? (cursor.skip ?? 0) : 0;
       if (first >= keys.length) return reset();
       for (let skip = first + 1; skip <= keys.length; skip++) {

@@ -6,6 +6,7 @@ import { hasProgress, isCurrent, newPage, type Page, PageReader, pageText } from
 import type { Subscription } from './reader.js';
 import { receiptKey, receiptOf } from './records.js';
 import type { Rules } from './rules.js';
+import { reportTies } from './ties.js';
 
 /** Room for the envelope and the sort key of a cursor, and for the rest of each page. */
 const [ENVELOPE_BYTES, PAGE_BYTES] = [8192, 256];
@@ -19,6 +20,9 @@ export interface PullInput {
   readonly subscriptions: readonly Subscription[];
   /** Undefined for a client that knows no failed pages. */
   readonly writers: readonly ReceiptRequest[] | undefined;
+  /** Undefined for a client that knows no ties. */
+  readonly others: readonly Subscription[] | undefined;
+  readonly isPartial: boolean;
 }
 
 /** As JSON. */
@@ -51,14 +55,12 @@ function rotated(pages: readonly Page[], id: string): Page[] {
 export async function pull(
   log: Log,
   rules: Rules,
-  { id, epoch, subscriptions, writers, bytesMax }: PullInput,
+  { id, epoch, subscriptions, writers, bytesMax, others, isPartial }: PullInput,
   visibleError: (error: unknown) => SyncError,
 ): Promise<string> {
-  const access = await Promise.all(
-    subscriptions.map(({ partition }) => {
-      return partition && rules.access(partition).catch((error) => (writers ? visibleError(error) : Promise.reject(error)));
-    }),
-  );
+  const accessTo = ({ partition }: Subscription) =>
+    partition && rules.access(partition).catch((error) => (writers ? visibleError(error) : Promise.reject(error)));
+  const access = await Promise.all(subscriptions.map(accessTo));
   const slots = subscriptions.map(({ partition, cursor, isPaused }, index) =>
     typeof access[index] === 'string' && !isPaused ? newPage(partition!, cursor, epoch) : undefined,
   );
@@ -115,5 +117,17 @@ export async function pull(
   });
   const readOnly = access.flatMap((granted, index) => (granted === 'read' ? index : []));
   const optional = writers ? `,"receipts":[${receipts.join()}]${readOnly.length > 0 ? `,"readOnly":[${readOnly}]` : ''}` : '';
-  return `{"pages":[${texts.join()}],"state":"${state}"${optional}}`;
+  const result = `"pages":[${texts.join()}],"state":"${state}"${optional}`;
+  if (!writers || !others) return `{${result}}`;
+
+  const digests = new Map<number, Set<string>>();
+  for (const [at, page] of slots.entries())
+    if (page?.lastHead && hasProgress(page) && page.ties.size > 0) digests.set(at, page.ties);
+  if (digests.size === 0) return `{${result},"ties":{}}`;
+  const allAccess = [...access, ...(await Promise.all(others.map(accessTo)))];
+  const candidates = [...subscriptions, ...others].map(({ partition }, at) => ({
+    partition: allAccess[at] && partition,
+    isPulled: at < subscriptions.length,
+  }));
+  return `{${result},"ties":${JSON.stringify(reportTies(digests, candidates, isPartial))}}`;
 }

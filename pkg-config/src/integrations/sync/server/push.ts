@@ -253,8 +253,10 @@ class Push {
   async #append(heads: Heads, keys: readonly ItemKey[], batch: Write[]): Promise<true | undefined> {
     const receipt = { ...this.#receipt, through: batch.at(-1)?.seq ?? this.#receipt.through };
     const actions = batch.flatMap((write) => write.actions);
+    const transactions = batch.map(({ written }) => written);
     try {
-      const isCommitted = await this.log.append(heads, keys, [...actions, updateReceipt(this.key, receipt, this.stored)]);
+      const all = [...actions, updateReceipt(this.key, receipt, this.stored)];
+      const isCommitted = await this.log.append(heads, keys, all, transactions);
       if (isCommitted) this.stored = this.#receipt = receipt;
       return isCommitted;
     } catch (error) {

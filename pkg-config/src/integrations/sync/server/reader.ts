@@ -1,6 +1,7 @@
 // Reads untrusted messages. A defect in a write's actions rejects that write, and any other defect fails the request.
 import { bodyBytesMax, joined } from '../../../base/bytes.js';
 import { isRecord } from '../../../base/checks.js';
+import { decodeBase64 } from '../../../base/codec/base64-json.js';
 import {
   type Action,
   byteLength,
@@ -43,6 +44,7 @@ const ENVELOPE_CONTAINERS_MAX = 16;
 export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 export const isId = (value: unknown): value is string => typeof value === 'string' && value.length <= 64;
 const tooLarge = () => overLimit('A message can have at most 1 MiB, or 16 MiB with a single write');
+const tooManyPartitions = () => overLimit(`A message can have at most ${SUBSCRIPTIONS_MAX} partitions`);
 
 export async function readBody({ method, headers, body }: Request, bytesMax: number): Promise<string> {
   if (method !== 'POST') throw malformed('The method must be POST', 405);
@@ -102,7 +104,7 @@ export function readMessage(text: unknown, bytesMax = bodyBytesMax): Record<stri
 
 export function readSubscriptions(list: unknown, tables: Tables): Subscription[] {
   if (!Array.isArray(list)) throw malformed('The partitions must be an array');
-  if (list.length > SUBSCRIPTIONS_MAX) throw overLimit(`A message can have at most ${SUBSCRIPTIONS_MAX} partitions`);
+  if (list.length > SUBSCRIPTIONS_MAX) throw tooManyPartitions();
   const subscriptions = list.map((element) => {
     const { TableName, Key, cursor, isPaused } = Object(element);
     if (typeof TableName !== 'string' || !isRecord(Key)) throw malformed('A partition must have a TableName and a Key');
@@ -115,6 +117,15 @@ export function readSubscriptions(list: unknown, tables: Tables): Subscription[]
   const partitions = subscriptions.flatMap(({ partition }) => partition ?? []);
   if (distinct(partitions).length < partitions.length) throw malformed('The partitions must be distinct');
   return subscriptions;
+}
+
+/** The partitions that a pull only names. */
+export function readOthers(list: unknown, pulled: number, tables: Tables): Subscription[] | undefined {
+  if (list === undefined) return undefined;
+  if (!Array.isArray(list)) throw malformed('The other partitions must be an array');
+  if (pulled + list.length > SUBSCRIPTIONS_MAX) throw tooManyPartitions();
+  const decode = (text: unknown) => isScalar('B', text) && parseJson(new TextDecoder().decode(decodeBase64(text)));
+  return readSubscriptions(list.map(decode), tables);
 }
 
 export function readWriters(list: unknown): ReceiptRequest[] | undefined {

@@ -17,6 +17,8 @@ export interface Entry extends Head {
   readonly previous: string;
   /** The sort keys of the changed items. */
   readonly keys: readonly string[];
+  /** The digests of the other partitions that its transactions have written, if there are any. */
+  readonly ties?: readonly string[] | undefined;
 }
 
 const HEAD_SLOT = -1;

@@ -6,7 +6,7 @@ import { malformed, RequestError, unauthorized, unavailable } from './errors.js'
 import { Log } from './log.js';
 import { pull } from './pull.js';
 import { push } from './push.js';
-import { isCount, isId, readBody, readMessage, readPush, readSubscriptions, readWriters } from './reader.js';
+import { isCount, isId, readBody, readMessage, readOthers, readPush, readSubscriptions, readWriters } from './reader.js';
 import { type Host, type RuleContext, Rules } from './rules.js';
 import { Store } from './store.js';
 import { type Partition, plainPartition, tablesOf } from './tables.js';
@@ -98,7 +98,9 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
       if ('pull' in message) {
         const [subscriptions, writers] = [readSubscriptions(message.pull, tables), readWriters(message.writers)];
         const bytesMax = Math.min(isCount(message.bytesMax) ? message.bytesMax : MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX);
-        const result = await pull(log, rules, { id: id!, epoch, subscriptions, writers, bytesMax }, visibleError);
+        const [others, isPartial] = [readOthers(message.others, subscriptions.length, tables), message.isPartial === true];
+        const input = { id: id!, epoch, subscriptions, writers, bytesMax, others, isPartial };
+        const result = await pull(log, rules, input, visibleError);
         return [200, `{"id":${JSON.stringify(id)},"pull":${result}}`];
       }
       const result = await push(log, rules, readPush(message.push, tables), visibleError).finally(() => rules.close());

@@ -36,7 +36,7 @@ export async function transactWrite(
   if (error) throw syncError(error.name, error.message);
   try {
     // There is no receipt. Without the token, an SDK's retry of a committed transaction would look like a conflict.
-    await log.transact(keys, (heads) => log.append(heads, keys, actions, randomId()));
+    await log.transact(keys, (heads) => log.append(heads, keys, actions, [keys], randomId()));
   } catch (error) {
     const reasons = reasonsOf(error);
     if (reasons.slice(actions.length).every(({ Code }) => Code === 'None')) reasons.splice(actions.length);

@@ -1,0 +1,62 @@
+// Keeps transactions whole: a partition moves past one only together with the other loaded partitions that it wrote. See docs/internals/sync.md.
+import type { Outbox, Subscription } from './outbox.js';
+import { emptied, type Pulled } from './pages.js';
+
+/** Whether a transaction in the pages may have written another partition too. A reload reads no log, so any may have. */
+export function isTied(outbox: Outbox, pages: Pulled, other: string): boolean {
+  const download = outbox.downloadOf(pages.base);
+  if (pages.isReset || download?.isReset || pages.ties.has(other)) return true;
+  return download !== undefined && (download.ties?.includes(other) ?? true);
+}
+
+const isLoaded = (subscription: Subscription | undefined): boolean => typeof subscription?.cursor === 'string';
+
+/** Whether others wait for this partition. */
+export const canHoldBack = (subscription: Subscription | undefined): boolean =>
+  isLoaded(subscription) && !subscription!.isLeaving;
+
+/** The candidates that are tied to a member of `group`, directly or through others that `relays` accepts, each with that member. */
+function follow(
+  outbox: Outbox,
+  group: readonly string[],
+  candidates: readonly (readonly [string, Pulled])[],
+  relays: (id: string) => boolean = () => true,
+): Map<string, string> {
+  const reached = new Map<string, string>();
+  const queue = [...group];
+  for (const member of queue) {
+    for (const [id, pages] of candidates) {
+      if (reached.has(id) || !isTied(outbox, pages, member)) continue;
+      reached.set(id, reached.get(member) ?? member);
+      if (relays(id)) queue.push(id);
+    }
+  }
+  return reached;
+}
+
+/**
+ * Divides one state of the server into what can be installed, and the partitions that are held back, each with the loaded partition
+ * outside that state for which it waits.
+ */
+export function holdBack(outbox: Outbox, state: ReadonlyMap<string, Pulled>) {
+  const { subscriptions } = outbox;
+  const holds = (id: string): boolean => canHoldBack(subscriptions.get(id));
+  const missing = [...subscriptions.keys()].filter((id) => holds(id) && !state.has(id));
+  const readable = [...state].filter(([, { cursor }]) => cursor !== null);
+  const held = follow(outbox, missing, readable, holds);
+  const pulled = new Map([...state].filter(([id]) => !held.has(id)));
+  const moving = readable.filter(([id]) => !held.has(id));
+  // One that is leaving holds nothing back. It is emptied instead, because it may be subscribed again.
+  for (const [id, subscription] of subscriptions) {
+    if (isLoaded(subscription) && !pulled.has(id) && moving.some(([, pages]) => isTied(outbox, pages, id)))
+      pulled.set(id, emptied(subscription));
+  }
+  return { pulled, held };
+}
+
+/** The loaded partitions among `small` that an interrupted installation of `large` must complete too. */
+export function companionsOf(outbox: Outbox, large: ReadonlyMap<string, Pulled>, small: ReadonlyMap<string, Pulled>): string[] {
+  const moving = [...large].flatMap(([id, { cursor }]) => (typeof cursor === 'string' ? id : []));
+  const loaded = [...small].filter(([, { base }]) => isLoaded(base));
+  return [...follow(outbox, moving, loaded).keys()];
+}
