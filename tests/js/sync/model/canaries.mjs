@@ -45,7 +45,7 @@ export const CANARIES = {
   ),
   'a withdrawal asks the server': canary(
     1,
-    8,
+    30,
     'replica/owner',
     'writes.set(id, { ...writes.get(id), isWithdrawn: true })',
     "(CANARY ? outcomes.set(id, { name: 'WithdrawnException', message: '' }) : $&)",
@@ -150,7 +150,7 @@ export const CANARIES = {
   ),
   'a partition waits for those that share its transactions': canary(
     2,
-    0,
+    1,
     'replica/round',
     'hasTies ?',
     '!CANARY && $&',
@@ -158,7 +158,7 @@ export const CANARIES = {
   ),
   'a reload waits for all loaded partitions': canary(
     2,
-    0,
+    3,
     'replica/ties',
     'pages.isReset || download?.isReset',
     '(!CANARY && ($&))',
@@ -198,7 +198,7 @@ export const CANARIES = {
     '(CANARY || $&)',
     'malformedResponses',
   ),
-  'a failed batch is halved': canary(4, 19, 'server/push', 'batch.length > 1', '!CANARY && $&', 'conditions'),
+  'a failed batch is halved': canary(4, 2, 'server/push', 'batch.length > 1', '!CANARY && $&', 'conditions'),
   'a message is from the authenticated user': canary(
     5,
     7,
@@ -210,7 +210,7 @@ export const CANARIES = {
   'a write needs write access': canary(5, 1, 'server/rules', 'written.includes(key)', '!CANARY && $&', 'revocations'),
   'a condition check needs read access': canary(
     5,
-    14,
+    10,
     'server/rules',
     ': access[at])',
     ': CANARY || access[at])',
@@ -241,7 +241,7 @@ export const CANARIES = {
     'docRules',
   ),
   'a refused push is halved': canary(PROGRESS, 1, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
-  'a refused pull is halved': canary(PROGRESS, 0, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
+  'a refused pull is halved': canary(PROGRESS, 4, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
   'a partition without ties does not wait': canary(
     PROGRESS,
     0,

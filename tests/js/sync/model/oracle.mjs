@@ -21,7 +21,10 @@ export class Oracle {
    * - `mayFollow`, `follows`: the writes of its items that may have been, and that were, pending when it was made.
    */
   entries = new Map();
-  /** By partition: `isActive`, the number of its `firstWrite`, and `isPulled` after a whole round. Each change replaces the object. */
+  /**
+   * By partition: `isActive`, the number of its `firstWrite`, and `isPulled` after a whole round. `interruptedAt` is the last round
+   * before an `unsubscribe()` that did not resolve. Each change replaces the object.
+   */
   subscriptions = Object.fromEntries(PARTITIONS.map((name) => [name, { isActive: false }]));
   /** In a full storage, accepted writes may leave the outbox without a rebase. Their partitions are then loading again. */
   wasFull = false;
@@ -136,6 +139,7 @@ export class Oracle {
     if (old.isActive !== isActive)
       this.subscriptions[name] = {
         isActive: isDone ? isActive : undefined,
+        interruptedAt: isDone || isActive ? undefined : this.#rounds.begun,
         firstWrite: isDone ? this.#world.writes.all.length : undefined,
       };
   }
@@ -298,13 +302,13 @@ export class Oracle {
   /** Checks the state of a subscription, and returns what `explain()` may assume about its partition. */
   #baseOf(name, state, pending, items) {
     const world = this.#world;
-    const { isActive, isPulled, firstWrite } = this.subscriptions[name];
+    const { isActive, isPulled, firstWrite, interruptedAt } = this.subscriptions[name];
     const isInside = (key) => partitionOf(key) === name;
     const isUsed = pending.some(({ keys }) => keys.some(isInside));
     this.#require(2, isActive !== (state === undefined), `the subscription of ${name} is ${state}`);
     if (state === undefined) {
       if (isUsed) world.count('unsubscribed partitions with pending writes');
-      return isUsed ? 'unknown' : 'empty';
+      return isUsed || this.#rounds.done <= interruptedAt ? 'unknown' : 'empty';
     }
     if (state === 'loading') {
       if (this.wasFull) return 'unknown';
