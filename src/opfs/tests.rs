@@ -343,6 +343,13 @@ fn an_interrupted_record_is_erased() {
 }
 
 #[test]
+fn a_file_that_got_its_length_before_its_first_header_is_new() {
+    let mut store = Store::open(vec![0; HEADER_BYTES]).unwrap();
+    put(&mut store, "key", b"value");
+    assert_eq!(contents(&Store::open(store.file).unwrap())["key"], b"value");
+}
+
+#[test]
 fn either_copy_of_the_header_is_enough() {
     let (store, _) = sample();
     for offset in 0..HEADER_BYTES {

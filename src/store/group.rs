@@ -12,6 +12,8 @@
 //! A group is written once the one before it is stored. So whoever finds a broken group with a whole one behind it has found damage,
 //! and not the end of a write. A group whose end is missing says itself how long it is: what it contains is never taken for groups, though an
 //! item may be a copy of a journal.
+//!
+//! A file can get its length before its data, so any sector of an unacknowledged write may be zeros. The header is part of the first write.
 
 use super::value::{self, Encoding, Kind};
 use super::{Corrupt, records};
@@ -65,10 +67,19 @@ pub type Numbered<'v> = (u64, &'v [u8]);
 /// The whole groups of a journal value, in order. Numbers are missing where a group is damaged; the last may have been cut off.
 ///
 /// # Errors
-/// As of [`value::body`]; a value that ends within its header has no groups.
+/// As of [`value::body`]. A value that ends within its header has no groups. Nor has one whose header is zeros, which is
+/// [`Corrupt::MissingGroup`] if an intact group shows that it is not a torn first write.
 pub fn groups(term: u64, first: u64, value: &[u8]) -> Result<Vec<Numbered<'_>>, Corrupt> {
     let mut rest = match value::body(Kind::Journal, value) {
         Err(Corrupt::Torn) => return Ok(Vec::new()),
+        Err(Corrupt::Foreign) if value.starts_with(&[0; value::HEADER_BYTES]) => {
+            // The first group begins in the header's sector, and a later one is written only after the first is durable.
+            let head = value.get(value::HEADER_BYTES..).and_then(|body| Head::read(term, body));
+            if head.is_some() || find_later(term, first, value).is_some() {
+                return Err(Corrupt::MissingGroup { number: first });
+            }
+            return Ok(Vec::new());
+        }
         body => body?,
     };
     let mut groups = Vec::new();
@@ -76,14 +87,9 @@ pub fn groups(term: u64, first: u64, value: &[u8]) -> Result<Vec<Numbered<'_>>, 
     while !rest.is_empty() {
         let Some(head) = Head::read(term, rest) else {
             // Damage, unless nothing whole stands behind it.
-            // A file may end in preallocated zeros.
-            let last = rest.iter().rposition(|byte| *byte != 0).unwrap_or(0);
-            let mut places = (1..=last).filter_map(|at| rest.get(at..));
-            let later = |rest: &&[u8]| {
-                let head = Head::read(term, rest).filter(|head| head.number > expected);
-                head.is_some_and(|head| head.content().is_some())
+            let Some(found) = find_later(term, expected, rest) else {
+                break;
             };
-            let Some(found) = places.find(later) else { break };
             rest = found;
             continue;
         };
@@ -95,6 +101,16 @@ pub fn groups(term: u64, first: u64, value: &[u8]) -> Result<Vec<Numbered<'_>>, 
         rest = after;
     }
     Ok(groups)
+}
+
+/// The rest of `bytes` from the first intact group with a number above `number`.
+fn find_later(term: u64, number: u64, bytes: &[u8]) -> Option<&[u8]> {
+    // A file may end in preallocated zeros.
+    let last = bytes.iter().rposition(|byte| *byte != 0).unwrap_or(0);
+    (1..=last).filter_map(|at| bytes.get(at..)).find(|rest| {
+        let head = Head::read(term, rest).filter(|head| head.number > number);
+        head.is_some_and(|head| head.content().is_some())
+    })
 }
 
 /// What stands before the content of a group.
@@ -195,6 +211,34 @@ mod tests {
             let found = whole(2, 7, &value[..length]);
             assert!(found.len() < 3 && all.starts_with(&found), "{length} bytes");
         }
+    }
+
+    #[test]
+    fn any_sector_of_the_first_write_may_be_zeros() {
+        let mut value = Vec::new();
+        append(2, 7, &[1; 1_200], &mut value).unwrap();
+        for lost in 1..8 {
+            let mut torn = value.clone();
+            for (_, sector) in torn.chunks_mut(512).enumerate().filter(|(at, _)| (lost >> at) & 1 == 1) {
+                sector.fill(0);
+            }
+            assert_eq!(whole(2, 7, &torn), [], "sectors {lost:b}");
+        }
+    }
+
+    #[test]
+    fn an_intact_group_behind_a_zeroed_header_proves_damage() {
+        let zeroed = |mut value: Vec<u8>, length: usize| {
+            value[..length].fill(0);
+            groups(2, 7, &value).err()
+        };
+        let missing = Some(Corrupt::MissingGroup { number: 7 });
+        for length in value::HEADER_BYTES..=journal().len() - HEAD_BYTES - b"third".len() {
+            assert_eq!(zeroed(journal(), length), missing, "{length} bytes");
+        }
+        let only = journal()[..ROOM_BYTES + b"first".len()].to_vec();
+        assert_eq!(zeroed(only, value::HEADER_BYTES), missing);
+        assert_eq!(zeroed(journal(), 4), Some(Corrupt::Foreign));
     }
 
     /// An item may be a copy of another database's journal.
