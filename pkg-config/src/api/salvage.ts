@@ -18,7 +18,13 @@ export const SALVAGE_CACHE_BYTES = 8 * 1024 * 1024;
 /** A recovery with edits. It returns undefined if it finds damage. */
 type Trial = (edits: readonly StorageOperation[]) => Promise<Recovered | undefined>;
 
-/** Recovers the longest intact prefix of the journal. `damagedJournal` is the value in which that ends. */
+interface Truncation {
+  readonly edits: StorageOperation[];
+  /** Whether later values continue the journal after each damaged one. */
+  readonly isBridged?: boolean;
+}
+
+/** Recovers the longest intact prefix of the journal. `damagedJournal` is the value in which that ends, if it ends early. */
 export async function recoverPrefix(source: Source): Promise<Recovered & Pick<SalvageReport, 'damagedJournal'>> {
   try {
     return (await source.recover()) ?? Promise.reject(missingDatabase(source.settings));
@@ -28,7 +34,10 @@ export async function recoverPrefix(source: Source): Promise<Recovered & Pick<Sa
     const unmarked = await withoutEnds(source);
     const recover: Trial = (edits) => source.recover([...unmarked, ...edits]).catch(ignoreDamage);
     let found = unmarked[0] && (await recover([]));
-    const edits = found === undefined ? await truncation(source, recover) : unmarked;
+    const { edits, isBridged } = found === undefined ? await truncation(source, recover) : { edits: unmarked };
+    // The close markers confirm that only failed attempts were dropped.
+    const whole = isBridged && (await source.recover(edits).catch(ignoreDamage));
+    if (whole) return whole;
     found ??= edits[0] && (await recover(edits));
     if (found !== undefined && (found.checkpoint !== undefined || found.group > 0))
       return { ...found, damagedJournal: (await valueWithBatch(source, found.group + 1)) ?? edits[0]!.key };
@@ -53,24 +62,35 @@ async function valueWithBatch({ reads, settings: { name } }: Source, batch: numb
   return values.filter(({ first }) => first <= batch).at(-1)?.key;
 }
 
-/** The edits that make the damage look like a torn write. Recovery itself judges each candidate, so this works for all formats and ciphers. */
-async function truncation(source: Source, recover: Trial): Promise<StorageOperation[]> {
-  const recovers = async (edits: StorageOperation[]): Promise<boolean> => {
-    const found = await recover(edits);
+/** The edits that make the damage look like torn writes. Recovery itself judges each candidate, so this works for all formats and ciphers. */
+async function truncation(source: Source, recover: Trial): Promise<Truncation> {
+  const { name } = source.settings;
+  const edits: StorageOperation[] = [];
+  const lastBatch = async (more: StorageOperation[]): Promise<number | undefined> => {
+    const found = await recover([...edits, ...more]);
     found?.engine.free();
-    return found !== undefined;
+    return found?.group;
   };
+  const recovers = async (more: StorageOperation[]): Promise<boolean> => (await lastBatch(more)) !== undefined;
   const slots = await source.log?.laterSlots();
-  const keys = slots ?? inJournalOrder(await source.reads.list(journalPrefix(source.settings.name)));
-  const deletedFrom = (first: number): StorageOperation[] => keys.slice(first).map((key) => ({ key }));
-  const intact = await greatest(keys.length, (count) => recovers(deletedFrom(count)));
-  const key = keys[intact];
-  // A slot has only one batch.
-  if (key === undefined || slots !== undefined) return deletedFrom(intact);
-  const value = (await source.reads.get(key)) ?? new Uint8Array(0);
-  const cutAt = (length: number) => [{ key, value: value.subarray(0, length) }, ...deletedFrom(intact + 1)];
-  const length = await greatest(value.length, (candidate) => recovers(cutAt(candidate)));
-  return length === 0 ? deletedFrom(intact) : cutAt(length);
+  let keys = slots ?? inJournalOrder(await source.reads.list(journalPrefix(name)));
+  const deleted = (first: number, end?: number): StorageOperation[] => keys.slice(first, end).map((key) => ({ key }));
+  do {
+    const intact = await greatest(keys.length, (count) => recovers(deleted(count)));
+    const key = keys[intact];
+    // A slot has only one batch.
+    if (key === undefined || slots !== undefined) return { edits: [...edits, ...deleted(intact)] };
+    const value = (await source.reads.get(key)) ?? new Uint8Array(0);
+    const cutAt = (length: number): StorageOperation => (length === 0 ? { key } : { key, value: value.subarray(0, length) });
+    edits.push(cutAt(await greatest(value.length, (length) => recovers([cutAt(length), ...deleted(intact + 1)]))));
+    // A failed attempt may hold any bytes. Its retry, or the next owner's first value, begins with the batch that it lacks.
+    const next = keys.findIndex((other, at) => at > intact && journalValue(name, other) !== undefined);
+    const hasRetry = next >= 0 && journalValue(name, keys[next]!)!.first <= ((await lastBatch(deleted(intact + 1))) ?? 0) + 1;
+    if (!hasRetry) return { edits: [...edits, ...deleted(intact + 1)] };
+    edits.push(...deleted(intact + 1, next));
+    keys = keys.slice(next);
+  } while (!(await recovers([])));
+  return { edits, isBridged: true };
 }
 
 /** Binary search for the greatest number below `limit` that passes, or 0. */

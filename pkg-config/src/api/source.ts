@@ -58,6 +58,7 @@ export class Source implements OpenedState {
   /** The log of the last recovery. */
   log: LogReader | undefined;
   encryption: EncryptedStorage | undefined;
+  readonly #lostSalts = new Set<string>();
   #isShared = false;
   #deletedTerm = -1;
 
@@ -121,6 +122,7 @@ export class Source implements OpenedState {
     const { EncryptedStorage } = await lazyModule('encryption');
     const open = () => EncryptedStorage.open(plain, name, keys, surveyed, async () => {});
     this.encryption = await (this.corrections?.decrypted(plain, keys, open) ?? open());
+    this.encryption.lostSalts = this.#lostSalts;
     return this.encryption;
   }
 

@@ -4,7 +4,6 @@ import { isCore, isPageBuild } from '../../base/edition.js';
 import { Queue } from '../../base/queue.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { ActionOf, Batches, Location, Retained, StoredFormat } from '../engine/stored-format.js';
-import type { StorageAdapter } from '../storage/adapter.js';
 import {
   closeMarker,
   closeMarkerKey,
@@ -21,7 +20,7 @@ import {
   termPrefix,
 } from '../storage/keys.js';
 import { lockOf } from '../storage/revocable-lock.js';
-import { storedKeys } from '../storage/values.js';
+import { type JournalStorage, keepsValue, storedKeys } from '../storage/values.js';
 import { type CommitLog, type Committed, reasonOf } from './driver.js';
 import { Fencing, type Opened } from './fencing.js';
 import { Journal } from './journal.js';
@@ -61,7 +60,7 @@ export class OwnerLog implements CommitLog {
 
   constructor(
     private readonly format: StoredFormat<unknown>,
-    private readonly storage: StorageAdapter,
+    private readonly storage: JournalStorage,
     private readonly database: string,
     private readonly opened: Opened,
     reservedBytes: number,
@@ -274,10 +273,11 @@ export class OwnerLog implements CommitLog {
       (value?.first ?? 0) <= batch || (isCompacted && value!.term < fencing.term!);
     const held = isCore ? undefined : this.observer?.heldFrom({ roots: retained, batch });
     const isHeld = (key: string): boolean => held !== undefined && (journalValue(database, base(key))?.first ?? -1) >= held;
+    const replaced = values.filter((key) => isReplaced(journalValue(database, base(key))) && (isCore || !isHeld(key)));
     return [
       ...chunks,
       ...pages.filter((key) => !usedPages?.has(base(key))),
-      ...values.filter((key) => isReplaced(journalValue(database, base(key))) && (isCore || !isHeld(key))),
+      ...(keepsValue in storage ? await this.#withoutKept(replaced) : replaced),
       ...terms.filter((key) => termOf(database, key) < fencing.term! && !isTombstone(key)),
       // Until this owner has a root, it may have written nothing that gets a close marker of its own, and late roots need their fence.
       ...roots.filter((key) =>
@@ -286,5 +286,14 @@ export class OwnerLog implements CommitLog {
           : !isRetained(format.generationOf(database, key) ?? 0),
       ),
     ];
+  }
+
+  async #withoutKept(keys: readonly string[]): Promise<string[]> {
+    const rest: string[] = [];
+    for (const key of keys) {
+      const isOwn = journalValue(this.database, key)?.term === this.fencing.term;
+      if (isOwn || !(await this.storage[keepsValue]!(key))) rest.push(key);
+    }
+    return rest;
   }
 }

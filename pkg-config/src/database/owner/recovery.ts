@@ -234,23 +234,33 @@ async function recoverFrom<Engine>(
       refused.push(reason);
     }
   }
-  if (roots.length === 0 && values.length === 0) {
+  const rejectUnlessNew = async (): Promise<void> => {
+    if (refused.length > 0) throw unreadable(database, refused[0]!);
     // Nothing was written yet, but it is to be encrypted.
     const versions = deleted < 0 ? [] : await storedKeys(storage, database, keyVersionPrefix(database, deleted));
     const dataKey = versions.filter(isKeyVersion).at(-1) ?? cipherKey(database);
     rejectIfEncrypted(database, (await getValue(storage, dataKey)) ?? new Uint8Array(0));
-    if (markers.length > 0) throw unreadable(database, new StorageError('damaged', 'its root or its journal is missing'));
+    if (markers.length > 0 && values.length === 0)
+      throw unreadable(database, new StorageError('damaged', 'its root or its journal is missing'));
     await rejectLostRoot(storage, database, terms);
+  };
+  if (roots.length === 0 && values.length === 0) {
+    await rejectUnlessNew();
     return { ...NOTHING_STORED, ...found };
   }
   if (values.length === 0) throw unreadable(database, refused[0]!);
+  // The journal may reach back to the beginning.
+  const state = await reader.replay(undefined, 0).catch((reason) => {
+    throw isDamage(reason) ? unreadable(database, refused[0] ?? reason) : reason;
+  });
   try {
-    // The journal may reach back to the beginning.
-    return { ...found, ...(await reader.replay(undefined, 0)) };
-  } catch (reason) {
-    if (!isDamage(reason)) throw reason;
-    throw unreadable(database, refused[0] ?? reason);
+    // Torn values prove neither that the database is empty nor that it is unencrypted.
+    if (state.group === 0) await rejectUnlessNew();
+  } catch (error) {
+    (state.engine as { free(): void }).free();
+    throw error;
   }
+  return { ...found, ...state };
 }
 
 /** Returns whether a later owner has skipped a term: it did not see that term's values, so it has not built on them. */
@@ -484,7 +494,8 @@ class Reader<Engine> {
         this.rejectFlippedVersion(key, read.value, (repaired) => startsWithBatch(repaired, first));
         journalBytes += read.value.length;
         journalValues += 1;
-        hasLegacyJournal = read.value[VERSION_AT]! < SEGMENT_FORMAT;
+        // A torn value may have no version.
+        if (read.value[VERSION_AT]) hasLegacyJournal = read.value[VERSION_AT] < SEGMENT_FORMAT;
         this.checked(() => job.journal(term, first, read.value));
         await this.breath(read.value.length);
       }

@@ -9,6 +9,7 @@ export const UNBOUNDED_VALUE_BYTES = 8 * 1024 * 1024;
 
 export const deferredPut = Symbol('deferredPut');
 export const directAppends = Symbol('directAppends');
+export const keepsValue = Symbol('keepsValue');
 
 /** Appends that may finish synchronously. */
 export interface DirectAppends {
@@ -27,6 +28,8 @@ export interface JournalStorage extends StorageAdapter {
   /** Like `put`, but a power failure may undo it until the next `put` or `batch` takes effect. */
   [deferredPut]?(key: string, value: Uint8Array): Promise<void>;
   readonly [directAppends]?: DirectAppends | undefined;
+  /** Whether garbage collection must leave a journal value of an earlier owner. It never fails. */
+  [keepsValue]?(key: string): Promise<boolean>;
 }
 
 /** A custom adapter may be a proxy that has a value for every key. */

@@ -12,12 +12,12 @@ import { type Cipher, type CryptoKey, derivedCipher, randomBytes, TAG_BYTES } fr
 import { isCore } from '../../../base/edition.js';
 import { StorageError } from '../../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../adapter.js';
-import { ballotPrefix, cipherKey } from '../keys.js';
+import { ballotPrefix, cipherKey, journalPrefix, journalValue } from '../keys.js';
 import { lockOf, type RevocableLock, revocableLock } from '../revocable-lock.js';
-import { getValue, type JournalStorage } from '../values.js';
+import { getValue, type JournalStorage, keepsValue, rangeReader } from '../values.js';
 import * as correction from './correction.js';
-import { FRAME_HEAD_BYTES, openFrame, openFrames, sealFrame } from './frames.js';
-import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, Kind, kindOf, SALT_BYTES, startsValue } from './header.js';
+import { FRAME_HEAD_BYTES, hasFrame, openFrame, openFrames, sealFrame } from './frames.js';
+import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, isZeros, Kind, kindOf, SALT_BYTES, startsValue } from './header.js';
 import { databaseKey, KeyStore, type Survey } from './key-store.js';
 import type { MasterKey, UnwrappedKey } from './wrapped-key.js';
 
@@ -53,6 +53,8 @@ export class EncryptedStorage implements StorageAdapter {
   onRewrap: (() => void) | undefined;
   /** Set by salvage. Its result, if any, replaces a stored value. */
   correct: ((name: string, ...value: Parameters<typeof correctValue>) => Promise<Uint8Array | undefined>) | undefined;
+  /** The journal values whose lost salt has been reported. Readers that open the same storage repeatedly share it. */
+  lostSalts = new Set<string>();
   readonly #storage: StorageAdapter;
   readonly #database: string;
   readonly #keys: KeyStore;
@@ -214,11 +216,49 @@ export class EncryptedStorage implements StorageAdapter {
       if (opened !== undefined) return opened;
       throw new StorageError('damaged', `the value "${name}" was modified after it was encrypted`);
     }
+    if (this.#hasZeroedHeader(name, value)) return this.#withoutHeader(name, value);
     // A value shorter than a header is a torn write, and holds no data.
     if (!this.#isWhole || value.length < HEADER_BYTES) return value;
     // Recovery reports a later release's value as `newer`. If it opens with this release's cipher, only its header is damaged.
     if (isOfLaterCipher(value) && (await openFrame(await cipher(), frames, context)) === undefined) return value;
     throw new StorageError('damaged', `the value "${name}" is not encrypted, but the database is`);
+  }
+
+  /** Only a journal value is written in place, so only its first sector can be missing after a crash. */
+  #hasZeroedHeader(name: string, value: Uint8Array): boolean {
+    const isJournal = name.startsWith(journalPrefix(this.#database)) && journalValue(this.#database, name) !== undefined;
+    return isJournal && isZeros(value.subarray(0, HEADER_BYTES));
+  }
+
+  /** The content of a journal value whose first write is torn. @throws StorageError `damaged` if that write was complete */
+  #withoutHeader(name: string, value: Uint8Array): Uint8Array {
+    // The first frame begins in the header's sector, and a later one is written only after the first is durable.
+    if (hasFrame(value)) throw new StorageError('damaged', `the start of the value "${name}" is missing`);
+    // It may be plaintext, which recovery searches for batches.
+    if (!this.#isWhole) return value;
+    if (!isZeros(value) && !this.lostSalts.has(name)) {
+      this.lostSalts.add(name);
+      console.warn(
+        `snowglobe: the journal value "${name}" starts with zeros and cannot be decrypted. It is treated as an interrupted write, ` +
+          'and is kept in case it is damage. You can delete it if no data is missing',
+      );
+    }
+    return new Uint8Array(0);
+  }
+
+  /** A directory is checked again, because an opening does not read the journal before its checkpoint. */
+  async [keepsValue](name: string): Promise<boolean> {
+    if (this.lostSalts.has(name)) return true;
+    if (!this.#isWhole || lockOf(this.#storage) === undefined) return false;
+    try {
+      const header = await rangeReader(this.#storage)?.(name, 0, HEADER_BYTES);
+      if (header === undefined || !this.#hasZeroedHeader(name, header)) return false;
+      const value = await getValue(this.#storage, name);
+      return value !== undefined && !isZeros(value);
+    } catch {
+      // An unreadable file must not stop garbage collection.
+      return false;
+    }
   }
 
   async put(name: string, value: Uint8Array): Promise<void> {

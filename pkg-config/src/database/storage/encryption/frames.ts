@@ -4,16 +4,19 @@
 // frame := length:u32le number:u64le crc32:u32le sealed    (the checksum covers the 12 bytes before it; the number is the nonce)
 // ```
 //
-// A crash can tear the last frame: it is cut short, or the file system has extended the file and left zeros or stale bytes there. That frame
+// A crash can tear the last frame: it is cut short, or the file system has left zeros or stale bytes in any of its sectors. That frame
 // was never acknowledged, and is dropped. A frame that was written completely and fails authentication is damage. In a preallocated file,
 // zeros follow the last frame, torn or not.
 import { joined } from '../../../base/bytes.js';
 import { crc32 } from '../../../base/checksum.js';
 import { type Cipher, TAG_BYTES } from '../../../base/cipher.js';
+import { FRAMES_AT, isZeros } from './header.js';
 
 export const NONCE_BYTES = 12;
 const CHECKED_BYTES = 12;
 export const FRAME_HEAD_BYTES = CHECKED_BYTES + 4;
+/** The smallest unit that a disk writes. Larger ones are multiples of it. */
+const SECTOR_BYTES = 512;
 
 export async function sealFrame(cipher: Cipher, number: number, bytes: Uint8Array, context: Uint8Array): Promise<Uint8Array> {
   const head = new Uint8Array(FRAME_HEAD_BYTES);
@@ -29,7 +32,8 @@ export async function openFrames(cipher: Cipher, frames: Uint8Array, context: Ui
   const parts: Uint8Array[] = [];
   for (let rest = frames; rest.length > 0; rest = rest.subarray(frameBytes(rest))) {
     const part = await openFrame(cipher, rest, context);
-    if (part === undefined) return (await isTorn(cipher, rest, context)) ? joined(parts) : undefined;
+    const offset = FRAMES_AT + frames.length - rest.length;
+    if (part === undefined) return (await isTorn(cipher, rest, offset, context)) ? joined(parts) : undefined;
     parts.push(part);
   }
   return joined(parts);
@@ -41,8 +45,21 @@ export function openFrame(cipher: Cipher, bytes: Uint8Array, context: Uint8Array
   return cipher.open(bytes.subarray(FRAME_HEAD_BYTES, frameBytes(bytes)), nonceOf(bytes), context);
 }
 
-/** Whether `tail`, which does not begin with an authentic frame, is what an interrupted write leaves. */
-async function isTorn(cipher: Cipher, tail: Uint8Array, context: Uint8Array): Promise<boolean> {
+/**
+ * Whether a value has a complete frame. That needs no key, because a head has its own checksum. Without the salt, no frame can be
+ * authenticated.
+ */
+export function hasFrame(value: Uint8Array): boolean {
+  const view = viewOf(value);
+  for (let at = FRAMES_AT; at + FRAME_HEAD_BYTES + TAG_BYTES <= value.length; at += 1) {
+    const length = view.getUint32(at, true);
+    if (length >= TAG_BYTES && at + FRAME_HEAD_BYTES + length <= value.length && hasHead(value.subarray(at))) return true;
+  }
+  return false;
+}
+
+/** Whether `tail`, which is at `start` in its value and does not begin with an authentic frame, is what an interrupted write leaves. */
+async function isTorn(cipher: Cipher, tail: Uint8Array, start: number, context: Uint8Array): Promise<boolean> {
   if (tail.length < FRAME_HEAD_BYTES + TAG_BYTES) return true;
   let end = tail.length;
   while (end > 0 && tail[end - 1] === 0) end -= 1;
@@ -50,12 +67,15 @@ async function isTorn(cipher: Cipher, tail: Uint8Array, context: Uint8Array): Pr
     const bytes = frameBytes(tail);
     if (bytes < end) return false;
     if (bytes > tail.length || (end < bytes && bytes < tail.length)) return true;
+    // The last sector may have only a byte or two of the frame.
+    if (end < bytes - ((start + bytes - 1) % SECTOR_BYTES)) return true;
     return hasUnwrittenPart(tail.subarray(FRAME_HEAD_BYTES, bytes));
   }
   const hasContent = tail.subarray(FRAME_HEAD_BYTES, FRAME_HEAD_BYTES + TAG_BYTES).some((byte) => byte !== 0);
-  // A sector of a preallocated file may end with the frame's first byte.
-  const isFirstByteUnwritten = tail[0] === 0 && tail.length - end >= TAG_BYTES;
-  if (hasContent && !isFirstByteUnwritten && (frameBytes(tail) === tail.length || isAlmostHead(tail))) return false;
+  // The first sector may have so few bytes of the frame that its loss changes only one.
+  const isStartUnwritten =
+    isZeros(tail.subarray(0, SECTOR_BYTES - (start % SECTOR_BYTES))) || (tail[0] === 0 && tail.length - end >= TAG_BYTES);
+  if (hasContent && !isStartUnwritten && (frameBytes(tail) === tail.length || isAlmostHead(tail))) return false;
   // A frame is appended only after the one before it is stored.
   for (let offset = 1; offset < end; offset += 1) {
     const rest = tail.subarray(offset);

@@ -8,6 +8,7 @@ const CIPHER = 11;
 export const HEADER_BYTES = 12;
 /** In an ordinary value, the salt follows the header. */
 export const SALT_BYTES = 16;
+export const FRAMES_AT = HEADER_BYTES + SALT_BYTES;
 
 /** An ordinary value, or the wrapped data key. */
 export const Kind = { Value: 0, Key: 1 } as const;
@@ -23,6 +24,8 @@ export function isOfLaterCipher(value: Uint8Array): boolean {
   const version = value[VERSION]! + 256 * value[VERSION + 1]!;
   return startsValue(value) && version > PREFIX[VERSION]! && value[CIPHER] !== 0;
 }
+
+export const isZeros = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0);
 
 export const kindOf = (value: Uint8Array): number | undefined => value[KIND];
 
