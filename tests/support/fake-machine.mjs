@@ -65,6 +65,8 @@ class Process {
   onCall = () => {};
   /** The same for each synchronous write or flush. It may throw or kill. */
   onBlockingCall = () => {};
+  /** Called with the path of each flush, also that of a write with `O_DSYNC`. It may kill, or throw, which drops the unflushed data. */
+  onFlush = () => {};
   #suspension;
   #resume;
 
@@ -131,7 +133,7 @@ class Process {
     const flags = FLAGS[mode] ?? mode;
     volume.checkUnlocked(path, flags & O_EXCL ? 'EEXIST' : 'EBUSY');
     const inode = flags & O_EXCL || (flags & O_CREAT && !volume.find(path)) ? volume.create(path) : volume.get(path);
-    if (flags & O_TRUNC) inode.size = 0;
+    if (flags & O_TRUNC) inode.truncate(0);
     inode.openCount += 1;
     const fd = firstFree(this.descriptors, 3);
     this.descriptors.set(fd, { path, inode, flags, position: 0, stat: this.machine.refresh(path, inode) });
@@ -185,14 +187,22 @@ class Process {
     if (descriptor.flags === O_RDONLY) throw systemError('EBADF');
     const start = position ?? descriptor.position;
     const length = this.machine.volume.fitting(inode, start, requested);
-    const half = length >> 1;
-    // In two parts, so that a power failure can tear it.
-    inode.write(bytes.subarray(offset, offset + half), start);
-    inode.write(bytes.subarray(offset + half, offset + length), start + half);
+    inode.write(bytes.subarray(offset, offset + length), start);
     if (typeof position !== 'number') descriptor.position += length;
-    if (descriptor.flags & O_DSYNC) this.machine.volume.flush(inode);
     descriptor.stat = this.machine.refresh(descriptor.path, inode);
+    if (descriptor.flags & O_DSYNC) this.#flush(descriptor);
     return length;
+  }
+
+  #flush({ inode, path }) {
+    try {
+      this.onFlush(path);
+    } catch (error) {
+      inode.failFlush();
+      throw error;
+    }
+    this.#checkAlive();
+    this.machine.volume.flush(inode);
   }
 
   #writeAll(fd, bytes) {
@@ -207,13 +217,13 @@ class Process {
 
   #handle(fd) {
     const descriptor = this.#descriptor(fd);
-    const sync = () => this.machine.volume.flush(descriptor.inode);
+    const sync = () => this.#flush(descriptor);
     const effects = {
       read: (...args) => ({ bytesRead: this.#read(fd, ...args) }),
       readFile: (encoding) => this.#readAll(fd, encoding),
       write: (...args) => ({ bytesWritten: this.#write(fd, ...args) }),
       stat: () => descriptor.stat,
-      truncate: (size) => void Object.assign(descriptor.inode, { size }),
+      truncate: (size) => descriptor.inode.truncate(size),
       sync,
       datasync: sync,
     };
@@ -305,7 +315,7 @@ class Process {
 
   #syncFiles() {
     const { machine } = this;
-    const flush = (fd) => machine.volume.flush(this.#descriptor(fd).inode);
+    const flush = (fd) => this.#flush(this.#descriptor(fd));
     const write = (...args) => this.#write(...args);
     const blocking =
       (name, effect) =>
@@ -341,7 +351,7 @@ class Process {
       write: withCallback('write', write),
       fsync: withCallback('sync', flush),
       fdatasync: withCallback('datasync', flush),
-      ftruncate: withCallback('truncate', (fd, size) => void Object.assign(this.#descriptor(fd).inode, { size })),
+      ftruncate: withCallback('truncate', (fd, size) => this.#descriptor(fd).inode.truncate(size)),
     };
   }
 

@@ -1,19 +1,22 @@
 // A file system in memory that loses what was not flushed. fake-machine.mjs mounts it.
 //
-// Flushing a file makes its content durable, but not its name: that takes a flush of the directory (Linux, fsync(2)). Changes of names reach
-// the disk in order, as in a journaling file system. An inode number is reused once its file is deleted and closed.
+// Flushing a file makes its content durable (fake-sectors.mjs), but not its name: that takes a flush of its own directory (Linux, fsync(2)).
+// A rename is atomic, and the changes of one name reach the disk in order. Others need not. An inode number is reused once its file is deleted and closed.
 //
 // Options add the behaviour of Windows (Microsoft, "Naming Files, Paths, and Namespaces" and "DeleteFile") and macOS.
+
+import { Sectors } from './fake-sectors.mjs';
 
 export const systemError = (code, path = '') => Object.assign(new Error(`${code}: ${path}`), { code });
 
 const BLOCK_BYTES = 4096;
+/** Older changes of names have been written back. */
+const UNFLUSHED_MAX = 1_000;
 const inBlocks = (bytes) => Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
 
-class Inode {
+class Inode extends Sectors {
   nlink = 0;
   openCount = 0;
-  size = 0;
   mtimeMs = Date.now();
   /** The descriptor that holds its system lock. */
   lockedBy;
@@ -21,31 +24,20 @@ class Inode {
   heldUntil = 0;
   /** Removes its name, while its deletion is pending. */
   completeDeletion;
-  /** Functions that undo the writes since the last flush. */
-  unflushed = [];
-  #buffer = Buffer.alloc(0);
+  /** For a directory: the changes of its names since its last flush. */
+  changes = [];
+  /** For a directory: by name, the last change. */
+  lastChanges = new Map();
 
   constructor(ino, isDirectory) {
+    super();
     this.ino = ino;
     this.children = isDirectory ? new Map() : undefined;
   }
 
-  get bytes() {
-    return this.#buffer.subarray(0, this.size);
-  }
-
   write(bytes, position) {
-    const [size, end] = [this.size, position + bytes.length];
-    const replaced = Buffer.from(this.bytes.subarray(position, end));
-    if (end > this.#buffer.length) this.#buffer = Buffer.concat([this.bytes], Math.max(end, 2 * size));
-    if (position > size) this.#buffer.fill(0, size, position);
-    this.#buffer.set(bytes, position);
-    this.size = Math.max(size, end);
+    super.write(bytes, position);
     this.mtimeMs = Date.now();
-    this.unflushed.push(() => {
-      this.#buffer.set(replaced, position);
-      this.size = size;
-    });
   }
 
   stat() {
@@ -60,8 +52,8 @@ export class Volume {
   quotaInodes = Number.POSITIVE_INFINITY;
   #root = new Inode(0, true);
   #inodes = [];
-  /** Functions that undo the changes of names since the last flush of a directory. */
-  #unflushed = [];
+  /** The changes of names that are not durable, in order: `{ undos, earlier }`. `earlier` are the previous changes of the same names. */
+  #unflushed = new Set();
 
   /**
    * `ignoresCase` preserves the case of a name, and ignores it in lookups. With `delaysDeletions`, a deleted file keeps its name until it is
@@ -122,11 +114,10 @@ export class Volume {
     this.checkUnlocked(path, 'EBUSY');
     const inode = this.get(path);
     if (!this.delaysDeletions || inode.openCount === 0) return this.remove(path);
-    const { children } = this.get(path.slice(0, path.lastIndexOf('/')));
-    const name = this.#storedName(children, path.slice(path.lastIndexOf('/') + 1));
+    const [folder, name] = this.#placeOf(path);
     inode.completeDeletion = () => {
       inode.completeDeletion = undefined;
-      if (children.get(name) === inode) this.#unflushed.push(this.#setIn(children, name, undefined));
+      if (folder.children.get(name) === inode) this.#change([folder, name, undefined]);
     };
   }
 
@@ -148,7 +139,7 @@ export class Volume {
 
   link(path, inode) {
     if (this.find(path)) throw systemError('EEXIST', path);
-    this.#unflushed.push(this.#set(path, inode));
+    this.#change([...this.#placeOf(path), inode]);
   }
 
   mkdir(path) {
@@ -158,19 +149,19 @@ export class Volume {
   }
 
   rename(from, to) {
-    const undos = [this.#set(to, this.get(from)), this.#set(from, undefined)];
-    this.#unflushed.push(() => undos.map((undo) => undo()));
+    const inode = this.get(from);
+    this.#change([...this.#placeOf(to), inode], [...this.#placeOf(from), undefined]);
   }
 
   /** Deletes a file, or a directory with its contents. */
   remove(path) {
     for (const name of [...(this.get(path).children?.keys() ?? [])]) this.remove(`${path}/${name}`);
-    this.#unflushed.push(this.#set(path, undefined));
+    this.#change([...this.#placeOf(path), undefined]);
   }
 
   flush(inode) {
-    if (inode.children) this.#unflushed = [];
-    else inode.unflushed = [];
+    inode.flush();
+    for (const change of inode.changes.splice(0)) this.#persist(change);
   }
 
   /** Everything at and below a path, by path: the bytes of a file, or undefined for a directory. */
@@ -182,22 +173,25 @@ export class Volume {
   restore(copy) {
     for (const [path, bytes] of copy) {
       const inode = this.find(path) ?? this.create(path, bytes === undefined);
-      inode.size = 0;
+      inode.truncate(0);
       if (bytes) inode.write(bytes, 0);
       this.flush(inode);
     }
-    this.flush(this.#root);
+    for (const change of this.#unflushed) this.#persist(change);
   }
 
-  /** Loses a random number of the latest changes that were not flushed. */
+  /** Loses a random part of what was not flushed, and all of it if `below` returns 0. */
   losePower({ below }) {
-    const lose = (undos) => {
-      for (const undo of undos.splice(below(undos.length + 1)).reverse()) undo();
-      undos.length = 0;
-    };
-    lose(this.#unflushed);
-    this.#inodes = [...this.#walk('')].slice(1).map(([, inode], at) => Object.assign(inode, { ino: at + 1 }));
-    for (const { unflushed } of this.#inodes) lose(unflushed);
+    const changes = [...this.#unflushed];
+    const isOrdered = below(2) === 0;
+    for (const change of isOrdered ? changes.slice(0, below(changes.length + 1)) : changes.filter(() => below(3) === 2))
+      this.#persist(change);
+    for (const { undos } of [...this.#unflushed].reverse()) for (const undo of undos) undo();
+    this.#unflushed.clear();
+    const linked = [...this.#walk('')].slice(1).map(([, inode]) => Object.assign(inode, { nlink: 0 }));
+    for (const inode of linked) inode.nlink += 1;
+    this.#inodes = [...new Set(linked)].map((inode, at) => Object.assign(inode, { ino: at + 1 }));
+    for (const inode of this.#inodes) inode.losePower(below);
   }
 
   *#walk(path) {
@@ -206,14 +200,35 @@ export class Volume {
     for (const name of inode?.children?.keys() ?? []) yield* this.#walk(`${path}/${name}`);
   }
 
-  /** Returns a function that undoes it. */
-  #set(path, inode) {
+  /** The directory of a path, and its stored name there. */
+  #placeOf(path) {
     const slash = path.lastIndexOf('/');
-    const [{ children }, name] = [this.get(path.slice(0, slash)), path.slice(slash + 1)];
-    if (children === undefined) throw systemError('ENOTDIR', path);
-    return this.#setIn(children, this.#storedName(children, name), inode);
+    const folder = this.get(path.slice(0, slash));
+    if (folder.children === undefined) throw systemError('ENOTDIR', path);
+    return [folder, this.#storedName(folder.children, path.slice(slash + 1))];
   }
 
+  /** Sets each `[folder, name, inode]`, atomically. */
+  #change(...entries) {
+    const change = { undos: [], earlier: [] };
+    for (const [folder, name, inode] of entries) {
+      const slot = this.ignoresCase ? name.toLowerCase() : name;
+      change.undos.unshift(this.#setIn(folder.children, name, inode));
+      change.earlier.push(folder.lastChanges.get(slot));
+      folder.lastChanges.set(slot, change);
+      folder.changes.push(change);
+    }
+    this.#unflushed.add(change);
+    if (this.#unflushed.size > UNFLUSHED_MAX) this.#persist(this.#unflushed.values().next().value);
+  }
+
+  #persist(change) {
+    if (!this.#unflushed.delete(change)) return;
+    change.undos = [];
+    for (const earlier of change.earlier.splice(0)) this.#persist(earlier);
+  }
+
+  /** Returns a function that undoes it. */
   #setIn(children, name, inode) {
     const swap = (from, to) => {
       if (from) from.nlink -= 1;

@@ -9,7 +9,8 @@ export const UNBOUNDED_VALUE_BYTES = 8 * 1024 * 1024;
 
 export const deferredPut = Symbol('deferredPut');
 export const directAppends = Symbol('directAppends');
-export const keepsValue = Symbol('keepsValue');
+/** Registered, because encryption is a bundle of its own. */
+export const keepsValue = Symbol.for('snowglobe.keepsValue');
 
 /** Appends that may finish synchronously. */
 export interface DirectAppends {

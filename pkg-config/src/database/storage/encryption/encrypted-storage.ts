@@ -17,7 +17,17 @@ import { lockOf, type RevocableLock, revocableLock } from '../revocable-lock.js'
 import { getValue, type JournalStorage, keepsValue, rangeReader } from '../values.js';
 import * as correction from './correction.js';
 import { FRAME_HEAD_BYTES, hasFrame, openFrame, openFrames, sealFrame } from './frames.js';
-import { HEADER_BYTES, headerOf, isEncrypted, isOfLaterCipher, isZeros, Kind, kindOf, SALT_BYTES, startsValue } from './header.js';
+import {
+  HEADER_BYTES,
+  headerOf,
+  isEncrypted,
+  isOfLaterCipher,
+  isZeros,
+  Kind,
+  kindOf,
+  SALT_BYTES,
+  startsValue,
+} from './header.js';
 import { databaseKey, KeyStore, type Survey } from './key-store.js';
 import type { MasterKey, UnwrappedKey } from './wrapped-key.js';
 
