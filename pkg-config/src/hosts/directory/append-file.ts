@@ -57,10 +57,10 @@ export class AppendFile {
     try {
       for (let at = 0; at < bytes.length; this.#length = position + Math.min(at, bytes.length))
         at += syncFiles.writeSync(this.file.fd, padded, at, padded.length - at, position + at);
+      if (!writesThrough) syncFiles.fdatasyncSync(this.file.fd);
     } catch (error) {
       this.#fail(error, position, padded.length);
     }
-    if (!writesThrough) syncFiles.fdatasyncSync(this.file.fd);
   }
 
   /** Whether its path still names this file, at its full length. Otherwise further appends would be lost. */
@@ -127,9 +127,9 @@ export class AppendFile {
         at += await writeSome(host, file, bytes, at, position + at);
         this.#length = position + Math.min(at, appended);
       } while (at < appended);
+      if (!host.writesThrough) await this.file.datasync();
     } catch (error) {
       this.#fail(error, position, bytes.length);
     }
-    if (!host.writesThrough) return this.file.datasync();
   }
 }

@@ -9,6 +9,7 @@ import {
   deleteFile,
   exists,
   flushFolder,
+  flushParents,
   inFolderOf,
   listFiles,
   makeFolder,
@@ -19,7 +20,7 @@ import {
   renameFile,
   writeDurably,
 } from './folder-files.js';
-import { codeOf, type FileSystem, ignoreMissing, realFileSystem } from './folder-host.js';
+import { codeOf, type FileSystem, ignoreMissing, isAbsent, realFileSystem } from './folder-host.js';
 import { withoutOtherSources } from './merged-archives.js';
 
 /** No object name starts with a dot. */
@@ -33,6 +34,8 @@ const parentOf = (name: string): string => name.slice(0, Math.max(name.lastIndex
 export class ArchiveFolder implements StorageAdapter {
   readonly supportsGetRange = true;
   readonly #claims = new Map<string, Promise<boolean>>();
+  /** The folders whose own names are known to be durable. Existing is not enough: their creator may not have flushed them yet. */
+  #linked = new Set<string>();
   #hasCleaned = false;
   #hasHardLinks = false;
 
@@ -76,6 +79,8 @@ export class ArchiveFolder implements StorageAdapter {
       await deleteFile(host, path);
       let folder = parentOf(objectName(key));
       while (folder !== '' && (await removeFolder(host, this.#path(folder)))) folder = parentOf(folder);
+      // Otherwise a power failure could bring back an object without those that were deleted after it.
+      await flushFolder(host, this.#path(folder));
     });
   }
 
@@ -151,13 +156,14 @@ export class ArchiveFolder implements StorageAdapter {
     const [staged, path] = [this.#path(`${STAGING}/${crypto.randomUUID()}`), this.#path(name)];
     try {
       await inFolderOf(host, staged, () => writeDurably(host, staged, value));
-      const isNewFolder = !(await exists(host, this.#path(parentOf(name))));
-      const result = await inFolderOf(host, path, () => publish(host, staged, path));
-      let folder = name;
-      do {
-        folder = parentOf(folder);
-        await flushFolder(host, this.#path(folder));
-      } while (isNewFolder && folder !== '');
+      const result = await inFolderOf(host, path, () =>
+        publish(host, staged, path).catch((error) => {
+          // Any of its parents may be created anew.
+          if (isAbsent(error)) this.#linked = new Set();
+          throw error;
+        }),
+      );
+      await this.#flush(host, parentOf(name));
       // If this fails, a later process removes the file.
       await deleteFile(host, staged).catch(() => {});
       return result;
@@ -165,6 +171,14 @@ export class ArchiveFolder implements StorageAdapter {
       await abandonFile(host, staged, error);
       throw error;
     }
+  }
+
+  async #flush(host: FileSystem, folder: string): Promise<void> {
+    const linked = this.#linked;
+    await flushFolder(host, this.#path(folder));
+    if (linked.has(folder)) return;
+    await (folder === '' ? flushParents(host, this.root) : this.#flush(host, parentOf(folder)));
+    linked.add(folder);
   }
 
   async #clean(host: FileSystem): Promise<void> {

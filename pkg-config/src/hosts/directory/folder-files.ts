@@ -2,7 +2,15 @@
 // event loop. So on a local file system, those that normally stay in the kernel's caches are synchronous.
 import type { FileHandle } from 'node:fs/promises';
 import { type Access, mayBeLocked, retryLocked } from './brief-locks.js';
-import { codeOf, type FileSystem, ignoreAbsent, ignoreMissing, isAbsent } from './folder-host.js';
+import {
+  codeOf,
+  type DenoLike,
+  type FileSystem,
+  ignoreAbsent,
+  ignoreMissing,
+  isAbsent,
+  rethrowIoError,
+} from './folder-host.js';
 
 export interface OpenFile {
   readonly fd: number;
@@ -211,6 +219,36 @@ export async function flushFolder(host: FileSystem, path: string): Promise<boole
     }
     return handle !== undefined;
   });
+}
+
+/** Makes the name of a new folder durable, with those of its parents. They belong to others, so it stops at one that is not accessible. */
+export async function flushParents(host: FileSystem, path: string): Promise<void> {
+  const { Deno: deno } = globalThis as { Deno?: DenoLike };
+  const parent = host.paths.dirname(path);
+  // Deno would prompt for the permission.
+  if (parent === path || deno?.permissions?.querySync({ name: 'read', path: parent }).state === 'prompt') return;
+  if (await flushFolder(host, parent).catch(rethrowIoError)) await flushParents(host, parent);
+}
+
+/** Makes the names in a folder and in all folders below it durable. */
+export async function flushTree(host: FileSystem, path: string): Promise<void> {
+  if (!(await flushFolder(host, path))) return;
+  const list = () => host.files.readdir(path, { withFileTypes: true });
+  for (const entry of (await retryLocked(host, { path, mode: 'read' }, list).catch(ignoreAbsent)) ?? []) {
+    if (entry.isDirectory()) await flushTree(host, host.paths.join(path, entry.name));
+  }
+}
+
+/** Writes a file's own bytes over it, durably. A flush alone is not enough: after a failed one, Linux regards the pages as written. */
+export async function rewriteFile(host: FileSystem, path: string, bytes: Uint8Array): Promise<void> {
+  const { O_SYNC, O_WRONLY } = host.files.constants;
+  const file = await openToWrite(host, path, O_WRONLY | (host.writesThrough ? O_SYNC : 0));
+  try {
+    await writeTo(file, bytes);
+    if (!host.writesThrough) await file.sync();
+  } finally {
+    await file.close();
+  }
 }
 
 /** Creates a folder and its parents. Node's recursive `mkdir` reports a full disk as ENOENT, so plain calls find the real error. */

@@ -17,7 +17,7 @@ export interface ProcessIdentity {
 /** The part of Deno that is used here. */
 export interface DenoLike {
   readonly version: { readonly deno: string };
-  readonly permissions?: { querySync(permission: { name: 'run' }): { state: string } };
+  readonly permissions?: { querySync(permission: { name: 'run' } | { name: 'read'; path: string }): { state: string } };
   open(path: string, options: { read: true; write: true }): Promise<DenoFile>;
 }
 
@@ -133,6 +133,11 @@ export const isAbsent = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].inclu
 export function ignoreAbsent(error: unknown): undefined {
   if (isAbsent(error)) return undefined;
   throw error;
+}
+
+/** For a flush that may be impossible, but must not be taken for done if the disk has failed it. */
+export function rethrowIoError(error: unknown): undefined {
+  if (codeOf(error) === 'EIO') throw error;
 }
 
 /** For a path from an option. One that leads through a file is wrong, and must not look like an empty folder. */

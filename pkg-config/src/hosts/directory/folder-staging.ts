@@ -22,11 +22,17 @@ import type { DirectoryLock } from './folder-lock.js';
 
 /** The parent of the staging folders. */
 export const STAGING = 'entries.tmp';
-/** Its first line is the key of the file that is open for appends. */
+/** Its first line is the key of the file that is open for appends. Those of failed appends follow, up to an empty line. */
 const APPENDING = 'appending';
 /** Marks a file or folder in the parent that only awaits its deletion. */
 const DELETED = '.deleted';
 const ATTEMPTS_MAX = 10;
+
+/** The rest of a longer list may follow. An incomplete line is ignored. */
+function announcedKeys(text: string): Set<string> {
+  const lines = text.split('\n').slice(0, -1);
+  return new Set(lines.includes('') ? lines.slice(0, lines.indexOf('')) : lines);
+}
 
 export class Staging {
   readonly #parent: string;
@@ -45,7 +51,7 @@ export class Staging {
 
   /**
    * Creates this owner's folder and removes the others. `names` is a listing of their parent, taken while the lock was held. `seal` is called
-   * for each key that a former owner may still append to.
+   * for each key that a former owner may still append to, or whose last append may not be durable.
    */
   async takeOver(names: readonly string[], seal: (key: string) => Promise<void>): Promise<void> {
     const { files, paths } = this.host;
@@ -53,7 +59,7 @@ export class Staging {
     for (const name of names.filter((name) => /^[0-9a-f]{32}-\d+$|~$/.test(name))) {
       const former = paths.join(this.#parent, name);
       const text = await readText(this.host, paths.join(former, APPENDING));
-      if (text?.includes('\n')) await seal(text.slice(0, text.indexOf('\n')));
+      for (const key of announcedKeys(text ?? '')) await seal(key);
       await retryLocked(this.host, { path: former, mode: 'unlink' }, () => this.#revoke(former));
     }
     for (const name of names.filter((name) => name.endsWith(DELETED))) {
@@ -171,14 +177,14 @@ export class Staging {
     });
   }
 
-  /** Tells a successor which file to seal. To be called before the lock is confirmed for its first append. */
-  announceAppends(key: string): Promise<void> {
+  /** Tells a successor which files to seal. To be called before the lock is confirmed for the first append to the first one. */
+  announceAppends(keys: readonly string[]): Promise<void> {
     const { files, paths } = this.host;
     const { O_CREAT, O_WRONLY } = files.constants;
     return this.#withTemporary(async () => {
       // Truncating it would make ext4 write it to the disk each time.
       const file = await openToWrite(this.host, paths.join(this.#folder, APPENDING), O_CREAT | O_WRONLY);
-      await writeTo(file, new TextEncoder().encode(`${key}\n`)).finally(() => file.close());
+      await writeTo(file, new TextEncoder().encode(`${keys.join('\n')}\n\n`)).finally(() => file.close());
     });
   }
 

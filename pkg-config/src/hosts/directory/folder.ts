@@ -13,15 +13,18 @@ import { mayBeLocked, retryLocked } from './brief-locks.js';
 import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
 import {
   flushFolder,
+  flushParents,
+  flushTree,
   makeFolder,
   openToWrite,
   readFile,
   readText,
   removeFolder,
   renameFile,
+  rewriteFile,
   writeFile,
 } from './folder-files.js';
-import { type FolderHost, hostOf, ignoreAbsent, isAbsent, realHost } from './folder-host.js';
+import { type FolderHost, hostOf, ignoreAbsent, isAbsent, realHost, rethrowIoError } from './folder-host.js';
 import { type Claim, type DirectoryLock, named } from './folder-lock.js';
 import { PendingLock, takeOrDefer } from './folder-pending-lock.js';
 import { STAGING, Staging } from './folder-staging.js';
@@ -60,6 +63,10 @@ export class Folder implements StorageAdapter {
   #simulated: FolderHost | undefined;
   /** Keys whose files end in zeros that could not be removed. */
   readonly #padded = new Set<string>();
+  /** Keys whose files may show a failed append that is not on the disk. A successor seals them, because it would build on that. */
+  readonly #unsealed = new Set<string>();
+  /** Whether a visible name may not be durable. */
+  #owesFlush = false;
   /** The folder of each deferred put whose name may not be durable yet. */
   readonly #unflushed = new Set<{ readonly folder: string }>();
   /** The folders whose own names are known to be durable. */
@@ -179,7 +186,8 @@ export class Folder implements StorageAdapter {
     const close = async () => {
       try {
         await this.#endGrowing();
-        if (await this.#lock.isHeld()) await this.#staging.close();
+        // A staging folder that stays makes the next owner recover as after a crash.
+        if (this.#unsealed.size === 0 && !this.#owesFlush && (await this.#lock.isHeld())) await this.#staging.close();
       } finally {
         this.#isClosed = true;
         this.#openFiles.close();
@@ -246,11 +254,12 @@ export class Folder implements StorageAdapter {
     } catch (error) {
       appended = failed(error);
     }
-    return appended?.then(confirm, (error) => this.#failAppend(error)) ?? confirm();
+    return appended?.then(confirm, (error) => this.#failAppend(key, error)) ?? confirm();
   }
 
-  async #failAppend(error: unknown): Promise<never> {
+  async #failAppend(key: string, error: unknown): Promise<never> {
     if (isFull(error)) await this.#endGrowing().catch(() => {});
+    if (this.#growing?.key === key || this.#padded.has(key)) this.#unsealed.add(key);
     await this.#lock.confirm();
     throw storageError(named(this.#root), error);
   }
@@ -261,7 +270,7 @@ export class Folder implements StorageAdapter {
     if (this.#padded.has(key)) throw new Error(`${place} could not be truncated`);
     const { O_DSYNC, O_RDWR, O_SYNC } = this.#files.constants;
     const open = () => openToWrite(this.#host, place, O_RDWR | (this.#host.writesThrough ? (O_DSYNC ?? O_SYNC) : 0));
-    await this.#staging.announceAppends(key);
+    await this.#staging.announceAppends([key, ...this.#unsealed]);
     let isNew = false;
     const handle = await open().catch(async (error) => {
       if (!isAbsent(error)) throw error;
@@ -278,7 +287,8 @@ export class Folder implements StorageAdapter {
     } catch (error) {
       // The file's name is not durable yet, so the next append must come here again.
       await this.#endGrowing().catch(() => {});
-      if (isNew && isFull(error)) await this.#remove([key]);
+      if (!isFull(error)) this.#unsealed.add(key);
+      else if (isNew) await this.#remove([key]);
       throw error;
     }
   }
@@ -290,6 +300,7 @@ export class Folder implements StorageAdapter {
     this.#openFiles.evict(key);
     try {
       await change();
+      this.#unsealed.delete(key);
     } finally {
       this.#openFiles.evict(key);
     }
@@ -311,9 +322,15 @@ export class Folder implements StorageAdapter {
     ]);
     // Earlier releases wrote their temporary files among the entries.
     const halves = staged === undefined || names.some(isOutdated) ? await this.#tidy(entries) : [];
+    // A process that was killed may not have flushed its last renames.
+    this.#owesFlush = Boolean(staged?.length);
     await this.#staging.takeOver(staged ?? [], (key) => this.#seal(key));
-    // A process that was killed may not have flushed its last rename.
-    if (staged?.length) await this.#flushFolder(this.#root);
+    if (this.#owesFlush) {
+      await flushTree(this.#host, entries);
+      await this.#flushFolder(this.#root);
+      this.#owesFlush = false;
+    }
+    if (names.length === 0) await flushParents(this.#host, this.#root);
     const [committed, draft] = await Promise.all([
       readText(this.#host, this.#paths.join(this.#root, JOURNAL)),
       readText(this.#host, this.#draft),
@@ -325,12 +342,15 @@ export class Folder implements StorageAdapter {
 
   /** Replaces a file by a copy. That cuts off a former owner's descriptor, and makes its last append durable before anything builds on it. */
   async #seal(key: string): Promise<void> {
+    let value: Uint8Array | undefined;
     try {
-      const value = await this.#read(key);
+      value = await this.#read(key);
       if (value !== undefined) await this.#write(key, value);
     } catch {
       // A full disk must not prevent the opening. The next writer epoch of a journal voids late appends too.
-      await this.#flushFolder(this.#place(key)).catch(() => {});
+      await this.#lock.confirm();
+      if (value !== undefined) await rewriteFile(this.#host, this.#place(key), value).catch(rethrowIoError);
+      await flushFolder(this.#host, this.#place(key)).catch(rethrowIoError);
     }
   }
 
@@ -387,6 +407,8 @@ export class Folder implements StorageAdapter {
       // where earlier releases expect them when they replay the journal.
       if (journal.put.length > 0) await writeFile(this.#host, this.#draft, text, () => this.#lock.confirm());
       for (const { key, value } of operations) if (value !== undefined) await this.#staging.write(this.#beside(key), value);
+      // Recovery takes a missing temporary file for one that was renamed.
+      for (const folder of this.#foldersOf(journal.put)) await this.#flushFolder(folder);
       await this.#staging.write(this.#paths.join(this.#root, JOURNAL), text);
     } catch (error) {
       await this.#rollBack(journal.put).catch(() => {});
@@ -437,14 +459,21 @@ export class Folder implements StorageAdapter {
       await this.#unlinking(key, () => renameFile(this.#host, this.#beside(key), this.#place(key), guard)).catch(ignoreAbsent);
     }
     for (const folder of this.#foldersOf(journal.put)) await this.#flushFolder(folder);
-    await this.#remove(journal.delete);
+    for (const key of journal.delete) await this.#unlink(key);
+    for (const folder of this.#foldersOf(journal.delete)) {
+      await flushFolder(this.#host, folder);
+      await this.#forgetEmpty(folder);
+    }
     await this.#staging.remove(this.#paths.join(this.#root, JOURNAL));
     await this.#flushFolder(this.#root);
   }
 
   /** A rename is only durable once its folder is. */
   async #flushFolder(folder: string): Promise<void> {
-    const isFlushed = await flushFolder(this.#host, folder);
+    const isFlushed = await flushFolder(this.#host, folder).catch((error) => {
+      this.#owesFlush = true;
+      throw error;
+    });
     // A power loss could otherwise take a new folder, with all that was flushed in it.
     if (!isFlushed || this.#linked.has(folder) || !folder.startsWith(this.#paths.join(this.#root, ENTRIES))) return;
     await this.#flushFolder(this.#paths.dirname(folder));
