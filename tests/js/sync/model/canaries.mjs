@@ -142,7 +142,7 @@ export const CANARIES = {
   ),
   'an accepted write is not replayed on a pulled partition': canary(
     2,
-    17,
+    5,
     'replica/rebase',
     '!isReflected(write, targets[at])',
     '(CANARY ? targets.some((one) => !isReflected(write, one)) : $&)',

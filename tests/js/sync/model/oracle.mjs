@@ -83,7 +83,7 @@ export class Oracle {
       if (entry.isDismissed === false) entry.error = stored.error;
     }
     for (const [name, subscription] of Object.entries(this.subscriptions)) {
-      if (subscription !== subscriptions[name]) this.subscriptions[name] = {};
+      if (subscription !== subscriptions[name]) this.subscriptions[name] = { interruptedAt: subscription.interruptedAt };
     }
   }
 
@@ -139,7 +139,7 @@ export class Oracle {
     if (old.isActive !== isActive)
       this.subscriptions[name] = {
         isActive: isDone ? isActive : undefined,
-        interruptedAt: isDone || isActive ? undefined : this.#rounds.begun,
+        interruptedAt: isActive ? old.interruptedAt : isDone ? undefined : this.#rounds.begun,
         firstWrite: isDone ? this.#world.writes.all.length : undefined,
       };
   }
