@@ -247,6 +247,21 @@ for (const [list, items, expected] of [
   });
 }
 
+for (const [how, leave] of Object.entries({
+  revoking: (site) => (site.denied = 'b'),
+  unsubscribing: (_, client) => client.sync.unsubscribe(partition('b')),
+})) {
+  test(`${how} the middle of a chain releases its end`, async (t) => {
+    const { site, client } = await setUp(t, 'abc');
+    for (const [id, lists] of ['ab', 'bc'].entries()) await site.commit(`${id}`, lists);
+    site.throttled = 'c';
+    await failedRound(client);
+    await leave(site, client);
+    await failedRound(client);
+    assert.deepEqual([await shown(client), (await states(client))[0]], ['a0', 'loaded']);
+  });
+}
+
 test('a denial that the replica does not see releases no tie', async (t) => {
   const { site, client } = await setUp(t, 'ba');
   await site.commit('0', 'ab');

@@ -38,13 +38,22 @@ export class Failures extends Map<string, Failure> {
 
   /** By partition id, the one for which it waits. The current round may still pull them. */
   holdBack(held: ReadonlyMap<string, string>): void {
-    for (const [id, missing] of held) {
-      const blocker = this.get(missing)?.blocker ?? missing;
-      const cause = blocker !== id && this.isFailing(blocker) ? `: ${plainError(this.get(blocker)!.error).name}` : '';
-      const message = `The partition may share a transaction with ${blocker === id ? missing : blocker}, which is not pulled yet${cause}`;
-      const error = syncError('PartitionHeldBackException', message);
+    for (const [id, blocker] of held) {
+      const last = [blocker, ...this.blockersOf(blocker)].findLast((other) => other !== id)!;
+      const cause = this.isFailing(last) ? `: ${plainError(this.get(last)!.error).name}` : '';
+      const error = syncError(
+        'PartitionHeldBackException',
+        `To keep transactions whole, the partition waits for ${last}${cause}`,
+      );
       this.set(id, { error, count: 0, retryAt: elapsedMs() + BACKOFF_MS_MAX, blocker });
     }
+  }
+
+  /** The chain of partitions for which it waits. After a recovery, that can lead back to it. */
+  blockersOf(id: string): string[] {
+    const chain = new Set<string>();
+    for (let next = this.get(id)?.blocker; next && !chain.has(next); next = this.get(next)?.blocker) chain.add(next);
+    return [...chain];
   }
 
   /** Whether it has a failure of its own. */

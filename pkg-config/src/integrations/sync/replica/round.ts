@@ -81,8 +81,10 @@ export class Round {
   /** Whether it is held back by a failing partition. Until that one recovers, further pages would only fill the storage. */
   #isBlocked(id: string): boolean {
     const { failures, store } = this.context;
-    const { blocker = '' } = failures.get(id) ?? {};
-    return failures.isFailing(blocker) && canHoldBack(store.outbox.subscriptions.get(blocker));
+    const chain = failures.blockersOf(id);
+    return (
+      chain.some((one) => failures.isFailing(one)) && chain.every((one) => canHoldBack(store.outbox.subscriptions.get(one)))
+    );
   }
 
   /** The same, also for a pull that is not complete yet. */

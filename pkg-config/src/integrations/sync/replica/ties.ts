@@ -15,7 +15,7 @@ const isLoaded = (subscription: Subscription | undefined): boolean => typeof sub
 export const canHoldBack = (subscription: Subscription | undefined): boolean =>
   isLoaded(subscription) && !subscription!.isLeaving;
 
-/** The candidates that are tied to a member of `group`, directly or through others that `relays` accepts, each with that member. */
+/** The candidates that are tied to a member of `group`, directly or through others that `relays` accepts, each with the one that it is tied to. */
 function follow(
   outbox: Outbox,
   group: readonly string[],
@@ -27,7 +27,7 @@ function follow(
   for (const member of queue) {
     for (const [id, pages] of candidates) {
       if (reached.has(id) || !isTied(outbox, pages, member)) continue;
-      reached.set(id, reached.get(member) ?? member);
+      reached.set(id, member);
       if (relays(id)) queue.push(id);
     }
   }
@@ -35,8 +35,8 @@ function follow(
 }
 
 /**
- * Divides one state of the server into what can be installed, and the partitions that are held back, each with the loaded partition
- * outside that state for which it waits.
+ * Divides one state of the server into what can be installed, and the partitions that are held back, each with the one for which
+ * it waits. Those chains end at the loaded partitions outside that state.
  */
 export function holdBack(outbox: Outbox, state: ReadonlyMap<string, Pulled>) {
   const { subscriptions } = outbox;
