@@ -87,6 +87,12 @@ class Host {
     else this.#forward += ms;
   }
 
+  /** Advances both clocks while no timer fires. Those that were due then fire late. */
+  freeze(ms) {
+    this.#elapsed += ms;
+    for (const timer of this.#timers) timer.due = Math.max(timer.due, this.#elapsed);
+  }
+
   /** How often a database may have seen a date. It has whole seconds, and extends an era by a tenth of the step after it. */
   occurrences(ms) {
     const graceMs = (this.#forward - this.#offset) / 10 + 2_000;

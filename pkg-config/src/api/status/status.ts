@@ -1,12 +1,12 @@
 // `db.status()`: the checks that every deployment has. None queues behind requests, and each has a timeout.
 import { isCore, isPageBuild } from '../../base/edition.js';
-import { elapsedMs } from '../../base/host-timers.js';
 import { isFull as isFullError } from '../../base/storage-error.js';
 import type { Session } from '../../database/engine/session.js';
 import { damagedTables, describeJob } from '../../database/engine/storage-jobs.js';
 import { memoryWaitMs } from '../../database/options/memory-budget.js';
 import type { Settings } from '../../database/options/options.js';
 import { reasonOf } from '../../database/owner/driver.js';
+import { SLOW_WRITE_MS } from '../../database/storage/write-timer.js';
 import { storageStats } from '../maintenance.js';
 import type { OpenDatabase } from '../open.js';
 import { checkArchive, checkRestores } from './archive.js';
@@ -136,13 +136,10 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     withTimeout(CHECK_TIMEOUT_MS, probeCheckpoint).catch(() => {}),
   ]);
   report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
-  const { fault, error, readError, checkpointError, isTaken, writingSince = Number.NaN } = backend.storageState()!;
-  const writingMs = elapsedMs() - writingSince;
+  const { fault, error, readError, checkpointError, isTaken, isWriteSlow } = backend.storageState()!;
   const trialError = typeof trial === 'string' ? trial : undefined;
   const failure =
-    fault ??
-    readError ??
-    (writingMs >= SHARD_TIMEOUT_MS ? `No response within ${seconds(writingMs)}` : (probeError ?? trialError));
+    fault ?? readError ?? (isWriteSlow ? `No response within ${seconds(SLOW_WRITE_MS)}` : (probeError ?? trialError));
   const space = Object.assign(report.shard.space!, host) as Draft<ResourceUsage>;
   const isLost = isTaken || reasonOf(error) === 'emptied';
   const isOverflow = isFullError(error);

@@ -101,8 +101,8 @@ export interface StorageState {
   readonly readError?: unknown;
   /** Why the last checkpoint has failed. */
   readonly checkpointError?: unknown;
-  /** When the oldest write in flight began, on the scale of `elapsedMs()`. */
-  readonly writingSince?: number | undefined;
+  /** Whether a write in flight has exceeded `SLOW_WRITE_MS`, but not yet its deadline. */
+  readonly isWriteSlow?: boolean;
 }
 
 /** The source of `$metadata.requestId`. The sessions of one database share it. */

@@ -2,7 +2,7 @@
 
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { isPageBuild } from '../../base/edition.js';
-import { deadlineTimer, elapsedMs } from '../../base/host-timers.js';
+import { deadlineTimer } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
 import { isFull, StorageError, type StorageErrorReason } from '../../base/storage-error.js';
 import type { Loader } from '../engine/loader.js';
@@ -65,8 +65,8 @@ export class Driver {
   readonly #jobs = new Map<number, Deferred>();
   /** The job whose last action is in flight. */
   #committing: number | undefined;
-  /** The actions in flight that call the {@link CommitLog}, each with the time since which it has been awaited. */
-  readonly #inFlight = new Map<number, number | undefined>();
+  /** The actions in flight that call the {@link CommitLog}. */
+  readonly #inFlight = new Set<number>();
   /** The loads in flight, each with the function that cancels its timer. */
   readonly #loads = new Map<number, (() => void) | undefined>();
   readonly #yields = new Set<number>();
@@ -85,10 +85,6 @@ export class Driver {
     private readonly log: CommitLog,
     private readonly listener: DriverListener,
   ) {}
-
-  get writingSince(): number | undefined {
-    return this.#inFlight.values().next().value;
-  }
 
   get isCommitting(): boolean {
     return this.#committing !== undefined;
@@ -238,7 +234,7 @@ export class Driver {
   #store(id: number, action: StorageAction): void {
     const job = action.kind === 'commit' ? action.job : undefined;
     this.#committing ??= job;
-    this.#inFlight.set(id, undefined);
+    this.#inFlight.add(id);
     // Writes to a synchronous storage may never reach the event loop, so a whole commit also counts as a turn.
     const yields = job === undefined ? [] : [...this.#yields];
     const end = (report: () => void): void => {
@@ -264,7 +260,6 @@ export class Driver {
         if (result !== performed) this.#poll();
       });
     if (typeof performed === 'string') return void succeed(performed);
-    this.#inFlight.set(id, elapsedMs());
     performed.then(succeed, fail);
   }
 

@@ -321,7 +321,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       isTaken: isTaken(error),
       readError: this.#health.readError,
       checkpointError: this.#health.checkpointError,
-      writingSince: this.#driver.writingSince,
+      isWriteSlow: this.#writes.isSlow,
     };
   }
 

@@ -2,6 +2,7 @@
 // renewed only while it has users. See "Leases" in docs/internals/shared-storage.md.
 // biome-ignore lint/style/noRestrictedImports: the heartbeat of a lease ends with its holder.
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
+import { ageMs, currentMoment, type Moment } from '../../base/moment.js';
 import type { Engine } from '../engine/engine.js';
 import type { Mutex } from '../streams/mutex.js';
 import type { SharedBackend } from './backend.js';
@@ -19,8 +20,8 @@ export class Lease implements Mutex {
   readonly #holder = randomId();
   #renewals = 0;
   #tenures = 0;
-  /** Both clocks at the last committed renewal: one may be set back, and the other stops while the machine sleeps. */
-  #renewedAt: { readonly wall: number; readonly elapsed: number } | undefined;
+  /** The last committed renewal. */
+  #renewedAt: Moment | undefined;
   /** The record of another holder, and when this instance first saw it. */
   #observed: { readonly record: string; readonly since: number } | undefined;
   #claiming: Promise<void> | undefined;
@@ -46,8 +47,7 @@ export class Lease implements Mutex {
   }
 
   get #age(): number {
-    const at = this.#renewedAt;
-    return at === undefined ? Number.POSITIVE_INFINITY : Math.max(Date.now() - at.wall, elapsedMs() - at.elapsed);
+    return ageMs(this.#renewedAt);
   }
 
   /** Whether no other instance has taken over in an engine's state. */
@@ -100,9 +100,9 @@ export class Lease implements Mutex {
         this.#tenures += 1;
         if (!this.#isFree(this.#read(engine))) return undefined;
       }
-      const wall = Date.now();
-      this.#write(engine, `${this.#holder}-${++this.#renewals}-${wall + LEASE_MS}`);
-      return { wall, elapsed: elapsedMs() };
+      const now = currentMoment();
+      this.#write(engine, `${this.#holder}-${++this.#renewals}-${now.date + LEASE_MS}`);
+      return now;
     });
   }
 

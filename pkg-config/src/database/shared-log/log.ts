@@ -3,6 +3,7 @@
 // Old slots are deleted, so a slot that is missing, or that can be created, may be one of them. Every read and write of slots is therefore
 // followed by a listing of the head. While that shows at most one generation more than was known before, none of the slots was deleted.
 import { delay, elapsedMs } from '../../base/host-timers.js';
+import { ageMs, currentMoment, type Moment } from '../../base/moment.js';
 import { StorageError } from '../../base/storage-error.js';
 import { deletedError } from '../owner/fencing.js';
 import type { SharedStorage } from '../storage/adapter.js';
@@ -62,7 +63,7 @@ export class SharedLog {
   /** Undefined until the database has an anchor. */
   notices: Notices | undefined;
   /** When the last call began that confirmed the end of the log. */
-  confirmedAt = Number.NEGATIVE_INFINITY;
+  confirmedAt: Moment | undefined;
   readonly turns: Turns;
   readonly #writer = randomId();
   #attempts = 0;
@@ -133,7 +134,7 @@ export class SharedLog {
   append(entry: Entry): Promise<boolean> {
     return this.#exclusive(async () => {
       await this.turns.beforeAttempt();
-      const isOverrun = elapsedMs() - this.confirmedAt > SILENCE_MS && (await this.#listHead()) > this.generation + 1;
+      const isOverrun = ageMs(this.confirmedAt) > SILENCE_MS && (await this.#listHead()) > this.generation + 1;
       if (isOverrun || !entry.fits()) return this.#sync(1).then(() => false);
       const number = this.position + 1;
       const isCommitted = await this.#claim(number, this.#slotOf(entry, number));
@@ -193,7 +194,7 @@ export class SharedLog {
   async #claim(number: number, slot: Slot): Promise<boolean> {
     const slots = this.#slots!;
     for (let sent = 1; ; sent += 1) {
-      const startedAt = elapsedMs();
+      const startedAt = currentMoment();
       let failure: { error: unknown } | undefined;
       const isCreated = await slots.create(number, slot, this.groups).catch((error) => {
         // The requests have waited for a whole timeout already.
@@ -223,7 +224,7 @@ export class SharedLog {
   }
 
   async #sync(window: number): Promise<void> {
-    const startedAt = elapsedMs();
+    const startedAt = currentMoment();
     if (this.#slots !== undefined) await this.#catchUp(window);
     else if (await this.#findAnchor()) await this.#catchUp(LISTING_WINDOW);
     this.confirmedAt = startedAt;

@@ -4,6 +4,7 @@
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
 import { deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
+import { ageMs, currentMoment, type Moment } from '../../base/moment.js';
 import { nextTurn } from '../../base/next-turn.js';
 import type { StorageState } from '../engine/backend.js';
 import type { Session } from '../engine/session.js';
@@ -85,7 +86,7 @@ export class Rounds {
   /** A successor has its own, because a step of a cancelled request never ends. */
   readonly #jobs: Jobs;
   /** When the storage last failed to confirm the log. */
-  #unconfirmedAt = Number.NEGATIVE_INFINITY;
+  #unconfirmedAt: Moment | undefined;
   #savedAt: number | undefined;
   #working: Promise<void> | undefined;
   #isStopped = false;
@@ -158,7 +159,7 @@ export class Rounds {
 
   /** Whether the log was read within this share of `staleMs`. During an outage, an attempt counts, so that stale reads continue. */
   isFresh(share = 1): boolean {
-    return elapsedMs() - Math.max(this.store.log.confirmedAt, this.#unconfirmedAt) < this.staleMs * share;
+    return Math.min(ageMs(this.store.log.confirmedAt), ageMs(this.#unconfirmedAt)) < this.staleMs * share;
   }
 
   state(): StorageState {
@@ -173,7 +174,8 @@ export class Rounds {
       isTaken: this.isDeleted,
       readError: this.store.health.readError,
       checkpointError: this.store.health.checkpointError,
-      writingSince: this.#isInherited ? undefined : this.#loaded.driver?.writingSince,
+      // Any other write may be that of a cancelled Worker request.
+      isWriteSlow: this.store.writes.isSlow && (this.#inFlight ?? this.committer.running) !== undefined,
     };
   }
 
@@ -530,7 +532,7 @@ export class Rounds {
     if (writes.error !== undefined) this.#fail(writes.error, true);
     else if (hasSucceeded && this.#rejection === undefined) {
       // It may have been a slot, which even a stale read of this instance has to show.
-      log.confirmedAt = this.#unconfirmedAt = Number.NEGATIVE_INFINITY;
+      log.confirmedAt = this.#unconfirmedAt = undefined;
       this.#recovered();
     }
     this.#onChange?.();
@@ -559,7 +561,7 @@ export class Rounds {
   #fail(error: unknown, isReported: boolean): void {
     // Nothing would report the end of this failure: a successor does not know of it.
     if (this.#isStopped) return;
-    this.#unconfirmedAt = elapsedMs();
+    this.#unconfirmedAt = currentMoment();
     this.#backOff(error);
     if (isTaken(error)) this.#reject(error);
     else if (!isReported) return;
@@ -618,6 +620,7 @@ export class Rounds {
     const successor = new Rounds({ ...store, log: store.log.copy() }, engines, tasks, staleMs);
     this.#loaded.isValid = false;
     this.committer.abandon(error);
+    store.writes.forgetSlow();
     successor.use(this.#loaded, { through: this.#inFlight?.through ?? 0, error });
     successor.#isInherited = true;
     successor.#failure = this.#failure;

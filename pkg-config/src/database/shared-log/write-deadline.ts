@@ -2,8 +2,7 @@
 import { deadlineTimer, elapsedMs } from '../../base/host-timers.js';
 import type { StorageError } from '../../base/storage-error.js';
 import type { SharedStorage } from '../storage/adapter.js';
-import { type DeadlineSettings, WriteDeadline } from '../storage/write-deadline.js';
-import type { TimedWrite } from '../storage/write-timer.js';
+import { type DeadlineSettings, type WatchedWrite, WriteDeadline } from '../storage/write-deadline.js';
 import { PLACEHOLDER } from './keys.js';
 
 /** Below the backoff of `commitRetry`, so that each of its steps probes. */
@@ -37,10 +36,10 @@ export class SharedWriteDeadline extends WriteDeadline {
   }
 
   /** The attempt of a slow write has been given up. Its retry gets more time, or a slow store would never complete a checkpoint. */
-  protected override onSettled(write: TimedWrite, key: string, hasSucceeded: boolean): void {
+  protected override onSettled(write: WatchedWrite, key: string, hasSucceeded: boolean): void {
     const isLate = this.hung.has(write) || this.#overtaken.has(write);
     if (isLate && hasSucceeded && !SLOT_KEY.test(key))
-      this.#extension = { ms: 2 * write.ms, until: elapsedMs() + EXTENSION_MS };
+      this.#extension = { ms: 2 * write.timeoutMs, until: elapsedMs() + EXTENSION_MS };
     super.onSettled(write, key, hasSucceeded);
   }
 

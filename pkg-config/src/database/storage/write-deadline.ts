@@ -3,7 +3,7 @@
 import { isPageBuild } from '../../base/edition.js';
 import { StorageError } from '../../base/storage-error.js';
 import { RATE_LIMITED_MS, rateLimit } from './rate-limit.js';
-import { type TimedWrite, WriteTimer } from './write-timer.js';
+import { SLOW_WRITE_MS, type TimedWrite, WriteTimer } from './write-timer.js';
 
 export interface DeadlineSettings {
   readonly name: string;
@@ -25,6 +25,11 @@ export function timeoutError(call: 'read' | 'write', key: string, ms: number): S
   return new StorageError('failed', message, { cause: Object.assign(new Error(message), { name: 'TimeoutError' }) });
 }
 
+export interface WatchedWrite extends TimedWrite {
+  /** Its deadline. */
+  readonly timeoutMs: number;
+}
+
 export class WriteDeadline {
   /** Set while a write is hung, and for good if the database was closed meanwhile. */
   error: StorageError | undefined;
@@ -33,6 +38,7 @@ export class WriteDeadline {
   /** Whether a hung write keeps its own outcome. Otherwise it rejects, as do all writes until it settles. */
   keepsOutcome = false;
   protected readonly hung = new Set<object>();
+  readonly #slow = new Set<object>();
   readonly #timer: WriteTimer;
   readonly #waiters = new Set<(error: unknown) => void>();
   #inFlight = 0;
@@ -52,6 +58,16 @@ export class WriteDeadline {
     const deadline = exceeded.get(storage)?.get(name);
     if (deadline?.error && deadline.#inFlight > 0)
       throw new StorageError('busy', `the database "${name}" is locked until a write settles: ${deadline.error.message}`);
+  }
+
+  /** Whether a write has exceeded {@link SLOW_WRITE_MS}, and is not hung yet. */
+  get isSlow(): boolean {
+    return this.#slow.size > 0;
+  }
+
+  /** The writes of a cancelled Worker request never settle, and their timers never fire. */
+  forgetSlow(): void {
+    this.#slow.clear();
   }
 
   protected get timeoutMs(): number {
@@ -89,20 +105,31 @@ export class WriteDeadline {
   ): Promise<Result> {
     const promise = Promise.resolve(started);
     const { responses } = rateLimit;
+    const { timeoutMs } = this;
+    let isSlow = false;
     const write = {
-      ms: this.timeoutMs,
+      timeoutMs,
+      ms: Math.min(timeoutMs, SLOW_WRITE_MS),
       expire: (): void => {
-        if (!isPageBuild && rateLimit.responses > responses && write.ms < RATE_LIMITED_MS) {
-          write.ms = RATE_LIMITED_MS;
+        if (!isSlow && timeoutMs > SLOW_WRITE_MS) {
+          isSlow = true;
+          this.#slow.add(write);
+          write.ms = timeoutMs - SLOW_WRITE_MS;
           return void this.#timer.add(write);
         }
+        if (!isPageBuild && rateLimit.responses > responses && write.timeoutMs < RATE_LIMITED_MS) {
+          write.ms = write.timeoutMs = RATE_LIMITED_MS;
+          return void this.#timer.add(write);
+        }
+        this.#slow.delete(write);
         this.hung.add(write);
-        if (this.error === undefined) this.#begin(timeoutError('write', key, write.ms));
+        if (this.error === undefined) this.#begin(timeoutError('write', key, write.timeoutMs));
         reject?.(this.error);
       },
     };
     const end = (hasSucceeded: boolean): void => {
       this.#timer.remove(write);
+      if (isSlow) this.#slow.delete(write);
       if (--this.#inFlight === 0) this.#onDrained?.();
       this.onSettled(write, key, hasSucceeded);
     };
@@ -128,7 +155,7 @@ export class WriteDeadline {
     for (const reject of this.#waiters) reject(error);
   }
 
-  protected onSettled(write: TimedWrite, _key: string, hasSucceeded: boolean): void {
+  protected onSettled(write: WatchedWrite, _key: string, hasSucceeded: boolean): void {
     if (this.hung.delete(write) && this.hung.size === 0) this.setError(undefined, hasSucceeded);
   }
 

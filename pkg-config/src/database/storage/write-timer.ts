@@ -14,7 +14,11 @@ import {
 const UNTIMED_TURNS = 8;
 const resolved = /* @__PURE__ */ Promise.resolve();
 
+/** `status()` reports a write that takes longer, whatever its deadline is. */
+export const SLOW_WRITE_MS = 10_000;
+
 export interface TimedWrite {
+  /** The time until {@link expire} is called, which may add the write again. */
   readonly ms: number;
   expire(): void;
   isSettled?: boolean;

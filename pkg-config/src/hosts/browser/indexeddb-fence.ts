@@ -5,7 +5,8 @@
 // docs/internals/tabs.md explains the protocol, and why few marks are enough.
 
 import { deferred } from '../../base/deferred.js';
-import { delay, elapsedMs } from '../../base/host-timers.js';
+import { delay } from '../../base/host-timers.js';
+import { ageMs, currentMoment, type Moment } from '../../base/moment.js';
 import { isPage, onPageLeft, onPageRestored } from '../../base/page-lifecycle.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
 import type { StorageOperation } from '../../database/storage/adapter.js';
@@ -58,14 +59,6 @@ const IMMEDIATE_ATTEMPTS = 4;
 
 /** Which failed request aborts a transaction after an explicit `commit()`. The standard says any; in Firefox only the last one does. */
 type AbortRule = 'any' | 'last' | 'none';
-
-/** A moment on both clocks: the monotonic one may stop during sleep, and the wall clock may be set. */
-interface Moment {
-  readonly wall: number;
-  readonly monotonic: number;
-}
-
-const now = (): Moment => ({ wall: Date.now(), monotonic: elapsedMs() });
 
 interface Write {
   readonly operations: readonly StorageOperation[];
@@ -213,7 +206,7 @@ export class Fence implements Ownership, SiteData {
   }
 
   #updateIfOwner(onlyDeletes: boolean, plan: (keys: string[]) => readonly StorageOperation[]): Promise<void> {
-    const started = now();
+    const started = currentMoment();
     return this.#update(onlyDeletes, (keys, transaction) => {
       this.#noteOwnership(this.#lost === undefined && this.#isOwner(keys), transaction, started);
       return plan(keys);
@@ -272,9 +265,7 @@ export class Fence implements Ownership, SiteData {
   }
 
   #hasLease(ms: number): boolean {
-    const confirmed = this.#confirmed;
-    if (confirmed === undefined || this.#lost !== undefined) return false;
-    return Math.abs(Date.now() - confirmed.wall) < ms && elapsedMs() - confirmed.monotonic < ms;
+    return this.#lost === undefined && ageMs(this.#confirmed) < ms;
   }
 
   #confirm(): Promise<void> {
@@ -335,7 +326,7 @@ export class Fence implements Ownership, SiteData {
   }
 
   async #readOwned<T>(request: IDBRequest<T>, entries: IDBObjectStore, transaction: IDBTransaction): Promise<T> {
-    const started = now();
+    const started = currentMoment();
     const check = this.#provisional === undefined ? entries.get(this.#key(OWNER, 0)) : keysOf(entries, RESERVED);
     const results = Promise.all([settled(check), settled(request)]);
     // Otherwise the transaction ends only when this tab has seen the result. If it is frozen, all others would wait for that.
@@ -424,7 +415,7 @@ export class Fence implements Ownership, SiteData {
       return false;
     }
     const end = ended(transaction);
-    const started = now();
+    const started = currentMoment();
     if (this.#needsConfirmation() && write.durability === 'strict') {
       // The confirmation has failed or is too old, and this owner's mark may be gone. Only a read in the same transaction is safe.
       this.#noteOwnership((await settled(entries.get(this.#key(OWNER, 0)))) !== undefined, transaction, started);

@@ -1,6 +1,6 @@
 // Lets one check of a directory's lock serve the requests that follow it closely. That is safe because a new owner waits for the lease
 // to expire before it writes. Only a busy owner relies on it, so that any other notices a deleted lock with its very next request.
-import { elapsedMs } from '../../base/host-timers.js';
+import { ageMs, type Moment } from '../../base/moment.js';
 
 export const LEASE_MS = 1;
 /** So many reads in a row are a burst. */
@@ -12,18 +12,15 @@ const PAUSE_MS = 10;
 const USES_MAX = 1_000;
 
 export class Lease {
-  #elapsed = Number.NEGATIVE_INFINITY;
-  /** The monotonic clock may stop while the machine sleeps. */
-  #date = 0;
+  #checkedAt: Moment | undefined;
   #uses = 0;
   #burstReads = 0;
   #requests = 0;
 
-  /** Takes the time at which a successful check began, by both clocks. */
-  renew(elapsed: number, date: number): void {
-    if (elapsed - this.#elapsed > PAUSE_MS) this.#requests = 0;
-    this.#elapsed = elapsed;
-    this.#date = date;
+  /** Takes the time at which a successful check began. */
+  renew(began: Moment): void {
+    if (this.#checkedAt === undefined || began.elapsed - this.#checkedAt.elapsed > PAUSE_MS) this.#requests = 0;
+    this.#checkedAt = began;
     this.#uses = 0;
   }
 
@@ -33,7 +30,7 @@ export class Lease {
 
   /** Counts a request, and returns whether it needs no check. */
   covers(): boolean {
-    const isValid = elapsedMs() - this.#elapsed < LEASE_MS && Date.now() - this.#date <= LEASE_MS && this.#uses++ < USES_MAX;
+    const isValid = ageMs(this.#checkedAt) < LEASE_MS && this.#uses++ < USES_MAX;
     this.#burstReads = isValid ? this.#burstReads + 1 : 0;
     this.#requests += 1;
     return isValid && (this.#burstReads >= BURST_READS || this.#requests > SUSTAINED_REQUESTS);

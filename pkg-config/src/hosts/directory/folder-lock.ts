@@ -4,6 +4,7 @@ import type { Stats } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { failed } from '../../base/deferred.js';
 import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
+import { currentMoment } from '../../base/moment.js';
 import { SharedCheck } from '../../base/shared-check.js';
 import { ignoreFull, StorageError, storageError } from '../../base/storage-error.js';
 import { ENTRIES } from '../../database/storage/file-names.js';
@@ -233,10 +234,9 @@ export class FolderLock extends LosableLock implements RevocableLock {
 
   #check(): Promise<void> | undefined {
     if (this.ended !== undefined) return failed(this.ended);
-    const began = elapsedMs();
-    const date = Date.now();
+    const began = currentMoment();
     // A loop of reads never yields to the timer.
-    const isOverdue = began - this.#beatAt > 1.5 * BEAT_MS;
+    const isOverdue = began.elapsed - this.#beatAt > 1.5 * BEAT_MS;
     this.#isBeatDue ||= isOverdue;
     if (isOverdue || this.#slowChecks >= SLOW_CHECKS) return this.#checks.run();
     try {
@@ -244,8 +244,8 @@ export class FolderLock extends LosableLock implements RevocableLock {
     } catch (error) {
       return mayBeLocked(error) ? this.#checks.run() : failed(this.#failure(error));
     }
-    this.#lease.renew(began, date);
-    this.#slowChecks = elapsedMs() - began > SLOW_MS ? this.#slowChecks + 1 : 0;
+    this.#lease.renew(began);
+    this.#slowChecks = elapsedMs() - began.elapsed > SLOW_MS ? this.#slowChecks + 1 : 0;
     return undefined;
   }
 
