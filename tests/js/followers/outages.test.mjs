@@ -95,3 +95,20 @@ test('a failover ends the warning about the checkpoints of the former owner', as
   await untilAll('saved');
   for (const db of followers) assert.equal((await db.status()).state, 'ok');
 });
+
+test('a new owner inherits the failure of checkpoints, although the journal is short', async (t) => {
+  const { open } = sharedDirectory(t);
+  const [owner, ...followers] = [await open(), await open(), await open()];
+  for (const db of [owner, ...followers]) db.on('storage', () => {});
+  await add(owner);
+  failsSegments = true;
+  t.after(() => (failsSegments = false));
+  await assert.rejects(owner.compact());
+  const codesOf = async (db) => (await db.status()).problems.map(({ code }) => code);
+  for (const db of followers) assert.deepEqual(await codesOf(db), ['checkpointFailing']);
+  await owner.close();
+  for (const db of followers) assert.deepEqual(await codesOf(db), ['checkpointFailing']);
+  failsSegments = false;
+  await followers[0].compact();
+  for (const db of followers) assert.deepEqual(await codesOf(db), []);
+});

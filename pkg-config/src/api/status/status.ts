@@ -111,7 +111,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
 }
 
 async function checkStorage(report: Report, { opened, settings }: StatusSource, session: Session): Promise<void> {
-  const { backend } = opened;
+  const { backend, shared } = opened;
   const holder = session.use((engine) => engine.largestHolder());
   const probed = withTimeout(CHECK_TIMEOUT_MS, backend.probeStorage());
   // The probe may find that a failure is limited to one block.
@@ -125,15 +125,20 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     return false;
   };
   const knownShortage = findShortage(opened, session);
-  // Either probe may end an outage.
-  const probeCheckpoint = Promise.all([probed, knownShortage]).then(() => retryCheckpoint(opened, session));
+  const runJob = async (current: Session) => current.persistence!.checkpointRetry?.runIfDue();
+  // Either probe may end an outage, which makes the job due. In a Worker, only a task of a shared store may write.
+  const retried = Promise.all([probed, knownShortage]).then(() => {
+    const current = backend.session ?? session;
+    if (current.persistence!.checkpointRetry?.isDue !== true) return undefined;
+    return shared?.control('database.status', [], runJob) ?? runJob(current);
+  });
   const [host, probeError, blockError, shortage, trial] = await Promise.all([
     withTimeout(CHECK_TIMEOUT_MS, hostSpace(settings.storage)).catch(() => {}),
     probed.catch(describeError),
     withTimeout(CHECK_TIMEOUT_MS, probed.then(probeBlocks)).catch(describeError),
     knownShortage,
     withTimeout(CHECK_TIMEOUT_MS, lacksRoom()).catch(describeError),
-    withTimeout(CHECK_TIMEOUT_MS, probeCheckpoint).catch(() => {}),
+    withTimeout(CHECK_TIMEOUT_MS, retried).catch(() => {}),
   ]);
   report.shard.scheduledJobs = [...session.persistence!.jobs.all].flatMap((job) => job.status() ?? []);
   const { fault, error, readError, checkpointError, isTaken, isWriteSlow } = backend.storageState()!;
@@ -157,13 +162,6 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
   )
     report.add('warning', 'spaceLow', `The storage is almost full${holder}`, FREE_SPACE);
-}
-
-function retryCheckpoint({ backend, shared }: OpenDatabase, session: Session): unknown {
-  if (backend.storageState()!.checkpointError === undefined) return undefined;
-  const retry = async (current: Session) => void (await current.persistence!.probeCheckpoint());
-  // In a Worker, only a task of a shared store may write.
-  return shared?.control('database.status', [], retry) ?? retry(session);
 }
 
 /**

@@ -99,6 +99,8 @@ export interface StorageState {
   readonly isTaken?: boolean;
   /** Why reads from the storage are failing. */
   readonly readError?: unknown;
+  /** Set while the storage is full. Deletions are still committed. */
+  readonly spaceError?: unknown;
   /** Why the last checkpoint has failed. */
   readonly checkpointError?: unknown;
   /** Whether a write in flight has exceeded `SLOW_WRITE_MS`, but not yet its deadline. */

@@ -13,13 +13,15 @@ export interface SessionHooks {
   onTrap(cause: unknown): void;
   /** Changes were stored, or could not be. `isCommitted` says that the storage has no fault, which saves reading its state. */
   onSettled(isCommitted?: boolean): void;
+  /** A fault of the storage has begun or ended. The engine may be in the middle of a call. */
+  onFaultChange(): void;
   /** A write may have stopped waiting, or the engine needs the time. */
   onResume(): void;
   /** Reads the database's clock. */
   now(): number;
 }
 
-export const noHooks = (): SessionHooks => ({ onTrap() {}, onSettled() {}, onResume() {}, now: Date.now });
+export const noHooks = (): SessionHooks => ({ onTrap() {}, onSettled() {}, onFaultChange() {}, onResume() {}, now: Date.now });
 
 /** Stores a session's database. No member is optional, so that a wrapper cannot omit one. */
 export interface SessionPersistence {
@@ -43,8 +45,6 @@ export interface SessionPersistence {
   probeBlocks(): Promise<void>;
   /** Checks whether a full storage has space again, unless that was done recently; or whether another one has space for a rejected write. It never rejects. */
   probeSpace(): Promise<void> | undefined;
-  /** Repeats a failed checkpoint after an outage, but only once. Otherwise polling would add the garbage of one each time. */
-  probeCheckpoint(): Promise<unknown> | undefined;
   /** An owner does not know whether the previous one has found the storage full. Unless it has committed first, this writes `bytes` until they have fitted once. */
   hasFreeSpace(bytes: number): Promise<boolean> | undefined;
   /** Why newer checkpoints than the one that was opened could not be read. */
@@ -59,6 +59,8 @@ export interface SessionPersistence {
   /** Releases the storage without writing. */
   abandon(failure: Error): Promise<void>;
   readonly jobs: Jobs;
+  /** For `status()`: see owner/checkpoint-retry.ts. Undefined if the database is read-only. */
+  readonly checkpointRetry: { readonly isDue: boolean; runIfDue(): Promise<void> | undefined } | undefined;
   /** Set with the option `archive`. */
   readonly shipper: Shipping | undefined;
   /** The session fills them in. */

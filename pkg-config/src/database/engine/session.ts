@@ -148,6 +148,7 @@ export class Session extends Backend implements EncodedResponse {
       hooks.now = () => clock.now();
       hooks.onTrap = (cause) => void this.fail(cause);
       hooks.onSettled = (isCommitted) => this.storageSettled(isCommitted);
+      hooks.onFaultChange = () => hostMicrotask(() => this.rejection === undefined && this.notify());
       hooks.onResume = () => {
         this.resume(() => true);
         this.onIdle?.();

@@ -56,6 +56,11 @@ export class Job {
     registry.add(this);
   }
 
+  /** The cause of its last failure, until it succeeds. */
+  get error(): unknown {
+    return this.#error;
+  }
+
   /** The rest of its backoff or pause. */
   get delayMs(): number {
     const until = Math.max(this.#retryAt, this.#resumeAt);

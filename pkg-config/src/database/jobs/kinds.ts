@@ -6,6 +6,7 @@ const RETRY_MS = { first: 5_000, max: 5_000 };
 export const READ_PROBE: JobKind = { name: 'readProbe', backoff: RETRY_MS };
 export const COMMIT_RETRY: JobKind = { name: 'commitRetry', backoff: RETRY_MS, isUrgent: true };
 export const SPACE_PROBE: JobKind = { name: 'spaceProbe', backoff: { first: 5_000, max: 600_000 } };
+export const CHECKPOINT_RETRY: JobKind = { name: 'checkpointRetry', backoff: { first: 5_000, max: 600_000 } };
 export const CLEANUP: JobKind = { name: 'cleanup', isStored: true, slackMs: 3_600_000 };
 
 /** The pause of a cleanup that stays due. Where a request has a budget, it spreads the steps over several. */

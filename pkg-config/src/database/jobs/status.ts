@@ -5,6 +5,7 @@ export interface ScheduledJob {
     | 'readProbe'
     | 'commitRetry'
     | 'spaceProbe'
+    | 'checkpointRetry'
     | 'trim'
     | 'cleanup'
     | 'upload'

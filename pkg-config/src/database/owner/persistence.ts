@@ -29,6 +29,7 @@ import type { Host } from '../options/host.js';
 import type { StorageAdapter } from '../storage/adapter.js';
 import { lockOf, type RevocableLock } from '../storage/revocable-lock.js';
 import type { WriteDeadline } from '../storage/write-deadline.js';
+import { CheckpointRetry } from './checkpoint-retry.js';
 import { Cleanup } from './cleanup.js';
 import { Driver, messageOf, reasonOf } from './driver.js';
 import type { Opened } from './fencing.js';
@@ -92,6 +93,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   readonly mayWriteUnasked: boolean;
   readonly hooks = noHooks();
   readonly jobs: Jobs;
+  readonly checkpointRetry: CheckpointRetry;
 
   readonly #host: Host;
   readonly #storage: StorageAdapter;
@@ -127,6 +129,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   /** Whether {@link hasFreeSpace} has to write. */
   #needsTrial: boolean | undefined;
   #isTrimDue = false;
+  /** Set from an opening that has found an overlong journal until a checkpoint ends. */
+  #isOverlong: boolean;
   /** Whether a root of the current format is stored. */
   #hasRoot: boolean;
   #isWorking = false;
@@ -158,6 +162,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.#storage = storage;
     this.#engine = engine;
     this.#health = new StorageHealth(jobs, tell);
+    this.#health.onChange = () => this.hooks.onFaultChange();
     this.jobs = jobs;
     this.#isStrict = durability === 'strict';
     if (hasSlices && lifecycle && !isVirtual) this.#slices = new SliceQueue();
@@ -178,7 +183,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.isLegacy = layout !== 'segments' || (checkpoint === undefined && found.hasLegacyJournal === true);
     this.mayWriteUnasked = !this.isLegacy && !fencing.isNeeded;
     this.#hasRoot = checkpoint?.pages.size === 0;
-    engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
+    const isOverlong = engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
       epoch: fencing.term,
       isStrict: this.#isStrict,
       isEncrypted,
@@ -194,6 +199,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       isVirtual,
       isInteractive: this.#slices !== undefined,
     });
+    this.#isOverlong = isOverlong === true;
     this.#driver = new Driver(engine, this.#loader, this.#log, {
       onEvent: (event, error) => this.#onEvent(event, error),
       onProgress: () => this.wake(),
@@ -201,9 +207,18 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     });
     this.#writes = writes;
     writes.keepsOutcome = true;
-    writes.onChange = () => (writes.error ? this.#driver.timeOut(writes.error) : void this.#request('commit'));
+    writes.onChange = () => {
+      if (writes.error === undefined) return void this.#request('commit');
+      this.checkpointRetry.noteHungWrite();
+      this.#driver.timeOut(writes.error);
+    };
     this.#commitRetry = jobs.add(COMMIT_RETRY, { step: () => this.#request('commit') });
     this.#spaceProbe = jobs.add(SPACE_PROBE, { step: () => this.#tryReserve() });
+    this.checkpointRetry = new CheckpointRetry(jobs, this.#health, {
+      mayStart: () => this.#closing === undefined,
+      isOverdue: () => this.#isOverlong && (this.mayWriteUnasked || this.#savedAt !== undefined),
+      attempt: () => this.#attemptCheckpoint(),
+    });
     this.#trim = jobs.add(
       { name: 'trim', isUrgent: true },
       {
@@ -320,7 +335,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       error,
       isTaken: isTaken(error),
       readError: this.#health.readError,
-      checkpointError: this.#health.checkpointError,
+      spaceError: this.#spaceProbe.error,
+      checkpointError: this.checkpointRetry.error,
       isWriteSlow: this.#writes.isSlow,
     };
   }
@@ -343,12 +359,11 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     return this.#spaceProbe.failures > 0 ? this.#spaceProbe.runIfDue() : this.#tryReserve(true).catch(() => {});
   }
 
-  probeCheckpoint(): Promise<void> | undefined {
-    if (this.#closing !== undefined || !this.#health.claimCheckpointRetry()) return undefined;
+  async #attemptCheckpoint(): Promise<void> {
     this.touch(true);
     this.#checkpointEnd ??= deferred();
     // Under sustained writes, the engine is never idle.
-    return Promise.race([this.#checkpointEnd.promise, this.#whenIdle()]);
+    await Promise.race([this.#checkpointEnd.promise, this.#whenIdle()]);
   }
 
   async hasFreeSpace(bytes: number): Promise<boolean> {
@@ -488,6 +503,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.#health.close();
     this.#endPause();
     this.jobs.close();
+    this.#onCheckpointEnd();
     const abandoning = isCore ? undefined : this.#log.observer?.abandon();
     await this.#writes.unlessHung(this.#driver.stop(new DatabaseClosedError()).then(() => abandoning)).catch(() => {});
     if (this.#needsTrial) await this.#writes.unlessHung(this.#log.whenReserved).catch(() => {});
@@ -521,6 +537,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (isFull) this.#spaceProbe.fail(fullError(), 1);
     else this.#spaceProbe.succeed();
     if (this.#outage === undefined) this.#tellSpace();
+    else this.hooks.onFaultChange();
   }
 
   #tellSpace(): void {
@@ -598,16 +615,17 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       // If the root of a first checkpoint is lost after its journal was deleted, the rest looks like an interrupted restore.
       this.#isCompactionUnfinished = event.isUnfinished || !this.#hasRoot;
       this.#hasRoot = true;
-      this.#health.endGrowth();
+      this.checkpointRetry.succeed();
       this.#onCheckpointEnd();
     } else if (event.kind === 'checkpointFailed') {
+      this.checkpointRetry.fail(error);
       if (this.#outage === undefined) this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
-      else this.#health.noteFailedCheckpoint(error);
       this.#onCheckpointEnd();
     }
   }
 
   #onCheckpointEnd(): void {
+    this.#isOverlong = false;
     this.#checkpointEnd?.resolve();
     this.#checkpointEnd = undefined;
   }
@@ -636,7 +654,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.jobs.close();
       this.#health.close();
     } else this.#commitRetry.fail(error);
-    if (!isNew) return;
+    // Its reason may have changed.
+    if (!isNew) return void this.hooks.onFaultChange();
     this.#health.tell({ state: 'failing', reason: reasonOf(error), error: error as Error });
     this.hooks.onSettled();
   }

@@ -29,6 +29,7 @@ export const supersededError = (database: string): StorageError =>
 export class ReadOnlyPersistence implements SessionPersistence {
   readonly mayWriteUnasked = false;
   readonly shipper = undefined;
+  readonly checkpointRetry = undefined;
   readonly hooks = noHooks();
   readonly #segments: Segments;
   readonly #health: StorageHealth;
@@ -46,6 +47,7 @@ export class ReadOnlyPersistence implements SessionPersistence {
     const segments = new Segments(opened.segments, database);
     this.#segments = segments;
     this.#health = segments.health = new StorageHealth(jobs, notify);
+    this.#health.onChange = () => this.hooks.onFaultChange();
     const direct = segments.directSource();
     if (direct !== undefined) engine.setDirectSource(direct);
     const loader = new Loader(engine, {
@@ -76,8 +78,6 @@ export class ReadOnlyPersistence implements SessionPersistence {
   cleanUp(): void {}
   whenReserved(): undefined {}
   probeSpace(): undefined {}
-  probeCheckpoint(): undefined {}
-
   hasFreeSpace(): undefined {}
   whenStored(): undefined {}
   async save(): Promise<void> {}

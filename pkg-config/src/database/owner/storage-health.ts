@@ -34,8 +34,10 @@ const succeeds = async (attempt: Promise<unknown>): Promise<boolean> =>
 export class StorageHealth {
   /** The segments in which a merge has found bytes that stay unreadable. */
   readonly badSegments = new Set<string>();
-  /** Why the last checkpoint has failed. Only a successful one clears it. */
-  checkpointError: unknown;
+  /** Called when an outage of writes, reads or space has begun, and when the last one is over. */
+  onOutage: ((isOver: boolean) => void) | undefined;
+  /** Called when a fault has begun or ended, also one that another hides from the events. The engine may be in the middle of a call. */
+  onChange: (() => void) | undefined;
   /** The latest failure of each kind that has not recovered. */
   readonly #failures = new Map<ReadKind, Failure>();
   /** Their failures are no outage, or one of them would take every instance out of service. */
@@ -44,8 +46,6 @@ export class StorageHealth {
   #reported: StorageEvent['state'] = 'saved';
   readonly #job: Job;
   #isGrowing = false;
-  /** The repetition of the failed checkpoint. It is not repeated itself, because it may have caused the outage. */
-  #retry: 'started' | 'failed' | undefined;
   #isClosed = false;
 
   constructor(
@@ -66,35 +66,25 @@ export class StorageHealth {
     return failure?.error;
   }
 
+  get isWorking(): boolean {
+    return this.#reported === 'saved' && !this.#isClosed;
+  }
+
   /** Reports an event. A write outage hides failing reads, so that only `saved` ever ends `failing`. */
   tell(event: StorageEvent): void {
     // The commit that ends a write outage has checked the ownership.
     if (event.state === 'saved') this.#failures.delete('check');
     this.#isGrowing = event.state === 'growing';
-    if (this.#isGrowing) this.noteFailedCheckpoint(event.error);
-    else this.#reported = event.state;
+    const { isWorking } = this;
+    if (!this.#isGrowing) this.#reported = event.state;
     this.notify(event);
+    if (isWorking !== this.isWorking) this.onOutage?.(this.isWorking);
     this.#report();
   }
 
   /** Records a successful checkpoint. During an outage, the `saved` at its end covers both. */
   endGrowth(): void {
-    this.checkpointError = this.#retry = undefined;
     if (this.#isGrowing && this.#reported === 'saved') this.tell({ state: 'saved' });
-  }
-
-  /** Emits no event, as is right during an outage. */
-  noteFailedCheckpoint(error: unknown): void {
-    this.checkpointError = error;
-    this.#retry = this.#retry === 'started' ? 'failed' : undefined;
-  }
-
-  /** Whether the caller is to repeat the failed checkpoint, because an outage has ended that may have been the cause. */
-  claimCheckpointRetry(): boolean {
-    if (this.checkpointError === undefined || this.#isGrowing || this.#reported !== 'saved' || this.#retry === 'failed')
-      return false;
-    this.#retry = 'started';
-    return true;
   }
 
   /** Records the outcome of `attempt`, and returns that promise. */
@@ -129,6 +119,7 @@ export class StorageHealth {
   #report(): void {
     const error = this.readError as Error | undefined;
     if (error === undefined) this.#job.succeed();
+    this.onChange?.();
     if (this.#isClosed || this.#reported !== (error === undefined ? 'unreadable' : 'saved')) return;
     this.tell(error === undefined ? { state: 'saved' } : { state: 'unreadable', reason: reasonOf(error), error });
   }

@@ -4,7 +4,7 @@ import { isTrap } from '../../base/errors.js';
 import { mergeFailure } from '../engine/storage-jobs.js';
 import { Driver } from '../owner/driver.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
-import { CONFLICT, SlotLog } from './slot-log.js';
+import { CONFLICT, type FailedCall, SlotLog } from './slot-log.js';
 
 /** A job that waits for a commit. It is requested again on each new engine, until that commit succeeds. */
 export interface Step {
@@ -45,6 +45,8 @@ export class Committer {
   #isFirstCommit = false;
   /** Whether the last commit was free to start a checkpoint that nothing had requested. */
   #mayHaveStarted = false;
+  /** The storage call at which the last checkpoint has failed. */
+  #failedCall: FailedCall | undefined;
 
   constructor(
     private readonly store: SharedStore,
@@ -68,6 +70,17 @@ export class Committer {
 
   failRequests(error: unknown): void {
     for (const { resolve } of this.#requests.splice(0)) resolve({ error });
+  }
+
+  /** Repeats the storage call at which the last checkpoint has failed, unless there is a later root. @throws if it fails again */
+  async repeatFailedCall(): Promise<void> {
+    const call = this.#failedCall;
+    if (call === undefined || this.running !== undefined) return;
+    // The database may also have been deleted.
+    const log = this.store.log.copy();
+    await log.sync();
+    if (call.generation === log.generation) await call.repeat();
+    if (this.#failedCall === call) this.#failedCall = undefined;
   }
 
   /** Stops without waiting for work that may never end. */
@@ -162,6 +175,7 @@ export class Committer {
         if (!log.hasRoot) loaded.isValid = false;
         loaded.release('checkpoint');
         if (isAbandoned) return;
+        this.#failedCall = log.failedCall;
         request?.resolve(outcome);
         this.onCheckpoint(outcome);
       };

@@ -56,6 +56,8 @@ export class LoadedEngine {
   isValid = true;
   /** Whether all of its changes were admitted under the limits of a full store. */
   isFull = false;
+  /** Whether it was loaded from a log that exceeds its limit, and has not stored a root since. */
+  isOverlong = false;
   /** The last compaction that began on it, whose concurrent deletions it tracks. */
   compaction: object | undefined;
   /** Created by its first commit. */
@@ -208,7 +210,7 @@ export class EngineFactory {
   #attach(loaded: LoadedEngine, groups: SharedLog['groups']): LoadedEngine {
     const { storage, database, isEncrypted } = this.store;
     const { engine, epoch, generation, group, origin } = loaded;
-    engine.attach('shared', origin === undefined ? 'segments' : 'foreign', {
+    const isOverlong = engine.attach('shared', origin === undefined ? 'segments' : 'foreign', {
       epoch,
       isStrict: true,
       isEncrypted,
@@ -221,6 +223,7 @@ export class EngineFactory {
       journalBytes: groups.reduce((sum, { payload }) => sum + payload.length, 0),
       journalValues: groups.length,
     });
+    loaded.isOverlong = isOverlong === true;
     return loaded;
   }
 

@@ -13,6 +13,7 @@ import { Wait } from '../engine/stored-format.js';
 import type { Job } from '../jobs/job.js';
 import type { Jobs } from '../jobs/jobs.js';
 import { COMMIT_RETRY } from '../jobs/kinds.js';
+import { CheckpointRetry } from '../owner/checkpoint-retry.js';
 import { messageOf, reasonOf } from '../owner/driver.js';
 import { Committer, type Step, type StepOutcome } from './committer.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
@@ -83,6 +84,7 @@ export class Rounds {
   /** Set after a failure: work that no request waits for is left to {@link #retry}. */
   #isBackingOff = false;
   readonly #retry: Job;
+  readonly #checkpointRetry: CheckpointRetry;
   /** A successor has its own, because a step of a cancelled request never ends. */
   readonly #jobs: Jobs;
   /** When the storage last failed to confirm the log. */
@@ -111,6 +113,12 @@ export class Rounds {
         await this.probeWrites();
         if (this.#failure !== undefined) throw this.#failure.error;
       },
+    });
+    store.health.onChange = () => this.#persistence.hooks.onFaultChange();
+    this.#checkpointRetry = new CheckpointRetry(this.#jobs, store.health, {
+      mayStart: () => this.isHealthy && !store.space.isFull,
+      isOverdue: () => this.#savedAt !== undefined && this.#loaded.isOverlong,
+      attempt: () => this.#attemptCheckpoint(),
     });
     this.upkeep = new Upkeep(store, this.#jobs, {
       isHealthy: () => this.isHealthy,
@@ -173,7 +181,8 @@ export class Rounds {
       error,
       isTaken: this.isDeleted,
       readError: this.store.health.readError,
-      checkpointError: this.store.health.checkpointError,
+      spaceError: this.upkeep.spaceError,
+      checkpointError: this.#checkpointRetry.error,
       // Any other write may be that of a cancelled Worker request.
       isWriteSlow: this.store.writes.isSlow && (this.#inFlight ?? this.committer.running) !== undefined,
     };
@@ -224,10 +233,6 @@ export class Rounds {
       probe: () => this.probeWrites(),
       probeBlocks: () => this.store.health.retryBadBlocks(),
       probeSpace: () => this.upkeep.probeSpace(),
-      probeCheckpoint: () => {
-        const isNeeded = () => this.store.health.claimCheckpointRetry();
-        return isNeeded() ? this.run({ job: 'checkpoint', isNeeded, prepare: () => {} }) : undefined;
-      },
       hasFreeSpace: () => undefined,
       whenStored: (kind, order) => this.#whenStored(kind, order),
       // A failed commit replaces the engine, so a session never serves an outage.
@@ -250,6 +255,7 @@ export class Rounds {
       mayWriteUnasked: false,
       shipper: undefined,
       jobs: this.#jobs,
+      checkpointRetry: this.#checkpointRetry,
       hooks: noHooks(),
     };
   }
@@ -363,6 +369,8 @@ export class Rounds {
     if (probe !== undefined) return probe;
     // A write that waits for space goes first: its recovery is a cleanup too.
     if (this.isHealthy && !(this.#isHolding && this.#loaded.isFull)) this.upkeep.cleanUp();
+    // Another instance may have ended a lack of space.
+    if (this.#checkpointRetry.error !== undefined) this.#checkpointRetry.job.update();
     if (this.#hasWork(mayStartTasks)) return this.#guardedRound(mayStartTasks);
     const { turns } = this.store.log;
     return turns.isWaiting && this.committer.running === undefined ? turns.leave() : undefined;
@@ -495,7 +503,9 @@ export class Rounds {
   }
 
   #saved(): void {
+    const isFirst = this.#savedAt === undefined;
     this.#savedAt = elapsedMs();
+    if (isFirst && this.#loaded.isOverlong) this.#checkpointRetry.schedule();
     this.#recovered();
     // TTL sweeps may have paused for this commit. On workerd, requests continue them.
     if (!this.store.host.isRequestScoped && !this.#isStopped && this.#loaded.engine.hasPostponed())
@@ -529,8 +539,10 @@ export class Rounds {
     if (this.#isStopped || this.isDeleted) return;
     const { log, writes } = this.store;
     this.#loaded.isValid = false;
-    if (writes.error !== undefined) this.#fail(writes.error, true);
-    else if (hasSucceeded && this.#rejection === undefined) {
+    if (writes.error !== undefined) {
+      this.#checkpointRetry.noteHungWrite();
+      this.#fail(writes.error, true);
+    } else if (hasSucceeded && this.#rejection === undefined) {
       // It may have been a slot, which even a stale read of this instance has to show.
       log.confirmedAt = this.#unconfirmedAt = undefined;
       this.#recovered();
@@ -541,8 +553,9 @@ export class Rounds {
 
   #recovered(): void {
     if (this.store.writes.error !== undefined) return;
-    if (this.#failure !== undefined) this.upkeep.reportSpace();
+    const hadFailure = this.#failure !== undefined;
     this.#failure = undefined;
+    if (hadFailure) this.upkeep.reportSpace();
     this.#endBackoff();
   }
 
@@ -567,21 +580,35 @@ export class Rounds {
     else if (!isReported) return;
     if (this.#failure === undefined || isTaken(error)) this.store.health.tell({ state: 'failing', ...described(error) });
     this.#failure = { error };
+    this.#persistence?.hooks.onFaultChange();
   }
 
   #checkpointEnded(outcome: StepOutcome): void {
-    if (typeof outcome === 'object' && 'error' in outcome && !this.#isStopped) {
-      if (isTrap(outcome.error)) this.#persistence.hooks.onTrap(outcome.error);
-      else if (isTaken(outcome.error)) this.#fail(outcome.error, true);
-      else {
-        // A backfill would request the next one at once.
-        this.#backOff(outcome.error);
-        if (outcome.error === this.store.writes.error) this.store.health.noteFailedCheckpoint(outcome.error);
-        else this.store.health.tell({ state: 'growing', ...described(outcome.error) });
-      }
-    } else if (!this.#isStopped) this.store.health.endGrowth();
+    if (typeof outcome === 'object' && 'error' in outcome) this.#checkpointFailed(outcome.error);
+    else if (!this.#isStopped) this.#checkpointRetry.succeed();
     this.#onChange?.();
     this.wake();
+  }
+
+  #checkpointFailed(error: unknown): void {
+    if (this.#isStopped) return;
+    if (isTrap(error)) return void this.#persistence.hooks.onTrap(error);
+    if (isTaken(error)) return void this.#fail(error, true);
+    // A backfill would request the next one at once.
+    this.#backOff(error);
+    this.#checkpointRetry.fail(error);
+    if (error !== this.store.writes.error) this.store.health.tell({ state: 'growing', ...described(error) });
+  }
+
+  /** A new attempt adds a slot, a draft and segments, which only a later root deletes. So it waits until the call that has failed succeeds. */
+  async #attemptCheckpoint(): Promise<void> {
+    try {
+      await this.committer.repeatFailedCall();
+    } catch (error) {
+      return this.#checkpointFailed(error);
+    }
+    const isNeeded = ({ isOverlong }: LoadedEngine): boolean => isOverlong || this.#checkpointRetry.error !== undefined;
+    await this.run({ job: 'checkpoint', isNeeded, prepare: () => {} });
   }
 
   /** Starts a step of a compaction, also after a failure. */
@@ -625,6 +652,7 @@ export class Rounds {
     successor.#isInherited = true;
     successor.#failure = this.#failure;
     if (this.#failure !== undefined) successor.#retry.fail(this.#failure.error, this.#retry.failures);
+    successor.#checkpointRetry.inherit(this.#checkpointRetry.error);
     this.#jobs.close();
     successor.#savedAt = this.#savedAt;
     if (this.isDeleted) successor.#rejection = this.#rejection;
@@ -655,7 +683,8 @@ export class Rounds {
     this.#onChange?.();
     await this.#working;
     // On workerd, it may be that of a cancelled request.
-    if (!this.store.host.isRequestScoped) await Promise.all([this.committer.running, this.upkeep.running]);
+    if (!this.store.host.isRequestScoped)
+      await Promise.allSettled([this.committer.running, this.upkeep.running, this.#checkpointRetry.job.running]);
   }
 
   /** Frees the engine, after {@link stop}. */

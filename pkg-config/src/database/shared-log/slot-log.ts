@@ -39,12 +39,21 @@ interface Attempt {
   slot?: number;
 }
 
+/** A storage call of a checkpoint. To the protocol, its repetition is the call of an instance that was frozen. */
+export interface FailedCall {
+  /** That of the log when it failed. */
+  readonly generation: number;
+  repeat(): Promise<unknown>;
+}
+
 /** Writes the changes of one engine. */
 export class SlotLog implements CommitLog {
   /** Whether the next checkpoint also looks for remains of the single-writer layout. */
   isThorough = false;
   /** Whether the next batch returns what the reserve has in excess. */
   trimsReserve = false;
+  /** Set if the latest checkpoint has failed at a call that can be repeated. */
+  failedCall: FailedCall | undefined;
   readonly #segments: Segments;
   #batchSlot = 0;
   #attempt!: Attempt;
@@ -68,6 +77,18 @@ export class SlotLog implements CommitLog {
     return this.#attempt.pinned > 0;
   }
 
+  async #repeatable<Result>(call: () => Promise<Result>, repeat: () => Promise<unknown> = call): Promise<Result> {
+    const { log, writes } = this.store;
+    try {
+      return await call();
+    } catch (error) {
+      // A hung write is still in flight, and a full store has its own recovery.
+      if (error !== CONFLICT && error !== writes.error && reasonOf(error) !== 'full')
+        this.failedCall = { generation: log.generation, repeat };
+      throw error;
+    }
+  }
+
   /** There is always one new batch: an engine whose commit fails is replaced. */
   async commit(batches: Batches | undefined): Promise<'done'> {
     const { loaded, store } = this;
@@ -87,6 +108,7 @@ export class SlotLog implements CommitLog {
     const { loaded } = this;
     const { log, storage } = this.store;
     const fits = (): boolean => (commits ? loaded.isAtEndOf(log) : log.generation === loaded.generation);
+    this.failedCall = undefined;
     if (!commits) this.onBackground(false);
     else if (loaded.origin !== undefined) await this.#fenceOwner();
     if (commits && !fits()) return log.sync().then(() => Promise.reject(CONFLICT));
@@ -99,9 +121,11 @@ export class SlotLog implements CommitLog {
       obsolete: [],
       pinned: Number.POSITIVE_INFINITY,
     };
-    await storage.put(draft, PLACEHOLDER);
-    // Another conversion may have read another state, and may win. So nothing is deleted before the first root is committed.
-    return loaded.origin === undefined ? this.#failedAttempts() : this.#segments.leftovers(checkpoint);
+    return this.#repeatable(async () => {
+      await storage.put(draft, PLACEHOLDER);
+      // Another conversion may have read another state, and may win. So nothing is deleted before the first root is committed.
+      return loaded.origin === undefined ? this.#failedAttempts() : this.#segments.leftovers(checkpoint);
+    });
   }
 
   /** Begins the conversion of a single owner's data. */
@@ -139,15 +163,24 @@ export class SlotLog implements CommitLog {
     const { obsolete, pinned } = this.#attempt;
     // The catalog lists what is skipped now, for a later checkpoint.
     const unpinned = segments.filter(([checkpoint]) => checkpoint > pinned);
-    await deleteKeys(this.store.storage, [...unpinned.flatMap((location) => this.#segments.keys(location)), ...obsolete]);
+    const keys = [...unpinned.flatMap((location) => this.#segments.keys(location)), ...obsolete];
+    await this.#repeatable(() => deleteKeys(this.store.storage, keys));
     return pinned || 'done';
   }
 
   async writeSegment(location: Location, value: Uint8Array): Promise<void> {
     if (!this.#attempt.fits()) return this.#withdraw();
     this.#attempt.written = { location, value };
+    const { draft } = this.#attempt;
+    const write = () => this.#segments.write(location, value);
+    const repeat = async (): Promise<void> => {
+      await write();
+      // Another checkpoint may have deleted the draft meanwhile.
+      await this.store.storage.put(draft, PLACEHOLDER);
+      await this.#deleteSegments(location);
+    };
     try {
-      await this.#segments.write(location, value);
+      await this.#repeatable(write, repeat);
     } catch (error) {
       // Others delete its segments only after a root, which needs their space.
       if (reasonOf(error) === 'full') await this.#discard(location);
@@ -156,9 +189,15 @@ export class SlotLog implements CommitLog {
   }
 
   async #discard(location: Location): Promise<void> {
-    const { database, space, storage } = this.store;
+    const { space } = this.store;
     space.skipsCuts = this.loaded.isFull === true && !space.skipsCuts;
     this.#attempt.fits = () => false;
+    await this.#deleteSegments(location);
+  }
+
+  /** Deletes the segments of the attempt that has written `location`. */
+  async #deleteSegments(location: Location): Promise<void> {
+    const { database, storage } = this.store;
     await deleteKeys(storage, await storedKeys(storage, database, attemptPrefix(database, location)));
   }
 
@@ -167,12 +206,18 @@ export class SlotLog implements CommitLog {
     const { fits, position, written } = this.#attempt;
     const onCommit = (slot: number): void => {
       this.#attempt.slot = slot;
-      Object.assign(this.loaded, { generation, catalogue: written!.location, origin: undefined }, commits && { group });
+      Object.assign(
+        this.loaded,
+        { generation, catalogue: written!.location, origin: undefined, isOverlong: false },
+        commits && { group },
+      );
       if (log.generation === generation) log.root!.catalogue = written!.value;
     };
-    for (let append = 0; !this.hasRoot && fits() && append < APPENDS_MAX; append += 1) {
-      await log.append({ payload, root: { generation, group, position }, fits, onCommit });
-    }
+    await this.#repeatable(async () => {
+      for (let append = 0; !this.hasRoot && fits() && append < APPENDS_MAX; append += 1) {
+        await log.append({ payload, root: { generation, group, position }, fits, onCommit });
+      }
+    });
     if (!this.hasRoot) await this.#withdraw();
   }
 
@@ -183,12 +228,15 @@ export class SlotLog implements CommitLog {
     throw CONFLICT;
   }
 
-  /** Publishes the root, and deletes the slots that neither it nor the previous one needs. */
   async listGarbage(): Promise<void> {
+    const [{ generation }, attempt] = [this.loaded, this.#attempt];
+    if (attempt.position === undefined) this.onBackground(true);
+    await this.#repeatable(() => this.#publish(generation, attempt));
+  }
+
+  /** Publishes the root, and deletes the slots that neither it nor the previous one needs. */
+  async #publish(generation: number, { previousPosition, slot }: Attempt): Promise<void> {
     const { conversion, database, log, storage } = this.store;
-    const { generation } = this.loaded;
-    const { position, previousPosition, slot } = this.#attempt;
-    if (position === undefined) this.onBackground(true);
     await log.publish({ generation, slot: slot! });
     if (generation <= CONVERTING_GENERATIONS || this.isThorough) await conversion.deleteLayout();
     if (previousPosition === undefined) return;

@@ -188,9 +188,15 @@ export class Upkeep {
       if (isFull === this.#isReported) return;
       this.#isReported = isFull;
       if (this.host.isHealthy()) this.reportSpace();
+      else this.store.health.onChange?.();
     };
     this.isRecovering = true;
     this.#start(this.#recover().then(end, end));
+  }
+
+  /** Set while this instance has found the store full. */
+  get spaceError(): StorageError | undefined {
+    return this.#isReported ? fullError() : undefined;
   }
 
   /** Emits whether the store is full. During an outage, that waits for its end. */

@@ -73,6 +73,8 @@ export class ObjectDatabase implements EngineSource {
   /** The error of a shard's commit that does not fit. No reserve bounds its batches, so the retries might fail forever. */
   #overflow: StorageError | undefined;
   #discardTime = 0;
+  /** Why the last checkpoint of the last engine has failed, unless its data was removed. */
+  #checkpointError: unknown;
   /** Why nothing is loaded any more. */
   #ended: Error | undefined;
 
@@ -166,6 +168,7 @@ export class ObjectDatabase implements EngineSource {
         if (loaded.lease.hasUnstoredWrites && this.events.state !== 'failing')
           this.events.tell({ state: 'failing', reason: error.reason, error });
         this.#unload(error);
+        this.#checkpointError = undefined;
         continue;
       }
       if (mayDiscard && this.#mustDiscard) {
@@ -183,6 +186,7 @@ export class ObjectDatabase implements EngineSource {
     await this.#becomeWriter();
     if (this.beforeLoad !== undefined) await this.beforeLoad();
     const isIntact = (await this.#previous?.isIntact()) === true;
+    if (this.#previous !== undefined && !isIntact) this.#checkpointError = undefined;
     const settings = { ...this.settings, host: { ...this.settings.host, jobs: this.#jobs } };
     const loaded = await load(
       this.#storage,
@@ -205,6 +209,7 @@ export class ObjectDatabase implements EngineSource {
     this.#module = module;
     this.#previous = undefined;
     this.fault = undefined;
+    persistence.checkpointRetry.inherit(this.#checkpointError);
     this.backend.load(loaded, isUnchanged);
     // The session has set these.
     const session = this.backend.session!;
@@ -235,6 +240,7 @@ export class ObjectDatabase implements EngineSource {
     this.#loaded = this.#overflow = undefined;
     registry.revoke(lease);
     this.#previous = lease.wasSaved ? guard : undefined;
+    this.#checkpointError = persistence.checkpointRetry.error;
     for (const job of persistence.jobs.own) this.#suspend(job);
     void persistence.abandon(reason);
     if (!lease.wasSaved) this.fault = reason.message;
@@ -262,7 +268,7 @@ export class ObjectDatabase implements EngineSource {
     this.backend.cancelTasks(DELETED);
     this.#closeJobs();
     this.#unload(new Error(DELETED));
-    this.#previous = undefined;
+    this.#previous = this.#checkpointError = undefined;
     this.#loading = remove()
       .then(() => {})
       .finally(() => {

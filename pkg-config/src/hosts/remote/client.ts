@@ -13,6 +13,7 @@ import { Pending } from '../../database/engine/pending.js';
 import { SupersededError } from '../../database/engine/superseded-error.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../../database/engine/switching-backend.js';
 import { type StorageEvent, StorageEvents } from '../../database/owner/storage-events.js';
+import { storageStateOf } from './faults.js';
 import {
   type ClientMessage,
   type Hello,
@@ -36,13 +37,8 @@ function responseOf(value: unknown): EncodedResponse {
   return { window: responseWindow(value as Uint8Array), address: 0, length: value.byteLength };
 }
 
-const storageErrorOf = ({ reason = 'failed', message }: NonNullable<Status['storage']>): StorageError | undefined =>
-  message === undefined ? undefined : new StorageError(reason, message);
-
-function storageEventOf(storage: NonNullable<Status['storage']>): StorageEvent {
-  const { message: _, ...event } = storage;
-  const error = storageErrorOf(storage);
-  return { ...event, ...(error && { error }) };
+function storageEventOf({ message, ...event }: NonNullable<Status['storage']>): StorageEvent {
+  return { ...event, ...(message !== undefined && { error: new StorageError(event.reason ?? 'failed', message) }) };
 }
 
 /** Returns an error if the arguments cannot be sent. The message may be posted much later, where nothing could catch it. */
@@ -100,20 +96,7 @@ export class RemoteBackend extends SwitchingBackend {
   }
 
   storageState(): StorageState {
-    const local = this.session?.storageState();
-    if (local !== undefined) return local;
-    const { storage } = this.detachedState.status;
-    const error = storage?.state === 'failing' ? storageErrorOf(storage) : undefined;
-    const isTaken = error?.reason === 'taken';
-    const readError = storage?.state === 'unreadable' ? storageErrorOf(storage) : undefined;
-    return {
-      isSaved: storage?.state !== 'failing',
-      savedAtElapsed: undefined,
-      fault: error?.message,
-      error,
-      isTaken,
-      readError,
-    };
+    return this.session?.storageState() ?? storageStateOf(this.detachedState.status);
   }
 
   protected dispatch(task: Task): void {

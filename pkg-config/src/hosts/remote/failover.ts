@@ -13,6 +13,7 @@ import type { StoredDatabase } from '../../database/owner/local-database.js';
 import type { Ownership } from '../../database/storage/ownership.js';
 import type { ReadDeadline } from '../../database/storage/read-deadline.js';
 import { mayWrite, RemoteBackend } from './client.js';
+import { faultsOf, storageStateOf } from './faults.js';
 import { type RetryGuard, retryGuard } from './retry-guard.js';
 import { statusOf } from './status.js';
 
@@ -31,6 +32,7 @@ type Request = Pick<EncodedRequest, 'operation'>;
 class FencedPersistence implements SessionPersistence {
   readonly hooks: SessionHooks;
   readonly jobs: Jobs;
+  readonly checkpointRetry: SessionPersistence['checkpointRetry'];
   readonly damagedCheckpoints: readonly Error[];
   readonly mayWriteUnasked: boolean;
   readonly shipper: SessionPersistence['shipper'];
@@ -46,6 +48,7 @@ class FencedPersistence implements SessionPersistence {
   ) {
     this.hooks = local.persistence.hooks;
     this.jobs = local.persistence.jobs;
+    this.checkpointRetry = local.persistence.checkpointRetry;
     this.damagedCheckpoints = local.persistence.damagedCheckpoints;
     this.mayWriteUnasked = !isPageBuild && local.ownership.isDirectory === true && local.persistence.mayWriteUnasked;
     if (!isCore) this.shipper = local.persistence.shipper;
@@ -78,10 +81,6 @@ class FencedPersistence implements SessionPersistence {
 
   probeSpace(): Promise<void> | undefined {
     return this.local.persistence.probeSpace();
-  }
-
-  probeCheckpoint(): Promise<unknown> | undefined {
-    return this.local.persistence.probeCheckpoint();
   }
 
   hasFreeSpace(bytes: number): Promise<boolean> | undefined {
@@ -177,6 +176,7 @@ export class FailoverBackend extends RemoteBackend {
   lead(local: FencedDatabase, deadline: ReadDeadline): number {
     const { owner, tasks } = this.takeOver();
     this.endOutage();
+    local.persistence.checkpointRetry.inherit(storageStateOf(this.detachedState.status).checkpointError);
     this.#persistence = new FencedPersistence(local, deadline);
     const session = this.attach(local.engine, local.module, this.#persistence);
     this.retries = retryGuard(local, session);
@@ -191,7 +191,9 @@ export class FailoverBackend extends RemoteBackend {
     const persistence = this.#persistence!;
     this.#persistence = undefined;
     try {
-      this.detachedState.reset(statusOf(this.session!));
+      // This tab may also be the next leader.
+      const { checkpoint } = faultsOf(persistence.state());
+      this.detachedState.reset({ ...statusOf(this.session!), ...(checkpoint && { faults: { checkpoint } }) });
     } catch {
       // The session is closed, or its clock function throws. The next leader sends its status in any case.
     }

@@ -3,6 +3,7 @@
 // Releases must recognize each other, so `who`, `opening`, `welcome`, `leave`, `bye` and the field `to` never change incompatibly.
 import { isRecord } from '../../base/checks.js';
 import type { SerializedError } from '../../base/serialized-error.js';
+import type { StorageErrorReason } from '../../base/storage-error.js';
 import type { ClusterDescription } from '../../base/types/cluster.js';
 import type { Feed } from '../../base/types/feed.js';
 import type { EventLog, RequestId } from '../../database/engine/backend.js';
@@ -52,6 +53,14 @@ export type ClientMessage = Readonly<
   }
 >;
 
+export interface Fault {
+  readonly reason: StorageErrorReason;
+  readonly message: string;
+}
+
+/** The lasting faults of the owner's storage. They may overlap. */
+export type Faults = Readonly<Partial<Record<'write' | 'read' | 'space' | 'checkpoint', Fault>>>;
+
 /** The state that a client must be able to report synchronously. Optional fields are sent only when they may have changed. */
 export interface Status {
   /** How far the database's time is ahead of the host's. */
@@ -73,6 +82,8 @@ export interface Status {
   readonly view?: ClusterView;
   /** The latest storage event. A welcome has it only while the storage fails. */
   readonly storage?: Omit<StorageEvent, 'error'> & { readonly message?: string };
+  /** Sent whole, in each welcome and after each change. Owners up to release 0.3.0 send only `storage`. */
+  readonly faults?: Faults;
 }
 
 /** It changes when the database is deleted or upgraded. */
@@ -152,6 +163,11 @@ const oneOf = <Message extends { kind: string }>(shapes: () => Record<Message['k
   };
 };
 
+const faultsShape = (): Shape => {
+  const fault = optional(object({ reason: string, message: string }));
+  return { write: fault, read: fault, space: fault, checkpoint: fault };
+};
+
 const statusShape = (): Shape => ({
   aheadMs: number,
   recordCount: number,
@@ -162,6 +178,7 @@ const statusShape = (): Shape => ({
   cluster: optional(object({ partitions: listOf({}) })),
   view: optional(object({ events: listOf({}), messages: listOf({}), traffic: listOf({}) })),
   storage: optional(object({ state: string, message: optional(string) })),
+  faults: optional(object(faultsShape())),
 });
 
 export const isStatus: Check = (value) => object(statusShape())(value);

@@ -13,10 +13,12 @@ import type { Session } from '../../database/engine/session.js';
 import type { StorageEvents } from '../../database/owner/storage-events.js';
 import type { VersionChangeEvent } from '../../database/owner/version-change.js';
 import type { ClusterWatch } from '../../emulator/cluster/watch.js';
+import { areSameFaults, faultsOf } from './faults.js';
 import { claimPort } from './opening-server.js';
 import type { Presence } from './presence.js';
 import {
   type ClientMessage,
+  type Faults,
   isClientMessage,
   type OwnerMessage,
   PROTOCOL,
@@ -85,6 +87,8 @@ export class DatabaseServer {
   readonly #clients = new Map<number, boolean>();
   /** The last status that was sent. */
   #status: Status | undefined;
+  /** The faults that all clients have; undefined if they may differ. */
+  #faults: Faults | undefined;
   #isStatusDue = false;
   #isEnded = false;
   #describeTimer: ReturnType<typeof backgroundTimeout> | undefined;
@@ -114,19 +118,23 @@ export class DatabaseServer {
     const stored = restartable?.identity;
     // A full storage still commits deletes, so its state may have no error.
     const full = events.latest.reason === 'full' ? events.latest.error : undefined;
-    const { error = full, readError } = backend.storageState() ?? {};
+    const storageState = backend.storageState();
+    const { error = full, readError } = storageState ?? {};
+    const faults = faultsOf(storageState);
     const [state, cause] = [error === undefined ? 'unreadable' : 'failing', error ?? readError] as const;
     const failure = cause !== undefined && { storage: { state, ...storageFailureOf(cause) } };
     const status = {
       ...statusOf(backend),
       ...(!isCore && { network: views.network() }),
       ...failure,
+      faults,
       writers: retries?.writers,
     };
     const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
     this.#transport.send({ kind: 'welcome', ...handshake, options, status, stored, ...(setFrozen && { needsFreeze: true }) });
     void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));
     // A client that is connected already ignores a repeated welcome.
+    this.#faults = this.#status === undefined || areSameFaults(this.#faults, faults) ? faults : undefined;
     this.#status ??= status;
     this.#activate();
   }
@@ -326,8 +334,17 @@ export class DatabaseServer {
       const [last, isUnsaved] = [this.#status, this.#options.restartable?.isUnsaved()];
       const writers = this.#options.retries?.writers;
       const isSame = last !== undefined && last.isUnsaved === isUnsaved && last.writers === writers;
-      if (extra === undefined && isSame && isCurrent(last, backend)) return;
-      status = { ...statusOf(backend, last), ...extra?.(), ...(isUnsaved !== undefined && { isUnsaved }), writers };
+      const faults = faultsOf(backend.storageState());
+      const hasNewFaults = !areSameFaults(this.#faults, faults);
+      if (extra === undefined && isSame && !hasNewFaults && isCurrent(last, backend)) return;
+      status = {
+        ...statusOf(backend, last),
+        ...extra?.(),
+        ...(isUnsaved !== undefined && { isUnsaved }),
+        ...(hasNewFaults && { faults }),
+        writers,
+      };
+      this.#faults = faults;
     } catch {
       // The database is closed or has failed, or its clock function throws. Requests report that.
       return;

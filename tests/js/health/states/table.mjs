@@ -7,6 +7,7 @@ import { host } from '../../model/host.mjs';
 import { switches } from '../../model/patches.mjs';
 import { definitionOf } from '../../model/schema.mjs';
 import { WriteFaults } from '../../model/write-faults.mjs';
+import { linkedPorts } from '../../support/linked-ports.mjs';
 import { TenantStorage } from '../../support/tenant-storage.mjs';
 
 export const TIMEOUT_MS = 1_000;
@@ -299,13 +300,7 @@ export const STATES = {
     deployments: ['locked'],
     async enter(run) {
       const [db] = run.instance.databases.values();
-      const ports = [new EventTarget(), new EventTarget()];
-      for (const [at, port] of ports.entries()) {
-        port.postMessage = (data) => {
-          const event = new MessageEvent('message', { data: structuredClone(data) });
-          host.schedule(() => ports[1 - at].dispatchEvent(event), 1);
-        };
-      }
+      const ports = linkedPorts();
       const stop = db.serve(ports[0]);
       redirect(run, await classOf(run).connect(ports[1]));
       stop();

@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { incompressibleString } from '../../../support/incompressible.mjs';
 import { host } from '../../model/host.mjs';
+import { switches } from '../../model/patches.mjs';
 import { definitionOf } from '../../model/schema.mjs';
+import { WriteFaults } from '../../model/write-faults.mjs';
 
 const TableName = 'Notes';
 const ITEMS = 8;
@@ -60,6 +62,16 @@ async function failedReads(run) {
   await run.idle('repaired', RECOVERY_MS);
   await run.request('status', status);
   await run.request('scan', scan);
+}
+
+async function failedCheckpoint(run) {
+  await prepare(run);
+  switches.writeFaults = new WriteFaults({ keys: /\/segment\//, fails: true });
+  await run.request('segments fail, compact', (db) => run.deployment.compact(db));
+  await run.idle('still failing', OUTAGE_MS);
+  switches.writeFaults = undefined;
+  await run.idle('repaired', RECOVERY_MS);
+  await run.request('status', status);
 }
 
 async function fullStorage(run) {
@@ -130,6 +142,7 @@ async function interruptedRestore(run) {
 export const SCENARIOS = {
   'a failed commit': { play: failedCommit },
   'failed reads': { play: failedReads, options: { cacheBytes: 0 } },
+  'a failed checkpoint': { play: failedCheckpoint },
   'a full storage that gains space': { play: fullStorage, features: { quotas: true } },
   'a due cleanup': { play: dueCleanup },
   'a failed upload': { play: failedUpload, ...WITH_ARCHIVE },

@@ -1,0 +1,104 @@
+// The job that repeats a failed checkpoint. Its failure is the warning `checkpointFailing`. See docs/internals/jobs.md.
+import { type Job, NEVER } from '../jobs/job.js';
+import type { Jobs } from '../jobs/jobs.js';
+import { CHECKPOINT_RETRY } from '../jobs/kinds.js';
+import type { StorageHealth } from './storage-health.js';
+
+export interface CheckpointSource {
+  /** False while the database is closing, or cannot store a checkpoint for a reason that its health does not show. */
+  mayStart(): boolean;
+  /** Whether this process has found an overlong journal that no checkpoint has replaced, and is not a mere reader. */
+  isOverdue(): boolean;
+  /** Resolves when a checkpoint has ended, or cannot continue. The outcome goes to `succeed()` or `fail()`, as that of any other. */
+  attempt(): Promise<unknown>;
+}
+
+export class CheckpointRetry {
+  readonly job: Job;
+  /** Whether the waker runs it for an overlong journal. */
+  #isScheduled = false;
+  /** Whether an outage has begun during the last attempt. If its end made the job due, the two could alternate without a backoff. */
+  #mayHaveCausedOutage = false;
+  /** Whether a write of the last attempt has hung. It is not repeated, because each would cause an outage. */
+  #hasHung = false;
+
+  constructor(
+    jobs: Jobs,
+    private readonly health: StorageHealth,
+    private readonly source: CheckpointSource,
+  ) {
+    this.job = jobs.add(CHECKPOINT_RETRY, {
+      waitMs: () => (this.#mayStart && (this.job.failures > 0 || (this.#isScheduled && source.isOverdue())) ? 0 : NEVER),
+      step: () => this.#step(),
+    });
+    health.onOutage = (isOver) => this.#followOutage(isOver);
+  }
+
+  /** Why the last checkpoint has failed. */
+  get error(): unknown {
+    return this.job.error;
+  }
+
+  get #mayStart(): boolean {
+    return !this.#hasHung && this.health.isWorking && this.source.mayStart();
+  }
+
+  /** Whether {@link runIfDue} has anything to wait for. */
+  get isDue(): boolean {
+    return this.job.waitMs === 0 || (this.#mayStart && this.job.failures === 0 && this.source.isOverdue());
+  }
+
+  /** For `status()`. Only this call makes a process that has not written check an overlong journal. It never rejects. */
+  runIfDue(): Promise<void> | undefined {
+    return this.isDue ? this.job.run().catch(() => {}) : undefined;
+  }
+
+  /** Checks an overlong journal after a pause, in which another instance may complete its checkpoint. */
+  schedule(): void {
+    this.#isScheduled = true;
+    this.job.pause(CHECKPOINT_RETRY.backoff!.first);
+  }
+
+  /** Takes the failure of any checkpoint. Only the job's own attempts prolong its backoff. */
+  fail(error: unknown): void {
+    const { job } = this;
+    if (job.running === undefined) this.#hasHung = this.#mayHaveCausedOutage = false;
+    if (job.running === undefined && job.failures > 0) job.fail(error, job.failures, job.delayMs);
+    else job.fail(error);
+    this.health.onChange?.();
+  }
+
+  /** Takes the success of any checkpoint. */
+  succeed(): void {
+    const { failures } = this.job;
+    this.#hasHung = this.#mayHaveCausedOutage = this.#isScheduled = false;
+    this.job.succeed();
+    this.health.endGrowth();
+    if (failures > 0) this.health.onChange?.();
+  }
+
+  /** Continues with the failure of a previous owner or engine. The next attempt is due at once, and confirms or clears it. */
+  inherit(error: unknown): void {
+    if (error !== undefined) this.job.fail(error, 1, 0);
+  }
+
+  /** To be called when a write has exceeded its deadline. */
+  noteHungWrite(): void {
+    this.#hasHung ||= this.job.running !== undefined;
+  }
+
+  #followOutage(isOver: boolean): void {
+    const { job } = this;
+    if (!isOver) this.#mayHaveCausedOutage = job.running !== undefined;
+    // The outage may have been the cause.
+    else if (job.failures > 0 && !this.#mayHaveCausedOutage) job.fail(job.error, job.failures, 0);
+    else job.update();
+  }
+
+  async #step(): Promise<void> {
+    this.#isScheduled = this.#mayHaveCausedOutage = false;
+    await this.source.attempt();
+    // An attempt without an outcome must not end the warning.
+    if (this.job.failures > 0) throw this.error;
+  }
+}

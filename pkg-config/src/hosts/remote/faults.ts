@@ -1,0 +1,44 @@
+// Converts between the state of an owner's storage and the field `faults` of its status.
+import { isFull, StorageError } from '../../base/storage-error.js';
+import type { StorageState } from '../../database/engine/backend.js';
+import { messageOf, reasonOf } from '../../database/owner/driver.js';
+import type { Fault, Faults, Status } from './protocol.js';
+
+const NO_FAULTS: Faults = {};
+
+const faultOf = (error: unknown): Fault => ({ reason: reasonOf(error), message: messageOf(error) });
+const errorOf = (fault: Fault | undefined): StorageError | undefined => fault && new StorageError(fault.reason, fault.message);
+
+export function faultsOf(state: StorageState | undefined): Faults {
+  const { fault, error = fault, readError, spaceError, checkpointError } = state ?? {};
+  if ((error ?? readError ?? spaceError ?? checkpointError) === undefined) return NO_FAULTS;
+  const [write, space] = isFull(error) ? [undefined, error] : [error, spaceError];
+  const errors = Object.entries({ write, read: readError, space, checkpoint: checkpointError });
+  return Object.fromEntries(errors.flatMap(([kind, cause]) => (cause === undefined ? [] : [[kind, faultOf(cause)]])));
+}
+
+export const areSameFaults = (a: Faults | undefined, b: Faults): boolean => a === b || JSON.stringify(a) === JSON.stringify(b);
+
+/** An owner of release 0.3.0 or earlier sends only its latest event. */
+function faultsOfEvent({ state, reason = 'failed', message }: Partial<NonNullable<Status['storage']>> = {}): Faults {
+  if (message === undefined) return NO_FAULTS;
+  return state === 'failing'
+    ? { write: { reason, message } }
+    : state === 'unreadable'
+      ? { read: { reason, message } }
+      : NO_FAULTS;
+}
+
+export function storageStateOf({ storage, faults = faultsOfEvent(storage) }: Status): StorageState {
+  const error = errorOf(faults.write ?? faults.space);
+  return {
+    isSaved: error === undefined,
+    savedAtElapsed: undefined,
+    fault: error?.message,
+    error,
+    isTaken: error?.reason === 'taken',
+    readError: errorOf(faults.read),
+    spaceError: errorOf(faults.space),
+    checkpointError: errorOf(faults.checkpoint),
+  };
+}
