@@ -54,6 +54,7 @@ export const PERIODIC_FEATURES = {
   compressible: (seed) => seed % 5 < 3,
   compressionChanges: (seed) => seed % 7 > 3,
   lastingFaults: (seed) => seed % 4 === 2,
+  overlappingFaults: (seed) => seed % 4 === 0,
   keyLists: (seed) => seed % 9 > 4,
   uncompressed: (seed) => seed % 10 === 2,
   layoutMigrations: (seed) => seed % 4 === 3,

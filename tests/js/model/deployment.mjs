@@ -52,6 +52,8 @@ export class Deployment {
   hasPartiql = true;
   /** Whether reads return the last durable state while writes fail. */
   readsDuringOutages = true;
+  /** Whether a reload discards a commit that does not fit. `status()` then judges the space only by the host's figures. */
+  discardsOverflow = false;
   worksOnlyInRequests = false;
   /** Whether closing all instances closes the database. */
   canClose = true;

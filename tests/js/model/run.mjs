@@ -8,6 +8,7 @@ import { HotRows } from './hot-rows.mjs';
 import { checkLastingFault } from './lasting-faults.mjs';
 import { observe } from './observers.mjs';
 import { CallOrder } from './order/workload.mjs';
+import { checkOverlappingFaults } from './overlapping-faults.mjs';
 import { switches } from './patches.mjs';
 import { tick } from './register.mjs';
 import { Restores } from './restores.mjs';
@@ -97,6 +98,7 @@ async function play(world) {
   world.log('audit');
   const audited = await audit(world);
   if (has.longSleeps) await checkErasure(world, audited);
+  if (has.overlappingFaults) await checkOverlappingFaults(world);
   if (has.lastingFaults) await checkLastingFault(world);
   world.crashAll();
   world.log('audit');

@@ -7,6 +7,9 @@ const JOURNAL = 'database/owner/journal.js';
 const PERSISTENCE = 'database/owner/persistence.js';
 const RESPONDER = 'database/engine/responder.js';
 const SESSION = 'database/engine/session.js';
+const RETRY = 'database/owner/checkpoint-retry.js';
+
+const HEALTH = { with: ['overlappingFaults'] };
 
 export const common = {
   with: ['interruptions', 'manyInterruptions', 'restores', 'crashes', 'outages', 'shortJournal', 'compactions'],
@@ -175,5 +178,37 @@ export default {
     with: ['longSleeps'],
     failsWith: 'the secret of',
     seed: 2,
+  },
+  'health: the end of an outage keeps the warning about checkpoints': {
+    ...HEALTH,
+    file: RETRY,
+    find: 'job.fail(job.error, job.failures, 0)',
+    replace: 'CANARY ? job.succeed() : $&',
+    failsWith: 'status() names no problem',
+    seed: 0,
+  },
+  'health: a failed checkpoint is retried': {
+    ...HEALTH,
+    file: RETRY,
+    find: '!this.#hasHung &&',
+    replace: '!(CANARY && this.job.failures) && $&',
+    failsWith: 'status() keeps checkpointFailing',
+    seed: 0,
+  },
+  'health: an overlong journal makes the retry due': {
+    ...HEALTH,
+    file: PERSISTENCE,
+    find: 'isOverdue: () =>',
+    replace: '$& !CANARY &&',
+    failsWith: 'status() names no problem',
+    seed: 0,
+  },
+  'health: a client gets all faults of its owner': {
+    ...HEALTH,
+    file: 'hosts/remote/faults.js',
+    find: 'const error = errorOf(',
+    replace: 'if (CANARY) faults = faultsOfEvent(storage); $&',
+    failsWith: '/ready differs',
+    seed: 0,
   },
 };

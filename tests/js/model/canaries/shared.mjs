@@ -198,4 +198,22 @@ export default {
     without: [...FAULTS, 'crashes', 'snapshots', 'transientErrors'],
     seed: 0,
   },
+  'health: the probe after an outage writes where commits do': {
+    file: 'database/shared-log/rounds.js',
+    find: 'commitProbeKey(store.database)',
+    replace: "$&.replace('/slot/', CANARY ? '/probe/' : '/slot/')",
+    with: ['overlappingFaults'],
+    without: FAULTS,
+    failsWith: 'status() names no problem',
+    seed: 0,
+  },
+  'health: a checkpoint that hangs leaves a warning': {
+    file: 'database/shared-log/rounds.js',
+    find: 'this.#checkpointRetry.fail(error);',
+    replace: 'if (!CANARY || error !== this.store.writes.error) $&',
+    with: ['overlappingFaults'],
+    without: FAULTS,
+    failsWith: 'status() names no problem',
+    seed: 0,
+  },
 };

@@ -41,6 +41,7 @@ export default class Spread extends ObjectDeployment {
 
   /** A shard has no read-only view. */
   readsDuringOutages = false;
+  discardsOverflow = true;
 
   constructor(world) {
     super(world);
