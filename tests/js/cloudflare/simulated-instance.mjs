@@ -24,6 +24,8 @@ function listed(values, { prefix, startAfter = '', limit }) {
   return new Map(keys.slice(0, limit).map((key) => [key, values.get(key)]));
 }
 
+const deleted = (values, keys) => (Array.isArray(keys) ? keys.filter((key) => values.delete(key)).length : values.delete(keys));
+
 const ROLLBACK = Symbol('rollback');
 
 /** Its writes are committed together when it yields to the event loop. */
@@ -154,7 +156,7 @@ export class Instance {
       }),
       get: (key) => this.#call('get', ({ values }) => structuredClone(values.get(key))),
       put: (key, value) => this.#write(new Map([[key, structuredClone(value)]])),
-      delete: (key) => this.#call('delete', ({ values }) => values.delete(key)),
+      delete: (keys) => this.#call('delete', ({ values }) => deleted(values, keys)),
       list: (options) => this.#call('list', ({ values }) => listed(values, options)),
       transaction: async (work, rolledBack) => {
         if (work === ROLLBACK) return this.#rollBack(rolledBack);

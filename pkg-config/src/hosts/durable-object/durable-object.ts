@@ -1,5 +1,6 @@
 import { expect } from '../../base/checks.js';
 import { fromStore, storageError } from '../../base/storage-error.js';
+import { isWorkerd } from '../../base/workerd.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from '../../database/storage/growing-value.js';
 import { ownBytes } from '../../database/storage/own-bytes.js';
@@ -34,6 +35,9 @@ const STORE = "the Durable Object's storage";
 
 /** Listing keys brings their values along, and an object has 128 MB for everything: so many at a time. */
 const LISTED_MAX = 64;
+
+/** The host's limit for one call. */
+const DELETED_MAX = 128;
 
 const hostStorages = new WeakMap<DurableObjectStorage, DurableObjectStorageLike>();
 /** Whether an object has the synchronous API. */
@@ -169,16 +173,14 @@ export class DurableObjectStorage implements StorageAdapter {
   }
 
   #put(key: string, value: Uint8Array): Promise<void> {
-    const write = () => this.#writeRows([{ key, value }]) ?? this.#storage.put(key, value);
+    const write = () => this.#writeRow({ key, value }) ?? this.#storage.put(key, value);
     return fromStore(STORE, withSpace(this.#storage, value.length, write));
   }
 
-  /** Returns undefined if no operation concerns the SQL table. It never throws. */
-  #writeRows(operations: readonly StorageOperation[]): Promise<void> | undefined {
+  /** Returns undefined if the operation does not concern the SQL table. It never throws. */
+  #writeRow(operation: StorageOperation): Promise<void> | undefined {
     try {
-      return operations.some(({ key }) => this.#table.handles(key))
-        ? Promise.resolve(this.#table.write(operations))
-        : undefined;
+      return this.#table.handles(operation.key) ? Promise.resolve(this.#table.write([operation])) : undefined;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -196,7 +198,7 @@ export class DurableObjectStorage implements StorageAdapter {
 
   async delete(key: string): Promise<void> {
     this.#growing.forget(key);
-    await fromStore<unknown>(STORE, this.#writeRows([{ key }]) ?? this.#storage.delete(key));
+    await fromStore<unknown>(STORE, this.#writeRow({ key }) ?? this.#storage.delete(key));
   }
 
   list(prefix: string): Promise<string[]> {
@@ -205,22 +207,34 @@ export class DurableObjectStorage implements StorageAdapter {
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
     for (const { key } of operations) this.#growing.forget(key);
-    const write = () => this.#writeRows(operations) ?? this.#writeValues(operations);
+    const write = () => this.#writeAll(operations);
     const bytes = operations.reduce((sum, { key, value }) => (value === undefined ? sum : sum + key.length + value.length), 0);
     // The check precedes the transaction, whose rollback would also undo the writes beside it.
     await fromStore(STORE, bytes === 0 ? write() : withSpace(this.#storage, bytes, write));
   }
 
-  #writeValues(operations: readonly StorageOperation[]): Promise<void> {
-    const { batches } = this.#table;
-    const written = this.#storage.transaction(async (transaction) => {
+  /**
+   * The host starts a `transaction()` in a later turn. By then, a rollback or `deleteAll()` may have made the deleted values necessary.
+   * So only an object without SQLite uses one, for batches that store values.
+   */
+  async #writeAll(operations: readonly StorageOperation[]): Promise<void> {
+    if (this.#table.sqlite !== undefined) return this.#table.write(operations);
+    if (isWorkerd && operations.every(({ value }) => value === undefined)) return this.#deleteTogether(operations);
+    await this.#storage.transaction(async (transaction) => {
       for (const { key, value } of operations) {
         if (value === undefined) await transaction.delete(key);
         else await transaction.put(key, ownBytes(value));
       }
     });
-    batches.add(written);
-    return written.finally(() => batches.delete(written));
+  }
+
+  /** The host commits calls without an `await` between them atomically. */
+  async #deleteTogether(operations: readonly StorageOperation[]): Promise<void> {
+    const host = this.#storage as unknown as { delete(keys: string[]): Promise<number> };
+    const keys = operations.map(({ key }) => key);
+    const deletes: Promise<number>[] = [];
+    while (keys.length > 0) deletes.push(host.delete(keys.splice(0, DELETED_MAX)));
+    await Promise.all(deletes);
   }
 
   /**

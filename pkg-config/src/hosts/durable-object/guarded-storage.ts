@@ -175,10 +175,18 @@ export class GuardedStorage implements StorageAdapter {
     return key.startsWith(`${this.database}/reserve/`);
   }
 
-  /** A segment does not replace the witness of the latest commit, because it may be deleted as a leftover. */
-  #noteWritten(witness: Witness): void {
-    const isSegment = ({ key }: Witness): boolean => key.startsWith(allSegmentsPrefix(this.database));
-    this.#witnesses = isSegment(witness) ? [...this.#witnesses.filter((other) => !isSegment(other)), witness] : [witness];
+  /**
+   * A write replaces only the witnesses that were `checked` before it: a rollback may have come between it and a concurrent one. A segment
+   * replaces only segments, because it may be deleted as a leftover. The key and the template may have been stored before, so they prove nothing.
+   */
+  #noteWritten(witness: Witness, checked: readonly Witness[]): void {
+    const isIn = (prefix: string, { key }: Witness): boolean => key.startsWith(prefix);
+    const segments = allSegmentsPrefix(this.database);
+    const isCommit = isIn(journalPrefix(this.database), witness) || isIn(`${this.database}/manifest/`, witness);
+    const isReplaced = (other: Witness): boolean =>
+      other.key === witness.key ||
+      (checked.includes(other) && (isCommit || (isIn(segments, witness) && isIn(segments, other))));
+    this.#witnesses = [...this.#witnesses.filter((other) => !isReplaced(other)), witness];
   }
 
   /** The encryption key is the only witness that is overwritten, so only its presence counts. */
@@ -232,13 +240,7 @@ export class GuardedStorage implements StorageAdapter {
     }
     const witness = this.#witness(key, value);
     const isConfirmed = this.isIntactNow();
-    // A transaction can be rolled back during an asynchronous check.
-    for (let ended = isConfirmed ? this.#removals?.ended : -1; ended !== this.#removals?.ended; ) {
-      ended = this.#removals?.ended;
-      await this.rejectIfEmptied();
-    }
-    // Or after it, before its end is known. This write would then outlast the earlier ones.
-    const mayHideGap = !isConfirmed && (this.#removals?.running ?? 0) > 0;
+    const checked = isConfirmed ? this.#witnesses : await this.#check();
     // A deleteAll() can come between an asynchronous check and the put. It would have removed the id.
     const id = isConfirmed || key === this.#idKey ? NOTHING : this.#read(this.#idKey, this.#checks);
     const written = this.#run(() => this.writes.run(key, () => this.storage.put(key, value)));
@@ -251,8 +253,17 @@ export class GuardedStorage implements StorageAdapter {
     // The archive's progress is overwritten too, and may be lost.
     if (this.#isReserve(key) || key === archiveKey(this.database)) return;
     this.#hasWritten = true;
-    if (mayHideGap) this.#witnesses = [...this.#witnesses, witness];
-    else this.#noteWritten(witness);
+    this.#noteWritten(witness, checked);
+  }
+
+  /** The check of an object without SQLite. Returns the witnesses that the next write may replace. @throws StorageError `emptied` */
+  async #check(): Promise<readonly Witness[]> {
+    for (;;) {
+      const [ended, witnesses] = [this.#removals?.ended, this.#witnesses];
+      await this.rejectIfEmptied();
+      // Values can be removed during the check. Or after it, before that is known: the write would then outlast the earlier ones.
+      if (ended === this.#removals?.ended) return (this.#removals?.running ?? 0) > 0 ? [] : witnesses;
+    }
   }
 
   delete(key: string): Promise<void> {
@@ -260,7 +271,8 @@ export class GuardedStorage implements StorageAdapter {
   }
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
-    await this.rejectIfEmptied();
+    // With SQLite, nothing comes between this check and the write.
+    const checked = this.isIntactNow() ? this.#witnesses : await this.#check();
     const keys = new Set(operations.map(({ key }) => key));
     const kept = this.#witnesses.filter(({ key }) => !keys.has(key));
     const needsId = this.lease.objectId !== undefined && kept.length === 0;
@@ -274,7 +286,7 @@ export class GuardedStorage implements StorageAdapter {
       await this.#batch([...keys].map((key) => ({ key })));
       throw emptiedError(this.database);
     }
-    this.#noteWritten(this.#witness(last.key, last.value!));
+    this.#noteWritten(this.#witness(last.key, last.value!), checked);
   }
 
   #batch(operations: readonly StorageOperation[]): Promise<void> {

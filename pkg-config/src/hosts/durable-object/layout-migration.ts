@@ -19,8 +19,6 @@ export const markLayout = (storage: object, database: string): Promise<void> =>
 export async function migrateLayout(storage: { sync?(): Promise<void> }, database: string): Promise<boolean> {
   const table = valueTableOf(storage);
   if (!table.holds(database)) await markLayout(storage, database);
-  // They have chosen the key-value table for their operations.
-  await Promise.allSettled(table.batches);
   let [movedBytes, flushedBytes] = [0, 0];
   for (const prefix of [allSegmentsPrefix(database), `${database}/reserve/`]) {
     for (let startAfter = prefix; ; ) {

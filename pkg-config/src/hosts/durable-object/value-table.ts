@@ -86,8 +86,6 @@ export function valueTableOf(storage: object): ValueTable {
 export class ValueTable {
   /** Whether a new database gets this layout. */
   isDefaultFor: (database: string) => boolean = () => false;
-  /** The asynchronous transactions in flight. */
-  readonly batches = new Set<Promise<void>>();
   /** Whether a database has the marker. It may be stale after `deleteAll()` or a rollback, so a write confirms it. */
   readonly #isMarked = new Map<string, boolean>();
 
