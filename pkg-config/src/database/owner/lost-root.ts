@@ -1,15 +1,22 @@
 // Tells a database that has lost its root from a new one, whose first checkpoint would delete the segments as leftovers.
+import { isPageBuild } from '../../base/edition.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter } from '../storage/adapter.js';
-import { allSegmentsPrefix, deletedTerm, latestOf, segmentName, termOf } from '../storage/keys.js';
+import { allSegmentsPrefix, deletedTerm, latestOf, segmentName, templateKey, termOf } from '../storage/keys.js';
 import { storedKeys } from '../storage/values.js';
 
 /**
  * For a database without roots and journal values. `terms` are the keys of its writer epochs.
  *
- * @throws StorageError `damaged` if a segment is of a later checkpoint than the first, which an interrupted restore leaves too
+ * @throws StorageError `damaged` if a template was applied, or a segment is of a later checkpoint than the first, which an interrupted
+ * restore leaves too
  */
 export async function rejectLostRoot(storage: StorageAdapter, database: string, terms: readonly string[]): Promise<void> {
+  if (!isPageBuild && storage.isExclusive === true && (await storedKeys(storage, database, templateKey(database))).length > 0)
+    throw new StorageError(
+      'damaged',
+      `the database "${database}" has had tables, but its journal and its checkpoint root are missing`,
+    );
   // Without a lock, other epochs are late writes to a deleted database, or the random ones of a shared store.
   const deleted = Math.max(deletedTerm(database, terms), 0);
   const latest = storage.isExclusive === true ? Number.POSITIVE_INFINITY : latestOf(terms.map((key) => termOf(database, key)));

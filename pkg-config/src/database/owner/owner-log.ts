@@ -277,7 +277,8 @@ export class OwnerLog implements CommitLog {
     return [
       ...chunks,
       ...pages.filter((key) => !usedPages?.has(base(key))),
-      ...(keepsValue in storage ? await this.#withoutKept(replaced) : replaced),
+      // The oldest go first. A journal without its end would pass for an earlier state, if its root were lost.
+      ...(keepsValue in storage ? await this.#withoutKept(replaced) : replaced).reverse(),
       ...terms.filter((key) => termOf(database, key) < fencing.term! && !isTombstone(key)),
       // Until this owner has a root, it may have written nothing that gets a close marker of its own, and late roots need their fence.
       ...roots.filter((key) =>

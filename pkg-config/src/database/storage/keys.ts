@@ -58,6 +58,9 @@ export const nextCipherKey = (database: string): string => `${database}/next-key
 
 export const archiveKey = (database: string): string => `${database}/archive`;
 
+/** The digest of a Durable Object's template. It is stored after the template's tables. */
+export const templateKey = (database: string): string => `${database}/template`;
+
 export const ballotPrefix = (database: string): string => `${database}/ballot/`;
 export const ballotKey = (prefix: string, round: number, owner: number): string => `${prefix}${hex(round, 8)}-${hex(owner, 8)}`;
 

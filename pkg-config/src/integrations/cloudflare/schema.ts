@@ -9,6 +9,7 @@ import type { Session } from '../../database/engine/session.js';
 import { backfillStall, storageJobs } from '../../database/engine/storage-jobs.js';
 import type { Settings } from '../../database/options/options.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
+import { templateKey } from '../../database/storage/keys.js';
 import type { TableDefinition } from '../../database/template/definition.js';
 import type { UpgradeTarget } from '../../database/template/upgrade.js';
 import { identityOf } from './spread/engine.js';
@@ -24,8 +25,6 @@ const isSmall = ({ ItemCount = 0, TableSizeBytes = 0, RestoreSummary }: TableDes
 /** Only values are cached: objects cannot await each other's promises. */
 const digests = new Map<unknown, Uint8Array>();
 const DIGESTS_MAX = 16;
-
-const templateKey = ({ name }: Settings): string => `${name}/template`;
 
 export async function digestOf(template: string | object): Promise<Uint8Array> {
   const known = digests.get(template);
@@ -67,13 +66,13 @@ export class Schema {
   #tables: readonly TableDefinition[] | undefined;
 
   static async ifChanged(storage: StorageAdapter, settings: Settings, template: string | object): Promise<Schema | undefined> {
-    const [digest, applied] = await Promise.all([digestOf(template), storage.get(templateKey(settings))]);
+    const [digest, applied] = await Promise.all([digestOf(template), storage.get(templateKey(settings.name))]);
     return applied?.join() === digest.join() ? undefined : new Schema(storage, settings, template);
   }
 
   /** Makes every load apply the template again, until that has succeeded. */
   static async reset(storage: StorageAdapter, settings: Settings, template: string | object): Promise<Schema> {
-    await storage.delete(templateKey(settings));
+    await storage.delete(templateKey(settings.name));
     return new Schema(storage, settings, template);
   }
 
@@ -135,7 +134,7 @@ export class Schema {
   }
 
   async markApplied(): Promise<void> {
-    await this.storage.put(templateKey(this.settings), await digestOf(this.template));
+    await this.storage.put(templateKey(this.settings.name), await digestOf(this.template));
   }
 }
 
