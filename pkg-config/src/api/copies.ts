@@ -1,11 +1,11 @@
 // Copies of a session's database: forks, views of the past and snapshots. None of them shows a change that is not stored.
 
-import { breather } from '../base/breather.js';
 import { joined } from '../base/bytes.js';
 import type { Clock } from '../base/clock.js';
 import { isTrap } from '../base/errors.js';
 import { type Ambiguity, describeAmbiguity } from '../base/restore-point.js';
 import type { Backend } from '../database/engine/backend.js';
+import { jobBreather } from '../database/engine/breathers.js';
 import type { Engine } from '../database/engine/engine.js';
 import { Loader, loaders } from '../database/engine/loader.js';
 import { Pending } from '../database/engine/pending.js';
@@ -45,7 +45,7 @@ async function storedCopy<Taken extends { free(): void } | undefined>(
 
 /** Lets a copy read the stored rows of its origin. Returns its loader, if there are any. */
 export function shareStorage({ loader }: Session, copy: Engine): Loader | undefined {
-  if (loader !== undefined) loaders.set(copy, new Loader(copy, loader.source));
+  if (loader !== undefined) loaders.set(copy, new Loader(copy, loader.source, loader.pauses));
   return loaders.get(copy);
 }
 
@@ -142,7 +142,7 @@ async function beginSnapshot(session: Session) {
     first = preamblesOf(schemaState(engine));
     return engine.startSnapshot();
   });
-  const breathe = breather();
+  const breathe = jobBreather(session.loader?.pauses);
   let isEnded = false;
   return {
     /** Empty after the last. */

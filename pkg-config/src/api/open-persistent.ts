@@ -223,12 +223,12 @@ export function objectDatabase(
 export async function openAlone(settings: Settings): Promise<LocalDatabase> {
   if (isInMemory(settings)) return openInMemory(settings);
   const events = new StorageEvents();
-  const open = (module: EngineModule, storage: StorageAdapter) =>
-    reopen(module, settings, storage, (event) => events.tell(event));
+  const open = (module: EngineModule, current: Settings, storage: StorageAdapter) =>
+    reopen(module, current, storage, (event) => events.tell(event));
   if (!isPageBuild && settings.storage instanceof DurableObjectStorage)
     return { ...(await loadOnce(settings.storage, settings, open)), events };
   const module = await engineModule();
-  return { ...(await open(module, await openStorage(settings))), events };
+  return { ...(await open(module, settings, await openStorage(settings))), events };
 }
 
 /** Only the leader can read an OPFS file, so it sends `wrappedKey`. So does the owner of a directory. @throws StorageError `key` */
@@ -413,7 +413,7 @@ async function intoStorage(
   let persistence: StoredDatabase['persistence'] | undefined;
   try {
     engine = (await readSnapshot(module, settings, source, async () => (await target()).outer)) as Engine & StoredEngine;
-    await backfilled(engine);
+    await backfilled(engine, settings.host.pauses);
     const { empty, encryption, outer } = await target();
     persistence = persist(
       format,
@@ -590,7 +590,10 @@ async function fromStorage(
       throw new StorageError('busy', `another process is deleting the database "${settings.name}"`);
     }
     for (const reason of found.refused) warnOfFallback(settings.name, reason);
-    const engine = await backfilled(found.engine ?? (new module.Engine(options()) as Engine & StoredEngine));
+    const engine = await backfilled(
+      found.engine ?? (new module.Engine(options()) as Engine & StoredEngine),
+      settings.host.pauses,
+    );
     const reserve = new Reserve(storage, settings.name);
     if (found.engine !== undefined) await (encryption?.hasPlaintext ? reserve.resize(0) : reserve.read());
     persistence = persist(format, settings, adapter, given, storage, engine, found, notify, reserve.bytes);
@@ -638,11 +641,11 @@ async function attachShipper(
 async function checkBeforeEncrypting(
   format: StoredFormat<Engine>,
   storage: StorageAdapter,
-  { name, replica, version }: Settings,
+  { name, replica, version, host }: Settings,
   options: () => unknown,
 ): Promise<void> {
   if ((await getValue(storage, cipherKey(name))) !== undefined) return;
-  const found = await recover(format, storage, name, options, { onProgress: undefined, needsAllBlocks: false }).catch(
+  const found = await recover(format, storage, name, options, { onProgress: undefined, needsAllBlocks: false, host }).catch(
     // The opening reports any other error.
     (error: Error) => (error.name === 'MissingFeatureError' ? Promise.reject(error) : undefined),
   );

@@ -1,9 +1,9 @@
 // Reads a snapshot into a new engine. The rows of a large one go to the storage as they arrive, so it need not fit in memory.
 
-import { breather } from '../base/breather.js';
 import { joined } from '../base/bytes.js';
 import { binaryBytes } from '../base/codec/binary.js';
 import { isTrap, SnapshotError } from '../base/errors.js';
+import { jobBreather } from '../database/engine/breathers.js';
 import type { Engine, EngineModule, SnapshotReader } from '../database/engine/engine.js';
 import { newerVersionError, type SchemaState, setSchemaState } from '../database/engine/schema-version.js';
 import { engineOptions, type Settings, storedEngineOptions } from '../database/options/options.js';
@@ -82,7 +82,7 @@ export async function readSnapshot(
 ): Promise<Engine> {
   let job: SnapshotReader | undefined = new module.RestoreJob((openStorage ? storedEngineOptions : engineOptions)(settings));
   const writer = openStorage && new SegmentWriter(settings, openStorage);
-  const breathe = breather();
+  const breathe = jobBreather(settings.host.pauses);
   try {
     let schema: SchemaState | undefined;
     for await (let chunk of boundedChunks(source)) {

@@ -14,6 +14,7 @@ export const transferHost = (session: Session, settings: Settings): TransferHost
   now: () => dateOf(session.clock),
   isOpen: () => session.isOpen,
   buckets: settings.buckets,
+  pauses: session.loader?.pauses,
   openFolder: async (directory) => (await lazyModule('transfers')).FolderBucket.open(absolutePath(directory, settings.cwd)),
 });
 

@@ -10,11 +10,16 @@ const SLICE_BYTES = 2 * 1024 * 1024;
 /** The assumed size of a step if the caller does not know it. */
 const STEP_BYTES = SLICE_BYTES / 8;
 
+/** Returns undefined if it does not yield. */
+type Pause = () => Promise<void> | undefined;
+
+const nextTimer: Pause = () => (isFake ? undefined : delay(0));
+
 /**
  * Returns a function to await between the steps of long work, with the number of bytes that the step processed. It yields to the event
- * loop at the end of each time slice.
+ * loop at the end of each time slice, by `pause`.
  */
-export function breather(): (bytes?: number) => Promise<void> {
+export function breather(pause: Pause = nextTimer): (bytes?: number) => Promise<void> {
   if (hasSlices) return async () => nextSlice();
   let since = elapsedMs();
   let latest = since;
@@ -27,7 +32,7 @@ export function breather(): (bytes?: number) => Promise<void> {
     untimedBytes = now === latest ? untimedBytes + bytes : 0;
     latest = now;
     if (now - since < SLICE_MS && untimedBytes < SLICE_BYTES) return;
-    if (!isFake) paused ??= delay(0);
+    paused ??= pause();
     await paused;
     paused = undefined;
     since = elapsedMs();

@@ -14,6 +14,7 @@ import {
   type SpreadOptions,
   type StorageLayout,
   type SyncOptions,
+  watchCriticalSections,
   watchRemovals,
 } from '../integrations/cloudflare/cloudflare.js';
 import type { HibernatingSocket, ObjectState } from '../integrations/cloudflare/platform.js';
@@ -126,6 +127,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
         initialised,
       });
     });
+    watchCriticalSections(state, started);
     // This queues behind a `blockConcurrencyWhile()` in the subclass's constructor. If the start fails, the host resets the object.
     const initialised: Promise<unknown> = started.then(() => state.blockConcurrencyWhile(async () => {})).catch(() => {});
   }

@@ -1,10 +1,11 @@
 // Loads the blocks that an engine's readers have missed. Each reader has rounds of its own: the reads of a round run concurrently, and then
 // the reader is retried while the engine holds their blocks and knows which have failed.
 
-import { breather } from '../../base/breather.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { hasSlices, nextSlice } from '../../base/time-slice.js';
+import type { Pauses } from '../options/host.js';
 import { memoryPause } from '../options/memory-budget.js';
+import { jobBreather, requestBreather } from './breathers.js';
 
 /** The reads of one round. Freeing it ends the round. */
 export interface ReadRound {
@@ -42,6 +43,8 @@ const NO_BYTES = new Uint8Array(0);
 interface Waiter {
   retry(): void;
   fail(error: unknown): void;
+  /** Set if it yields by itself, instead of with all other readers. */
+  readonly breathe?: ((bytes: number) => Promise<void>) | undefined;
 }
 
 /** The loaders of stored engines and of their forks. */
@@ -52,7 +55,7 @@ export class Loader {
   readonly #rounds = new Map<ReadRound, Waiter>();
   /** The reads in flight, which rounds share. */
   readonly #reads = new Map<string, Promise<Uint8Array>>();
-  #breathe = breather();
+  #breathe: Waiter['breathe'];
   #isRetrying = false;
   #stopped: Error | undefined;
   #outage: PromiseRejectedResult | undefined;
@@ -66,6 +69,7 @@ export class Loader {
   constructor(
     private readonly engine: { beginRound(): ReadRound | undefined },
     readonly source: SegmentSource,
+    readonly pauses?: Pauses,
   ) {}
 
   get isStopped(): boolean {
@@ -78,7 +82,7 @@ export class Loader {
   }
 
   /** Loads what a job has just missed, and calls `retry` as its next attempt; or `fail`, if the engine cannot be called. */
-  wait({ retry, fail }: Waiter): void {
+  wait({ retry, fail, breathe }: Waiter): void {
     try {
       if (this.#stopped !== undefined) throw this.#stopped;
       const round = this.engine.beginRound()!;
@@ -86,19 +90,20 @@ export class Loader {
         round.enter();
         retry();
       };
-      void this.load(round, { retry: attempt, fail });
+      void this.load(round, { retry: attempt, fail, breathe });
     } catch (error) {
       hostMicrotask(() => fail(error));
     }
   }
 
-  /** Repeats `attempt` for as long as it returns undefined, which means that it has missed blocks. */
-  until<Result>(attempt: () => Result | undefined): Promise<Result> {
+  /** Repeats `attempt` for as long as it returns undefined, which means that it has missed blocks. No request waits for a job. */
+  until<Result>(attempt: () => Result | undefined, isJob = true): Promise<Result> {
+    const breathe = isJob && this.pauses ? jobBreather(this.pauses) : undefined;
     return new Promise((resolve, reject) => {
       const retry = (): void => {
         try {
           const result = attempt();
-          if (result === undefined) this.wait({ retry, fail: reject });
+          if (result === undefined) this.wait({ retry, fail: reject, breathe });
           else resolve(result);
         } catch (error) {
           reject((error as Error).name === 'SnapshotError' ? (this.failure ?? error) : error);
@@ -121,20 +126,20 @@ export class Loader {
 
   /** Performs the reads of a round, retries its reader, and frees it. It never rejects. */
   async load(round: ReadRound, waiter: Waiter): Promise<void> {
-    if (this.#rounds.size === 0 && !this.#isRetrying) this.#breathe = breather();
+    if (this.#rounds.size === 0 && !this.#isRetrying) this.#breathe = requestBreather(this.pauses);
     this.#rounds.set(round, waiter);
     try {
       // The adapter is not called within a request, whose response the registers still describe.
       await undefined;
       if (this.#stopped !== undefined) throw this.#stopped;
       const figures = round.reads();
-      if (figures.length === 0 && round.awaitsMemory()) await memoryPause();
+      if (figures.length === 0 && round.awaitsMemory()) await memoryPause(this.pauses);
       const reads = Array.from({ length: figures.length / READ_FIGURES }, (_, at) =>
         this.#read(figures.slice(at * READ_FIGURES, (at + 1) * READ_FIGURES)),
       );
       const settled = Promise.allSettled(reads.map(({ bytes }) => bytes));
       // A storage that reads synchronously must not block the event loop for a long scan.
-      await this.#breathe(ROUND_BYTES);
+      await (waiter.breathe ?? this.#breathe!)(ROUND_BYTES);
       const results = await settled;
       const partial: (Uint8Array | undefined)[] = [];
       for (const [at, result] of results.entries()) {

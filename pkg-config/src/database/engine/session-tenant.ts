@@ -34,7 +34,7 @@ export class SessionTenant implements Tenant {
   async retryAfterPause(): Promise<void> {
     if (this.#isPaused) return;
     this.#isPaused = true;
-    await memoryPause();
+    await memoryPause(this.#session.loader?.pauses);
     this.#isPaused = false;
     this.#session.persistence!.hooks.onResume();
   }

@@ -1,5 +1,13 @@
 import type { Jobs } from '../jobs/jobs.js';
 
+/** The waits of a host on which a request cannot rely on a timer. */
+export interface Pauses {
+  /** Lets requests run between the slices of a job that none of them depends on. Returns undefined if that is not safe now. */
+  yieldJob(): Promise<void> | undefined;
+  /** Resolves when work that lacks memory should retry: after `ms` at the latest. */
+  awaitMemory(ms: number): Promise<void>;
+}
+
 /** The properties of a host. They are passed in at the opening, so that the database never has to detect one. */
 export interface Host {
   /** Whether I/O, timers and promises end with the request that created them, whose CPU time and calls are limited. */
@@ -10,4 +18,6 @@ export interface Host {
   readonly memoryBytes: number | undefined;
   /** Set by a host that replaces engines, so that their jobs outlive them. */
   readonly jobs?: Jobs;
+  /** If it is set, other long work does not yield. */
+  readonly pauses?: Pauses;
 }

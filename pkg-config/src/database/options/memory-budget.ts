@@ -1,7 +1,7 @@
 // The package's part of the memory budget of a process (src/js/memory.rs): it frees what only a database's host can free.
 
 import { delay, elapsedMs, hostMicrotask } from '../../base/host-timers.js';
-import type { Host } from './host.js';
+import type { Host, Pauses } from './host.js';
 
 /** An engine calls it in the middle of a request. */
 export interface BudgetHost {
@@ -90,11 +90,11 @@ export function memoryWaitMs(): number {
 }
 
 /** Resolves when work that lacks memory should retry. It polls, because Durable Objects cannot await each other. Waiters take turns, one per millisecond. */
-export async function memoryPause(): Promise<void> {
+export async function memoryPause(pauses: Pauses | undefined): Promise<void> {
   const now = elapsedMs();
   const retryAt = Math.min(Math.max(lastRetryAt, now) + 1, now + PAUSE_MS_MAX);
   if (!isWaiting(now)) waitingSince = now;
   lastRetryAt = pausedUntil = retryAt;
-  await delay(retryAt - now);
+  await (pauses?.awaitMemory(retryAt - now) ?? delay(retryAt - now));
   if (lastRetryAt === retryAt) lastRetryAt = 0;
 }

@@ -176,7 +176,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     segments.health = this.#health;
     const direct = segments.directSource();
     if (direct !== undefined) engine.setDirectSource(direct);
-    this.#loader = new Loader(engine, segments);
+    this.#loader = new Loader(engine, segments, host.pauses);
     loaders.set(engine, this.#loader);
     const { checkpoint, journalBytes, journalValues } = found;
     const layout = found.isSnapshot ? 'foreign' : checkpoint?.pages.size ? 'pages' : 'segments';

@@ -1,11 +1,12 @@
 // Opens what a storage has of a database: the newest checkpoint that can be read whole, and the journal behind it. Databases that a
 // release before the journal has stored are snapshots; they are read here, and stored anew with their first change.
 
-import { breather } from '../../base/breather.js';
 import { joined } from '../../base/bytes.js';
 import { StorageError } from '../../base/storage-error.js';
+import { requestBreather } from '../engine/breathers.js';
 import { Loader } from '../engine/loader.js';
 import type { ReplayJob, StoredFormat } from '../engine/stored-format.js';
+import type { Pauses } from '../options/host.js';
 import { memoryPause } from '../options/memory-budget.js';
 import type { ProgressHandler, Settings } from '../options/options.js';
 import type { StorageAdapter } from '../storage/adapter.js';
@@ -95,6 +96,7 @@ interface Reading {
   readonly onProgress: ProgressHandler | undefined;
   /** Whether a resident database opens although a segment is damaged. */
   readonly skipsDamage: boolean;
+  readonly pauses: Pauses | undefined;
 }
 
 /** What is found where there is no database. */
@@ -162,10 +164,11 @@ export async function recover<Engine>(
   storage: StorageAdapter,
   database: string,
   options: () => unknown,
-  { onProgress, needsAllBlocks }: Pick<Settings, 'onProgress' | 'needsAllBlocks'>,
+  { onProgress, needsAllBlocks, host }: Pick<Settings, 'onProgress' | 'needsAllBlocks'> & Partial<Pick<Settings, 'host'>>,
 ): Promise<Found<Engine>> {
   let keys = await settledKeys(format, storage, database);
-  const read = (skipsDamage: boolean) => recoverFrom(keys, format, storage, database, options, { onProgress, skipsDamage });
+  const read = (skipsDamage: boolean) =>
+    recoverFrom(keys, format, storage, database, options, { onProgress, skipsDamage, pauses: host?.pauses });
   // An older checkpoint and the journal may have the data of a damaged segment. Only if none does is the damage accepted.
   const despite = (error: StorageError) =>
     needsAllBlocks !== true && 'segment' in Object(error.cause) ? read(true) : Promise.reject(error);
@@ -289,7 +292,7 @@ type State<Engine> = Omit<Found<Engine>, 'term' | 'writtenTerm' | 'pendingClaims
 
 /** Reads one of the states that a storage has. */
 class Reader<Engine> {
-  private readonly breath = breather();
+  private readonly breath: (bytes?: number) => Promise<void>;
   private readonly segments: Segments;
 
   constructor(
@@ -302,6 +305,7 @@ class Reader<Engine> {
     private readonly keys: ReadonlySet<string>,
     private readonly reading: Reading,
   ) {
+    this.breath = requestBreather(reading.pauses);
     this.segments = new Segments(storage, database);
   }
 
@@ -396,7 +400,7 @@ class Reader<Engine> {
     let journal: { readonly journalBytes: number; readonly journalValues: number };
     let group: number;
     try {
-      while (!job.reserve()) await memoryPause();
+      while (!job.reserve()) await memoryPause(this.reading.pauses);
       checkpoint = root && { ...(await this.checkpoint(job, generation)), root };
       journal = await this.journal(job, termOfGeneration(generation));
       let last = this.checked(() => job.replay());
@@ -427,7 +431,7 @@ class Reader<Engine> {
 
   /** Loads all segments, if the database is resident. */
   private async preload(job: ReplayJob<Engine>): Promise<void> {
-    const loader = new Loader(job, this.segments);
+    const loader = new Loader(job, this.segments, this.reading.pauses);
     const catalogueBytes = job.cataloguePlace[3] ?? 0;
     let total = 0;
     const isDone = (): true | undefined => {
@@ -437,7 +441,7 @@ class Reader<Engine> {
       if (total > 0) this.reading.onProgress?.({ done: total - left, total });
       return left === 0 || undefined;
     };
-    await loader.until(isDone);
+    await loader.until(isDone, false);
   }
 
   private async pages(job: ReplayJob<Engine>, generation: number): Promise<Checkpoint> {

@@ -1,10 +1,10 @@
 // StartBulkPutItems: puts the items of a bucket's objects into a table, and reports the failures.
 
-import { breather } from '../../base/breather.js';
 import { joined } from '../../base/bytes.js';
 import { gzip } from '../../base/formats/compression.js';
 import { FileError } from '../../base/formats/file-error.js';
 import type { BulkOperationDescription } from '../../base/types/api.js';
+import { jobBreather } from '../engine/breathers.js';
 import type { Bucket } from '../storage/bucket.js';
 import { TransferFailure } from './failure.js';
 import type { Serialized, TransferHost } from './host.js';
@@ -33,7 +33,7 @@ export async function putObjects(
   const { InputS3Configuration: input, OutputS3Configuration: output } = job;
   const reports = new Reports(output?.OutputType ?? []);
   const manifest: object[] = [];
-  const breath = breather();
+  const breath = jobBreather(host.pauses);
   const readLines = input?.InputFormat === 'ION' ? ionLines : splitLines;
   const onProgress = (length: number): void => host.use((engine) => engine.addProcessedBytes(id, length));
   let [items, errors, bytes, isCancelled] = [0, 0, 0, false];

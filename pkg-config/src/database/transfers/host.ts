@@ -1,5 +1,6 @@
 // The database's interface for transfer jobs.
 import type { Engine } from '../engine/engine.js';
+import type { Pauses } from '../options/host.js';
 import type { Bucket, BucketsOption } from '../storage/bucket.js';
 
 export type UseEngine = <Result>(use: (engine: Engine) => Result) => Result;
@@ -20,6 +21,7 @@ export interface TransferHost {
   /** False once the database is closed or its engine has failed. */
   isOpen(): boolean;
   readonly buckets: BucketsOption;
+  readonly pauses: Pauses | undefined;
   openFolder(directory: string): Promise<Bucket>;
 }
 

@@ -24,6 +24,7 @@ import {
   watchedRemovals,
 } from './durable-object.js';
 import type { Lease } from './lease.js';
+import { type ObjectPauses, pausesOf } from './pauses.js';
 import { registry } from './registry.js';
 
 /** A value that must still be stored. It may have grown since, so it is identified by the bytes before an offset. */
@@ -67,6 +68,7 @@ export class GuardedStorage implements StorageAdapter {
   /** The journal values that were listed during the load, the oldest first. */
   readonly #listed = new Map<string, Uint8Array>();
   readonly #removals: Removals | undefined;
+  readonly #pauses: ObjectPauses;
   /** The {@link #epoch} in which the storage was last found intact. */
   #intactEpoch = Number.NaN;
   #hasWritten = false;
@@ -88,6 +90,7 @@ export class GuardedStorage implements StorageAdapter {
     this.writes = new WriteDeadline(settings, hostStorageOf(storage));
     this.#idKey = `${settings.name}/object-id`;
     this.#removals = watchedRemovals.get(hostStorageOf(storage));
+    this.#pauses = pausesOf(hostStorageOf(storage));
   }
 
   /** Gives the lease the stored id, if there is one. */
@@ -127,7 +130,7 @@ export class GuardedStorage implements StorageAdapter {
 
   async get(key: string): Promise<Uint8Array | undefined> {
     const listed = this.#listed.get(key);
-    await registry.admitRead(this.lease);
+    await registry.admitRead(this.lease, this.#pauses);
     if (listed !== undefined) return this.#run(async () => listed);
     const value = await this.#run(() => this.#read(key));
     this.lease.readBytes += value?.length ?? 0;
@@ -317,6 +320,7 @@ export class GuardedStorage implements StorageAdapter {
       result = await operation();
     } finally {
       lease.operations -= 1;
+      this.#pauses.calls += 1;
     }
     if (lease.isRevoked) throw this.revoked();
     lease.touch();

@@ -9,10 +9,11 @@ import { type DurableObjectStorage, hostStorageOf } from './durable-object.js';
 import { GuardedStorage } from './guarded-storage.js';
 import { type Lease, Workload } from './lease.js';
 import { leasedModule, unleased } from './leased-module.js';
+import { withPauses } from './pauses.js';
 import { registry } from './registry.js';
 
 /** Creates an engine and its persistence. */
-export type Opener = (module: EngineModule, storage: StorageAdapter) => Promise<StoredDatabase>;
+export type Opener = (module: EngineModule, settings: Settings, storage: StorageAdapter) => Promise<StoredDatabase>;
 
 /** How a database that can reload takes part. */
 export interface Reloader {
@@ -57,7 +58,8 @@ export async function load(
     try {
       await guard.readId();
       await registry.revokePredecessors(lease);
-      const local = await open(leasedModule(lease, registry.memoryOptions(settings.memoryLimitBytes), revoked), guard);
+      const module = leasedModule(lease, registry.memoryOptions(settings.memoryLimitBytes), revoked);
+      const local = await open(module, withPauses(settings, hostStorageOf(storage)), guard);
       if (lease.isRevoked) throw new EvictedError();
       lease.markSaved(unleased(local.engine));
       return { ...local, module: lease.terms.module, lease, guard };

@@ -20,6 +20,7 @@ import { emptiedError, type GuardedStorage } from './guarded-storage.js';
 import { Workload } from './lease.js';
 import { unleased } from './leased-module.js';
 import { EvictedError, type Loaded, load } from './load.js';
+import { type ObjectPauses, pausesOf } from './pauses.js';
 import { registry } from './registry.js';
 import { type EngineSource, ReloadingBackend } from './reloading-backend.js';
 
@@ -46,6 +47,7 @@ const writers = new WeakMap<object, Map<string, ObjectDatabase>>();
 
 export class ObjectDatabase implements EngineSource {
   readonly workload = new Workload();
+  readonly pauses: ObjectPauses;
   readonly backend: ReloadingBackend;
   readonly events = new StorageEvents();
   /** Set while there is no engine, if the last one had unstored changes or the last load has failed. */
@@ -85,8 +87,9 @@ export class ObjectDatabase implements EngineSource {
     this.#reopen = reopen;
     this.#jobs = settings.host.jobs ?? new Jobs(new TimerWaker(settings.host.hasTimers));
     this.#suspended = this.#jobs.scope();
-    this.backend = new ReloadingBackend(this, settings);
     const host = hostStorageOf(storage);
+    this.pauses = pausesOf(host);
+    this.backend = new ReloadingBackend(this, settings);
     this.#writers = writers.get(host) ?? new Map();
     writers.set(host, this.#writers);
   }
@@ -130,6 +133,7 @@ export class ObjectDatabase implements EngineSource {
   }
 
   whenReady(work: () => void): Promise<void> {
+    this.pauses.interrupt();
     return this.#hold(this.#verify(work));
   }
 
@@ -191,7 +195,7 @@ export class ObjectDatabase implements EngineSource {
     const loaded = await load(
       this.#storage,
       settings,
-      (module, guard) => open(module, settings, guard, (event) => this.events.tell(event)),
+      (module, current, guard) => open(module, current, guard, (event) => this.events.tell(event)),
       {
         workload: this.workload,
         onRevoked: () => this.checkLease(),
@@ -263,6 +267,7 @@ export class ObjectDatabase implements EngineSource {
 
   /** Frees the engine, and runs `remove`, which deletes the stored data. Requests in flight fail, and later ones wait for it. */
   async discard(remove: () => Promise<unknown>): Promise<void> {
+    this.pauses.interrupt();
     while (this.#loading !== undefined) await this.#loading.catch(() => {});
     this.discards += 1;
     this.backend.cancelTasks(DELETED);

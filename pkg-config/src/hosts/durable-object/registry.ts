@@ -7,6 +7,7 @@ import { isWorkerd } from '../../base/workerd.js';
 import type { EngineModule } from '../../database/engine/engine.js';
 import { setUnloader } from '../../database/options/memory-budget.js';
 import { Lease, type LeaseTerms } from './lease.js';
+import type { ObjectPauses } from './pauses.js';
 
 const MB = 2 ** 20;
 /** The default budget on workerd. */
@@ -55,10 +56,10 @@ class Registry {
   }
 
   /** Resolves when a database may read its next value. After a deployment, all objects of an isolate may load at once. */
-  async admitRead(lease: Lease): Promise<void> {
-    while (lease.isLoading && this.#mustWait(lease)) {
+  async admitRead(lease: Lease, pauses: ObjectPauses): Promise<void> {
+    while (lease.isLoading && !pauses.isInSection && this.#mustWait(lease)) {
       lease.touch();
-      await sleep(POLL_MS);
+      await pauses.sleep(POLL_MS);
     }
   }
 

@@ -17,6 +17,7 @@ import type { PositionCommand } from '../../database/streams/positions.js';
 import { hasRoomFor, OVERLOADED, requestMeter, Share } from './in-flight.js';
 import type { Summary, Workload } from './lease.js';
 import type { Loaded } from './load.js';
+import type { ObjectPauses } from './pauses.js';
 
 /** The backoff of a reload that an event of the evicted engine needs. */
 const RETRY_MS = { first: 1_000, max: 60_000 };
@@ -24,6 +25,7 @@ const RETRY_MS = { first: 1_000, max: 60_000 };
 /** The database that loads engines. */
 export interface EngineSource {
   readonly workload: Workload;
+  readonly pauses: ObjectPauses;
   /** Why the stored state may differ from what callers have seen, while there is no engine. */
   readonly fault: string | undefined;
   /** Unloads the engine if it was evicted. */
@@ -187,6 +189,7 @@ export class ReloadingBackend extends SwitchingBackend {
   }
 
   protected dispatch(task: Task): void {
+    this.#source.pauses.interrupt();
     if (this.#hasLoadFailed && this.#isReady) this.resume();
     if (task.number <= this.#cancelled.number) this.giveUp(task, new SupersededError(this.#cancelled.reason));
     else if (this.#isReady) this.#run(super.session!, task);
@@ -313,6 +316,7 @@ export class ReloadingBackend extends SwitchingBackend {
   /** An evicted database has nothing to store, and is not reloaded. */
   override async flush(): Promise<void> {
     this.check();
+    this.#source.pauses.interrupt();
     const last = this.#queue.at(-1);
     while (last !== undefined && this.#queue.includes(last)) await this.#round;
     // If the engine is unloaded meanwhile, the writes that were waiting for blocks fail.
@@ -322,6 +326,8 @@ export class ReloadingBackend extends SwitchingBackend {
   }
 
   override drain(mayWait: boolean): Promise<void> {
+    // Closing waits for forks and snapshots.
+    this.#source.pauses.interrupt(true);
     for (const { pending } of this.#postponed.splice(0)) pending.reject(new DatabaseClosedError());
     return super.drain(mayWait);
   }

@@ -1,6 +1,5 @@
 // Runs the jobs of a `SnowglobeObject` on its alarm. Setting that writes a billed row, so only stored work gets one.
 import { deferred } from '../../base/deferred.js';
-import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import type { Backend } from '../../database/engine/backend.js';
 import { Job, type JobKind, NEVER, type Waker } from '../../database/jobs/job.js';
 import { Jobs } from '../../database/jobs/jobs.js';
@@ -98,7 +97,7 @@ export class AlarmWaker implements Waker {
   /** Runs the jobs side by side. It returns by `until`, or once `interrupted` resolves. There is no `backend` without a database. */
   async run(backend: Backend | undefined, until: number, interrupted: Promise<void>): Promise<void> {
     const { promise: ended, resolve: end } = deferred();
-    const timer = hostTimeout(() => end(), Math.max(until - Date.now(), 0));
+    const cancel = this.alarm.pauses.timeout(end, Math.max(until - Date.now(), 0));
     this.#run = backend && { backend, ended };
     const steps = this.#stored.map((job) => {
       const work = this.#continuous.get(job);
@@ -110,7 +109,7 @@ export class AlarmWaker implements Waker {
     try {
       await Promise.race([Promise.all(steps), ended, interrupted]);
     } finally {
-      clearHostTimeout(timer);
+      cancel();
       end();
     }
   }

@@ -4,9 +4,9 @@
 
 import { backoffMs } from '../../base/backoff.js';
 import { type Deferred, deferred } from '../../base/deferred.js';
-import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import { NEVER } from '../../database/jobs/job.js';
 import { putRecord } from '../../hosts/durable-object/durable-object.js';
+import { type ObjectPauses, pausesOf } from '../../hosts/durable-object/pauses.js';
 import type { ObjectStorage } from './platform.js';
 
 /** When the alarm resumes work that a crash interrupts. Below the 10 seconds after which an idle object is evicted, so it rarely causes a load. */
@@ -46,6 +46,7 @@ export interface BackgroundWork {
 }
 
 export class SharedAlarm {
+  readonly pauses: ObjectPauses;
   readonly #storage: ObjectStorage;
   readonly #work: BackgroundWork;
   #scheduled = NEVER;
@@ -56,7 +57,7 @@ export class SharedAlarm {
   #applicationRun: Promise<void> | undefined;
   /** Set during a run. Resolving it ends the run early. */
   #interruption: Deferred | undefined;
-  #runLimit: { readonly time: number; readonly timer: ReturnType<typeof hostTimeout> } | undefined;
+  #runLimit: { readonly time: number; cancel(): void } | undefined;
   #nextRun: Deferred | undefined;
   /** True if the fields above may differ from the storage: a write has failed, or the application's transaction may have been rolled back. */
   #isInDoubt = false;
@@ -65,6 +66,7 @@ export class SharedAlarm {
   #resetTime = NEVER;
 
   constructor(storage: ObjectStorage, work: BackgroundWork) {
+    this.pauses = pausesOf(storage);
     this.#storage = storage;
     this.#work = work;
   }
@@ -110,10 +112,10 @@ export class SharedAlarm {
   /** Ends the current run, if there is one, at `time`, so that the next can begin. Its work continues. A later call replaces the time. */
   endRunBy(time: number): void {
     if (time === (this.#runLimit?.time ?? NEVER)) return;
-    clearHostTimeout(this.#runLimit?.timer);
+    this.#runLimit?.cancel();
     const interrupt = time === NEVER ? undefined : this.#interruption?.resolve;
     const ms = Math.min(Math.max(time - Date.now(), 0), RETRY_MS_MAX);
-    this.#runLimit = interrupt && { time, timer: hostTimeout(() => interrupt(), ms) };
+    this.#runLimit = interrupt && { time, cancel: this.pauses.timeout(interrupt, ms) };
   }
 
   /** Ends the waits of {@link nextRun}. */

@@ -5,6 +5,7 @@ export type { RequestEvent, RequestEventHandler } from '../../base/request-event
 export { kvTable } from '../kv/table.js';
 export type { DestroyOptions } from './archive/object-archive.js';
 export { type ConnectionOptions, connect, type ObjectConnection, type ObjectNamespace, type Shard } from './connection.js';
+export { watchCriticalSections } from './critical-sections.js';
 export { ObjectHost, type ObjectOptions } from './host.js';
 export type { StorageLayout } from './layout.js';
 export type { SyncOptions } from './object-sync.js';

@@ -124,7 +124,7 @@ export class ObjectHost {
   readonly #serviceHost: ServiceHost;
   #template: Application['template'];
   readonly #parseHint = hintParser();
-  readonly #queue = new RequestQueue();
+  readonly #queue: RequestQueue;
   readonly #newKey: () => Promise<Settings['encryptionKey']>;
   /** Set for one load after the template could not be stored. */
   #skipsTemplate = false;
@@ -180,6 +180,7 @@ export class ObjectHost {
       nextTime: () => this.#nextTime(),
       run: (until, interrupted) => this.#work(until, interrupted),
     });
+    this.#queue = new RequestQueue(this.alarm.pauses);
     const waker = new AlarmWaker(this.alarm, () => this.#state === 'destroyed');
     this.#waker = waker;
     const settingsFrom = (given: ObjectOptions): Settings => {

@@ -2,7 +2,6 @@
 // the commit batches of a shard, whose engine cannot delay a write.
 //
 // Nothing that a running request may depend on waits here: neither messages between shards, nor the object's own requests.
-import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import type { Failure } from '../../base/serialized-error.js';
 import {
   hasRoomFor,
@@ -12,6 +11,7 @@ import {
   Share,
   SMALL_REQUEST_BYTES,
 } from '../../hosts/durable-object/in-flight.js';
+import { ObjectPauses } from '../../hosts/durable-object/pauses.js';
 import { failureFrame } from './protocol.js';
 
 const MB = 2 ** 20;
@@ -42,7 +42,9 @@ export class RequestQueue {
   #running = new Share();
   /** Since a request last left the queue. Unlike the clock, it does not advance while the isolate is busy. */
   #polls = 0;
-  #timer: ReturnType<typeof hostTimeout> | undefined;
+  #cancelPoll: (() => void) | undefined;
+
+  constructor(private readonly pauses = new ObjectPauses()) {}
 
   /** Executes a client's request, now or in its turn. Small ones overtake the queue. */
   request(bytes: number, execute: Execution): Promise<Uint8Array> {
@@ -100,15 +102,15 @@ export class RequestQueue {
 
   #advance(): void {
     while (this.#waiters[0] !== undefined && this.#mayRun(this.#waiters[0].bytes)) this.#runNext();
-    if (this.#waiters.length > 0) this.#timer ??= hostTimeout(() => this.#poll(), POLL_MS);
-    else if (this.#timer !== undefined) {
-      clearHostTimeout(this.#timer);
-      this.#timer = undefined;
+    if (this.#waiters.length > 0) this.#cancelPoll ??= this.pauses.timeout(() => this.#poll(), POLL_MS);
+    else {
+      this.#cancelPoll?.();
+      this.#cancelPoll = undefined;
     }
   }
 
   #poll(): void {
-    this.#timer = undefined;
+    this.#cancelPoll = undefined;
     // Keeps the share from becoming stale.
     requestMeter.add(this.#waiting, 0);
     if (++this.#polls * POLL_MS >= STALLED_MS) {

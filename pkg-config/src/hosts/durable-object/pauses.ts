@@ -1,0 +1,127 @@
+// The waits of a database in a Durable Object. `blockConcurrencyWhile()` and `transaction()` are *critical sections*: a timer that was set
+// outside one cannot fire within it, and blocks all later timers. So a request must not depend on a timer, and a critical section must not
+// find one of ours. See "Critical sections" in docs/internals/durable-objects.md.
+import { clearHostTimeout, elapsedMs, hostTimeout } from '../../base/host-timers.js';
+import { isWorkerd } from '../../base/workerd.js';
+import type { Pauses } from '../../database/options/host.js';
+import type { Settings } from '../../database/options/options.js';
+
+/** On SQLite, work advances in microtasks, and makes a storage call at least this often. */
+const QUIET_MICROTASKS = 256;
+
+interface Timer {
+  readonly dueAt: number;
+  /** Undefined while it is suspended. */
+  id: ReturnType<typeof hostTimeout> | undefined;
+  fire(): void;
+}
+
+export class ObjectPauses implements Pauses {
+  /** Counts the storage calls that have ended. */
+  calls = 0;
+  /** Set once the object has started, if all its critical sections pass through {@link around}. */
+  isWatched = false;
+  /** The critical sections that are open or requested. */
+  #sections = 0;
+  readonly #timers = new Set<Timer>();
+  /** The waits that a request may depend on, and those of jobs. */
+  readonly #sleepers = { needed: new Set<() => void>(), jobs: new Set<() => void>() };
+  /** Resolves to whether the memory waiters have made progress. */
+  #quiet: Promise<boolean> | undefined;
+  #waiters = 0;
+  #previousWaiters = Number.POSITIVE_INFINITY;
+
+  get isInSection(): boolean {
+    return this.isWatched && this.#sections > 0;
+  }
+
+  /** Runs a method of the host that opens a critical section. The timers are suspended until none is left. */
+  around<Result>(open: () => Promise<Result>): Promise<Result> {
+    const ended = open();
+    this.#sections += 1;
+    this.#resetTimers();
+    return ended.finally(() => {
+      this.#sections -= 1;
+      this.#resetTimers();
+      // An enclosing section may be waiting.
+      this.interrupt();
+    });
+  }
+
+  #resetTimers(): void {
+    for (const timer of this.#timers) {
+      clearHostTimeout(timer.id);
+      timer.id = this.#sections > 0 ? undefined : hostTimeout(timer.fire, Math.max(timer.dueAt - elapsedMs(), 0));
+    }
+  }
+
+  /** A timeout that blocks no timer of a critical section. Returns the function that cancels it. */
+  timeout(call: () => void, ms: number): () => void {
+    const cancel = (): void => {
+      if (this.#timers.delete(timer)) clearHostTimeout(timer.id);
+    };
+    const fire = (): void => {
+      this.#timers.delete(timer);
+      call();
+    };
+    const timer: Timer = { dueAt: elapsedMs() + ms, id: hostTimeout(fire, ms), fire };
+    this.#timers.add(timer);
+    return cancel;
+  }
+
+  /** To be called for each request, which may be inside a critical section. */
+  interrupt(includesJobs = false): void {
+    const { needed, jobs } = this.#sleepers;
+    this.#previousWaiters = Number.POSITIVE_INFINITY;
+    if (needed.size > 0) for (const wake of needed) wake();
+    if (includesJobs) for (const wake of jobs) wake();
+  }
+
+  /** Waits for another object. The next request ends the wait early. */
+  sleep(ms: number, sleepers = this.#sleepers.needed): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        cancel();
+        sleepers.delete(wake);
+        resolve();
+      };
+      const cancel = this.timeout(wake, ms);
+      sleepers.add(wake);
+    });
+  }
+
+  yieldJob(): Promise<void> | undefined {
+    return this.isWatched && this.#sections === 0 ? this.sleep(0, this.#sleepers.jobs) : undefined;
+  }
+
+  /** The object's own work holds the memory if the waiters become fewer each time that work has ended. That wait needs no timer. */
+  async awaitMemory(ms: number): Promise<void> {
+    this.#waiters += 1;
+    this.#quiet ??= this.#whenQuiet();
+    if (!(await this.#quiet)) await this.sleep(ms);
+  }
+
+  async #whenQuiet(): Promise<boolean> {
+    for (let quiet = 0, seen = this.calls; quiet < QUIET_MICROTASKS; seen = this.calls) {
+      await undefined;
+      quiet = seen === this.calls ? quiet + 1 : 0;
+    }
+    const hasProgress = this.#waiters < this.#previousWaiters;
+    this.#previousWaiters = this.#waiters;
+    this.#waiters = 0;
+    this.#quiet = undefined;
+    return hasProgress;
+  }
+}
+
+const byStorage = new WeakMap<object, ObjectPauses>();
+
+/** The pauses of a `ctx.storage`. All its databases share them. */
+export function pausesOf(storage: object): ObjectPauses {
+  if (!byStorage.has(storage)) byStorage.set(storage, new ObjectPauses());
+  return byStorage.get(storage)!;
+}
+
+/** A stand-in for `ctx.storage` in another runtime has no critical sections. */
+export const withPauses = (settings: Settings, storage: object): Settings =>
+  isWorkerd ? { ...settings, host: { ...settings.host, pauses: pausesOf(storage) } } : settings;
