@@ -1,0 +1,180 @@
+// The database beside an application's own use of its Durable Object, in workerd. `SEEDS=300` runs more histories, from `FIRST_SEED` on.
+
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { bundle, here, json, startWorkerd, worker } from '../connect/workers.mjs';
+
+const FIRST_SEED = Number(process.env.FIRST_SEED ?? 0);
+const SEEDS = Number(process.env.SEEDS ?? 8);
+const DAY_MS = 24 * 3_600_000;
+
+let workerd;
+before(async () => {
+  const modules = await bundle({ entryPoints: [here('../application/worker.mjs')] });
+  const options = worker(modules, ['Shop', 'Plain'], { r2Buckets: ['ARCHIVE'] });
+  options.durableObjects.LEGACY = { className: 'Legacy' };
+  workerd = startWorkerd(options);
+});
+after(() => workerd.dispose());
+
+const post = (body) => json(workerd.dispatchFetch('http://shop/', { method: 'POST', body: JSON.stringify(body) }));
+
+let tenants = 0;
+
+function tenant(binding, settings = {}) {
+  const name = `${++tenants}`;
+  const send = (calls, aheadMs) => post({ binding, name, settings, calls, aheadMs });
+  /** Sends concurrent requests, and returns the values of their operations. */
+  const run = async (...requests) => {
+    const all = await send(requests.map((request) => ['run', request]));
+    for (const { error, isLate } of all.flat()) if (!isLate) assert.equal(error, undefined);
+    return all.map((results) => results.map(({ value }) => value));
+  };
+  return {
+    run,
+    call: async (...call) => (await send([call]))[0],
+    perform: async (...operations) => (await run({ operations }))[0],
+    async reset() {
+      await assert.rejects(run({ within: 'reset', operations: [], at: [1, 0] }), /reset by the test/);
+      await send();
+    },
+    passDay: () => send([], DAY_MS),
+  };
+}
+
+const range = (from, count) => Array.from({ length: count }, (_, at) => from + at);
+
+/** The operations that write so many items from an id on. */
+const writes = (from, count, { version = 1, bytes = 1_000, size = 25 } = {}) =>
+  range(0, count / size).map((batch) => ['write', range(from + batch * size, size).map((id) => [id, version, bytes])]);
+
+async function assertItems(object, count, version = 1) {
+  for (const step of [() => {}, object.reset]) {
+    await step();
+    const [items, problems] = await object.perform(['scan'], ['verify']);
+    assert.deepEqual([items.sort(([a], [b]) => a - b), problems], [range(0, count).map((id) => [id, version]), []]);
+  }
+}
+
+const KINDS = [
+  ['the table layout', 'SHOP', { layout: 'table' }],
+  ['the key-value layout', 'SHOP', { layout: 'key-value' }],
+  ['the adapter alone', 'PLAIN', {}],
+];
+
+for (const [title, binding, settings] of KINDS) {
+  describe(`with ${title}`, () => {
+    test('a rollback of the first checkpoint keeps the earlier items', async () => {
+      const object = tenant(binding, settings);
+      await object.perform(...writes(0, 50));
+      await object.run({ within: 'transaction', end: 'throw', operations: writes(50, 1_200) });
+      await assertItems(object, 50);
+    });
+
+    test('a rollback of a cleanup keeps the earlier items', async () => {
+      const object = tenant(binding, settings);
+      await object.perform(...writes(0, 300, { size: 1, bytes: 600 }), ...writes(0, 300, { size: 1, bytes: 600, version: 2 }));
+      await object.passDay();
+      await object.run({ within: 'transaction', end: 'throw', operations: writes(300, 8, { size: 1 }) });
+      await assertItems(object, 300, 2);
+    });
+
+    test('a rollback after each write of a compaction keeps the earlier items', async () => {
+      const object = tenant(binding, settings);
+      await object.perform(...writes(0, 50), ['compact'], ...writes(0, 50, { version: 2, size: 10 }));
+      for (let step = 1, isInterrupted = true; isInterrupted; step += 1) {
+        for (const delay of [0, 7]) {
+          const request = { within: 'transaction', end: 'rollback', at: [step, delay] };
+          const results = await object.call('run', { ...request, operations: [...writes(0, 25, { version: 2 }), ['compact']] });
+          isInterrupted = results.at(-1).isLate;
+          assert.ok(isInterrupted || step > 5, 'the compaction has several writes');
+          assert.equal((await object.perform(['scan']))[0].filter(([, version]) => version === 2).length, 50);
+        }
+      }
+      await assertItems(object, 50, 2);
+    });
+  });
+}
+
+describe('a critical section does not hang', () => {
+  async function large(binding, settings) {
+    const object = tenant(binding, { cacheBytes: 64 * 1024, ...settings });
+    await object.perform(...writes(0, 1_000, { bytes: 6_000 }), ['compact']);
+    await object.reset();
+    return object;
+  }
+  const inside = (within, ...operations) => ({ within, end: 'commit', operations });
+
+  for (const binding of ['SHOP', 'PLAIN', 'LEGACY']) {
+    test(`beside cache misses, a verification or a timer of the application: ${binding}`, async () => {
+      const object = await large(binding);
+      const use = [['get', range(500, 100)], ...writes(0, 25), ['scan']];
+      for (const within of ['transaction', 'block']) {
+        await object.run({ operations: [['get', range(0, 300)], ['scan']] }, inside(within, ['sleep', 1], ...use));
+        await object.run({ operations: [['verify']] }, inside(within, ['sleep', 1], ...use, ['verify']));
+        await object.run(
+          {
+            operations: [
+              ['sleep', 1],
+              ['sleep', 1],
+              ['sleep', 1],
+            ],
+          },
+          inside(within, ...use, ['verify']),
+        );
+      }
+      await assertItems(object, 1_000);
+    });
+  }
+
+  test('beside scans that wait for memory', async () => {
+    const object = await large('SHOP', { cacheBytes: 64 * 2 ** 20, memoryLimitBytes: 64 * 2 ** 20 });
+    await object.perform(...writes(1_000, 3_000, { bytes: 10_000 }));
+    const sleeps = { operations: range(0, 5).map(() => ['sleep', 1]) };
+    const [[outside], , [within]] = await object.run({ operations: [['scans', 6]] }, sleeps, inside('block', ['scans', 6]));
+    assert.deepEqual([outside.length, within.length], [4_000, 4_000]);
+  });
+
+  test('and other requests run during a verification', async () => {
+    const object = await large('SHOP');
+    await object.perform(...writes(1_000, 2_000, { bytes: 6_000 }));
+    const [[, notes]] = await object.run({ operations: [['verify'], ['notes']] }, { operations: [['note', 7]] });
+    assert.deepEqual(notes, [7]);
+  });
+});
+
+describe('an object that has lost its journal', () => {
+  async function withoutJournal() {
+    const object = tenant('SHOP');
+    await object.perform(...writes(0, 50));
+    const keys = await object.call('keys');
+    await object.call(
+      'deleteKeys',
+      keys.filter((key) => key.includes('/journal/')),
+    );
+    return object;
+  }
+
+  test('is damaged instead of empty, until it is destroyed', async () => {
+    const object = await withoutJournal();
+    for (const step of [() => {}, object.reset]) {
+      await step();
+      const [scan, { value: status }] = await object.call('run', { operations: [['scan'], ['status']] });
+      assert.match(scan.error, /has had tables, but its journal and its checkpoint root are missing/);
+      assert.notEqual(status.state, 'ok');
+    }
+    await object.call('destroy');
+    await object.perform(...writes(0, 25));
+    await assertItems(object, 25);
+  });
+
+  test('is new after all its keys are deleted', async () => {
+    const object = await withoutJournal();
+    await object.call('deleteKeys', await object.call('keys'));
+    await assertItems(object, 0);
+  });
+});
+
+describe('a seeded history loses nothing, and no request hangs', () => {
+  for (const seed of range(FIRST_SEED, SEEDS)) test(`seed ${seed}`, () => post({ seed }));
+});

@@ -1,0 +1,265 @@
+// One seeded history of an object. Each step sends a few concurrent requests, which write different items, so a `Map` predicts the results.
+
+import { connect } from 'snowglobe/cloudflare';
+import { configure, REQUESTS, restart, world } from './objects.mjs';
+
+const STEPS = 14;
+const LANES = 3;
+const ITEMS = 900;
+const BATCH = 25;
+/** A cleanup is due 20 hours after an overwrite. */
+const DAY_MS = 21 * 3_600_000;
+/** The host resets an object that is blocked for 30 seconds. This catches the other hangs. */
+const HANG_MS = 120_000;
+
+function randomOf(seed) {
+  let state = Math.imul(seed + 1, 0x9e3779b1);
+  const next = () => {
+    state = (state + 0x6d2b79f5) | 0;
+    const mixed = Math.imul(state ^ (state >>> 15), state | 1);
+    const value = mixed ^ (mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61));
+    return ((value ^ (value >>> 14)) >>> 0) / 2 ** 32;
+  };
+  const below = (limit) => Math.floor(next() * limit);
+  return { below, chance: (share) => next() < share, pick: (...choices) => choices[below(choices.length)] };
+}
+
+function check(holds, message) {
+  if (!holds) throw new Error(message);
+}
+
+async function unlessHung(work) {
+  let timer;
+  const hung = new Promise((_, reject) => {
+    timer = setTimeout(() => reject(new Error('a request hangs')), HANG_MS);
+  });
+  return Promise.race([work, hung]).finally(() => clearTimeout(timer));
+}
+
+export class History {
+  log = [];
+  /** By id, the versions that an item may have; 0 is none. Only an interrupted write leaves more than one. */
+  #items = new Map();
+  /** The same for the application's own rows, with 1 for a stored one. */
+  #notes = new Map();
+  #version = 0;
+  #wasDeleted = false;
+
+  constructor(env, seed) {
+    const random = randomOf(seed);
+    const binding = random.pick('SHOP', 'SHOP', 'SHOP', 'SHOP', 'SHOP', 'PLAIN', 'PLAIN', 'LEGACY');
+    Object.assign(this, { random, binding, namespace: env[binding], name: `${seed}-${crypto.randomUUID()}` });
+    this.settings = {
+      layout: random.pick('table', 'key-value'),
+      isEncrypted: random.chance(0.3),
+      hasArchive: binding !== 'PLAIN' && random.chance(0.25),
+      cacheBytes: random.pick(64 * 1024, 2 ** 20, undefined),
+    };
+    for (const name of [this.name, `${this.name}-copy`]) configure(this.namespace, name, this.settings);
+    this.log.push(`${binding} ${JSON.stringify(this.settings)}`);
+  }
+
+  /** A stub breaks at a reset. */
+  get #object() {
+    return this.namespace.getByName(this.name);
+  }
+
+  #ids(lane, count) {
+    const first = this.random.below(ITEMS / LANES);
+    return Array.from({ length: count }, (_, at) => ((first + at) % (ITEMS / LANES)) * LANES + lane);
+  }
+
+  #writes(lane, batches, size, bytes) {
+    const writes = this.#ids(lane, batches * size).map((id) => [id, this.random.chance(0.1) ? 0 : ++this.#version, bytes]);
+    return Array.from({ length: batches }, (_, at) => ['write', writes.slice(at * size, (at + 1) * size)]);
+  }
+
+  /** The operations of one request. Its largest writes exceed the journal's limits of 512 KB and 256 values. */
+  #operations(lane, isClient, sleeps) {
+    const { random } = this;
+    const requests = [
+      () => this.#writes(lane, 1 + random.below(8), 1, 100),
+      () => this.#writes(lane, 1 + random.below(3), BATCH, 300),
+      () => this.#writes(lane, 2 + random.below(8), BATCH, random.pick(1_000, 3_000)),
+      () => [['get', this.#ids(lane, random.pick(1, 10, isClient ? 20 : 100))]],
+      () => [['scan']],
+    ];
+    const own = [
+      () => this.#writes(lane, random.pick(10, 10, 140), 1, 2_100),
+      () => [['note', ++this.#version]],
+      () => [[random.pick('compact', 'verify', 'verify', 'flush', this.binding === 'LEGACY' ? 'compact' : 'migrate')]],
+    ];
+    const choices = isClient ? requests : [...requests, ...own];
+    const operations = Array.from({ length: 1 + random.below(3) }, () => random.pick(...choices)()).flat();
+    if (sleeps) operations.splice(random.below(operations.length + 1), 0, ['sleep', random.below(4)]);
+    return operations;
+  }
+
+  /** The application's own timers are either inside critical sections or outside. The host would not survive both. */
+  #request(lane, sleepsInside) {
+    const { random } = this;
+    const within = random.pick('transaction', 'transaction', 'transaction', 'block', 'method', 'client', 'client');
+    const isInside = within === 'transaction' || within === 'block';
+    const isClient = within === 'client' && this.binding !== 'PLAIN';
+    const operations = this.#operations(lane, isClient, !isClient && isInside === sleepsInside && random.chance(0.5));
+    if (within !== 'transaction') return { lane, within: isClient || isInside ? within : 'method', operations };
+    // On Cloudflare, a rollback without SQLite undoes only the calls on its handle. Local workerd does not simulate that.
+    const end = this.binding === 'LEGACY' ? 'commit' : random.pick('commit', 'throw', 'rollback');
+    return { lane, within, operations, end, at: end !== 'commit' && random.chance(0.5) ? this.#moment() : undefined };
+  }
+
+  #moment() {
+    return [1 + this.random.below(this.random.pick(4, 20, 60)), this.random.below(this.random.pick(3, 40))];
+  }
+
+  async #send(request) {
+    if (request.isAlarm) {
+      const id = `${this.name} ${++this.#version}`;
+      await this.#object.runOnAlarm(id, request);
+      while (!world.alarms.has(id)) await scheduler.wait(5);
+      return world.alarms.get(id);
+    }
+    if (request.within !== 'client') return this.#object.run(request);
+    const doc = connect(this.namespace, this.name).documentClient();
+    const results = [];
+    for (const [name, argument] of request.operations)
+      results.push(
+        await REQUESTS[name](doc, argument).then(
+          (value) => ({ value }),
+          (error) => ({ error: `${error.name}: ${error.message}` }),
+        ),
+      );
+    return results;
+  }
+
+  #expect(known, id, version, what) {
+    const possible = known.get(id) ?? [0];
+    check(possible.includes(version), `${what} ${id} has version ${version}, expected ${possible.join(' or ')}`);
+  }
+
+  /** Checks the results of a request, and applies its writes. `results` is undefined if its outcome is unknown. */
+  #apply({ lane, operations, end = 'commit' }, results, isDisturbed) {
+    const isUndone = end !== 'commit';
+    const views = isUndone ? [new Map(this.#items), new Map(this.#notes)] : [this.#items, this.#notes];
+    for (const [at, [name, argument]] of operations.entries()) {
+      const { value, error, isLate } = results === undefined ? { isLate: true } : (results[at] ?? {});
+      if (results !== undefined && at >= results.length) break;
+      // A compaction does not survive another request's rollback.
+      const isExcused = isLate || isDisturbed || (name === 'compact' && /rolled back/.test(error));
+      check(error === undefined || isExcused, `${name} of lane ${lane} has failed: ${error}`);
+      const isUnknown = isLate || error !== undefined;
+      const writes = name === 'write' ? argument : name === 'note' ? [[argument, 1]] : [];
+      const [view, stored] = name === 'note' ? [views[1], this.#notes] : [views[0], this.#items];
+      for (const [id, version] of writes) {
+        if (isUnknown) stored.set(id, [...(stored.get(id) ?? [0]), version]);
+        else view.set(id, [version]);
+      }
+      if (isUnknown) continue;
+      if (name === 'verify') check(value.length === 0, `verify() has found ${JSON.stringify(value)}`);
+      if (name !== 'get' && name !== 'scan') continue;
+      const found = new Map(value);
+      for (const id of name === 'get' ? argument : this.#allIds.filter((id) => id % LANES === lane))
+        this.#expect(views[0], id, found.get(id) ?? 0, `in a ${name}, item`);
+    }
+  }
+
+  get #allIds() {
+    return Array.from({ length: ITEMS }, (_, id) => id);
+  }
+
+  async #alone(...operations) {
+    const results = await this.#object.run({ operations });
+    for (const { error } of results) check(error === undefined, `${operations.join(' ')} has failed: ${error}`);
+    return results.map(({ value }) => value);
+  }
+
+  /** Compares everything, and settles the unknown outcomes. */
+  async #compare() {
+    const [items, notes] = await this.#alone(['scan'], ['notes']);
+    const found = new Map(items);
+    for (const id of this.#allIds) this.#expect(this.#items, id, found.get(id) ?? 0, 'item');
+    for (const id of new Set([...notes, ...this.#notes.keys()]))
+      this.#expect(this.#notes, id, Number(notes.includes(id)), 'note');
+    this.#items = new Map(items.map(([id, version]) => [id, [version]]));
+    this.#notes = new Map(notes.map((id) => [id, [1]]));
+    return found;
+  }
+
+  async #reset() {
+    await this.#object.run({ within: 'reset', operations: [], at: [1, 0] }).catch(() => {});
+    await restart(this.namespace, this.name);
+  }
+
+  async #step() {
+    const { random } = this;
+    const event = random.pick(...'none none none none day day day wake wake reset reset alarm compare'.split(' '), 'delete');
+    this.log.push(event);
+    if (event === 'day') world.aheadMs += DAY_MS;
+    if (event === 'wake') await this.#reset();
+    if (event === 'compare') await this.#compare();
+    if (event === 'delete' && random.chance(0.5)) return this.#deleteAll();
+    const sleepsInside = random.chance(0.5);
+    const requests = Array.from({ length: 1 + random.below(LANES) }, (_, lane) => this.#request(lane, sleepsInside));
+    const last = requests.at(-1);
+    if (event === 'reset') Object.assign(last, { within: 'reset', end: undefined, at: this.#moment() });
+    // A sleep that outlasts its transaction would be a timer outside.
+    for (const request of requests)
+      if (request.at) request.operations = request.operations.filter(([name]) => name !== 'sleep');
+    last.isAlarm = event === 'alarm' && this.binding !== 'PLAIN' && last.within !== 'client';
+    for (const { operations, ...request } of requests)
+      this.log.push(
+        `  ${JSON.stringify(request)} ${operations
+          .map(([name]) => name)
+          .join(' ')
+          .replace(/(write )(write )+/g, 'writes ')}`,
+      );
+    const outcomes = await Promise.allSettled(requests.map((request) => this.#send(request)));
+    for (const [at, { status, value, reason }] of outcomes.entries()) {
+      check(
+        status === 'fulfilled' || (event === 'reset' && !/waited for too long/.test(reason)),
+        `lane ${at} has failed: ${reason}`,
+      );
+      this.#apply(requests[at], value, event === 'reset');
+    }
+    if (event === 'reset') await restart(this.namespace, this.name);
+  }
+
+  /** It follows a write within one request, so it can meet that write's checkpoint. */
+  async #deleteAll() {
+    const after = this.#writes(0, 2, BATCH, 300);
+    const operations = [...this.#writes(0, this.random.below(10), BATCH, 3_000), ['deleteAll'], ...after];
+    const within = this.random.pick('block', 'method');
+    this.log.push(`  deleteAll ${within}`);
+    const results = await this.#object.run({ within, operations });
+    for (const { error } of results) check(error === undefined, `beside deleteAll(), a request has failed: ${error}`);
+    [this.#items, this.#notes, this.#wasDeleted] = [new Map(), new Map(), true];
+    this.#apply({ lane: 0, operations: after }, results.slice(-after.length), false);
+  }
+
+  async #finish() {
+    this.log.push('finish');
+    await this.#compare();
+    await this.#reset();
+    const items = await this.#compare();
+    const [index, problems, status] = await this.#alone(['scanIndex'], ['verify'], ['status']);
+    const isSame = (pairs) => pairs.length === items.size && pairs.every(([id, version]) => items.get(id) === version);
+    check(isSame(index), 'the index differs from its table');
+    check(problems.length === 0, `verify() has found ${JSON.stringify(problems)}`);
+    // The archive of a deleted database is a second history, and the clock's steps delay uploads and stream records.
+    const unexpected = status.problems.filter(({ code }) => !/^(archive|stream)/.test(code));
+    check(unexpected.length === 0, `status() reports ${JSON.stringify(unexpected)}`);
+    if (!this.settings.hasArchive || this.#wasDeleted) return;
+    await connect(this.namespace, this.name).flushArchive();
+    const copy = connect(this.namespace, `${this.name}-copy`);
+    await copy.restore({ from: this.name });
+    while ((await copy.status()).restore !== undefined) await scheduler.wait(10);
+    check(isSame(await REQUESTS.scan(copy.documentClient())), 'the restored archive differs from the database');
+    await this.namespace.getByName(`${this.name}-copy`).destroy({ archive: 'delete' });
+  }
+
+  async run() {
+    for (let step = 0; step < STEPS; step += 1) await unlessHung(this.#step());
+    await unlessHung(this.#finish());
+    if (this.binding !== 'PLAIN') await this.#object.destroy(this.settings.hasArchive ? { archive: 'delete' } : undefined);
+  }
+}

@@ -1,0 +1,266 @@
+// Durable Objects whose application uses its storage beside the database: transactions, critical sections, SQL, `deleteAll()` and alarms.
+
+import { DurableObject } from 'cloudflare:workers';
+import { DurableObjectStorage, R2Storage, Snowglobe } from 'snowglobe';
+import { SnowglobeObject } from 'snowglobe/cloudflare';
+import { attribute, key } from '../../support/definitions.mjs';
+
+export const TableName = 'Orders';
+const TABLE = {
+  TableName,
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [attribute('id', 'N'), attribute('version', 'N')],
+  KeySchema: [key('id')],
+  GlobalSecondaryIndexes: [
+    { IndexName: 'ByVersion', KeySchema: [key('version')], Projection: { ProjectionType: 'KEYS_ONLY' } },
+  ],
+  StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' },
+};
+
+/** The objects run in the isolate of the test, which changes this. */
+export const world = { aheadMs: 0, alarms: new Map() };
+
+const settings = new Map();
+export const configure = (namespace, name, value) => settings.set(String(namespace.idFromName(name)), value);
+
+/** Local workerd may keep the SQLite file of an aborted object locked for a moment. This starts its successor afterwards. */
+export async function restart(namespace, name) {
+  for (;;) {
+    try {
+      return await namespace.getByName(name).run({ operations: [] });
+    } catch (error) {
+      if (!/SQLITE_BUSY|internal error/.test(error)) throw error;
+      await scheduler.wait(10);
+    }
+  }
+}
+
+const realNow = Date.now;
+Date.now = () => realNow() + world.aheadMs;
+
+const NOISE = Uint8Array.from({ length: 65_536 }, (_, at) => Math.sin(at) * 2 ** 32);
+const dataOf = (version, bytes) => NOISE.slice((version * 7919) % (NOISE.length - bytes)).slice(0, bytes);
+
+async function scan(doc, input) {
+  const { Items, LastEvaluatedKey } = await doc.scan({ TableName, ...input });
+  const pairs = Items.map(({ id, version }) => [id, version]);
+  return LastEvaluatedKey ? [...pairs, ...(await scan(doc, { ...input, ExclusiveStartKey: LastEvaluatedKey }))] : pairs;
+}
+
+/** The requests of any client. A write is `[id, version, bytes]`, and deletes the item if the version is 0. A read returns `[id, version]` pairs. */
+export const REQUESTS = {
+  async write(doc, writes) {
+    const requests = writes.map(([id, version, bytes]) =>
+      version === 0
+        ? { DeleteRequest: { Key: { id } } }
+        : { PutRequest: { Item: { id, version, data: dataOf(version, bytes) } } },
+    );
+    if (requests.length === 1 && requests[0].PutRequest) return void (await doc.put({ TableName, ...requests[0].PutRequest }));
+    const { UnprocessedItems } = await doc.batchWrite({ RequestItems: { [TableName]: requests } });
+    if (UnprocessedItems?.[TableName]) throw new Error('unprocessed items');
+  },
+  get: (doc, ids) =>
+    Promise.all(
+      ids.map(async (id) => [id, (await doc.get({ TableName, Key: { id }, ConsistentRead: true })).Item?.version ?? 0]),
+    ),
+  scan: (doc) => scan(doc, { ConsistentRead: true }),
+  scanIndex: (doc) => scan(doc, { IndexName: 'ByVersion' }),
+};
+
+function optionsOf(ctx, env) {
+  const { isEncrypted, hasArchive, cacheBytes, memoryLimitBytes } = settings.get(String(ctx.id));
+  return {
+    cacheBytes,
+    memoryLimitBytes,
+    ...(isEncrypted && { encryptionKey: new Uint8Array(32).fill(7) }),
+    ...(hasArchive && { archive: { storage: new R2Storage(env.ARCHIVE), intervalMs: 1_000 } }),
+  };
+}
+
+async function microtasks(count) {
+  for (let left = count; left > 0; left -= 1) await undefined;
+}
+
+class Application {
+  /** Called after each write of the database. */
+  #onWrite;
+
+  /** Call it before the database sees `ctx`. */
+  constructor(ctx, hasSqlite) {
+    const { storage } = ctx;
+    Object.assign(this, { ctx, storage, hasSqlite });
+    // It fails while the file is locked: see `restart`.
+    if (hasSqlite) storage.kv.put('started', Math.random());
+    else void storage.put('started', Math.random());
+    const observe = (api, name, isWrite = () => true) => {
+      const method = api[name].bind(api);
+      api[name] = (...args) => {
+        const result = method(...args);
+        if (isWrite(...args)) this.#onWrite?.();
+        return result;
+      };
+    };
+    observe(storage, 'put');
+    if (hasSqlite) {
+      for (const name of ['kv', 'sql']) Object.defineProperty(storage, name, { value: storage[name], configurable: true });
+      for (const name of ['put', 'delete']) observe(storage.kv, name);
+      observe(storage.sql, 'exec', (query) => /^(INSERT|DELETE).*snowglobe/.test(query));
+    }
+    // The host's clock is not ahead.
+    const [setAlarm, getAlarm] = [storage.setAlarm.bind(storage), storage.getAlarm.bind(storage)];
+    storage.setAlarm = (time) => setAlarm(time - world.aheadMs);
+    storage.getAlarm = () => getAlarm().then((time) => time && time + world.aheadMs);
+  }
+
+  #sql(query, ...bindings) {
+    this.storage.sql.exec('CREATE TABLE IF NOT EXISTS notes (id INTEGER)');
+    return this.storage.sql.exec(query, ...bindings).toArray();
+  }
+
+  async #perform(name, argument) {
+    const { object, storage } = this;
+    switch (name) {
+      case 'note':
+        return void (this.hasSqlite
+          ? this.#sql('INSERT INTO notes VALUES (?)', argument)
+          : await storage.put(`note/${argument}`, 1));
+      case 'notes':
+        if (this.hasSqlite) return this.#sql('SELECT id FROM notes').map(({ id }) => id);
+        return [...(await storage.list({ prefix: 'note/' })).keys()].map((key) => Number(key.slice('note/'.length)));
+      case 'sleep':
+        return scheduler.wait(argument);
+      case 'compact':
+      case 'verify':
+      case 'flush':
+      case 'status':
+        return object.db[name]();
+      case 'migrate':
+        return new DurableObjectStorage(storage).migrateLayout();
+      case 'deleteAll':
+        await storage.deleteAll();
+        return object.recreate?.();
+      case 'scans':
+        return (await Promise.all(Array.from({ length: argument }, () => REQUESTS.scan(object.doc))))[0];
+      default:
+        return REQUESTS[name](object.doc, argument);
+    }
+  }
+
+  /** Returns `{ value }` or `{ error }` for each operation that has begun. Those that ended after an interruption have `isLate`. */
+  async #performAll(operations, isInterrupted = () => false) {
+    const results = [];
+    for (const [name, argument] of operations) {
+      if (isInterrupted()) break;
+      const result = await this.#perform(name, argument).then(
+        (value) => ({ value }),
+        (error) => ({ error: `${error.name}: ${error.message}` }),
+      );
+      results.push({ ...result, isLate: isInterrupted() });
+    }
+    return results;
+  }
+
+  /** Resolves so many microtasks after so many writes of the database: at any step of a commit or a checkpoint. */
+  #after([writes, delay]) {
+    let left = writes;
+    return new Promise((resolve) => {
+      this.#onWrite = () => --left === 0 && resolve(microtasks(delay));
+    });
+  }
+
+  async #transact({ operations, end, at }) {
+    let [results, isInterrupted] = [undefined, false];
+    const failure = new Error('rolled back by the test');
+    const transaction = this.storage.transaction(async (handle) => {
+      const interruption = at && this.#after(at);
+      results = this.#performAll(operations, () => isInterrupted);
+      await (at ? Promise.race([results, interruption]) : results);
+      isInterrupted = true;
+      if (end === 'throw') throw failure;
+      if (end === 'rollback') handle.rollback();
+    });
+    await transaction.catch((error) => {
+      if (error !== failure) throw error;
+    });
+    return results;
+  }
+
+  /** Runs the operations of one request, inside what `within` names. */
+  run(request) {
+    const { within, operations, at } = request;
+    if (within === 'transaction') return this.#transact(request);
+    if (within === 'block') return this.ctx.blockConcurrencyWhile(() => this.#performAll(operations));
+    if (within !== 'reset') return this.#performAll(operations);
+    return Promise.race([this.#after(at), this.#performAll(operations)]).then(() => this.ctx.abort('reset by the test'));
+  }
+}
+
+export class Shop extends SnowglobeObject {
+  static template = TABLE;
+  static hasSqlite = true;
+
+  #application;
+
+  constructor(ctx, env) {
+    const application = new Application(ctx, new.target.hasSqlite);
+    Shop.storageLayout = settings.get(String(ctx.id)).layout;
+    super(ctx, env);
+    this.#application = Object.assign(application, { object: this });
+  }
+
+  options() {
+    return optionsOf(this.ctx, this.env);
+  }
+
+  run(request) {
+    return this.#application.run(request);
+  }
+
+  /** The alarm puts the results of `request` into `world.alarms`. */
+  async runOnAlarm(id, request) {
+    await this.ctx.storage.put('alarm-request', { id, request });
+    await this.setAlarm(Date.now());
+  }
+
+  async onAlarm() {
+    const { id, request } = await this.ctx.storage.get('alarm-request');
+    if (!world.alarms.has(id)) world.alarms.set(id, await this.run(request));
+  }
+
+  onStream() {}
+
+  async keys() {
+    return [...(await this.ctx.storage.list()).keys()];
+  }
+
+  async deleteKeys(keys) {
+    for (const key of keys) await this.ctx.storage.delete(key);
+  }
+}
+
+export class Legacy extends Shop {
+  static hasSqlite = false;
+}
+
+/** It has only the adapter, which does not see transactions begin or end. */
+export class Plain extends DurableObject {
+  #application;
+
+  constructor(ctx, env) {
+    super(ctx, env);
+    this.#application = Object.assign(new Application(ctx, true), { object: this });
+    ctx.blockConcurrencyWhile(async () => {
+      this.db = await Snowglobe.open({ ...optionsOf(ctx, env), storage: new DurableObjectStorage(ctx.storage) });
+      this.doc = this.db.documentClient();
+      await this.recreate();
+    });
+  }
+
+  async recreate() {
+    if ((await this.db.listTables()).TableNames.length === 0) await this.db.createTable(TABLE);
+  }
+
+  run(request) {
+    return this.#application.run(request);
+  }
+}
