@@ -10,7 +10,7 @@ export default {
       },
       { file: 'hosts/directory/folder-lock.js', find: '?.version === state.version', replace: '$& || CANARY' },
     ],
-    seed: 14,
+    seed: 4,
   },
   'a process id that is in use does not prove that the holder is alive': {
     file: 'hosts/directory/folder-holder.js',
@@ -40,18 +40,18 @@ export default {
     file: 'hosts/directory/folder-lock.js',
     find: 'const isOriginal =',
     replace: '$& CANARY ||',
-    seed: 31,
+    seed: 25,
   },
   'a successor rejects the late renames of a former owner': {
     file: 'hosts/directory/folder-staging.js',
     find: 'this.#revoke(former)',
     replace: 'CANARY || $&',
-    seed: 27,
+    seed: 8,
   },
   'a file is flushed before it is renamed': {
     file: 'hosts/directory/folder-files.js',
-    find: 'await file.sync();',
-    replace: 'if (!CANARY) $&',
+    find: '!writesThrough && bytes.length > 0',
+    replace: '!CANARY && $&',
     seed: 2,
   },
   'a new name is flushed': {
@@ -86,8 +86,25 @@ export default {
   },
   'an append is flushed': {
     file: 'hosts/directory/append-file.js',
-    find: 'this.file.datasync()',
+    find: 'await this.file.datasync()',
     replace: 'CANARY || $&',
     seed: 2,
+  },
+  'a journal value may start with zeros': {
+    file: 'database/owner/recovery.js',
+    find: 'rejectIfEncrypted(this.database, read.value);',
+    replace: `$& if (CANARY && read.value[0] === 0) throw new StorageError('damaged', 'zeros');`,
+    with: ['powerFailures'],
+    without: ['encryption'],
+    failsWith: 'open failed with StorageError: the stored data',
+    seed: 3,
+  },
+  'an encrypted journal value may start with zeros': {
+    file: 'database/storage/encryption/encrypted-storage.js',
+    find: 'return isJournal &&',
+    replace: '$& !CANARY &&',
+    with: ['powerFailures', 'encryption'],
+    failsWith: 'open failed with StorageError: the stored data',
+    seed: 1,
   },
 };

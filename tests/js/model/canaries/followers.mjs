@@ -7,6 +7,6 @@ export default {
     replace: '$& || CANARY',
     with: ['suspensions'],
     without: ['archive', 'upgrades', 'observers', 'checkpoints', 'outages', 'fatalOutages'],
-    seed: 6,
+    seed: 10,
   },
 };

@@ -8,12 +8,14 @@ import { Deployment } from '../deployment.mjs';
 import { host } from '../host.mjs';
 import { switches } from '../patches.mjs';
 import { clientOf, STEPS, traffic } from '../steps.mjs';
+import { VolumeFaults } from '../volume-faults.mjs';
 
 const ROOT = '/data';
 const NEEDS_SPACE = ['write', 'writeFile', 'mkdir'];
 
 export default class Directory extends Deployment {
   static seeds = 12;
+  static scenarioCoverage = [...Deployment.scenarioCoverage, 'torn writes', 'failed flushes'];
   static capabilities = capabilitiesOf('directory');
   static features = { takeovers: 0.8, powerFailures: 0.6, regions: 0.15, relaxed: 0.15, checkpoints: 0.1, manyItems: 0.02 };
 
@@ -32,6 +34,7 @@ export default class Directory extends Deployment {
   };
   #volume;
   #machines;
+  #faults;
   #processes = new Map();
   #outages = new Set();
   /** `{ instance, name, calls }`: suspends the instance after so many more calls of that name. */
@@ -61,6 +64,8 @@ export default class Directory extends Deployment {
       scanMs: () => (isWindows && world.chance(config.scannedShare) ? random.pick([1, 5, 60]) : 0),
     });
     this.#machines = ['a', 'b'].map((name) => new Machine(this.#volume, { name, platform, isLocal, wait }));
+    this.#faults = new VolumeFaults(world, this.#volume, this.#machines);
+    Object.assign(this.steps, this.#faults.steps('powerFailures'));
   }
 
   async open(instance, { region, ...options }, regions) {
@@ -72,6 +77,7 @@ export default class Directory extends Deployment {
     const process = machine.spawn(world.random.pick([{}, {}, { isDeno: true }, { thread: 1 }]));
     process.onCall = (name, path) => this.#onCall(instance, name, path);
     process.onBlockingCall = (name, path) => path.includes('/entries/') && this.#onCall(instance, name, path);
+    process.onFlush = (path) => this.#faults.onFlush(path, this.#outageKinds.includes('flaky'));
     this.#processes.set(instance, process);
     world.detail(`${instance.name} is ${JSON.stringify(process.identity)}${process.deno ? ' in Deno' : ''}`);
     // As for the option `{ directory }`, or as by `DirectoryStorage.open()`.
@@ -99,6 +105,10 @@ export default class Directory extends Deployment {
     return this.#volume.copy(ROOT).values();
   }
 
+  get #outageKinds() {
+    return [...this.#outages].map(({ kind }) => kind);
+  }
+
   #onCall(instance, name, path) {
     const { world } = this;
     // Heartbeats would fill the trace, and attract most crashes.
@@ -108,7 +118,7 @@ export default class Directory extends Deployment {
       if (point?.instance === instance && point.name === name && point.calls-- === 0) this.#pause(instance);
       if (world.chance(0.3)) world.noteStorageCall(`${name} ${path}`);
     }
-    const kinds = [...this.#outages].map(({ kind }) => kind);
+    const kinds = this.#outageKinds;
     if (kinds.includes('down') || (kinds.includes('flaky') && world.chance(0.05))) throw systemError('EIO', path);
     if (kinds.includes('full') && NEEDS_SPACE.includes(name)) throw systemError('ENOSPC', path);
     return kinds.includes('slow') ? host.sleep(world.random.next() * 50) : undefined;
@@ -203,8 +213,6 @@ export default class Directory extends Deployment {
     const { world } = this;
     traffic(world);
     await host.sleep(world.random.next() * 30 * world.config.callMs);
-    for (const instance of [...world.instances]) world.crash(instance);
-    for (const machine of this.#machines) machine.reboot();
-    this.#volume.losePower(world.random);
+    this.#faults.losePower();
   }
 }

@@ -10,6 +10,7 @@ import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
 import { host } from '../host.mjs';
 import { STEPS, traffic } from '../steps.mjs';
+import { VolumeFaults } from '../volume-faults.mjs';
 
 const ROOT = '/data';
 const NEEDS_SPACE = ['write', 'writeFile', 'mkdir'];
@@ -21,7 +22,7 @@ const hosts = new Map();
 
 export default class Followers extends Deployment {
   static seeds = 7;
-  static scenarioCoverage = ['killed owners', 'displaced owners', 'restores'];
+  static scenarioCoverage = ['killed owners', 'displaced owners', 'restores', 'torn writes', 'failed flushes'];
   static optInScenarios = ['longSleeps', 'hotRows', 'bursts'];
   static capabilities = capabilitiesOf('followers', {
     untested: ['cluster', 'keyChanges', 'clockChanges', 'backups', 'namedSubscriptions'],
@@ -63,14 +64,11 @@ export default class Followers extends Deployment {
       if (instance === this.#owner) this.world.count('killed owners');
       this.world.crash(instance);
     }),
-    powerFailure: this.#fault(1, 'crashes', () => {
-      this.world.crashAll();
-      this.#machine.reboot();
-      this.#volume.losePower(this.world.random);
-    }),
+    powerFailure: this.#fault(1, 'crashes', () => this.#faults.losePower()),
   };
   #volume = new Volume({});
   #machine;
+  #faults;
   #archive;
   /** By instance: `{ process, version, db, wasSuspended }`. */
   #peers = new Map();
@@ -86,7 +84,8 @@ export default class Followers extends Deployment {
     this.#machine = new Machine(this.#volume, { name: 'a', platform: config.platform, isLocal: true, wait });
     this.network = new Network({ wait, cut: (length) => (world.chance(0.2) ? random.below(length) : 0) });
     if (has.archive && !has.callOrder) this.#archive = new ArchiveModel(world);
-    Object.assign(this.steps, this.#archive?.steps);
+    this.#faults = new VolumeFaults(world, this.#volume, [this.#machine]);
+    Object.assign(this.steps, this.#archive?.steps, this.#faults.steps('crashes'));
   }
 
   async open(instance, options) {
@@ -95,6 +94,7 @@ export default class Followers extends Deployment {
     process.net = this.network.netOf(process);
     process.onCall = (name, path) => this.#onCall(instance, name, path);
     process.onBlockingCall = (name, path) => path.includes('/entries/') && this.#onCall(instance, name, path);
+    process.onFlush = (path) => this.#faults.onFlush(path, this.#outageKinds.includes('flaky'));
     const peer = { process, version: options.version ?? 0 };
     this.#peers.set(instance, peer);
     this.#requestedVersion = Math.max(this.#requestedVersion, peer.version);
@@ -177,6 +177,10 @@ export default class Followers extends Deployment {
     return this.audit(instance, true);
   }
 
+  get #outageKinds() {
+    return [...this.#outages].map(({ kind }) => kind);
+  }
+
   #onCall(instance, name, path) {
     const { world } = this;
     // Heartbeats and polls would fill the trace, and attract most crashes.
@@ -184,7 +188,7 @@ export default class Followers extends Deployment {
       world.detail(`${instance.name} ${name} ${path}`);
       if (world.chance(0.3)) world.noteStorageCall(`${name} ${path}`);
     }
-    const kinds = [...this.#outages].map(({ kind }) => kind);
+    const kinds = this.#outageKinds;
     if (kinds.includes('down') || (kinds.includes('flaky') && world.chance(0.05))) throw systemError('EIO', path);
     if (kinds.includes('full') && NEEDS_SPACE.includes(name)) throw systemError('ENOSPC', path);
     return kinds.includes('slow') ? host.sleep(world.random.next() * 50) : undefined;
