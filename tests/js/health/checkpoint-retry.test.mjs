@@ -55,7 +55,7 @@ for (const deployment of ['locked', 'fenced', 'shared']) {
     assert.deepEqual(waits, [5, 10, 20, 40, 80, 160, 320, 600, 600]);
     hooks.before = undefined;
     await host.sleep(600_000);
-    assert.equal(states.at(-1), 'saved');
+    assert.deepEqual(states, ['growing', 'saved']);
     assert.deepEqual([await codes(db), await jobOf(db)], [[], undefined]);
     await db.close();
   });
@@ -146,12 +146,12 @@ simulate('an object whose engine was evicted keeps the warning, until a retry cl
 
 simulate('an instance that writes to an overlong log takes a checkpoint by itself', async () => {
   const store = await overlongStore('shared');
-  const heads = store.keys('head');
+  const segments = store.keys('segment');
   const { db, doc } = await openOn(store, 'shared');
   await doc.put({ Item: { id: 1 } });
   await host.sleep(6_000);
-  assert.ok(store.keys('head').some((key) => !heads.includes(key)));
   await db.close();
+  assert.ok(store.keys('segment').some((key) => !segments.includes(key)));
 });
 
 simulate('a retry writes nothing to a shared database that was deleted', async () => {

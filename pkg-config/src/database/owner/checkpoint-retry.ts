@@ -2,6 +2,7 @@
 import { type Job, NEVER } from '../jobs/job.js';
 import type { Jobs } from '../jobs/jobs.js';
 import { CHECKPOINT_RETRY } from '../jobs/kinds.js';
+import { reasonOf } from './driver.js';
 import type { StorageHealth } from './storage-health.js';
 
 export interface CheckpointSource {
@@ -59,13 +60,14 @@ export class CheckpointRetry {
     this.job.pause(CHECKPOINT_RETRY.backoff!.first);
   }
 
-  /** Takes the failure of any checkpoint. Only the job's own attempts prolong its backoff. */
-  fail(error: unknown): void {
-    const { job } = this;
+  /** Takes the failure of any checkpoint. Only the job's own attempts prolong its backoff, and they repeat no event. */
+  fail(error: unknown, isInOutage: boolean): void {
+    const { health, job } = this;
     if (job.running === undefined) this.#hasHung = this.#mayHaveCausedOutage = false;
     if (job.running === undefined && job.failures > 0) job.fail(error, job.failures, job.delayMs);
     else job.fail(error);
-    this.health.onChange?.();
+    if (isInOutage || (job.running !== undefined && health.isGrowing)) health.onChange?.();
+    else health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
   }
 
   /** Takes the success of any checkpoint. */

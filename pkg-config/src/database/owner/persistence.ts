@@ -618,8 +618,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.checkpointRetry.succeed();
       this.#onCheckpointEnd();
     } else if (event.kind === 'checkpointFailed') {
-      this.checkpointRetry.fail(error);
-      if (this.#outage === undefined) this.#health.tell({ state: 'growing', reason: reasonOf(error), error: error as Error });
+      this.checkpointRetry.fail(error, this.#outage !== undefined);
       this.#onCheckpointEnd();
     }
   }

@@ -66,6 +66,11 @@ export class StorageHealth {
     return failure?.error;
   }
 
+  /** Whether the latest event is `growing`. */
+  get isGrowing(): boolean {
+    return this.#isGrowing;
+  }
+
   get isWorking(): boolean {
     return this.#reported === 'saved' && !this.#isClosed;
   }

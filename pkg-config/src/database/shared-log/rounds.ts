@@ -596,8 +596,7 @@ export class Rounds {
     if (isTaken(error)) return void this.#fail(error, true);
     // A backfill would request the next one at once.
     this.#backOff(error);
-    this.#checkpointRetry.fail(error);
-    if (error !== this.store.writes.error) this.store.health.tell({ state: 'growing', ...described(error) });
+    this.#checkpointRetry.fail(error, error === this.store.writes.error);
   }
 
   /** A new attempt adds a slot, a draft and segments, which only a later root deletes. So it waits until the call that has failed succeeds. */

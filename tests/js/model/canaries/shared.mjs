@@ -209,7 +209,7 @@ export default {
   },
   'health: a checkpoint that hangs leaves a warning': {
     file: 'database/shared-log/rounds.js',
-    find: 'this.#checkpointRetry.fail(error);',
+    find: 'this.#checkpointRetry.fail(error,',
     replace: 'if (!CANARY || error !== this.store.writes.error) $&',
     with: ['overlappingFaults'],
     without: FAULTS,
