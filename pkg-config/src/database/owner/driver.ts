@@ -2,9 +2,10 @@
 
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { isPageBuild } from '../../base/edition.js';
+import { messageOf, reasonOf } from '../../base/error-reason.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
-import { isFull, StorageError, type StorageErrorReason } from '../../base/storage-error.js';
+import { StorageError } from '../../base/storage-error.js';
 import type { Loader } from '../engine/loader.js';
 import type {
   Action,
@@ -57,9 +58,7 @@ export interface DriverListener {
   onStopped?(reason: unknown): void;
 }
 
-export const reasonOf = (error: unknown): StorageErrorReason =>
-  error instanceof StorageError ? error.reason : isFull(error) ? 'full' : 'failed';
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+export { messageOf, reasonOf };
 
 export class Driver {
   readonly #jobs = new Map<number, Deferred>();

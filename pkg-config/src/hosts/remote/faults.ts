@@ -1,7 +1,8 @@
 // Converts between the state of an owner's storage and the field `faults` of its status.
+
+import { messageOf, reasonOf } from '../../base/error-reason.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
 import type { StorageState } from '../../database/engine/backend.js';
-import { messageOf, reasonOf } from '../../database/owner/driver.js';
 import type { Fault, Faults, Status } from './protocol.js';
 
 const NO_FAULTS: Faults = {};
