@@ -124,6 +124,15 @@ for (const order of ['before', 'after']) {
   });
 }
 
+test('a default restore of the deleted rehearsal names its source', async (t) => {
+  const site = await setUp(t);
+  const production = await site.closed('production', 2);
+  await rehearse(site);
+  site.logged.length = 0;
+  assert.equal(await site.count(), 3);
+  assert.match(noticeOf(site), new RegExp(`restoring the deleted incarnation.*${production}`));
+});
+
 test('a deletion names no ancestor that is live', async (t) => {
   const site = await setUp(t);
   await site.closed('production', 2);

@@ -163,6 +163,11 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
 
 /** A wrong choice looks like success. */
 function warnOfOthers(from: string, chosen: History, all: readonly History[]): void {
+  const leftovers = all.filter((other) => other.hasItems && other.isLeftover && other.descendants.has(chosen));
+  if (chosen.isDestroyed && leftovers.length > 0)
+    console.warn(
+      `snowglobe: restoring the deleted incarnation ${chosen.incarnation}, although ${leftoverNotice(from, leftovers)}`,
+    );
   const heirs = chosen.descendants;
   const isRelated = (other: History): boolean =>
     (other.ending !== undefined && other.descendants.has(chosen)) || (chosen.ending !== undefined && heirs.has(other));

@@ -179,7 +179,8 @@ async function checkDefault(world) {
       (at === all.length - 1 || (one.fate === 'replaced' && one.heirs.includes(all[at + 1]))),
   );
   const namesRollback = all.at(-1)?.stoppedCopies > 0 && /^.* was rolled back.*$/.test(restored.warnings);
-  check(!isChain || namesRollback || restored.warnings === '', `false alarm: ${restored.warnings}`);
+  const namesDeletion = all.at(-1)?.isDestroyed && restored.warnings.includes('restoring the deleted incarnation');
+  check(!isChain || namesRollback || namesDeletion || restored.warnings === '', `false alarm: ${restored.warnings}`);
 }
 
 /** Within a day of a check, watching a database is free. */
