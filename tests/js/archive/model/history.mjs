@@ -22,6 +22,8 @@ export class History {
   isShared = false;
   /** The histories that were restored or forked from it. */
   heirs = [];
+  /** The number of its heirs when it was last live. */
+  #outlivedHeirs = 0;
   isFork = false;
   /** Whether `restoreIfEmpty` has begun it. */
   isContinuation = false;
@@ -74,7 +76,11 @@ export class History {
   get isLeftover() {
     const all = this.descendants;
     const hasEnded = all.every(({ fate, mayBeLive, isDamaged }) => fate !== 'live' && !mayBeLive && !isDamaged);
-    return this.isKept && !this.isDestroyed && hasEnded && all.some(({ isDestroyed }) => isDestroyed);
+    return this.isKept && !this.isDestroyed && hasEnded && this.#hasDeletedHeir;
+  }
+
+  get #hasDeletedHeir() {
+    return this.heirs.slice(this.#outlivedHeirs).some((heir) => heir.isDestroyed || heir.#hasDeletedHeir);
   }
 
   /** A continued history may expire only while another has its data. */
@@ -110,6 +116,7 @@ export class History {
   }
 
   revive() {
+    this.#outlivedHeirs = this.heirs.length;
     this.isDamaged ||= this.states.length > 0 && !this.isKept;
     Object.assign(this, { fate: 'live', mayBeLive: false, expiresFrom: Number.POSITIVE_INFINITY, destroyedAt: undefined });
   }

@@ -255,7 +255,7 @@ const SITE_STEPS = {
       if (world.historiesOf().length > 1) world.current = undefined;
       const warnings = world.warningsSince(logged);
       const ancestors = world.histories.filter(({ descendants }) => descendants.includes(history));
-      if (history.isDestroyed && !history.isShared) checkLeftovers(ancestors, warnings, 'a deletion');
+      if (isDirectory && history.isDestroyed && !history.isShared) checkLeftovers(ancestors, warnings, 'a deletion');
     },
   },
   /** A second directory starts from the archive of an idle or stopped database, and is deleted. */

@@ -156,9 +156,14 @@ export async function restoreBackups(world, site) {
     await host.sleep(5_000);
     return { items };
   };
-  for (const backup of world.histories.flatMap(({ backups }) => backups).filter(({ arn }) => listed.includes(arn))) {
-    world.count('restored backups');
-    checkItems(await restore(backup.arn).catch((error) => ({ error })), [backup], `restorable: ${backup.arn}`);
+  for (const history of world.histories) {
+    for (const backup of history.backups.filter(({ arn }) => listed.includes(arn))) {
+      world.count('restored backups');
+      const restored = await restore(backup.arn).catch((error) => ({ error }));
+      // Retention may have erased a history that is past its period since the listing.
+      if (restored.error && history.mayHaveExpired && !(await listedBackups(site)).includes(backup.arn)) continue;
+      checkItems(restored, [backup], `restorable: ${backup.arn}`);
+    }
   }
 }
 
