@@ -190,22 +190,39 @@ export class History {
     await restart(this.namespace, this.name);
   }
 
-  async #step() {
+  /** A first checkpoint and a cleanup retain no earlier state. So often, a rollback is to meet one of them. */
+  #rollback(size, bytes) {
     const { random } = this;
-    const event = random.pick(...'none none none none day day day wake wake reset reset alarm compare'.split(' '), 'delete');
+    const operations = this.#writes(0, 8 + random.below(20), size, bytes);
+    return { lane: 0, within: 'transaction', operations, end: random.pick('throw', 'rollback') };
+  }
+
+  async #step(isFirst) {
+    const { random } = this;
+    const event = isFirst
+      ? 'start'
+      : random.pick(...'none none none none day day day wake wake reset reset alarm compare'.split(' '), 'delete');
     this.log.push(event);
+    if (event === 'start') await this.#sendAll([{ lane: 0, within: 'method', operations: this.#writes(0, 3, 10, 300) }]);
     if (event === 'day') world.aheadMs += DAY_MS;
     if (event === 'wake') await this.#reset();
     if (event === 'compare') await this.#compare();
     if (event === 'delete' && random.chance(0.5)) return this.#deleteAll();
     const sleepsInside = random.chance(0.5);
     const requests = Array.from({ length: 1 + random.below(LANES) }, (_, lane) => this.#request(lane, sleepsInside));
+    if (['start', 'day'].includes(event) && this.binding !== 'LEGACY' && random.chance(0.5))
+      requests[0] = event === 'start' ? this.#rollback(10, 8_000) : this.#rollback(1, 100);
     const last = requests.at(-1);
     if (event === 'reset') Object.assign(last, { within: 'reset', end: undefined, at: this.#moment() });
     // A sleep that outlasts its transaction would be a timer outside.
     for (const request of requests)
       if (request.at) request.operations = request.operations.filter(([name]) => name !== 'sleep');
     last.isAlarm = event === 'alarm' && this.binding !== 'PLAIN' && last.within !== 'client';
+    await this.#sendAll(requests, event === 'reset');
+    if (event === 'reset') await restart(this.namespace, this.name);
+  }
+
+  async #sendAll(requests, isReset = false) {
     for (const { operations, ...request } of requests)
       this.log.push(
         `  ${JSON.stringify(request)} ${operations
@@ -215,13 +232,9 @@ export class History {
       );
     const outcomes = await Promise.allSettled(requests.map((request) => this.#send(request)));
     for (const [at, { status, value, reason }] of outcomes.entries()) {
-      check(
-        status === 'fulfilled' || (event === 'reset' && !/waited for too long/.test(reason)),
-        `lane ${at} has failed: ${reason}`,
-      );
-      this.#apply(requests[at], value, event === 'reset');
+      check(status === 'fulfilled' || (isReset && !/waited for too long/.test(reason)), `lane ${at} has failed: ${reason}`);
+      this.#apply(requests[at], value, isReset);
     }
-    if (event === 'reset') await restart(this.namespace, this.name);
   }
 
   /** It follows a write within one request, so it can meet that write's checkpoint. */
@@ -258,7 +271,7 @@ export class History {
   }
 
   async run() {
-    for (let step = 0; step < STEPS; step += 1) await unlessHung(this.#step());
+    for (let step = 0; step < STEPS; step += 1) await unlessHung(this.#step(step === 0));
     await unlessHung(this.#finish());
     if (this.binding !== 'PLAIN') await this.#object.destroy(this.settings.hasArchive ? { archive: 'delete' } : undefined);
   }

@@ -91,7 +91,7 @@ class Application {
     Object.assign(this, { ctx, storage, hasSqlite });
     // It fails while the file is locked: see `restart`.
     if (hasSqlite) storage.kv.put('started', Math.random());
-    else void storage.put('started', Math.random());
+    else ctx.blockConcurrencyWhile(() => storage.put('started', Math.random()));
     const observe = (api, name, isWrite = () => true) => {
       const method = api[name].bind(api);
       api[name] = (...args) => {
