@@ -185,7 +185,7 @@ export default {
     find: 'job.fail(job.error, job.failures, 0)',
     replace: 'CANARY ? job.succeed() : $&',
     failsWith: 'status() names no problem',
-    seed: 0,
+    seed: 4,
   },
   'health: a failed checkpoint is retried': {
     ...HEALTH,
@@ -193,7 +193,7 @@ export default {
     find: '!this.#hasHung &&',
     replace: '!(CANARY && this.job.failures) && $&',
     failsWith: 'status() keeps checkpointFailing',
-    seed: 0,
+    seed: 4,
   },
   'health: an overlong journal makes the retry due': {
     ...HEALTH,
@@ -201,7 +201,7 @@ export default {
     find: 'isOverdue: () =>',
     replace: '$& !CANARY &&',
     failsWith: 'status() names no problem',
-    seed: 0,
+    seed: 18,
   },
   'health: a client gets all faults of its owner': {
     ...HEALTH,
@@ -209,6 +209,6 @@ export default {
     find: 'const error = errorOf(',
     replace: 'if (CANARY) faults = faultsOfEvent(storage); $&',
     failsWith: '/ready differs',
-    seed: 0,
+    seed: 7,
   },
 };

@@ -214,6 +214,6 @@ export default {
     with: ['overlappingFaults'],
     without: FAULTS,
     failsWith: 'status() names no problem',
-    seed: 0,
+    seed: 9,
   },
 };
