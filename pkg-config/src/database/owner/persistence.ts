@@ -360,6 +360,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   }
 
   async #attemptCheckpoint(): Promise<void> {
+    // A leader among tabs without Web Locks may inherit the failure before it has claimed an epoch.
+    if (this.#log.fencing.term === undefined) await Promise.allSettled([this.#request('commit')]);
     this.touch(true);
     this.#checkpointEnd ??= deferred();
     // Under sustained writes, the engine is never idle.

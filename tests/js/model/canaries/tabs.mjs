@@ -11,6 +11,15 @@ const STALE_LEADERS = {
 };
 
 export default {
+  'health: a leader without a lock clears the warning that it has inherited': {
+    file: 'database/owner/persistence.js',
+    find: 'this.#log.fencing.term === undefined',
+    replace: '!CANARY && $&',
+    with: ['overlappingFaults'],
+    without: ['webLocks'],
+    failsWith: 'status() keeps checkpointFailing',
+    seed: 8,
+  },
   "the guard aborts a former leader's write": {
     file: FENCE,
     find: 'entries.add(MARK, this.#key(LOST, slot))',
