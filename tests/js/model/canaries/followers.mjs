@@ -1,5 +1,9 @@
 // The safety rules that followers add to those of tabs and of a directory. patches.mjs describes the format.
 
+import directory from './directory.mjs';
+
+const ZEROS = 'a journal value may start with zeros';
+
 export default {
   "an owner's own writes are deduplicated": {
     file: 'hosts/followers/backend.js',
@@ -9,4 +13,5 @@ export default {
     without: ['archive', 'upgrades', 'observers', 'checkpoints', 'outages', 'fatalOutages'],
     seed: 10,
   },
+  [ZEROS]: { ...directory[ZEROS], with: ['crashes'], without: ['encryption', 'archive', 'suspensions'], seed: 0 },
 };
