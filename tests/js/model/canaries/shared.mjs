@@ -191,7 +191,7 @@ export default {
   },
   'garbage is forgotten only once it is deleted': {
     file: 'database/shared-log/slot-log.js',
-    find: '...obsolete])',
+    find: 'deleteKeys(this.store.storage, keys)',
     replace: '$&.catch((error) => CANARY || Promise.reject(error))',
     with: ['failedCleanups'],
     // A pin that is left behind would delay the deletion.
