@@ -79,6 +79,28 @@ for (const [cause, options, intercept] of [
   });
 }
 
+for (const [method, isRefused, release] of [
+  ['withdraw', ({ push }) => push, ({ sync }, id) => sync.withdraw(id)],
+  ['unsubscribe', ({ pull }) => pull?.some(({ Key }) => Key.list.S === 'work'), ({ sync }) => sync.unsubscribe(BOTH[1])],
+]) {
+  test(`now() leaves no write pending if ${method}() removes its failure at the end of the round`, async (t) => {
+    const [site, storage] = [await startSite(t), new QuotaStorage()];
+    const client = await openClient(t, site, { storage, partitions: BOTH });
+    await client.sync.now();
+    await client.put('a', { list: 'work' });
+    await site.put('remote').then(site.drained);
+    const [{ id }] = await client.sync.pending();
+    let released;
+    storage.onChange = (changes) => {
+      if (changes.some(({ value }) => Buffer.from(value ?? []).includes('remote'))) released ??= release(client, id);
+    };
+    client.network.intercept = refusing((text) => !released && isRefused(JSON.parse(text)));
+    await client.sync.now();
+    await released;
+    assert.deepEqual([await client.sync.pending(), await client.ids()], [[], ['remote']]);
+  });
+}
+
 test('a withdrawn write is applied or rejected, never both', async (t) => {
   for (const arrivesFirst of [true, false]) {
     const site = await startSite(t);

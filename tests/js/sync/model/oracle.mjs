@@ -318,7 +318,10 @@ export class Oracle {
         ({ isSettled, error }, { number, written }) => number >= firstWrite && isSettled && !error && written.some(isInside),
       );
       this.#require(2, hidden.length === 0, `${hidden} has left the outbox before ${name} is loaded`);
-      return 'empty';
+      // An accepted write is not replayed on a partition that has left since.
+      const isEarlier = ({ number, appliedAt, written }) =>
+        number < firstWrite && appliedAt !== undefined && written.some(isInside);
+      return pending.some(isEarlier) ? 'unknown' : 'empty';
     }
     const isLoaded = state !== 'denied';
     const isRight = world.history.heldSince(isPulled ? this.#roundAt : 0, (one) => permits(one, this.user, name) === isLoaded);

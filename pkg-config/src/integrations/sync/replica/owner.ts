@@ -42,6 +42,7 @@ export class Owner implements ReplicaOwner {
   #error: SyncError | undefined;
   #pulledAt: number | undefined;
   #isReportDue = false;
+  #hasDroppedFailure = false;
   /** Called after each commit and write, within the engine. */
   readonly #watchers = new Set<() => void>();
   #signOutTimer: ReturnType<typeof backgroundTimeout> | undefined;
@@ -104,9 +105,12 @@ export class Owner implements ReplicaOwner {
   }
 
   async #round(isForced: boolean): Promise<unknown> {
-    this.#failures.beginRound(isForced);
     try {
-      await new Round(this.#context).run();
+      do {
+        this.#hasDroppedFailure = false;
+        this.#failures.beginRound(isForced);
+        await new Round(this.#context).run();
+      } while (this.#hasDroppedFailure);
       const { error, size } = this.#failures;
       this.#error = size > 0 ? plainError(error) : undefined;
       return error;
@@ -117,6 +121,11 @@ export class Owner implements ReplicaOwner {
     } finally {
       this.#reportSoon();
     }
+  }
+
+  /** A round in progress has skipped what depends on the failure, and would end without reporting it. So it is repeated. */
+  #dropFailure(id: string): void {
+    if (this.#failures.delete(id)) this.#hasDroppedFailure = true;
   }
 
   #errorOf(id: string): { error?: SyncError } {
@@ -182,7 +191,7 @@ export class Owner implements ReplicaOwner {
       const isOpen = () => writes.has(id) && !outcomes.has(id) && !rejections.has(id);
       const mark = () => isOpen() && writes.set(id, { ...writes.get(id)!, isWithdrawn: true });
       await this.#store.exclusive(() => this.#store.commit(mark));
-      this.#failures.delete(id);
+      this.#dropFailure(id);
       this.#scheduler?.wake();
       this.#reportSoon();
     },
@@ -261,7 +270,7 @@ export class Owner implements ReplicaOwner {
     const known = outbox.subscriptions.get(id);
     if (!known) return store.session.flush();
     await store.commit(() => outbox.update(id, { isLeaving: true }));
-    this.#failures.delete(id);
+    this.#dropFailure(id);
     // Its pages may be what has filled the storage.
     if (known.download && !outbox.downloadOf(known)?.isInstalling)
       await store.commit(() => outbox.update(id, { download: undefined }));
