@@ -103,7 +103,7 @@ export const CANARIES = {
   ),
   'a rebase replays a transaction whole': canary(
     2,
-    9,
+    3,
     'replica/rebase',
     'if (results.every(Boolean))',
     'if (CANARY) replayed.forEach((at, index) => results[index] ??= rows.get(targets[at].id)); $&',
@@ -134,7 +134,7 @@ export const CANARIES = {
   ),
   'a resumed installation ends stale': canary(
     2,
-    11,
+    28,
     'replica/installer',
     'new Map(), { isStale: true }',
     'new Map(), { isStale: !CANARY }',
@@ -184,7 +184,7 @@ export const CANARIES = {
   ),
   'throttling is no verdict': canary(
     4,
-    189,
+    190,
     'server/errors',
     "Code === 'ValidationError'",
     "$& || (CANARY && Code === 'ThrottlingError')",
@@ -198,7 +198,7 @@ export const CANARIES = {
     '(CANARY || $&)',
     'malformedResponses',
   ),
-  'a failed batch is halved': canary(4, 2, 'server/push', 'batch.length > 1', '!CANARY && $&', 'conditions'),
+  'a failed batch is halved': canary(4, 8, 'server/push', 'batch.length > 1', '!CANARY && $&', 'conditions'),
   'a message is from the authenticated user': canary(
     5,
     7,
@@ -234,14 +234,14 @@ export const CANARIES = {
   ),
   'a batch ends before a write whose rule has read an earlier one': canary(
     5,
-    0,
+    34,
     'server/push',
     'changed.has(id)',
     '!CANARY && $&',
     'docRules',
   ),
   'a refused push is halved': canary(PROGRESS, 1, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
-  'a refused pull is halved': canary(PROGRESS, 4, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
+  'a refused pull is halved': canary(PROGRESS, 12, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
   'a partition without ties does not wait': canary(
     PROGRESS,
     0,
