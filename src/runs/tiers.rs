@@ -86,11 +86,6 @@ impl Runs {
         self.tiers.is_empty()
     }
 
-    /// The number of tiers. A merge in progress is one.
-    pub fn tier_count(&self) -> usize {
-        self.tiers.len()
-    }
-
     /// All runs, including the inputs and outputs of merges.
     pub fn runs(&self) -> impl Iterator<Item = &Run> {
         let runs = self
