@@ -190,6 +190,8 @@ impl Replica {
             Election::Succeed { ballot } => {
                 let may_lead = self.is_full() && matches!(self.role, Role::Follower(_));
                 if ballot == self.core.promised && may_lead {
+                    // The leader has served until it sent this, however old its last heartbeat is.
+                    self.core.heard_at = self.core.heard_at.max(out.clock());
                     self.run(Some(ballot), out);
                 }
             }

@@ -246,6 +246,24 @@ test('a page that nobody looks at does not watch', async () => {
   await page.close();
 });
 
+test('a handover, such as those that spread the leaders of the sample, is not listed as an election', async () => {
+  const { happenings } = await source('data/happened.ts');
+  const election = {
+    event: 'election',
+    at: 1_000,
+    actor: 'replica',
+    partition: 4,
+    table: 'Movie',
+    id: 8,
+    leader: 8,
+    former: 7,
+  };
+  assert.deepEqual(
+    [0, 4_700].map((tookMs) => happenings([{ ...election, tookMs }], () => [])[0].text),
+    ['Leaders moved: Movie', 'Leaders elected: Movie. 4.7 s without writes'],
+  );
+});
+
 test('a replica is called by its place also when another one has taken that since', async () => {
   const { happenings } = await source('data/happened.ts');
   const replica = { actor: 'replica', partition: 4, table: 'Movie' };

@@ -204,6 +204,17 @@ test('promote hands over without a wait', async (t) => {
   assert.equal(db.cluster.leaderOf(TableName), id);
 });
 
+test('a handover reports no time without a leader, however old the last heartbeat is', async (t) => {
+  const db = await opened(t);
+  db.cluster.advance(1_200);
+  db.cluster.promote(others(db, db.cluster.leaderOf(TableName))[0]);
+  const elections = db.cluster.trace().filter(({ event }) => ['leaderLost', 'election'].includes(event));
+  assert.deepEqual(
+    elections.map(({ event, tookMs }) => [event, tookMs]),
+    [['election', 0]],
+  );
+});
+
 test('a partition is split, by hand or when it has grown', async (t) => {
   const db = await opened(t, { cluster: { thresholds: { splitBytes: 20_000 } } });
   const doc = db.documentClient();

@@ -202,8 +202,10 @@ function elected(events: readonly ClusterEvent[], where: string, partitions: rea
   );
   const [zone] = zones;
   const isOneZone = zone !== undefined && zones.every((one) => one === zone);
-  const who = isOneZone ? `Leader elected: ${where}, zone ${zone}` : `Leaders elected: ${where}`;
   const took = Math.max(...events.map(({ tookMs = 0 }) => tookMs));
+  // Only a handover takes no time: an election waits for the former leader's lease.
+  const verb = took === 0 ? 'moved' : 'elected';
+  const who = isOneZone ? `Leader ${verb}: ${where}, zone ${zone}` : `Leaders ${verb}: ${where}`;
   if (took < 100) return who;
   const waited = events.reduce((sum, event) => sum + (event.waited ?? 0), 0);
   const cost = waited > 0 ? `; ${amount(waited, 'request')} waited, none lost` : '';
