@@ -85,8 +85,8 @@ impl Add<Span> for Time {
 pub struct Calendar {
     /// How far the time is ahead of the date.
     pub lead: Span,
-    /// When that last changed. Events that were due earlier are dated to then.
-    since: Time,
+    /// When that last changed, or the host resumed after a pause. Events that were due earlier are dated to then.
+    pub since: Time,
 }
 
 impl Calendar {

@@ -1,4 +1,4 @@
-//! Applies a correction of the host's clock. Timers keep the cluster's monotonic time, and dates follow the host.
+//! Applies a correction of the host's clock, or a pause of the host. Timers keep the cluster's monotonic time, and dates follow the host.
 
 use super::{ClockSteps, Cluster, backup};
 use crate::features::Feature;
@@ -57,6 +57,13 @@ impl Cluster {
             chain.set_back(date);
         }
         self.step_back(before);
+    }
+
+    /// The host has not called for a while, and it is `now`. Overdue work is dated to then, as after a restart. Its timers still run at their
+    /// own deadlines, so no lease expires and no request times out for the pause.
+    pub fn end_pause(&mut self, now: Time) {
+        let since = &mut self.runtime.calendar.since;
+        *since = now.max(*since);
     }
 
     /// Records that the date was `before`, and is earlier now.

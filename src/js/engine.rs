@@ -340,6 +340,12 @@ impl Engine {
         (self.database.region.cluster_mut()).set_lead(Time::from_ms(now_ms), Span::of_host(lead_ms));
     }
 
+    /// See [`crate::cluster::Cluster::end_pause`].
+    #[wasm_bindgen(js_name = endPause)]
+    pub fn end_pause(&mut self, now_ms: f64) {
+        self.database.region.cluster_mut().end_pause(Time::from_ms(now_ms));
+    }
+
     /// The date at [`Engine::now`].
     pub fn date(&self) -> f64 {
         self.database.region.date().as_ms()

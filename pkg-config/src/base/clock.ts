@@ -25,6 +25,8 @@ const timerMsMax = 0x7fff_ffff;
 export interface Clock {
   /** Whether it is the host's clock. */
   readonly isReal?: boolean | undefined;
+  /** Whether it is, and no fake timers had replaced it at the last `now()`. */
+  readonly isHost?: boolean | undefined;
   /** The region's time, in epoch milliseconds. */
   now(): number;
   /** How far that is ahead of the region's date, as of the last `now()`. */
@@ -164,7 +166,7 @@ class TimerClock implements Clock {
   private pending: { readonly deadline: number; readonly needed: boolean; readonly due: () => void } | undefined;
   private observers = 0;
   private source: unknown;
-  private isHost = false;
+  isHost = false;
 
   constructor(
     readonly callersNow: () => number,

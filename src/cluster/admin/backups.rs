@@ -90,7 +90,7 @@ impl Admin {
     pub(in crate::cluster) fn list_backup(&mut self, backup: Rc<Backup>, out: &mut Output<'_>) {
         self.next.table = self.next.table.max(backup.rows.0 + 1);
         if let Some(expires_ms) = backup.expires_ms() {
-            let left = Time::from_whole_ms(expires_ms).since(out.runtime.date());
+            let left = out.runtime.until(Time::from_whole_ms(expires_ms));
             out.set_timer(left, Step::BackupExpired(backup.rows));
         }
         self.catalog.add_backup(backup);
@@ -195,7 +195,7 @@ impl Admin {
         Feature::Backups.assert_built();
         let backup = self.catalog.backups().iter().find(|backup| backup.rows == rows);
         let expires_ms = backup.and_then(|backup| backup.expires_ms()).unwrap_or(0);
-        match Time::from_whole_ms(expires_ms).since(out.runtime.date()) {
+        match out.runtime.until(Time::from_whole_ms(expires_ms)) {
             Span::ZERO => self.forget_backup(rows, out),
             left => out.set_timer(left, Step::BackupExpired(rows)),
         }

@@ -68,7 +68,8 @@ impl Admin {
         }
         let is_scaled = self.table(id).is_some_and(|table| table.scaled().next().is_some());
         if is_scaled && self.followed.insert(id) {
-            let after = Span::from_micros(MINUTE.micros() - runtime.date().micros() % MINUTE.micros());
+            let minute = runtime.date().micros() / MINUTE.micros();
+            let after = runtime.until(Time::from_micros(minute * MINUTE.micros()) + MINUTE);
             runtime.set_timer(ActorId::Admin, after, ControlMessage::Step(Step::Scale(id)).into());
         }
     }

@@ -278,8 +278,7 @@ impl Admin {
 
     fn expire_stream(&self, id: StreamId, disabled_ms: u64, out: &mut Output<'_>) {
         let expiry = Time::from_whole_ms(disabled_ms) + RETENTION;
-        let left = expiry.micros().saturating_sub(out.runtime.date().micros());
-        out.set_timer(Span::from_micros(left), Step::StreamExpired(id));
+        out.set_timer(out.runtime.until(expiry), Step::StreamExpired(id));
     }
 
     /// Forgets a stream that was disabled a day ago.

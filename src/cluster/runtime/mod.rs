@@ -189,6 +189,17 @@ impl Runtime {
     pub fn date(&self) -> Time {
         self.calendar.date(self.now)
     }
+    /// The time that has the current date. It is later than `now` while overdue timers run after a pause.
+    pub fn present(&self) -> Time {
+        self.now.max(self.calendar.since)
+    }
+    /// The delay of a timer for a date; zero if that has come.
+    pub fn until(&self, date: Time) -> Span {
+        match date.since(self.date()) {
+            Span::ZERO => Span::ZERO,
+            left => (self.present() + left).since(self.now),
+        }
+    }
     /// How far the cluster has yet to catch up with the host's clock.
     pub fn lag(&self) -> Span {
         self.target.since(self.now)

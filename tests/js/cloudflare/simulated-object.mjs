@@ -138,6 +138,12 @@ export class SimulatedObject {
     for (const instance of tenants) instance.exceed('memoryBytes');
   }
 
+  /** After the date has jumped: its alarm and its eviction are due by the new one. */
+  followClock() {
+    clearTimer(this.#timer);
+    this.#schedule();
+  }
+
   #nextEvent() {
     const { instance } = this;
     const { alarm } = this.disk;

@@ -160,6 +160,16 @@ export class Deployment {
     return false;
   }
 
+  /** Lets time pass in which the host runs nothing. */
+  pause(ms) {
+    return this.passTime(ms);
+  }
+
+  /** Ends the engines of a database without unstored changes. */
+  closeDatabase() {
+    return this.world.closeAll();
+  }
+
   /** Ends its own faults before an audit, and resumes paused instances. No fault may be injected while `world.isCalm`. */
   async heal() {}
 

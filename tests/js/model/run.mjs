@@ -15,6 +15,7 @@ import { Restores } from './restores.mjs';
 import { createTables } from './schema.mjs';
 import { reopen, STEPS } from './steps.mjs';
 import { checkErasure } from './unattended/erasure.mjs';
+import { checkPause } from './unattended/pause.mjs';
 import { Quota } from './unattended/quota.mjs';
 import { burst, UNATTENDED_STEPS } from './unattended/steps.mjs';
 import { Upgrades } from './upgrades.mjs';
@@ -97,7 +98,12 @@ async function play(world) {
   // What the last audit has seen must also be there after a crash.
   world.log('audit');
   const audited = await audit(world);
-  if (has.longSleeps) await checkErasure(world, audited);
+  if (has.longSleeps) {
+    await checkErasure(world, audited);
+    await checkPause(world);
+    // Until now, subscriptions could add to them.
+    for (const table of world.tables) table.records.clear();
+  }
   if (has.overlappingFaults) await checkOverlappingFaults(world);
   if (has.lastingFaults) await checkLastingFault(world);
   world.crashAll();

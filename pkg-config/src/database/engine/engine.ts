@@ -56,6 +56,8 @@ export interface Engine {
   setCallersClock(untilSeconds: number, aheadSeconds: number): void;
   /** Declares that from `now` on, the region's time is `leadMs` ahead of the date. */
   setLead(now: number, leadMs: number): void;
+  /** Declares that the host has paused until `now`. The work that is overdue gets that date. */
+  endPause(now: number): void;
   /** The date at the region's time. */
   date(): number;
   /** The region's time: 0 before anything has happened. */
@@ -112,7 +114,7 @@ export interface Engine {
   storageStats(): unknown;
   /** Names with spaces between them. */
   damagedTables(): string;
-  /** For `status()`: see src/js/health.rs. */
+  /** Read it with `resourcesOf()`. */
   resources(): Float64Array;
   lacksSpace(probes: boolean): boolean;
   /** The end of a message that names the largest holder of space; empty without segments. */

@@ -48,6 +48,9 @@ const PRESSURE_BYTES_KEPT = 16 * 1024;
 /** Larger ones are freed in any case, because nothing relieves a database in memory. */
 const IDLE_BYTES_KEPT = 4 * 1024 * 1024;
 
+/** A longer gap between two engine calls on the host's clock is a pause: see docs/internals/time.md. */
+const PAUSE_MS = 1_000;
+
 interface Waiter {
   readonly order: number;
   /** Runs while the registers describe the response. */
@@ -98,6 +101,8 @@ export class Session extends Backend implements EncodedResponse {
   /** The offset from the callers' clock that the engine knows. */
   private aheadSeconds = 0;
   private leadMs = 0;
+  /** The time of the last engine call. */
+  private calledAt = 0;
   /** The storage's fault when it last settled. */
   private fault: string | undefined;
   private jobs = 0;
@@ -683,6 +688,8 @@ export class Session extends Backend implements EncodedResponse {
       this.hasFailed || this.isSuperseded || (this.rejection !== undefined && this.waiting.size === 0);
     if (this.queue !== undefined && this.waiting.size > 1) endPause();
     try {
+      // The host may have paused while the work was waiting for the storage.
+      if (this.clock.isHost && !isStopped()) this.now();
       let isPaused = !isStopped() && unblock() !== false;
       while (isPaused && !isStopped()) {
         isPaused = this.engine.runQueued();
@@ -707,6 +714,8 @@ export class Session extends Backend implements EncodedResponse {
       this.engine.setLead(now, leadMs);
       this.leadMs = leadMs;
     }
+    if (now - this.calledAt > PAUSE_MS && this.clock.isHost) this.engine.endPause(now);
+    this.calledAt = now;
     if (aheadSeconds !== this.aheadSeconds) {
       this.engine.setCallersClock(callersUntilSeconds, aheadSeconds);
       this.aheadSeconds = aheadSeconds;

@@ -88,6 +88,9 @@ export class JointClock {
       get callersUntilSeconds() {
         return clock.callersUntilSeconds;
       },
+      get isHost() {
+        return clock.isHost;
+      },
       get leadMs() {
         return clock.leadMs;
       },

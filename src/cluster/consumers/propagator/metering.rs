@@ -26,7 +26,7 @@ pub(super) fn count(
     if !Feature::Metrics.is_built() {
         return;
     }
-    let now = out.now();
+    let now = out.present();
     let place = TableOrIndex::index(config.table.id, config.index.id());
     let counts = out.metrics_mut().of(&config.table, place, now);
     let is_same_key = matches!((old, new), (Some((_, old)), Some((_, new))) if old.key() == new.key());

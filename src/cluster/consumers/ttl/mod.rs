@@ -222,7 +222,7 @@ impl Sweeper {
 
     fn on_reply(&mut self, reply: Reply, out: &mut Runtime) {
         let is_awaited = self.awaited > 0 && matches!(reply, Reply::Wrote { .. } | Reply::Failed { .. });
-        let (now, clock) = (out.now(), out.callers_clock());
+        let (now, clock) = (out.present(), out.callers_clock());
         match reply {
             Reply::Feed(Feed::Subscribed(subscribed)) if !self.subscription.awaits(&subscribed) => {}
             Reply::Feed(Feed::Subscribed(subscribed)) => {

@@ -160,6 +160,16 @@ export class ObjectDeployment extends Deployment {
     return true;
   }
 
+  pause(ms) {
+    host.moveClock(ms);
+    // A request may arrive before the overdue alarms.
+    host.schedule(() => this.namespace.objects.forEach((object) => void object.followClock()), 1_000);
+  }
+
+  closeDatabase() {
+    this.#reset(this.namespace.stored);
+  }
+
   #reset(objects) {
     this.world.disturb();
     for (const object of objects) object.reset();

@@ -49,8 +49,6 @@ export async function checkErasure(world, instance) {
   for (const table of TABLES) expectErased(table, 'after 30 days');
   world.count('erasures');
   await world.closeAll();
-  // Until now, subscriptions could add to them.
-  for (const table of world.tables) table.records.clear();
 }
 
 /** Lets `totalMs` pass, in two parts. The database is open, closed or crashed meanwhile. */
