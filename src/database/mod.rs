@@ -117,6 +117,7 @@ impl Database {
             self.fallback = Fallback::new(&self.region, revision);
         }
         let writer = Writer::new(options, &self.region, &self.journal, revision);
+        self.region.executor.gate.failed_flushes = writer.maintenance.earlier_failures();
         if options.ownership == Ownership::Fenced {
             self.journal.inventory.retain_merge_output();
         }

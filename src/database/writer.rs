@@ -645,6 +645,8 @@ impl Writer {
         let restarts = failure == Failure::Full && self.maintenance.predates_reclamation();
         let retries = restarts || failure == Failure::Full && self.maintenance.space.note_exhaustion();
         self.maintenance.space.note_failure(failure == Failure::Full);
+        let failures = &mut contents.region.executor.gate.failed_flushes;
+        *failures = failures.saturating_add(u8::from(!retries && self.maintenance.is_checkpointing()));
         let was_discarding = self.maintenance.fail(restarts, &mut self.out);
         if matches!(self.stage(), Some(Stage::RetryingRoot | Stage::Rewriting)) {
             if !is_in(Canary::ForgetFailedRewrite) {

@@ -11,6 +11,8 @@ pub enum Unavailable {
         /// Where it ends.
         limit_bytes: u64,
     },
+    /// The database cannot flush its writes, and the rest of that memory is for other databases.
+    Unflushed,
     /// A partition has had no leader for too long: two of its replicas cannot be reached.
     Partition,
     /// What the region has changed last could not be stored.
@@ -48,7 +50,7 @@ impl Unavailable {
     /// Identifies the causes that the host handles specially: `FailureCode` in the package. HTTP responses omit it.
     pub fn code(&self) -> Option<&'static str> {
         match self {
-            Unavailable::Memory { .. } => Some("memoryFull"),
+            Unavailable::Memory { .. } | Unavailable::Unflushed => Some("memoryFull"),
             Unavailable::Full { .. } => Some("storageFull"),
             Unavailable::Shard { message } if message.starts_with(MEMORY_FULL) => Some("memoryFull"),
             Unavailable::Shard { message } if message.starts_with(STORAGE_FULL) => Some("storageFull"),
@@ -70,6 +72,10 @@ impl fmt::Display for Unavailable {
                 f,
                 "{MEMORY_FULL} for this request: all databases in a process share {} MB. Reads and deletes still work, and writes resume once memory is freed",
                 limit_bytes >> 20
+            ),
+            Unavailable::Unflushed => write!(
+                f,
+                "{MEMORY_FULL} for this request: the checkpoints of this database are failing. Reads and deletes still work, and writes resume once a checkpoint succeeds"
             ),
             Unavailable::Partition => {
                 f.write_str("DynamoDB is currently unavailable. (This should be a temporary state.)")

@@ -21,6 +21,11 @@ const BACKFILL_BYTES: u64 = 4 << 20;
 /// The tombstones that each step of a reclamation admits beyond the margin.
 const TOMBSTONE_BYTES_MIN: u64 = 4 << 10;
 
+/// After so many failed checkpoints in a row, a database counts as unable to flush. One may be a passing fault.
+const FAILED_FLUSHES_MAX: u8 = 2;
+/// The writes that it rejects for that retry the checkpoint at this interval.
+const FLUSH_RETRY: Span = Span::from_ms(1_000);
+
 /// When a write may wait at the gate. Otherwise it starts, unless the storage is full.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Patience {
@@ -89,6 +94,9 @@ pub struct Gate {
     pub is_rebase: bool,
     /// The end of the message of a rejection, which names the largest holder of space.
     pub holder: String,
+    /// The checkpoints that have failed since the last one that was stored.
+    pub failed_flushes: u8,
+    flush_retry_at: Time,
     /// The last write that has started.
     last: Cost,
     /// Those that have not completed, and so may be in no batch.
@@ -145,6 +153,10 @@ impl Gate {
             self.note_rejection(now, cost.space);
             return Err(self.full(retaining));
         }
+        let needs_flush = cost.grows && self.needs_flush(memory, cost.memory);
+        if needs_flush && !limits.is_flushing {
+            self.retry_flush(cluster, now);
+        }
         self.is_holding = match limits.patience {
             Patience::Never => false,
             Patience::WhenFull => {
@@ -168,8 +180,8 @@ impl Gate {
                 is_paused
                     || lacks_space
                     || !is_first && total.memory > limits.batch_bytes
-                    || (!is_first || limits.is_flushing) && lacks_memory()
-                    || must_wait()
+                    || (!is_first || limits.is_flushing) && (needs_flush || lacks_memory())
+                    || !needs_flush && must_wait()
             }
         };
         if !self.is_holding {
@@ -181,6 +193,21 @@ impl Gate {
             self.demand.set(Some(cost.space));
         }
         Ok(!self.is_holding)
+    }
+
+    /// Whether only a checkpoint can make room for `growth`. A database that cannot flush stops at the memory's target instead of its
+    /// ceiling, which leaves the rest to the other databases of the process.
+    #[inline]
+    pub fn needs_flush(&self, memory: &dyn HostMemory, growth: u64) -> bool {
+        self.failed_flushes >= FAILED_FLUSHES_MAX && !memory.has_spare(growth)
+    }
+
+    #[cold]
+    fn retry_flush(&mut self, cluster: &Cluster, now: Time) {
+        if let Some(pager) = paging::pager(cluster).filter(|_| now >= self.flush_retry_at) {
+            pager.wants_checkpoint.set(true);
+            self.flush_retry_at = now + FLUSH_RETRY;
+        }
     }
 
     /// Whether the last rejection is recent.

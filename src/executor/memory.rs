@@ -74,6 +74,10 @@ impl MemoryEstimate {
 pub trait HostMemory: fmt::Debug {
     /// Whether there is free memory for the estimate, and for temporary allocations during execution.
     fn has_free(&self, estimate: MemoryEstimate) -> bool;
+    /// Whether `growth` fits without putting the process under pressure.
+    fn has_spare(&self, _growth: u64) -> bool {
+        true
+    }
     /// Whether a temporary, contiguous buffer fits.
     fn has_buffer(&self, _bytes: u64) -> bool {
         true

@@ -437,8 +437,24 @@ impl Executor {
                 let reason = reason.clone();
                 Err(Error::ServiceUnavailable(Unavailable::Storage { reason }))
             }
+            _ if self.gate.failed_flushes > 0 && self.needs_flush(estimate) => {
+                self.request_flush();
+                Err(Error::ServiceUnavailable(Unavailable::Unflushed))
+            }
             _ => {
                 (self.memory.check(estimate.with_journal(self.unpersisted_bytes))).inspect_err(|_| self.request_flush())
+            }
+        }
+    }
+
+    /// See [`Gate::needs_flush`].
+    #[cold]
+    #[inline(never)]
+    pub fn needs_flush(&self, estimate: MemoryEstimate) -> bool {
+        match estimate {
+            MemoryEstimate::Read | MemoryEstimate::Delete => false,
+            MemoryEstimate::Grow(growth) | MemoryEstimate::GrowWithBuffer { growth, .. } => {
+                self.gate.needs_flush(&*self.memory, growth as u64)
             }
         }
     }

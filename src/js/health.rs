@@ -10,18 +10,26 @@ const WRITE_BYTES: usize = 2 << 20;
 
 #[wasm_bindgen]
 impl Engine {
-    /// The stored bytes, 1 if the storage is full, the memory limit, 1 if the memory is full, 1 if it is too full for a recent request,
-    /// 1 if the last rejection for lack of space is recent, and 1 if the reserve is short.
+    /// The fields of `Resources` in `pkg-config/src/database/engine/resources.ts`, in that order.
     pub fn resources(&self) -> Vec<f64> {
-        let executor = &self.database.region.executor;
+        let (executor, write) = (&self.database.region.executor, MemoryEstimate::Grow(WRITE_BYTES));
+        let stored_bytes = self.database.stored_bytes();
+        let is_storage_full = executor.gate.limits.is_some_and(|limits| limits.is_full);
+        let memory_limit_bytes = executor.memory().limit_bytes();
+        let is_memory_full = !executor.memory().has_free(write);
+        let is_memory_low = self.memory.repeats_rejection();
+        let has_recent_rejection = executor.gate.has_recent_rejection(executor.now());
+        let is_reserve_short = self.database.is_reserve_short();
+        let needs_flush = executor.needs_flush(write);
         vec![
-            self.database.stored_bytes() as f64,
-            executor.gate.limits.is_some_and(|limits| limits.is_full).into(),
-            executor.memory().limit_bytes() as f64,
-            (!executor.memory().has_free(MemoryEstimate::Grow(WRITE_BYTES))).into(),
-            self.memory.repeats_rejection().into(),
-            executor.gate.has_recent_rejection(executor.now()).into(),
-            self.database.is_reserve_short().into(),
+            stored_bytes as f64,
+            is_storage_full.into(),
+            memory_limit_bytes as f64,
+            is_memory_full.into(),
+            is_memory_low.into(),
+            has_recent_rejection.into(),
+            is_reserve_short.into(),
+            needs_flush.into(),
         ]
     }
 

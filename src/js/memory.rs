@@ -278,6 +278,11 @@ impl HostMemory for Memory {
     }
 
     #[cold]
+    fn has_spare(&self, growth: u64) -> bool {
+        (self.target.checked_sub(growth)).is_some_and(|goal| self.evict_to(goal, self.target / CACHE_SHARE))
+    }
+
+    #[cold]
     fn has_buffer(&self, bytes: u64) -> bool {
         self.margin.is_none() || bytes < self.limit.max(MB) && self.evict_until(&|| self.has_range(bytes))
     }

@@ -11,7 +11,6 @@ use crate::runs::Reservation;
 use crate::store::page::PagePlace;
 use crate::store::root::{CataloguePlace, Root};
 use crate::store::{Corrupt, value};
-use std::collections::VecDeque;
 use std::rc::Rc;
 use wasm_bindgen::prelude::*;
 
@@ -36,8 +35,8 @@ pub struct ReplayJob {
     replay: Replay,
     root: Option<Root>,
     groups: BatchSequencer,
-    /// The groups in their order, once it is known, and the number of the last.
-    ordered: Option<(VecDeque<Batch>, u64)>,
+    /// The batches that it has released and that are not replayed yet.
+    ordered: std::vec::IntoIter<Batch>,
     preload: Option<Preload>,
     options: EngineOptions,
     memory: Rc<Memory>,
@@ -55,14 +54,14 @@ impl ReplayJob {
     pub fn new(root: Option<Vec<u8>>, generation: f64, options: JsValue) -> Result<ReplayJob, JsValue> {
         let options = EngineOptions::read(options)?;
         let memory = Rc::new(options.memory());
+        let replay = Replay::new(options.region(&memory)?);
+        let root = root.map(|root| Root::decode(generation as u64, &root));
+        let root = root.transpose().map_err(corrupt)?;
         Ok(ReplayJob {
-            replay: Replay::new(options.region(&memory)?),
-            root: root
-                .map(|root| Root::decode(generation as u64, &root))
-                .transpose()
-                .map_err(corrupt)?,
-            groups: BatchSequencer::default(),
-            ordered: None,
+            replay,
+            root,
+            groups: BatchSequencer::after(root.map_or(0, |root| root.group)),
+            ordered: Default::default(),
             preload: None,
             options,
             memory,
@@ -126,30 +125,24 @@ impl ReplayJob {
         self.groups.add(term as u64, first as u64, stored).map_err(corrupt)
     }
 
-    /// Carries out the next part of the journal. Returns the number of the last group when all is done, `undefined` before.
+    /// Replays the next part of the batches before number `unread`: see [`BatchSequencer::release`]. Returns the number of the last one when
+    /// none is left, `undefined` before. The host calls it after each value, so that the journal is never in memory as a whole.
     ///
     /// # Errors
     /// A JS `Error` if a group is missing, or if memory is full.
-    pub fn replay(&mut self) -> Result<Option<f64>, JsValue> {
-        let (mut contents, last) = match self.ordered.take() {
-            Some(ordered) => ordered,
-            None => {
-                let ordered = std::mem::take(&mut self.groups).order(self.root.map_or(0, |root| root.group));
-                let (contents, last) = ordered.map_err(corrupt)?;
-                (contents.into(), last)
-            }
-        };
+    pub fn replay(&mut self, unread: f64) -> Result<Option<f64>, JsValue> {
+        if self.ordered.len() == 0 {
+            self.ordered = self.groups.release(unread as u64).map_err(corrupt)?.into_iter();
+        }
         let mut bytes = 0;
         while bytes < REPLAYED_BYTES
-            && let Some(batch) = contents.pop_front()
+            && let Some(batch) = self.ordered.next()
         {
             check_room(&self.memory, batch.plain_bytes())?;
             self.replay.batch(&batch).map_err(corrupt)?;
             bytes += batch.plain_bytes();
         }
-        let is_last = contents.is_empty();
-        self.ordered = Some((contents, last));
-        Ok(is_last.then_some(last as f64))
+        Ok((self.ordered.len() == 0).then_some(self.groups.last() as f64))
     }
 
     /// After the replay: continues loading the segments of a resident database. Returns the bytes that are left.

@@ -30,6 +30,9 @@ use crate::value::Item;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
+/// A smaller image of a stream record is not worth a lookup.
+const SHARED_IMAGE_BYTES_MIN: usize = 256;
+
 /// A recovery in progress: the catalogue first, then its pages, then the batches.
 #[derive(Debug)]
 pub struct Replay {
@@ -67,6 +70,9 @@ struct ReplayedTable {
     recovery: Option<(Recovery, PitrHistory)>,
     /// The PITR history in pages: see [`PitrHistory::resume`].
     images: Vec<(u64, Box<[u8]>, Option<Row>)>,
+    /// The second and the rows of the last batch, if the table has PITR or a stream. The history gets them when that second ends: like the
+    /// database that wrote the journal, it keeps one version of an item per second.
+    last_batch: Option<(u64, TableSnapshot)>,
 }
 
 impl Replay {
@@ -188,7 +194,7 @@ impl Replay {
         self.journal.saved_bytes += (batch.plain_bytes() - batch.content.len()) as u64;
         let second = self.batch_time.whole_ms() / 1000;
         for (_, table) in self.tables.iter_mut() {
-            table.end_second(second);
+            table.end_batch(second);
         }
         Ok(())
     }
@@ -221,6 +227,7 @@ impl Replay {
         }
         let stored_time = std::mem::replace(&mut self.time, now);
         for (_, table) in self.tables.iter_mut() {
+            table.record_last_batch();
             if let Some((recovery, history)) = &mut table.recovery {
                 // History that had expired may have been dropped, so the window must not extend back over it.
                 let retained_ms = recovery.since_ms.max(recovery.earliest(stored_time.whole_ms()) * 1000);
@@ -237,7 +244,9 @@ impl Replay {
             return Ok(());
         }
         let (id, step) = (TableId(input.u32()?), ClockStep::read(&mut input)?);
-        let (recovery, history) = self.table(id)?.recovery.as_mut().ok_or(Corrupt::Undecodable)?;
+        let table = self.table(id)?;
+        table.record_last_batch();
+        let (recovery, history) = table.recovery.as_mut().ok_or(Corrupt::Undecodable)?;
         history.mark_expired(recovery, Time::from_whole_ms(step.from * 1000));
         history.step_back(step);
         self.time = Time::from_whole_ms(step.to * 1000);
@@ -274,7 +283,8 @@ impl Replay {
             ..record.clone()
         });
         journal.region = Some(record);
-        for (id, replayed) in std::mem::take(&mut self.tables) {
+        for (id, mut replayed) in std::mem::take(&mut self.tables) {
+            replayed.record_last_batch();
             let mut stored = StoredTable::new(Rc::new(replayed.builder.table().clone()));
             stored.rows = replayed.builder.rows();
             if Feature::Backups.is_built()
@@ -379,7 +389,13 @@ impl Replay {
             Record::Stream(stream) => self.put_stream(*stream),
             Record::Forgotten(id) => drop(self.streams.remove(&id)),
             Record::ShardChain(id, history) => self.stream(id)?.set_shards(*history),
-            Record::Change(id, change) => self.stream(id)?.push(*change)?,
+            Record::Change(id, mut change) => {
+                let table = self.stream(id)?.stream.table;
+                if let Some(table) = self.tables.get(&table) {
+                    table.share_images(&mut change);
+                }
+                self.stream(id)?.push(*change)?
+            }
             Record::Coming(id, change) => self.stream(id)?.provisional.push(*change),
             Record::Global(id, global) => self.definition(id)?.global = Some(Rc::from(global)),
             Record::Scaling(id, scaling) => self.definition(id)?.scaling = Some(Rc::from(scaling)),
@@ -533,12 +549,14 @@ impl ReplayedTable {
             backup: None,
             recovery: None,
             images: Vec::new(),
+            last_batch: None,
         }
     }
 
     /// Applies the PITR setting: enabled, another retention period, or disabled.
     fn set_pitr(&mut self, recovery: Option<Recovery>) {
         Feature::Backups.assert_built();
+        self.record_last_batch();
         let known = self.recovery.take();
         self.recovery = recovery.map(|recovery| {
             let start = || PitrHistory::new(0, recovery.since_ms / 1000, self.builder.rows());
@@ -546,11 +564,53 @@ impl ReplayedTable {
         });
     }
 
+    fn end_batch(&mut self, second: u64) {
+        if self.last_batch.as_ref().is_some_and(|(last, _)| *last != second) {
+            self.record_last_batch();
+        }
+        let is_needed = self.recovery.is_some() || self.builder.table().has_stream();
+        self.last_batch = is_needed.then(|| (second, self.builder.rows()));
+    }
+
+    /// Must precede any other use of the PITR history.
+    fn record_last_batch(&mut self) {
+        if Feature::Backups.is_built()
+            && let Some((second, rows)) = self.last_batch.take()
+            && let Some((_, history)) = &mut self.recovery
+        {
+            history.record(second, rows);
+        }
+    }
+
+    /// Lets a record share its images with the rows before and after its batch, as it did when it was written. Copies would take twice the
+    /// memory that was admitted then.
+    fn share_images(&self, change: &mut StreamRecord) {
+        let mut images = change.new.iter().chain(&change.old);
+        if !images.any(|image| image.bytes().len() >= SHARED_IMAGE_BYTES_MIN) {
+            return;
+        }
+        let Some(key) = self.builder.table().row_key(change.keys.attributes()) else {
+            return;
+        };
+        let key = key.bytes.as_bytes();
+        let share = |image: &mut Option<Item>, rows: &TableSnapshot| {
+            let item = rows.owner(key).and_then(|rows| rows.added().get(key)).map(Row::item);
+            if image.as_ref() == item {
+                *image = item.cloned();
+            }
+        };
+        share(&mut change.new, &self.builder.rows());
+        if let Some((_, rows)) = &self.last_batch {
+            share(&mut change.old, rows);
+        }
+    }
+
     /// Dates the changes since the last call in the table's PITR history.
     fn end_second(&mut self, second: u64) {
         if !Feature::Backups.is_built() {
             return;
         }
+        self.record_last_batch();
         if let Some((_, history)) = &mut self.recovery {
             history.record(second, self.builder.rows());
         }

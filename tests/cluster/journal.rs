@@ -139,11 +139,11 @@ impl Store {
             replay.catalogue(&root.catalogue, &self.segments[&location.name])?;
             after = root.group;
         }
-        let mut groups = BatchSequencer::default();
+        let mut groups = BatchSequencer::after(after);
         for ((term, first), value) in &self.journal {
             groups.add(*term, *first, value)?;
         }
-        let (contents, last) = groups.order(after)?;
+        let (contents, last) = (groups.release(u64::MAX)?, groups.last());
         for content in contents {
             replay.batch(&content)?;
         }
@@ -524,7 +524,7 @@ fn a_checkpoint_writes_only_the_changes_while_writes_continue() {
 
 #[test]
 fn groups_of_an_overtaken_owner_are_void_behind_the_place_where_the_next_went_on() {
-    let mut groups = BatchSequencer::default();
+    let mut groups = BatchSequencer::after(1);
     let value = |term, first: u64, contents: &[&[u8]]| {
         let mut value = Vec::new();
         for (number, content) in (first..).zip(contents) {
@@ -539,7 +539,7 @@ fn groups_of_an_overtaken_owner_are_void_behind_the_place_where_the_next_went_on
     };
     groups.add(1, 1, &value(1, 1, &[b"a", b"b", b"void"])).unwrap();
     groups.add(2, 3, &value(2, 3, &[&opened(2), b"c"])).unwrap();
-    let (contents, last) = groups.order(1).unwrap();
+    let (contents, last) = (groups.release(u64::MAX).unwrap(), groups.last());
     let expected = [b"b".to_vec(), opened(2), b"c".to_vec()].map(Batch::new);
     assert_eq!((contents, last), (expected.into(), 4));
 
@@ -548,7 +548,7 @@ fn groups_of_an_overtaken_owner_are_void_behind_the_place_where_the_next_went_on
         let mut groups = BatchSequencer::default();
         groups.add(1, 1, &value(1, 1, &[b"a"])).unwrap();
         groups.add(1, 3, &later).unwrap();
-        assert_eq!(groups.order(0), Err(Corrupt::MissingGroup { number: 2 }));
+        assert_eq!(groups.release(u64::MAX), Err(Corrupt::MissingGroup { number: 2 }));
     }
 }
 

@@ -150,6 +150,11 @@ impl Maintenance {
         Ok(())
     }
 
+    /// Whether a checkpoint has begun, and its root is not known to be stored.
+    pub fn is_checkpointing(&self) -> bool {
+        self.running.is_some()
+    }
+
     pub(super) fn root_failures(&self) -> u64 {
         self.running.as_ref().map_or(0, |running| running.failures)
     }
@@ -301,6 +306,7 @@ impl Maintenance {
         ending.is_unfinished |= checkpoint.is_unfinished();
         self.losses = std::mem::take(&mut checkpoint.losses);
         (contents.journal).finish_checkpoint(checkpoint, keeps_previous, contents.region, contents.fallback);
+        contents.region.executor.gate.failed_flushes = 0;
         self.buffer.resize(contents.region, contents.journal);
         self.space
             .note_root(contents, self.buffer.size.bytes, self.buffer.saved_bytes);

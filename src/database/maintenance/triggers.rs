@@ -26,6 +26,13 @@ impl Maintenance {
         self.buffer.load(bytes + replaced.bytes, values + replaced.values) >= OVERDUE_FACTOR
     }
 
+    /// The failed checkpoints that the recovered journal suggests. A shared store attempts one at each multiple of the limit, and reloads its
+    /// engine after the write of another instance. A single owner finds out with its first write, which must not be rejected.
+    pub fn earlier_failures(&self) -> u8 {
+        u8::from(self.buffer.exceeds(OVERDUE_FACTOR))
+            + u8::from(self.is_shared() && self.buffer.exceeds(2 * OVERDUE_FACTOR))
+    }
+
     fn is_compaction_due(&self) -> bool {
         matches!(self.compaction, Some((_, Compaction::Requested)))
             && self.running.is_none()

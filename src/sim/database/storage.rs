@@ -323,11 +323,11 @@ impl Storage {
             )?;
             after = root.group;
         }
-        let mut groups = BatchSequencer::default();
+        let mut groups = BatchSequencer::after(after);
         for ((term, number), value) in self.journal.iter().filter(|((_, number), _)| *number > after) {
             groups.add(*term, *number, value)?;
         }
-        let (batches, last_group) = groups.order(after)?;
+        let (batches, last_group) = (groups.release(u64::MAX)?, groups.last());
         for batch in batches {
             replay.batch(&batch)?;
         }

@@ -1,6 +1,8 @@
 // `db.status()`: the checks that every deployment has. None queues behind requests, and each has a timeout.
+
 import { isCore, isPageBuild } from '../../base/edition.js';
 import { isFull as isFullError } from '../../base/storage-error.js';
+import { resourcesOf } from '../../database/engine/resources.js';
 import type { Session } from '../../database/engine/session.js';
 import { damagedTables, describeJob } from '../../database/engine/storage-jobs.js';
 import { memoryWaitMs } from '../../database/options/memory-budget.js';
@@ -27,6 +29,7 @@ const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnation
 /** Databases briefly take turns in a busy process. */
 const MEMORY_WAIT_MS = 1_000;
 const FREE_MEMORY = 'Delete data, or raise memoryLimitBytes';
+const FLUSH_MEMORY = 'Check the storage, and call db.compact()';
 const RETRY_JOB = 'Call db.verify(). If it finds nothing, check the storage, and call db.compact()';
 const STREAM_LAG_MS = 5 * 60_000;
 /** A tenth of a large disk is plenty for a small database. */
@@ -71,13 +74,13 @@ export function openingStatus(status: Promise<DatabaseStatus>, name: string): Pr
 /** The engine is read before the first `await`, because it may be evicted or replaced afterwards. */
 export async function inspect(source: StatusSource, session: Session): Promise<Report> {
   const report = new Report(source.settings.name);
-  const [storedBytes = 0, isFull, limitBytes = 0, isMemoryFull, isMemoryLow] = session.use((engine) => engine.resources());
+  const { storedBytes, isStorageFull, memoryLimitBytes, isMemoryFull, isMemoryLow, needsFlush } = session.use(resourcesOf);
   const { jobs = [] } = storageStats(session);
   const usesPreviousKey = source.opened.encryption?.needsPreviousKey === true;
   Object.assign(report.shard, {
     storedBytes,
-    space: { usedBytes: storedBytes, isFull: isFull === 1 },
-    memory: { usedBytes: session.module.memory.buffer.byteLength, limitBytes, isFull: isMemoryFull === 1 },
+    space: { usedBytes: storedBytes, isFull: isStorageFull },
+    memory: { usedBytes: session.module.memory.buffer.byteLength, limitBytes: memoryLimitBytes, isFull: isMemoryFull },
     oldestMs: report.oldestMs,
     jobs,
     usesPreviousKey,
@@ -106,6 +109,11 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
     checkStreams(report, source, session),
     session.persistence && checkStorage(report, source, session),
   ]);
+  // The checks may have stored a checkpoint.
+  if (needsFlush && !isMemoryFull && source.opened.backend.storageState()?.checkpointError !== undefined) {
+    Object.assign(report.shard.memory!, { isFull: true });
+    report.add('critical', 'memoryFull', 'The memory is full of writes that no checkpoint has stored', FLUSH_MEMORY);
+  }
   if (report.shard.usesPreviousKey) report.add('warning', 'previousKey', 'A previous key is still in use', KEEP_KEY);
   return report;
 }
@@ -169,11 +177,11 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
  * new space.
  */
 async function findShortage({ shared }: OpenDatabase, session: Session): Promise<Shortage> {
-  const isFull = (current: Session): boolean => current.use((engine) => engine.resources()[1] === 1);
+  const isFull = (current: Session): boolean => current.use(resourcesOf).isStorageFull;
   const lacksSpace = (current: Session): boolean =>
     shared?.space.lacksSpace ?? current.use((engine) => engine.lacksSpace(false));
   const shortageOf = (current: Session): Shortage => {
-    const isRecent = shared?.space.hasRecentRejection ?? current.use((engine) => engine.resources()[5] === 1);
+    const isRecent = shared?.space.hasRecentRejection ?? current.use(resourcesOf).hasRecentRejection;
     return isFull(current) ? 'full' : lacksSpace(current) ? (isRecent ? 'full' : 'low') : undefined;
   };
   const known = shortageOf(session);

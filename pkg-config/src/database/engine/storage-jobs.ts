@@ -3,6 +3,7 @@
 import { StorageError } from '../../base/storage-error.js';
 import type { Engine } from './engine.js';
 import { loaders } from './loader.js';
+import { resourcesOf } from './resources.js';
 
 /** An incomplete background job. */
 export interface StorageJob {
@@ -45,7 +46,7 @@ export function storageJobs(engine: Engine): StorageJob[] {
 
 function jobError(job: StorageJob, engine: Engine | undefined): StorageError {
   const cause = (engine && loaders.get(engine)?.latestFailure) as Error | undefined;
-  const [, , , isMemoryFull] = engine?.resources() ?? [];
+  const isMemoryFull = engine && resourcesOf(engine).isMemoryFull;
   const advice = isMemoryFull ? 'the memory is full. Raise memoryLimitBytes' : 'call db.status()';
   const message = `the ${describeJob(job)} has failed: ${cause?.message ?? advice}`;
   return new StorageError(job.reason ?? 'failed', message, { cause });

@@ -162,8 +162,11 @@ export interface ReplayJob<Engine> {
   catalogue(page: Uint8Array): Float64Array;
   page(page: Uint8Array): void;
   journal(term: number, first: number, value: Uint8Array): void;
-  /** Replays the next part of the journal. Returns the number of the last commit batch when the replay is complete. */
-  replay(): number | undefined;
+  /**
+   * Replays the next part of the commit batches before `unread`: the lowest first batch of the values to come, or Infinity. Returns the number
+   * of the last one when none is left.
+   */
+  replay(unread: number): number | undefined;
   /** After the replay: continues loading the segments of a resident database. Returns the bytes that are left. */
   preload(skipsDamage: boolean): number;
   beginRound(): ReadRound;

@@ -403,12 +403,7 @@ class Reader<Engine> {
       while (!job.reserve()) await memoryPause(this.reading.pauses);
       checkpoint = root && { ...(await this.checkpoint(job, generation)), root };
       journal = await this.journal(job, termOfGeneration(generation));
-      let last = this.checked(() => job.replay());
-      while (last === undefined) {
-        await this.breath();
-        last = this.checked(() => job.replay());
-      }
-      group = last;
+      group = await this.replayBefore(job, Number.POSITIVE_INFINITY);
       if (this.markers.some((marker) => marker.last > group))
         throw new StorageError('damaged', `the end of the journal is damaged or missing, from batch ${group + 1} on`);
       await this.preload(job);
@@ -483,6 +478,9 @@ class Reader<Engine> {
     const values = this.values.filter(
       (value) => value.first > job.group && !this.markers.some((marker) => voids(marker, value)),
     );
+    // The lowest first batch from each value on. A later owner's may precede that of an earlier one.
+    const unread = values.map(({ first }) => first);
+    for (let at = unread.length - 2; at >= 0; at -= 1) unread[at] = Math.min(unread[at]!, unread[at + 1]!);
     for (let start = 0; start < values.length; start += CONCURRENT_VALUES) {
       const window = values.slice(start, start + CONCURRENT_VALUES);
       // All reads end before a failure closes the storage.
@@ -502,9 +500,19 @@ class Reader<Engine> {
         if (read.value[VERSION_AT]) hasLegacyJournal = read.value[VERSION_AT] < SEGMENT_FORMAT;
         this.checked(() => job.journal(term, first, read.value));
         await this.breath(read.value.length);
+        if (start + at + 1 < values.length) await this.replayBefore(job, unread[start + at + 1]!);
       }
     }
     return { journalBytes, journalValues, hasLegacyJournal };
+  }
+
+  /** Replays the batches that the job has and that precede `unread`. Returns the number of the last one. */
+  private async replayBefore(job: ReplayJob<Engine>, unread: number): Promise<number> {
+    for (;;) {
+      const last = this.checked(() => job.replay(unread));
+      if (last !== undefined) return last;
+      await this.breath();
+    }
   }
 
   private async journalValue(key: string): Promise<Uint8Array> {

@@ -184,8 +184,11 @@ export class EngineFactory {
       checked(database, () => job.catalogue(catalogue));
       root.catalogue = catalogue;
       checked(database, () => {
-        for (const [at, group] of groups.entries()) job.journal(GROUP_TERM, first + 1 + at, group.payload);
-        while (job.replay() === undefined);
+        for (const [at, group] of groups.entries()) {
+          job.journal(GROUP_TERM, first + 1 + at, group.payload);
+          while (job.replay(first + 2 + at) === undefined);
+        }
+        while (job.replay(Number.POSITIVE_INFINITY) === undefined);
       });
       const loader = new Loader(job, source);
       await loader.until(() => {

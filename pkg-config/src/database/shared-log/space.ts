@@ -1,6 +1,8 @@
 // The space budget of a shared store: see "A full store" in docs/internals/shared-storage.md. It keeps no promise, because it outlives
 // the requests of a Worker.
+
 import { elapsedMs } from '../../base/host-timers.js';
+import { resourcesOf } from '../engine/resources.js';
 import { reasonOf } from '../owner/driver.js';
 import { Reserve } from '../owner/reserve.js';
 import type { SharedStorage } from '../storage/adapter.js';
@@ -112,7 +114,7 @@ export class Space {
     this.#firstCheckpoint = loaded.isFull ? this.#firstCheckpoint || (catalogue?.[0] ?? 0) + 1 : 0;
     const target = loaded.isFull ? this.#target(loaded) : 0;
     // Each commit renews the margin, and no refill measures the room during a reclamation.
-    const grown = isRecovering && this.admitsDeletions ? Math.max(engine.resources()[0]! - this.#storedBytes, 0) : 0;
+    const grown = isRecovering && this.admitsDeletions ? Math.max(resourcesOf(engine).storedBytes - this.#storedBytes, 0) : 0;
     // Without any margin, the index for TTL would not be built.
     const margin = Math.max(((this.#room ?? target) - grown - target / 2) / 4, 1);
     const batchBytes = this.#isTight && !loaded.isFull ? TIGHT_BATCH_BYTES : this.batchBytes;
@@ -168,7 +170,7 @@ export class Space {
   /** Lets writes resume if the reserve fits with some headroom. Otherwise it keeps what fits, so that nothing else takes it. */
   async refill(loaded: LoadedEngine): Promise<boolean> {
     const target = this.#target(loaded);
-    this.#storedBytes = loaded.engine.resources()[0]!;
+    this.#storedBytes = resourcesOf(loaded.engine).storedBytes;
     const { bytes = 0, groupBytes = 0 } = this.#demand ?? {};
     const demand = Math.ceil(bytes - (1 + COPY_FACTOR) * Math.max(groupBytes - this.log!.groupBytes, 0));
     const asked = Math.ceil(Math.max(1.5 * target, demand) + HEADROOM_BYTES);

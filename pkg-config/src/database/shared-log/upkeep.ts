@@ -1,6 +1,8 @@
 // Runs the maintenance that no caller has requested, one job at a time: the cleanup that is due, and the recovery of a full store.
+
 import { delay, elapsedMs } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
+import { resourcesOf } from '../engine/resources.js';
 import { type Job, NEVER } from '../jobs/job.js';
 import type { Jobs } from '../jobs/jobs.js';
 import { CLEANUP, CLEANUP_PAUSE_MS, SPACE_PROBE, waitUntil } from '../jobs/kinds.js';
@@ -256,7 +258,7 @@ export class Upkeep {
   }
 
   get #isLong(): boolean {
-    return this.host.loaded().engine.resources()[0]! > UNINTERRUPTED_BYTES;
+    return resourcesOf(this.host.loaded().engine).storedBytes > UNINTERRUPTED_BYTES;
   }
 
   async #reclaim(compaction: Compaction): Promise<void> {

@@ -227,6 +227,18 @@ export const STATES = {
     },
   },
   'Full memory': { options: MEMORY, request: put('probe', 390_000), enter: (run) => fillMemory(run) },
+  'Memory full of unflushed writes': {
+    options: MEMORY,
+    request: put('probe', 390_000),
+    async enter(run) {
+      const write = (n) => run.send(put(`${n % 2}`, 390_000));
+      switches.writeFaults = new WriteFaults({ keys: /\/segment\//, fails: true });
+      for (let n = 0; n < 8; n += 1) await write(n);
+      // A neighbour takes the place of 24 MB of writes, and leaves room below the ceiling.
+      await fillMemory(run, 12);
+      return () => (switches.writeFaults = undefined);
+    },
+  },
   'No memory for a large request': { options: MEMORY, request: batch(6), enter: (run) => fillMemory(run, 10) },
   'Wait for memory': {
     deployments: ['locked', 'fenced', 'directory', ...BROWSERS],
