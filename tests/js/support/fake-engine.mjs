@@ -221,6 +221,7 @@ export function fakeModule() {
       return 0;
     }
     setLead() {}
+    endPause() {}
     setCallersClock() {}
     setNetwork({ latencyMs }) {
       this.latency = latencyMs[0];

@@ -374,7 +374,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (!this.#needsTrial || this.#outage !== undefined || this.#closing !== undefined) return true;
     // This may be a reader, perhaps without write access. So it writes only if the last owner could not complete the reserve.
     const mayBeReader = !this.mayWriteUnasked;
-    if (mayBeReader && !this.#driver.use(resourcesOf).isReserveShort) return true;
+    if (mayBeReader && !this.#driver.use(resourcesOf)?.isReserveShort) return true;
     const fits = this.#log.hasFreeSpace(bytes);
     // After a commit has succeeded, a failed trial is no outage.
     this.#needsTrial = !(await (mayBeReader || this.#savedAt !== undefined ? fits.catch(() => mayBeReader) : fits));
