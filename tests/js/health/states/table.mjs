@@ -228,12 +228,13 @@ export const STATES = {
   },
   'Full memory': { options: MEMORY, request: put('probe', 390_000), enter: (run) => fillMemory(run) },
   'Memory full of unflushed writes': {
+    deployments: ['locked', 'fenced', 'directory', 'shared'],
+    recoveryMs: 601_000,
     options: MEMORY,
     request: put('probe', 390_000),
     async enter(run) {
-      const write = (n) => run.send(put(`${n % 2}`, 390_000));
       switches.writeFaults = new WriteFaults({ keys: /\/segment\//, fails: true });
-      for (let n = 0; n < 8; n += 1) await write(n);
+      for (let n = 0; n < 6; n += 1) await run.send(put(`${n}`, 390_000));
       // A neighbour takes the place of 24 MB of writes, and leaves room below the ceiling.
       await fillMemory(run, 12);
       return () => (switches.writeFaults = undefined);

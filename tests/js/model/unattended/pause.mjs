@@ -27,7 +27,10 @@ async function recordsAfter(world, TableName, pauseMs, interrupt) {
   const [region] = world.config.regions;
   let instance = await recover(world);
   const call = (method, input) => instance.must(`${TableName} ${method}`, () => instance.db(region)[method](input));
-  const put = (Item) => instance.must(`put into ${TableName}`, () => instance.doc(region).put({ TableName, Item: { ...Item, label: world.label() } }));
+  const put = (Item) =>
+    instance.must(`put into ${TableName}`, () =>
+      instance.doc(region).put({ TableName, Item: { ...Item, label: world.label() } }),
+    );
 
   const { TableDescription } = await call('createTable', definitionOf(TableName, { stream: true }));
   await call('updateTimeToLive', { TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } });
@@ -61,6 +64,8 @@ async function recordsAfter(world, TableName, pauseMs, interrupt) {
       ShardIterator = Records.length > 0 ? NextShardIterator : undefined;
     }
   }
+  // Its expiry would keep an alarm set.
+  await instance.must('delete', () => instance.doc(region).delete({ TableName, Key: { id: `${EXPIRIES.length - 1}` } }));
   const describe = ({ eventName, userIdentity, dynamodb: { Keys, ApproximateCreationDateTime: date } }) =>
     `${eventName} ${Keys.id.S} by ${userIdentity?.Type ?? 'a caller'}, ${date > resumedMs - 1_000 ? 'after' : 'before'} the pause ended`;
   return records.map(describe).sort();
