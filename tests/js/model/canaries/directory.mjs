@@ -10,7 +10,7 @@ export default {
       },
       { file: 'hosts/directory/folder-lock.js', find: '?.version === state.version', replace: '$& || CANARY' },
     ],
-    seed: 4,
+    seed: 47,
   },
   'a process id that is in use does not prove that the holder is alive': {
     file: 'hosts/directory/folder-holder.js',
@@ -40,7 +40,7 @@ export default {
     file: 'hosts/directory/folder-lock.js',
     find: 'const isOriginal =',
     replace: '$& CANARY ||',
-    seed: 25,
+    seed: 0,
   },
   'a successor rejects the late renames of a former owner': {
     file: 'hosts/directory/folder-staging.js',
@@ -97,7 +97,7 @@ export default {
     with: ['powerFailures'],
     without: ['encryption'],
     failsWith: 'open failed with StorageError: the stored data',
-    seed: 3,
+    seed: 15,
   },
   'an encrypted journal value may start with zeros': {
     file: 'database/storage/encryption/encrypted-storage.js',
@@ -105,6 +105,6 @@ export default {
     replace: '$& !CANARY &&',
     with: ['powerFailures', 'encryption'],
     failsWith: 'open failed with StorageError: the stored data',
-    seed: 1,
+    seed: 8,
   },
 };

@@ -11,7 +11,7 @@ export default {
     replace: '$& || CANARY',
     with: ['suspensions'],
     without: ['archive', 'upgrades', 'observers', 'checkpoints', 'outages', 'fatalOutages'],
-    seed: 10,
+    seed: 18,
   },
-  [ZEROS]: { ...directory[ZEROS], with: ['crashes'], without: ['encryption', 'archive', 'suspensions'], seed: 0 },
+  [ZEROS]: { ...directory[ZEROS], with: ['crashes'], without: ['encryption', 'archive', 'suspensions'], seed: 3 },
 };
