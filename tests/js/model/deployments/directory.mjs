@@ -21,7 +21,11 @@ export default class Directory extends Deployment {
 
   static async load() {
     await Deployment.load();
-    Directory.modules = { ...(await load('entries/node.js')), ...(await load('hosts/directory/folder.js')) };
+    Directory.modules = {
+      ...(await load('entries/node.js')),
+      ...(await load('hosts/directory/folder.js')),
+      ...(await load('database/storage/revocable-lock.js')),
+    };
   }
 
   steps = {
@@ -36,6 +40,7 @@ export default class Directory extends Deployment {
   #machines;
   #faults;
   #processes = new Map();
+  #locks = new Map();
   #outages = new Set();
   /** `{ instance, name, calls }`: suspends the instance after so many more calls of that name. */
   #breakpoint;
@@ -70,7 +75,7 @@ export default class Directory extends Deployment {
 
   async open(instance, { region, ...options }, regions) {
     const { world } = this;
-    const { DirectoryStorage, Folder, Snowglobe } = Directory.modules;
+    const { DirectoryStorage, Folder, lockOf, Snowglobe } = Directory.modules;
     const machine = world.random.pick(this.#machines);
     // An unrelated process, which may get the id of a dead owner.
     if (world.chance(0.4)) machine.spawn();
@@ -83,6 +88,7 @@ export default class Directory extends Deployment {
     // As for the option `{ directory }`, or as by `DirectoryStorage.open()`.
     const isOption = world.chance(0.7);
     const folder = await Folder.open(ROOT, isOption, process);
+    this.#locks.set(instance, lockOf(folder));
     const all = { ...options, storage: isOption ? folder : new DirectoryStorage(folder) };
     return world.has.regions ? Snowglobe.openRegions(regions, all) : Snowglobe.open({ ...all, region });
   }
@@ -127,7 +133,8 @@ export default class Directory extends Deployment {
   async #contend(owner) {
     const { world } = this;
     if (world.instances.length > 1) return;
-    const isHealthy = !owner.isDisturbed;
+    // An owner that found no room for the lock file excludes nobody, and is fenced instead.
+    const isHealthy = !owner.isDisturbed && this.#locks.get(owner).isAcquired !== false;
     const other = await world.open();
     world.check(!(other && isHealthy && owner.isAlive), 'a second process has taken the lock of a running owner');
   }
