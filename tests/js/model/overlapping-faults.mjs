@@ -68,12 +68,13 @@ class Run {
   async #open() {
     const { world } = this;
     const handleOf = (instance) => ({ instance, db: instance.db(world.config.regions[0]) });
+    // An opening with a later version would end the other handles, some of them only after a delay.
+    if (this.#hasFailover) world.options = { ...world.upgrades?.options(), ...world.options };
     const instance = await world.open();
     await instance?.opening;
     this.#handles = instance === undefined || instance.needsReopening ? [] : [handleOf(instance)];
     if (this.#handles.length === 0) return;
     if (this.#hasFailover) {
-      // An opening with a later version ends the others.
       while (world.instances.length < 3) world.check(await world.open(), 'a client does not open');
       this.#handles = world.instances.map(handleOf);
     } else if (!world.deployment.isConcurrent) {
