@@ -187,6 +187,18 @@ for (const end of ['fails', 'is killed']) {
     }));
 }
 
+test('a temporary file whose deletion has failed does not keep a disk full', () =>
+  simulate(async (site) => {
+    const storage = await site.mount();
+    await storage.put('db/small', bytes(1));
+    site.volume.quotaBytes = site.volume.usedBytes + 20_000;
+    site.process.onCall = (name) => name === 'unlink' && fail();
+    await assert.rejects(storage.put('db/large', bytes(1, 30_000)), { reason: 'full' });
+    site.process.onCall = () => {};
+    await storage.put('db/small', bytes(2));
+    assert.deepEqual(await storage.get('db/small'), bytes(2));
+  }));
+
 test('a batch over several folders is atomic, and durable when it resolves', () =>
   atEachFlush(6, async (site, hooks, untilFailure, title) => {
     const storage = await site.mount();

@@ -39,6 +39,8 @@ export class Staging {
   #folder = '';
   #names = 0;
   #renewal: Promise<void> | undefined;
+  /** Temporary files that a failure may have left. In a full disk, they would hold the space that recovery needs. */
+  readonly #abandoned = new Set<string>();
   readonly #confirm: Guard = () => this.lock.confirm();
 
   constructor(
@@ -92,7 +94,11 @@ export class Staging {
       return files.unlink(path);
     }
     // If it stays locked, the next owner deletes it.
-    await deleteFile(this.host, deleted).catch((error) => mayBeLocked(error) || Promise.reject(error));
+    await deleteFile(this.host, deleted).catch((error) => {
+      if (mayBeLocked(error)) return;
+      this.#abandoned.add(deleted);
+      throw error;
+    });
   }
 
   #deletedPath(): string {
@@ -112,14 +118,24 @@ export class Staging {
   async #withTemporary(work: (temporary: string) => Promise<void>): Promise<void> {
     const { paths } = this.host;
     if (this.#folder === '') await this.#renew();
+    if (this.#abandoned.size > 0) await this.#deleteAbandoned();
     for (let attempt = 1; ; attempt += 1) {
       await this.lock.confirm();
+      const temporary = paths.join(this.#folder, `${this.#names++}~`);
       try {
-        return await work(paths.join(this.#folder, `${this.#names++}~`));
+        return await work(temporary);
       } catch (error) {
+        if (this.host.syncFiles.existsSync(temporary)) this.#abandoned.add(temporary);
         if (!isAbsent(error) || attempt === ATTEMPTS_MAX) throw error;
       }
       await this.#renew();
+    }
+  }
+
+  async #deleteAbandoned(): Promise<void> {
+    for (const path of [...this.#abandoned]) {
+      const isGone = await this.host.files.unlink(path).then(() => true, isAbsent);
+      if (isGone) this.#abandoned.delete(path);
     }
   }
 
