@@ -92,7 +92,7 @@ export const Wait = {
 /** An engine whose changes can be stored. src/database/mod.rs describes the methods up to `hasBackpressure`. */
 export interface StoredEngine {
   /** Returns true if the journal that was found exceeds its limit. */
-  attach(ownership: 'locked' | 'fenced' | 'shared', layout: 'segments' | 'pages' | 'foreign', options: StorageOptions): unknown;
+  attach(ownership: 'locked' | 'fenced' | 'shared', layout: 'segments' | 'pages' | 'foreign', options: StorageOptions): boolean;
   revision(): number;
   isSaved(): boolean;
   /** Marks the state as unsaved if only reads have seen a correction of the clock. */

@@ -184,7 +184,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.isLegacy = layout !== 'segments' || (checkpoint === undefined && found.hasLegacyJournal === true);
     this.mayWriteUnasked = !this.isLegacy && !fencing.isNeeded;
     this.#hasRoot = checkpoint?.pages.size === 0;
-    const isOverlong = engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
+    this.#isOverlong = engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
       epoch: fencing.term,
       isStrict: this.#isStrict,
       isEncrypted,
@@ -200,7 +200,6 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       isVirtual,
       isInteractive: this.#slices !== undefined,
     });
-    this.#isOverlong = isOverlong === true;
     this.#driver = new Driver(engine, this.#loader, this.#log, {
       onEvent: (event, error) => this.#onEvent(event, error),
       onProgress: () => this.wake(),

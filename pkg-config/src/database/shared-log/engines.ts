@@ -226,7 +226,7 @@ export class EngineFactory {
       journalBytes: groups.reduce((sum, { payload }) => sum + payload.length, 0),
       journalValues: groups.length,
     });
-    loaded.isOverlong = isOverlong === true;
+    loaded.isOverlong = isOverlong;
     return loaded;
   }
 
