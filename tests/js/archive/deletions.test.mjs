@@ -130,7 +130,7 @@ test('a default restore of the deleted rehearsal names its source', async (t) =>
   await rehearse(site);
   site.logged.length = 0;
   assert.equal(await site.count(), 3);
-  assert.match(noticeOf(site), new RegExp(`restoring the deleted incarnation.*${production}`));
+  assert.match(site.logged.join('\n'), new RegExp(`restoring the deleted incarnation.*${production}`));
 });
 
 test('a deletion names no ancestor that is live', async (t) => {

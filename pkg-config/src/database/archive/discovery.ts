@@ -166,7 +166,8 @@ function warnOfOthers(from: string, chosen: History, all: readonly History[]): v
   const leftovers = all.filter((other) => other.hasItems && other.isLeftover && other.descendants.has(chosen));
   if (chosen.isDestroyed && leftovers.length > 0)
     console.warn(
-      `snowglobe: restoring the deleted incarnation ${chosen.incarnation}, although ${leftoverNotice(from, leftovers)}`,
+      `snowglobe: restoring the deleted incarnation ${chosen.incarnation}, which may have been a rehearsal. ` +
+        `To restore one of its ancestors instead, pass it as the incarnation: ${leftovers.map(({ incarnation }) => incarnation).join(', ')}`,
     );
   const heirs = chosen.descendants;
   const isRelated = (other: History): boolean =>

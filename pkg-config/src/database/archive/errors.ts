@@ -59,4 +59,5 @@ export const ambiguousSource = (message: string): Error => clientError('Validati
 export const leftoverNotice = (source: string, leftovers: readonly { readonly incarnation: string }[]): string =>
   `the archive of "${source}" keeps the ancestors of a deleted database, because another directory may still need them: ` +
   `${leftovers.map(({ incarnation }) => incarnation).join(', ')}. ` +
-  "To continue from one, run 'snowglobe archive choose'. To erase one, run 'snowglobe archive remove --incarnation ID'";
+  "After a rehearsal, one of them is production's only archive. To continue from one, run 'snowglobe archive choose --incarnation ID'. " +
+  "To erase one for good, run 'snowglobe archive remove --incarnation ID'";
