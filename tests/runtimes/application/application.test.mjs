@@ -66,9 +66,10 @@ for (const [title, binding, settings] of KINDS) {
   describe(`with ${title}`, () => {
     test('a rollback of the first checkpoint keeps the earlier items', async () => {
       const object = tenant(binding, settings);
-      await object.perform(...writes(0, 50));
+      await object.perform(['errors'], ...writes(0, 50));
       await object.run({ within: 'transaction', end: 'throw', operations: writes(50, 1_200) });
       await assertItems(object, 50);
+      assert.deepEqual(await object.perform(['errors']), [[]]);
     });
 
     test('a rollback of a cleanup keeps the earlier items', async () => {
@@ -81,7 +82,7 @@ for (const [title, binding, settings] of KINDS) {
 
     test('a rollback after each write of a compaction keeps the earlier items', async () => {
       const object = tenant(binding, settings);
-      await object.perform(...writes(0, 50), ['compact'], ...writes(0, 50, { version: 2, size: 10 }));
+      await object.perform(['errors'], ...writes(0, 50), ['compact'], ...writes(0, 50, { version: 2, size: 10 }));
       for (let step = 1, isInterrupted = true; isInterrupted; step += 1) {
         for (const delay of [0, 7]) {
           const request = { within: 'transaction', end: 'rollback', at: [step, delay] };
@@ -92,6 +93,7 @@ for (const [title, binding, settings] of KINDS) {
         }
       }
       await assertItems(object, 50, 2);
+      assert.deepEqual(await object.perform(['errors']), [[]]);
     });
   });
 }

@@ -18,7 +18,13 @@ const TABLE = {
 };
 
 /** The objects run in the isolate of the test, which changes this. */
-export const world = { aheadMs: 0, alarms: new Map() };
+export const world = { aheadMs: 0, alarms: new Map(), errors: [] };
+
+const logError = console.error;
+console.error = (...values) => {
+  world.errors.push(values.join(' '));
+  logError(...values);
+};
 
 const settings = new Map();
 export const configure = (namespace, name, value) => settings.set(String(namespace.idFromName(name)), value);
@@ -127,6 +133,8 @@ class Application {
       case 'notes':
         if (this.hasSqlite) return this.#sql('SELECT id FROM notes').map(({ id }) => id);
         return [...(await storage.list({ prefix: 'note/' })).keys()].map((key) => Number(key.slice('note/'.length)));
+      case 'errors':
+        return world.errors.splice(0);
       case 'sleep':
         return scheduler.wait(argument);
       case 'compact':

@@ -192,15 +192,13 @@ export class ObjectDatabase implements EngineSource {
     const isIntact = (await this.#previous?.isIntact()) === true;
     if (this.#previous !== undefined && !isIntact) this.#checkpointError = undefined;
     const settings = { ...this.settings, host: { ...this.settings.host, jobs: this.#jobs } };
-    const loaded = await load(
-      this.#storage,
-      settings,
-      (module, current, guard) => open(module, current, guard, (event) => this.events.tell(event)),
-      {
-        workload: this.workload,
-        onRevoked: () => this.checkLease(),
-      },
-    );
+    // A rollback is ordinary, and with strict durability, only its own callers lose a write.
+    const notify = (event: StorageEvent): void =>
+      this.events.tell(event, event.reason !== 'emptied' || settings.durability !== 'strict');
+    const loaded = await load(this.#storage, settings, (module, current, guard) => open(module, current, guard, notify), {
+      workload: this.workload,
+      onRevoked: () => this.checkLease(),
+    });
     const { engine, persistence, lease, module } = loaded;
     const isUnchanged = isIntact && loaded.isModified !== true;
     if (lease.isRevoked || this.#ended !== undefined || this.#writers.get(settings.name) !== this) {
