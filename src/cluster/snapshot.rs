@@ -52,6 +52,12 @@ pub struct ImageVersion {
 }
 
 impl Cluster {
+    /// Whether a table was ever created, even if it has been deleted.
+    pub fn has_had_tables(&self) -> bool {
+        let (_, [next_table, ..]) = self.admin.counters();
+        next_table > 0
+    }
+
     /// The committed state. Later writes do not change it.
     pub fn committed(&self, seed: u64) -> Committed {
         self.committed_part(seed, &ChangedTables::All)

@@ -408,6 +408,12 @@ impl Engine {
         self.database.region.catalog().version() as f64
     }
 
+    /// See [`crate::cluster::Cluster::has_had_tables`].
+    #[wasm_bindgen(js_name = hasHadTables)]
+    pub fn has_had_tables(&self) -> bool {
+        self.database.region.cluster().has_had_tables()
+    }
+
     /// The region's own time, in epoch milliseconds: where a virtual clock goes on after a restore.
     pub fn now(&self) -> f64 {
         self.database.region.now().as_ms()

@@ -63,6 +63,7 @@ import type { Format, Source } from './source.js';
 import { unarchived } from './status/archive.js';
 import { hasGlobalTables, isNamedAsRegion } from './stored-region.js';
 
+export { rejectLostTables } from '../database/owner/lost-root.js';
 export { deleteDatabase } from './deletion.js';
 // For the entry for browsers. An export of the index would be public.
 export { provideLazyModules } from './lazy-modules.js';

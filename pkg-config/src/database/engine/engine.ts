@@ -78,6 +78,8 @@ export interface Engine {
   trace(after: number): unknown;
   /** A number that changes with the definitions of tables and streams. */
   catalogVersion(): number;
+  /** Whether a table was ever created, even if it has been deleted. */
+  hasHadTables(): boolean;
   /** Starts or stops recording for {@link view}. */
   observe(isObserved: boolean): void;
   /** A counter that increases whenever a view may have changes. */

@@ -5,6 +5,12 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import { allSegmentsPrefix, deletedTerm, latestOf, segmentName, templateKey, termOf } from '../storage/keys.js';
 import { storedKeys } from '../storage/values.js';
 
+/** For a database that shows no trace of any table. @throws StorageError `damaged` if a template was applied to it */
+export async function rejectLostTables(storage: StorageAdapter, database: string): Promise<void> {
+  if ((await storedKeys(storage, database, templateKey(database))).length === 0) return;
+  throw new StorageError('damaged', `the database "${database}" has had tables, but the journal that created them is missing`);
+}
+
 /**
  * For a database without roots and journal values. `terms` are the keys of its writer epochs.
  *
@@ -12,11 +18,7 @@ import { storedKeys } from '../storage/values.js';
  * restore leaves too
  */
 export async function rejectLostRoot(storage: StorageAdapter, database: string, terms: readonly string[]): Promise<void> {
-  if (!isPageBuild && storage.isExclusive === true && (await storedKeys(storage, database, templateKey(database))).length > 0)
-    throw new StorageError(
-      'damaged',
-      `the database "${database}" has had tables, but its journal and its checkpoint root are missing`,
-    );
+  if (!isPageBuild && storage.isExclusive === true) await rejectLostTables(storage, database);
   // Without a lock, other epochs are late writes to a deleted database, or the random ones of a shared store.
   const deleted = Math.max(deletedTerm(database, terms), 0);
   const latest = storage.isExclusive === true ? Number.POSITIVE_INFINITY : latestOf(terms.map((key) => termOf(database, key)));

@@ -34,6 +34,7 @@ import type { ServiceHost } from './service.js';
 import { Services } from './services.js';
 import { hintParser, ROOT, requestsUnits } from './shard-map.js';
 import { allShards } from './spread/all-shards.js';
+import type { ShardEngine } from './spread/engine.js';
 import { checkSpread, conflictOf } from './spread/options.js';
 import { encodeJson } from './spread/peers.js';
 import { Spread } from './spread/spread.js';
@@ -314,6 +315,9 @@ export class ObjectHost {
   /** Runs on each engine before any request. Returns false if the engine has to be loaded again. */
   async #prepare({ engine, module, persistence }: StoredDatabase, storage: StorageAdapter): Promise<boolean> {
     const settings = this.#settings;
+    // After a loss, an earlier release may have begun a new journal. A shard's tables are created elsewhere.
+    const isShard = (): boolean => (engine as unknown as ShardEngine).shardIdentity() !== undefined;
+    if (!engine.hasHadTables() && !isShard()) await this.#storing.rejectLostTables(storage, settings.name);
     const template = blockingJob(engine) === undefined ? this.#template : undefined;
     this.#guarded = storage;
     const mayApply = !this.#skipsTemplate;
