@@ -6,12 +6,13 @@ import { bundle, here, json, startWorkerd, worker } from '../connect/workers.mjs
 
 const FIRST_SEED = Number(process.env.FIRST_SEED ?? 0);
 const SEEDS = Number(process.env.SEEDS ?? 8);
+const MISSING = /has had tables, but the journal that created them is missing/;
 const DAY_MS = 24 * 3_600_000;
 
 let workerd;
 before(async () => {
   const modules = await bundle({ entryPoints: [here('../application/worker.mjs')] });
-  const options = worker(modules, ['Shop', 'Plain'], { r2Buckets: ['ARCHIVE'] });
+  const options = worker(modules, ['Shop', 'Plain', 'Gate'], { r2Buckets: ['ARCHIVE'] });
   options.durableObjects.LEGACY = { className: 'Legacy' };
   workerd = startWorkerd(options);
 });
@@ -145,6 +146,43 @@ describe('a critical section does not hang', () => {
   });
 });
 
+describe('the archive, inside a critical section,', () => {
+  const gate = async (method) => (await post({ binding: 'GATE', name: 'gate', calls: [[method]] }))[0];
+  const errorsOf = async (object, request) => (await object.call('run', request)).flatMap(({ error }) => error ?? []).join();
+
+  test('blocks no timer during an upload, and rejects the calls that would wait for it', async () => {
+    const object = tenant('SHOP', { hasArchive: true, isGated: true });
+    await object.perform(['flushArchive']);
+    await gate('close');
+    await object.perform(...writes(0, 200));
+    await gate('whenCalled');
+    // The sleep outlasts the renewal of the upload's slot.
+    const operations = [['sleep', 1_100], ['flushArchive'], ['createBackup']];
+    const errors = await errorsOf(object, { within: 'block', operations });
+    assert.equal(errors.match(/began outside this critical section/g).length, 2);
+    await gate('open');
+    await object.perform(['flushArchive']);
+  });
+
+  test('uploads no write of an open transaction', async () => {
+    const object = tenant('SHOP', { hasArchive: true, intervalMs: 600_000 });
+    await object.perform(...writes(0, 25), ['flushArchive']);
+    const operations = [...writes(25, 25), ['flushArchive'], ['createBackup']];
+    const errors = await errorsOf(object, { within: 'transaction', end: 'throw', operations });
+    assert.equal(errors.match(/writes of an open transaction/g).length, 2);
+    const [, , status] = await object.perform(...writes(25, 25, { version: 2 }), ['flushArchive'], ['status']);
+    assert.deepEqual(status.problems, []);
+  });
+
+  test('works otherwise', async () => {
+    const object = tenant('SHOP', { hasArchive: true, intervalMs: 600_000 });
+    await object.perform(...writes(0, 25), ['flushArchive']);
+    // The upkeep that follows a first upload must not be in flight.
+    await object.reset();
+    await object.run({ within: 'block', operations: [...writes(25, 25), ['flushArchive'], ['createBackup']] });
+  });
+});
+
 describe('an object that has lost its journal', () => {
   async function withoutJournal() {
     const object = tenant('SHOP');
@@ -162,12 +200,26 @@ describe('an object that has lost its journal', () => {
     for (const step of [() => {}, object.reset]) {
       await step();
       const [scan, { value: status }] = await object.call('run', { operations: [['scan'], ['status']] });
-      assert.match(scan.error, /has had tables, but its journal and its checkpoint root are missing/);
+      assert.match(scan.error, MISSING);
       assert.notEqual(status.state, 'ok');
     }
     await object.call('destroy');
     await object.perform(...writes(0, 25));
     await assertItems(object, 25);
+  });
+
+  test('is damaged also if a new journal has begun since', async () => {
+    const object = await withoutJournal();
+    await object.call('beginJournal');
+    await object.reset();
+    assert.match((await object.call('run', { operations: [['scan']] }))[0].error, MISSING);
+  });
+
+  test('is told from one whose tables were deleted', async () => {
+    const object = tenant('SHOP');
+    await object.perform(['deleteTable'], ['compact']);
+    await object.reset();
+    assert.match((await object.call('run', { operations: [['scan']] }))[0].error, /^ResourceNotFoundException/);
   });
 
   test('is new after all its keys are deleted', async () => {

@@ -44,8 +44,8 @@ export async function restart(namespace, name) {
 const realNow = Date.now;
 Date.now = () => realNow() + world.aheadMs;
 
-const NOISE = Uint8Array.from({ length: 65_536 }, (_, at) => Math.sin(at) * 2 ** 32);
-const dataOf = (version, bytes) => NOISE.slice((version * 7919) % (NOISE.length - bytes)).slice(0, bytes);
+const NOISE = Uint8Array.from({ length: 2 ** 20 }, (_, at) => Math.sin(at) * 2 ** 32);
+const dataOf = (number, bytes) => NOISE.subarray((number * 7919) % (NOISE.length - bytes)).slice(0, bytes);
 
 async function scan(doc, input) {
   const { Items, LastEvaluatedKey } = await doc.scan({ TableName, ...input });
@@ -59,7 +59,7 @@ export const REQUESTS = {
     const requests = writes.map(([id, version, bytes]) =>
       version === 0
         ? { DeleteRequest: { Key: { id } } }
-        : { PutRequest: { Item: { id, version, data: dataOf(version, bytes) } } },
+        : { PutRequest: { Item: { id, version, data: dataOf(id + version, bytes) } } },
     );
     if (requests.length === 1 && requests[0].PutRequest) return void (await doc.put({ TableName, ...requests[0].PutRequest }));
     const { UnprocessedItems } = await doc.batchWrite({ RequestItems: { [TableName]: requests } });
@@ -73,13 +73,45 @@ export const REQUESTS = {
   scanIndex: (doc) => scan(doc, { IndexName: 'ByVersion' }),
 };
 
+/** Holds the large writes to a bucket. A timer in the calling object would block its critical sections. */
+export class Gate extends DurableObject {
+  #opened;
+  #called;
+
+  close() {
+    [this.#opened, this.#called] = [Promise.withResolvers(), Promise.withResolvers()];
+  }
+
+  open() {
+    this.#opened.resolve();
+  }
+
+  whenCalled() {
+    return this.#called.promise;
+  }
+
+  pass() {
+    this.#called?.resolve();
+    return this.#opened?.promise;
+  }
+}
+
+function gated({ ARCHIVE: bucket, GATE }) {
+  const methods = ['get', 'head', 'list', 'delete'].map((name) => [name, bucket[name].bind(bucket)]);
+  const put = async (key, value, options) => {
+    if (value.byteLength > 100_000) await GATE.getByName('gate').pass();
+    return bucket.put(key, value, options);
+  };
+  return { ...Object.fromEntries(methods), put };
+}
+
 function optionsOf(ctx, env) {
-  const { isEncrypted, hasArchive, cacheBytes, memoryLimitBytes } = settings.get(String(ctx.id));
+  const { isEncrypted, hasArchive, isGated, intervalMs = 1_000, cacheBytes, memoryLimitBytes } = settings.get(String(ctx.id));
   return {
     cacheBytes,
     memoryLimitBytes,
     ...(isEncrypted && { encryptionKey: new Uint8Array(32).fill(7) }),
-    ...(hasArchive && { archive: { storage: new R2Storage(env.ARCHIVE), intervalMs: 1_000 } }),
+    ...(hasArchive && { archive: { storage: new R2Storage(isGated ? gated(env) : env.ARCHIVE), intervalMs } }),
   };
 }
 
@@ -140,8 +172,13 @@ class Application {
       case 'compact':
       case 'verify':
       case 'flush':
+      case 'flushArchive':
       case 'status':
         return object.db[name]();
+      case 'createBackup':
+        return void (await object.db.createBackup({ TableName, BackupName: 'backup' }));
+      case 'deleteTable':
+        return void (await object.db.deleteTable({ TableName }));
       case 'migrate':
         return new DurableObjectStorage(storage).migrateLayout();
       case 'deleteAll':
@@ -239,6 +276,14 @@ export class Shop extends SnowglobeObject {
 
   async keys() {
     return [...(await this.ctx.storage.list()).keys()];
+  }
+
+  /** Stores the first batch of another database without tables, as 0.3.0 did for the subscription of `onStream()` after a loss. */
+  async beginJournal() {
+    const storage = new DurableObjectStorage(this.ctx.storage);
+    await (await Snowglobe.open({ name: 'other', storage, version: 1 })).close();
+    const [key] = await storage.list('other/journal/');
+    await storage.put(key.replace('other', 'snowglobe'), await storage.get(key));
   }
 
   async deleteKeys(keys) {

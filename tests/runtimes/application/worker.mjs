@@ -3,7 +3,7 @@
 import { History } from './history.mjs';
 import { configure, restart, world } from './objects.mjs';
 
-export { Legacy, Plain, Shop } from './objects.mjs';
+export { Gate, Legacy, Plain, Shop } from './objects.mjs';
 
 async function runHistory(env, seed) {
   const history = new History(env, seed);

@@ -76,23 +76,25 @@ export class ArchiveOperation {
       if (this.#hasTimedOut) return;
       session.completeWith((engine) => (engine as BackupEngine).finishBackupRequest(job.ticket, ...result));
     };
+    const afterSecond = (call: () => void): (() => void) =>
+      session.loader?.pauses?.timeout(call, 1000) ?? clearHostTimeout.bind(undefined, hostTimeout(call, 1000));
     // `close()` waits for the request, but must not wait for the bucket.
     const watch = (seconds: number): void => {
       if (session.isOpen && seconds < TIMEOUT_SECONDS) {
-        timer = hostTimeout(() => watch(seconds + 1), 1000);
+        cancel = afterSecond(() => watch(seconds + 1));
         return;
       }
       const cause = session.isOpen ? `it has timed out after ${seconds} seconds` : 'the database was closed';
       finish(unavailable(`${cause}. It may still take effect`));
       this.#hasTimedOut = true;
     };
-    let timer = hostTimeout(() => watch(1), 1000);
+    let cancel = afterSecond(() => watch(1));
     finish(
       await this.#execute(job).catch(
         (error): RequestResult => (isInvalidRestoreTime(error) ? ['gap', error.message] : unavailable(error.message)),
       ),
     );
-    clearHostTimeout(timer);
+    cancel();
   }
 
   async #execute({ ticket, prefix }: RequestJob): Promise<RequestResult> {

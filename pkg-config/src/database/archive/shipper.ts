@@ -163,6 +163,7 @@ export class Shipper implements LogObserver {
     await primary.database.persistence.save().catch((error) => {
       if (base || this.settings.durability !== 'strict') throw error;
     });
+    this.settings.archiveHost?.checkFlush();
     const target = backlog.stored;
     if (restart) await this.#restarts.run(() => this.#restart(target, restart));
     for (let rounds = 0; rounds === 0 || !this.#uploader.hasShipped(target); rounds += 1) {

@@ -43,6 +43,8 @@ export interface Shipping {
   flush(options?: FlushOptions): Promise<{ shard: number; log: number; group: number }>;
   /** Rejects if the full copy for a new incarnation cannot be read. */
   checkRestart(): Promise<void>;
+  /** The last commit batch in the database's own storage. */
+  readonly storedBatch: number;
   /** The number of the last log value that it has uploaded. */
   readonly lastLog: number | undefined;
   /** Takes the last date before the clock was set back, and the first one after that. */

@@ -6,6 +6,8 @@ export interface Pauses {
   yieldJob(): Promise<void> | undefined;
   /** Resolves when work that lacks memory should retry: after `ms` at the latest. */
   awaitMemory(ms: number): Promise<void>;
+  /** A timeout that delays none of the application's. Returns the function that cancels it. */
+  timeout(call: () => void, ms: number): () => void;
 }
 
 /** The properties of a host. They are passed in at the opening, so that the database never has to detect one. */

@@ -102,6 +102,8 @@ export interface ArchiveHost {
   name(): string | undefined;
   /** Precedes each upload of commits. It rejects with a conflict if they must not continue the incarnation. */
   beforeUpload(): Promise<void>;
+  /** @throws StorageError if the caller must not wait for an upload now */
+  checkFlush(): void;
   /** Called after each attempt. The host applies retention, for all its shards. */
   afterUpload(): void;
   /** Runs an upload of about so many bytes, once there is memory for it. */

@@ -69,6 +69,10 @@ export class ObjectPauses implements Pauses {
     return cancel;
   }
 
+  delay(ms: number): Promise<void> {
+    return new Promise((resolve) => this.timeout(resolve, ms));
+  }
+
   /** To be called for each request, which may be inside a critical section. */
   interrupt(includesJobs = false): void {
     const { needed, jobs } = this.#sleepers;

@@ -1,6 +1,12 @@
-// Reports the application's critical sections to the pauses of its databases.
+// Watches the application's calls of `blockConcurrencyWhile()` and `transaction()`, for the work that cannot cross them.
 import { pausesOf } from '../../hosts/durable-object/pauses.js';
 import type { ObjectState } from './platform.js';
+
+/** Called when a section opens. All code runs inside that section until the returned function is called. */
+export type SectionListener = (isTransaction: boolean) => () => void;
+
+/** By `ctx.storage`. */
+export const sectionListeners = new WeakMap<object, SectionListener>();
 
 /** Call it before the application can keep a reference to one of the methods. */
 export function watchCriticalSections(ctx: ObjectState, started: Promise<unknown>): void {
@@ -9,7 +15,16 @@ export function watchCriticalSections(ctx: ObjectState, started: Promise<unknown
   started.then(() => (pauses.isWatched = true)).catch(() => {});
   const wrap = (api: object, name: string): void => {
     const method = Reflect.get(api, name) as (...args: unknown[]) => Promise<unknown>;
-    const value = (...args: unknown[]): Promise<unknown> => pauses.around(() => Reflect.apply(method, api, args));
+    const value = (work: unknown, ...options: unknown[]): Promise<unknown> => {
+      let close: (() => void) | undefined;
+      const open = (...args: unknown[]): unknown => {
+        close ??= sectionListeners.get(ctx.storage)?.(name === 'transaction');
+        return Reflect.apply(work as () => unknown, undefined, args);
+      };
+      // The host rejects anything but a function.
+      const args = [typeof work === 'function' ? open : work, ...options];
+      return pauses.around(() => Reflect.apply(method, api, args).finally(() => close?.()));
+    };
     Object.defineProperty(api, name, { value, configurable: true, writable: true });
   };
   wrap(ctx, 'blockConcurrencyWhile');

@@ -1,6 +1,7 @@
 // Sends the hints of offline sync on hibernating WebSockets. Each hint is authorized when it is sent, so grants and revocations apply at once.
 import { timeUntil } from '../../base/clock.js';
-import { delay, elapsedMs } from '../../base/host-timers.js';
+import { elapsedMs } from '../../base/host-timers.js';
+import { pausesOf } from '../../hosts/durable-object/pauses.js';
 import { HINT, SUBSCRIPTIONS_MAX } from '../sync/protocol.js';
 import type { InternalServer } from '../sync/server/server.js';
 import type { Partition } from '../sync/server/tables.js';
@@ -101,7 +102,8 @@ export class HintSockets {
       this.#send(socket);
       const now = elapsedMs();
       if (watcher.burst === undefined || watcher.burst.end <= now) watcher.burst = { end: now + BURST.ms, hints: 0 };
-      if (++watcher.burst.hints >= BURST.hints) await delay(Math.min(watcher.burst.end - now, BURST.ms));
+      if (++watcher.burst.hints >= BURST.hints)
+        await pausesOf(this.ctx.storage).delay(Math.min(watcher.burst.end - now, BURST.ms));
     }
     watcher.isDraining = false;
   }

@@ -53,6 +53,7 @@ export class ObjectArchive {
   /** Returns a restorable cut with all writes acknowledged before the call. It works in any shard. */
   async flush(restart = false): Promise<Cut> {
     await this.archive();
+    this.uploads.checkFlush();
     if (restart) {
       // One shard that cannot follow would leave both incarnations incomplete.
       for (const shard of await this.host.shardNumbers()) await poll(this.host, shard, 'archiveCheckRestart');

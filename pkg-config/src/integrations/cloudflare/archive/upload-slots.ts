@@ -1,6 +1,6 @@
 // Limits the large uploads of an isolate, whose objects share 128 MB. An object cannot wait for another's promise, so it polls.
-import { delay, elapsedMs } from '../../../base/host-timers.js';
-import { within } from '../spread/peers.js';
+import { elapsedMs } from '../../../base/host-timers.js';
+import type { ObjectPauses } from '../../../hosts/durable-object/pauses.js';
 
 const SLOTS = 2;
 const SMALL_BYTES = 128 * 1024;
@@ -12,7 +12,7 @@ const STALE_MS = 5_000;
 /** The uploads that run or wait, in the order of their arrival. */
 const tickets = new Set<{ renewedAt: number }>();
 
-export async function inUploadSlot(bytes: number, upload: () => Promise<void>): Promise<void> {
+export async function inUploadSlot(pauses: ObjectPauses, bytes: number, upload: () => Promise<void>): Promise<void> {
   if (bytes <= SMALL_BYTES) return upload();
   const ticket = { renewedAt: 0 };
   const renew = (): number => {
@@ -20,11 +20,17 @@ export async function inUploadSlot(bytes: number, upload: () => Promise<void>): 
     for (const other of tickets.add(ticket)) if (ticket.renewedAt - other.renewedAt > STALE_MS) tickets.delete(other);
     return [...tickets].indexOf(ticket);
   };
+  let cancelRenewal = (): void => {};
+  const keepRenewing = (): void => {
+    renew();
+    cancelRenewal = pauses.timeout(keepRenewing, RENEWAL_MS);
+  };
   try {
-    while (renew() >= SLOTS) await delay(POLL_MS);
-    const done = upload().then(() => true);
-    while (!(await within(RENEWAL_MS, done, () => false))) renew();
+    while (renew() >= SLOTS) await pauses.delay(POLL_MS);
+    keepRenewing();
+    await upload();
   } finally {
+    cancelRenewal();
     tickets.delete(ticket);
   }
 }

@@ -12,6 +12,7 @@ import { INCARNATION_KEY, ROOT_KEY } from '../spread/begin.js';
 import { encodeJson } from '../spread/peers.js';
 import { poll, polled } from './calls.js';
 import { checkRoot, progressOf } from './rollback-guard.js';
+import { SectionGuard } from './section-guard.js';
 import { inUploadSlot } from './upload-slots.js';
 
 /** Each check of an unreachable root can delay an upload by its timeout. */
@@ -27,7 +28,7 @@ export class Uploads implements ObjectService, ArchiveHost {
       return encodeJson(await this.host.loaded((session) => progressOf(session, incarnation)));
     },
   };
-  readonly admit = inUploadSlot;
+  readonly #guard: SectionGuard;
   #session: Session | undefined;
   /** A rollback resets the object, so one response for each instance suffices. */
   #rootCheckAt = 0;
@@ -37,13 +38,24 @@ export class Uploads implements ObjectService, ArchiveHost {
     private readonly host: ServiceHost,
     readonly afterUpload: () => void,
     readonly name: () => string | undefined,
-  ) {}
+  ) {
+    this.#guard = new SectionGuard(host, () => this.#session?.persistence?.shipper);
+  }
+
+  admit(bytes: number, upload: () => Promise<void>): Promise<void> {
+    return inUploadSlot(this.host.alarm.pauses, bytes, upload);
+  }
 
   attach(session: Session): void {
     if (session.persistence?.shipper !== undefined) this.#session = session;
   }
 
+  checkFlush(): void {
+    this.#guard.check();
+  }
+
   async beforeUpload(): Promise<void> {
+    this.#guard.check();
     if (this.host.waker.now() < this.#rootCheckAt || this.host.isRoot()) return;
     const hasResponded = await checkRoot(this.host, await this.archive());
     this.#rootCheckAt = hasResponded ? NEVER : this.host.waker.now() + ROOT_RETRY_MS;
