@@ -46,6 +46,8 @@ async function play(run, code, { enter, request = put('probe'), recoveryMs = REC
   await run.send(request);
   await host.sleep(2_000);
   assert.deepEqual(await codes(), []);
+  // The next row needs its memory.
+  await run.closeNeighbour?.();
 }
 
 for (const [title, state] of Object.entries(STATES)) {

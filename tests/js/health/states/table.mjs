@@ -236,7 +236,7 @@ export const STATES = {
       switches.writeFaults = new WriteFaults({ keys: /\/segment\//, fails: true });
       for (let n = 0; n < 6; n += 1) await run.send(put(`${n}`, 390_000));
       // A neighbour takes the place of 24 MB of writes, and leaves room below the ceiling.
-      await fillMemory(run, 12);
+      run.closeNeighbour = await fillMemory(run, 12);
       return () => (switches.writeFaults = undefined);
     },
   },
