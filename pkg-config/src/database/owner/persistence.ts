@@ -530,6 +530,9 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   async #tryReserve(coversRejected = false): Promise<void> {
     this.hooks.onResume();
     if (coversRejected) this.#driver.use((engine) => engine.lacksSpace(true));
+    // The engine probes only after its first write, and a checkpoint that has failed does not count.
+    if (this.#log.journal.lastBatch < 0 && this.checkpointRetry.error !== undefined && this.#spaceProbe.failures > 0)
+      await this.#attemptCheckpoint();
     await this.#request('probe');
     await this.#whenIdle();
     if (this.#spaceProbe.failures > 0) throw fullError();

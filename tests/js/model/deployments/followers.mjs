@@ -22,6 +22,7 @@ const hosts = new Map();
 
 export default class Followers extends Deployment {
   static seeds = 7;
+  static regressionSeeds = [72];
   static scenarioCoverage = ['killed owners', 'displaced owners', 'restores', 'torn writes', 'failed flushes'];
   static optInScenarios = ['longSleeps', 'hotRows', 'bursts'];
   static capabilities = capabilitiesOf('followers', {
