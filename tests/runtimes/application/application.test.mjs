@@ -90,6 +90,7 @@ for (const [title, binding, settings] of KINDS) {
           const results = await object.call('run', { ...request, operations: [...writes(0, 25, { version: 2 }), ['compact']] });
           isInterrupted = results.at(-1).isLate;
           assert.ok(isInterrupted || step > 5, 'the compaction has several writes');
+          await object.perform(['flush']);
           assert.equal((await object.perform(['scan']))[0].filter(([, version]) => version === 2).length, 50);
         }
       }

@@ -340,6 +340,10 @@ export class ObjectDatabase implements EngineSource {
   }
 
   async save(): Promise<void> {
+    // An earlier rollback has failed the writes that were in flight. With strict durability, none is left to store.
+    const { error } = this.#current?.persistence.state() ?? {};
+    if (error instanceof StorageError && error.reason === 'emptied' && this.settings.durability === 'strict')
+      this.#unload(error);
     await (this.#current?.persistence.save() ?? this.#storage.sync());
   }
 
