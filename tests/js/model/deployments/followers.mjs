@@ -74,6 +74,7 @@ export default class Followers extends Deployment {
   /** By instance: `{ process, version, db, wasSuspended }`. */
   #peers = new Map();
   #outages = new Set();
+  #ownerSuspensions = [];
   #requestedVersion = 0;
 
   constructor(world) {
@@ -150,10 +151,12 @@ export default class Followers extends Deployment {
   }
 
   /** A failover alone fails no request, except as docs/followers.md says. The timers of a suspended process keep running here. */
-  outcomeOf(error, instance) {
+  outcomeOf(error, instance, { sentMs }) {
     const { version, wasSuspended } = this.#peers.get(instance);
     const isEnding = instance.isClosing || version < this.#requestedVersion;
-    const hasTimedOut = wasSuspended && error.cause?.reason === 'busy';
+    // One takeover fits into the ten seconds that a follower waits for an owner, but two do not.
+    const hasMetTwo = this.#ownerSuspensions.filter(({ endMs }) => endMs > sentMs - 10_000).length >= 2;
+    const hasTimedOut = (wasSuspended || hasMetTwo) && error.cause?.reason === 'busy';
     const isExcused = {
       InternalServerError: isEnding || hasTimedOut,
       ServiceUnavailable: hasTimedOut,
@@ -213,7 +216,9 @@ export default class Followers extends Deployment {
     instance.isPaused = peer.wasSuspended = true;
     peer.process.suspend();
     STEPS.ledgerTraffic.run(world);
-    await host.sleep(world.random.pick([500, 6_500, 9_000, 9_000]));
+    const ms = world.random.pick([500, 6_500, 9_000, 9_000]);
+    if (wasOwner && ms > 500) this.#ownerSuspensions.push({ endMs: host.elapsed + ms });
+    await host.sleep(ms);
     if (wasOwner && this.#owner) world.count('displaced owners');
     this.#resume(instance);
   }
