@@ -167,7 +167,7 @@ export async function readHistories(
   return all;
 }
 
-/** What the fate of its heirs makes of an ending. This is derived, so that an heir that returns cancels it too. */
+/** The effect of an ending, given the state of its descendants. It is derived, so a descendant that resumes cancels it too. */
 function endingByHeirs(history: History): Ending | undefined {
   const { ending, incarnation } = history;
   if (ending === undefined || history.isDestroyed) return ending;

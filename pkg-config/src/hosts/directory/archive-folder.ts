@@ -158,7 +158,7 @@ export class ArchiveFolder implements StorageAdapter {
       await inFolderOf(host, staged, () => writeDurably(host, staged, value));
       const result = await inFolderOf(host, path, () =>
         publish(host, staged, path).catch((error) => {
-          // Any of its parents may be created anew.
+          // Any of its parents may be recreated.
           if (isAbsent(error)) this.#linked = new Set();
           throw error;
         }),

@@ -21,7 +21,7 @@ import type { Row } from './store.js';
 const CHANGES_MAX = 3;
 /** A response shrinks to a quarter after each refusal, and at most to 32 KB. */
 const HALVINGS_MAX = 5;
-/** What each part of a divided pull spends on naming the other partitions. */
+/** The byte budget for naming the other partitions, in each part of a divided pull. */
 const DIVIDED_OTHERS_BYTES = 1024;
 
 export interface Response {
