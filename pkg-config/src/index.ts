@@ -1,24 +1,26 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The package's public surface. An entry per host says where the wasm module is and re-exports this.
+import { isWorkerd } from './base/workerd.js';
 import { installEngine } from './database/engine/engine.js';
 import { instantiate } from './database/engine/wasm.js';
 import './api/reactivity.js';
 
 installEngine(async () => {
-  const instance = await instantiate();
-  const { glue } = instance;
+  const instance = await instantiate(isWorkerd);
+  const { glue, termination } = instance;
   return {
     Engine: glue.Engine,
     RestoreJob: glue.RestoreJob,
     operations: () => glue.operations().split(' '),
     isRead: glue.isRead,
-    memory: glue.linearMemory() as WebAssembly.Memory,
+    memory: termination?.memory ?? (glue.linearMemory() as WebAssembly.Memory),
     stored: glue,
     archive: glue,
     requestLog: glue,
     traps: instance,
+    termination,
   };
-});
+}, isWorkerd);
 
 export type { SalvageReport, StorageJob, StorageProblem, StorageStats } from './api/maintenance.js';
 export { Regions } from './api/regions.js';

@@ -3,10 +3,12 @@ import { isRecord } from '../base/checks.js';
 import { deferred } from '../base/deferred.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { DatabaseClosedError } from '../base/errors.js';
-import { deadlineTimer } from '../base/host-timers.js';
+import { deadlineTimer, elapsedMs, hostMicrotask } from '../base/host-timers.js';
 import { CWD, workingDirectory } from '../base/paths.js';
+import { isWorkerd } from '../base/workerd.js';
 import { Handle, queuedMethods, withOwnBytes } from '../database/client/handle.js';
 import { orMemoryError } from '../database/client/http.js';
+import { ORPHAN_MS } from '../database/client/lazy-channel.js';
 import { observerOf } from '../database/client/observer.js';
 import { isReadinessCheck, readinessResponse } from '../database/client/readiness.js';
 import { withStatusRoute } from '../database/client/status-route.js';
@@ -19,6 +21,18 @@ import type { OpenOptions, Snowglobe } from './snowglobe.js';
 
 const DEADLOCK = 'Inside upgrade, use its first argument: requests on the handle wait until the upgrade has ended';
 const DEADLOCK_WARNING_MS = 5_000;
+
+/** The openings of a shared store join each other. Those in memory are independent, so each would run the application's upgrade. */
+function overlapRule({ storage = 'auto', upgrade }: OpenOptions): (() => boolean) | undefined {
+  const { create, isExclusive } = Object(storage);
+  if (typeof storage !== 'string') return typeof create === 'function' && isExclusive !== true ? () => true : undefined;
+  let nextAt = 0;
+  return () => {
+    if (upgrade !== undefined && elapsedMs() < nextAt) return false;
+    nextAt = elapsedMs() + ORPHAN_MS;
+    return true;
+  };
+}
 
 /** It inherits the operations from `Snowglobe`, which runs them on `json`. */
 export class LazyDatabase extends Handle<Snowglobe> {
@@ -72,6 +86,7 @@ export class LazyDatabase extends Handle<Snowglobe> {
       },
     };
     if (isPageBuild) return;
+    if (isWorkerd) channel.mayOverlap = overlapRule(Object(options));
     this.endpoint = {
       exchange: (request, signal) =>
         isReadinessCheck(request) && request.check === undefined
@@ -94,6 +109,8 @@ export class LazyDatabase extends Handle<Snowglobe> {
       let isInside = true;
       let cancel: (() => void) | undefined;
       this.channel.onQueue = () => {
+        // After a termination, nothing else would clear it.
+        hostMicrotask(() => (isInside = false));
         if (isInside) throw new Error(DEADLOCK);
         cancel ??= deadlineTimer(
           () => console.warn(`snowglobe: the upgrade is still running. ${DEADLOCK}`),
@@ -164,6 +181,8 @@ export class LazyDatabase extends Handle<Snowglobe> {
 
   override ready(): Promise<this> {
     this.channel.onQueue?.();
+    // The cached promise belongs to the request that has created it.
+    if (this.channel.mayOverlap && !this.channel.isDrained) this.opening = undefined;
     return super.ready();
   }
 

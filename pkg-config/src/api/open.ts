@@ -89,6 +89,7 @@ export function withSession(local: LocalDatabase, settings: Settings, clock?: Cl
   const { engine, module, persistence, encryption, events } = local;
   const ids = { seed: settings.seed, sequence: 0 };
   const backend = new Session(engine, module, clock ?? makeClock(settings.clock, engine.now()), ids, persistence);
+  backend.retainInstance();
   const changeKey = (key: MasterKey): Promise<void> => changeKeyOf(local, key);
   return { backend, events, encryption, changeKey, close: () => backend.close() };
 }

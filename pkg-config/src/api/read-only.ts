@@ -81,6 +81,7 @@ async function start(module: EngineModule, source: Source, { engine, refused }: 
   const events = new StorageEvents();
   const persistence = new ReadOnlyPersistence(source, name, engine, refused, engineJobs(host), (event) => events.tell(event));
   const backend = new Session(engine, module, makeClock(clock, engine.now()), { seed, sequence: 0 }, persistence);
+  backend.retainInstance();
   return {
     backend,
     events,

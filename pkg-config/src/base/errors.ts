@@ -1,6 +1,8 @@
 // AWS's exceptions as classes, for `err instanceof` and `err.name` in applications written for the AWS SDK. Each class has the
 // SDK's shape id, so the SDK's own classes recognise these errors too. They also have the fields of SDK v2 errors, such as
 // `code`, `statusCode` and `retryable`.
+import { isPageBuild } from './edition.js';
+import { TerminatedError } from './terminated-error.js';
 import type { AttributeValue, CancellationReason, ThrottlingReason } from './types/api.js';
 import type { ErrorMetadata } from './types/document.js';
 
@@ -274,8 +276,10 @@ export class EngineFailedError extends Error {
   readonly code = 'EngineFailedError';
 
   constructor(cause: unknown) {
+    const isTerminated = !isPageBuild && cause instanceof TerminatedError;
+    const note = isTerminated ? 'Data that was only in memory is lost' : 'This is a bug in snowglobe, please report it';
     super(
-      `The engine has failed and rejects further requests (${cause instanceof Error ? cause.message : String(cause)}). This is a bug in snowglobe, please report it. Reopen the database to continue from the persisted state`,
+      `The engine has failed and rejects further requests (${cause instanceof Error ? cause.message : String(cause)}). ${note}. Reopen the database to continue from the persisted state`,
       { cause },
     );
   }
@@ -320,5 +324,5 @@ export function isTrap(error: unknown): boolean {
   // An earlier trap has left the engine borrowed, and there was no stack left to report it.
   const isBorrowed = name === 'Error' && (error as Error).message.startsWith('recursive use of an object');
   // Firefox reports a stack overflow as an InternalError. An InvariantError is no trap, but ends its engine in the same way.
-  return ['RuntimeError', 'InternalError', 'InvariantError'].includes(name) || error instanceof RangeError || isBorrowed;
+  return /^(Runtime|Internal|Invariant|Terminated)Error$/.test(name) || error instanceof RangeError || isBorrowed;
 }

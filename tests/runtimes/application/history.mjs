@@ -1,7 +1,9 @@
 // One seeded history of an object. Each step sends a few concurrent requests, which write different items, so a `Map` predicts the results.
 
 import { connect } from 'snowglobe/cloudflare';
+import { crossingOf } from './crossings.mjs';
 import { configure, REQUESTS, restart, world } from './objects.mjs';
+import { randomOf } from './random.mjs';
 
 const STEPS = 14;
 const LANES = 3;
@@ -11,18 +13,6 @@ const BATCH = 25;
 const DAY_MS = 21 * 3_600_000;
 /** The host resets an object that is blocked for 30 seconds. This catches the other hangs. */
 const HANG_MS = 120_000;
-
-function randomOf(seed) {
-  let state = Math.imul(seed + 1, 0x9e3779b1);
-  const next = () => {
-    state = (state + 0x6d2b79f5) | 0;
-    const mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    const value = mixed ^ (mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61));
-    return ((value ^ (value >>> 14)) >>> 0) / 2 ** 32;
-  };
-  const below = (limit) => Math.floor(next() * limit);
-  return { below, chance: (share) => next() < share, pick: (...choices) => choices[below(choices.length)] };
-}
 
 function check(holds, message) {
   if (!holds) throw new Error(message);
@@ -45,7 +35,9 @@ export class History {
   #version = 0;
   #wasDeleted = false;
 
-  constructor(env, seed) {
+  /** With `hasTerminations`, its requests and those of other tenants are terminated. */
+  constructor(env, seed, hasTerminations = false) {
+    this.hasTerminations = hasTerminations;
     const random = randomOf(seed);
     const binding = random.pick('SHOP', 'SHOP', 'SHOP', 'SHOP', 'SHOP', 'PLAIN', 'PLAIN', 'LEGACY');
     Object.assign(this, { random, binding, namespace: env[binding], name: `${seed}-${crypto.randomUUID()}` });
@@ -146,7 +138,10 @@ export class History {
       if (results !== undefined && at >= results.length) break;
       // A compaction does not survive another request's rollback.
       const isExcused = isLate || isDisturbed || (name === 'compact' && /rolled back/.test(error));
-      check(error === undefined || isExcused, `${name} of lane ${lane} has failed: ${error}`);
+      check(
+        error === undefined || isExcused || (name === 'write' && this.#isInterrupted(error)),
+        `${name} of lane ${lane} has failed: ${error}`,
+      );
       const isUnknown = isLate || error !== undefined;
       const writes = name === 'write' ? argument : name === 'note' ? [[argument, 1]] : [];
       const [view, stored] = name === 'note' ? [views[1], this.#notes] : [views[0], this.#items];
@@ -161,6 +156,11 @@ export class History {
       for (const id of name === 'get' ? argument : this.#allIds.filter((id) => id % LANES === lane))
         this.#expect(views[0], id, found.get(id) ?? 0, `in a ${name}, item`);
     }
+  }
+
+  /** A write that is in flight when another tenant is terminated has an unknown outcome. On SQLite, it ends within its turn. */
+  #isInterrupted(error) {
+    return this.hasTerminations && this.binding === 'LEGACY' && /^InternalServerError.*evicted/.test(error);
   }
 
   get #allIds() {
@@ -199,6 +199,7 @@ export class History {
 
   async #step(isFirst) {
     const { random } = this;
+    if (this.hasTerminations && !isFirst && random.chance(0.5)) return this.#terminate();
     const event = isFirst
       ? 'start'
       : random.pick(...'none none none none day day day wake wake reset reset alarm compare'.split(' '), 'delete');
@@ -220,6 +221,23 @@ export class History {
     last.isAlarm = event === 'alarm' && this.binding !== 'PLAIN' && last.within !== 'client';
     await this.#sendAll(requests, event === 'reset');
     if (event === 'reset') await restart(this.namespace, this.name);
+  }
+
+  /** Terminates the object among concurrent requests, and sometimes again while it loads. */
+  async #terminate() {
+    const { random, settings } = this;
+    this.log.push('terminate');
+    const requests = Array.from({ length: 1 + random.below(LANES) }, (_, lane) => this.#request(lane, undefined));
+    Object.assign(requests.at(-1), { within: 'reset', end: undefined, at: [0, 0], crossing: crossingOf(random) });
+    await this.#sendAll(requests, true);
+    await restart(this.namespace, this.name);
+    if (random.chance(0.3)) {
+      settings.loadCrossings = [crossingOf(random)];
+      // The second one ends an object whose load had fewer crossings.
+      while (settings.loadCrossings.length > 0) await this.#reset();
+      await this.#reset();
+    }
+    await this.#compare();
   }
 
   async #sendAll(requests, isReset = false) {

@@ -4,9 +4,10 @@ import { DurableObject } from 'cloudflare:workers';
 import { DurableObjectStorage, R2Storage, Snowglobe } from 'snowglobe';
 import { SnowglobeObject } from 'snowglobe/cloudflare';
 import { attribute, key } from '../../support/definitions.mjs';
+import { terminateAt } from './crossings.mjs';
 
 export const TableName = 'Orders';
-const TABLE = {
+export const TABLE = {
   TableName,
   BillingMode: 'PAY_PER_REQUEST',
   AttributeDefinitions: [attribute('id', 'N'), attribute('version', 'N')],
@@ -18,7 +19,7 @@ const TABLE = {
 };
 
 /** The objects run in the isolate of the test, which changes this. */
-export const world = { aheadMs: 0, alarms: new Map(), errors: [] };
+export const world = { aheadMs: 0, alarms: new Map(), errors: [], kept: [] };
 
 const logError = console.error;
 console.error = (...values) => {
@@ -35,7 +36,7 @@ export async function restart(namespace, name) {
     try {
       return await namespace.getByName(name).run({ operations: [] });
     } catch (error) {
-      if (!/SQLITE_BUSY|internal error/.test(error)) throw error;
+      if (!/SQLITE_BUSY|internal error|terminated by the test/.test(error)) throw error;
       await scheduler.wait(10);
     }
   }
@@ -106,10 +107,19 @@ function gated({ ARCHIVE: bucket, GATE }) {
 }
 
 function optionsOf(ctx, env) {
-  const { isEncrypted, hasArchive, isGated, intervalMs = 1_000, cacheBytes, memoryLimitBytes } = settings.get(String(ctx.id));
+  const {
+    isEncrypted,
+    hasArchive,
+    isGated,
+    intervalMs = 1_000,
+    cacheBytes,
+    memoryLimitBytes,
+    durability,
+  } = settings.get(String(ctx.id));
   return {
     cacheBytes,
     memoryLimitBytes,
+    durability,
     ...(isEncrypted && { encryptionKey: new Uint8Array(32).fill(7) }),
     ...(hasArchive && { archive: { storage: new R2Storage(isGated ? gated(env) : env.ARCHIVE), intervalMs } }),
   };
@@ -130,6 +140,10 @@ class Application {
     // It fails while the file is locked: see `restart`.
     if (hasSqlite) storage.kv.put('started', Math.random());
     else ctx.blockConcurrencyWhile(() => storage.put('started', Math.random()));
+    const { loadCrossings, isKept } = settings.get(String(ctx.id));
+    // The host may evict an idle object at any time.
+    if (isKept) world.kept.push(this);
+    if (loadCrossings?.length > 0) terminateAt(loadCrossings.pop(), () => ctx.abort('terminated by the test'));
     const observe = (api, name, isWrite = () => true) => {
       const method = api[name].bind(api);
       api[name] = (...args) => {
@@ -232,7 +246,8 @@ class Application {
 
   /** Runs the operations of one request, inside what `within` names. */
   run(request) {
-    const { within, operations, at } = request;
+    const { within, operations, at, crossing } = request;
+    if (crossing) terminateAt(crossing, () => this.ctx.abort('terminated by the test'));
     if (within === 'transaction') return this.#transact(request);
     if (within === 'block') return this.ctx.blockConcurrencyWhile(() => this.#performAll(operations));
     if (within !== 'reset') return this.#performAll(operations);

@@ -5,8 +5,8 @@ import { configure, restart, world } from './objects.mjs';
 
 export { Gate, Legacy, Plain, Shop } from './objects.mjs';
 
-async function runHistory(env, seed) {
-  const history = new History(env, seed);
+async function runHistory(env, seed, hasTerminations) {
+  const history = new History(env, seed, hasTerminations);
   try {
     await history.run();
     return new Response('null');
@@ -17,8 +17,8 @@ async function runHistory(env, seed) {
 
 export default {
   async fetch(request, env) {
-    const { seed, binding, name, settings, aheadMs = 0, calls } = await request.json();
-    if (seed !== undefined) return runHistory(env, seed);
+    const { seed, hasTerminations, binding, name, settings, aheadMs = 0, calls } = await request.json();
+    if (seed !== undefined) return runHistory(env, seed, hasTerminations);
     configure(env[binding], name, settings);
     world.aheadMs += aheadMs;
     if (calls === undefined) return Response.json(await restart(env[binding], name));

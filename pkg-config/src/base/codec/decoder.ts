@@ -22,12 +22,16 @@ let textsRead = 0;
 
 const powersOfTen = Array.from({ length: 16 }, (_, power) => Number(`1e${power}`));
 
+/** Between responses, a decoder has no view of a wasm memory, which would keep a discarded instance alive. */
+const NO_BYTES = new Uint8Array(0);
+const NO_VIEW = new DataView(NO_BYTES.buffer);
+
 /** How the attribute values of a response are given. */
 export type ValueForm = 'native' | 'json';
 
 export class Decoder implements RecordSource {
-  private bytes: Uint8Array<ArrayBuffer>;
-  view: DataView<ArrayBuffer>;
+  private bytes = NO_BYTES;
+  view = NO_VIEW;
   /** From here on eight bytes are no longer there to be read at once. */
   wordsEnd = 0;
   at = 0;
@@ -43,8 +47,6 @@ export class Decoder implements RecordSource {
     form: ValueForm,
     options: UnmarshallOptions = {},
   ) {
-    this.bytes = window.bytes;
-    this.view = window.view;
     this.native = form === 'native';
     this.wrapNumbers = options.wrapNumbers === false ? undefined : options.wrapNumbers;
     this.wrapSets = options.wrapSets === true;
@@ -65,6 +67,7 @@ export class Decoder implements RecordSource {
     this.look();
     this.at = address + 1;
     this.members(into as Members, this.names.root, false);
+    this.dropViews();
     return into;
   }
 
@@ -72,7 +75,14 @@ export class Decoder implements RecordSource {
   decodeTree(address: number): unknown {
     this.look();
     this.at = address;
-    return this.tree(this.names.root);
+    const tree = this.tree(this.names.root);
+    this.dropViews();
+    return tree;
+  }
+
+  private dropViews(): void {
+    this.bytes = NO_BYTES;
+    this.view = NO_VIEW;
   }
 
   /** Takes up the memory as it is now. */

@@ -12,9 +12,9 @@ export class RequestBuffer {
   readonly #memory = { buffer: new ArrayBuffer(0) };
   readonly window = new MemoryWindow(this.#memory);
 
-  /** Discards the contents. */
+  /** Discards the contents. If it is terminated, the capacity is unknown until the next call. */
   resize(capacity: number): void {
-    const old = this.#memory.buffer;
+    const old = this.window.bytes.buffer;
     // The window has views of 32-bit words.
     this.#memory.buffer = new ArrayBuffer(Math.ceil(capacity / 4) * 4);
     // A window renews its views when they are empty, as they are once their buffer is detached.

@@ -62,11 +62,12 @@ export class MemoryWindow {
     return this.words[address >>> 2]!;
   }
 
-  private renew(): void {
-    this.bytes = new Uint8Array(this.memory.buffer);
+  /** `bytes` comes last, so that a renewal that is terminated is repeated. */
+  renew(): void {
     this.words = new Uint32Array(this.memory.buffer);
     this.view = new DataView(this.memory.buffer);
     this.text = textBuffers?.from(this.memory.buffer);
+    this.bytes = new Uint8Array(this.memory.buffer);
   }
 
   /**

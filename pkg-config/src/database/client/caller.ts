@@ -129,7 +129,7 @@ export class Caller {
     const open = (): void => {
       if (isEnded) return;
       if (backend.busy) {
-        hostMicrotask(open);
+        whenFree(backend, open);
         return;
       }
       try {
@@ -172,7 +172,7 @@ export class Caller {
   /** A caller's code (a getter in an item, a `wrapNumbers` function) made a call while another one was being written or read. */
   private later<Output>(operation: Operation, request: unknown): DynamoRequest<Output> {
     const { request: made, resolve, reject } = deferred<Output>();
-    hostMicrotask(() => this.call<Output>(operation, request).then(resolve, reject));
+    whenFree(this.backend, () => this.call<Output>(operation, request).then(resolve, reject));
     return made;
   }
 
@@ -184,6 +184,14 @@ export class Caller {
       .then(resolve, reject);
     return made;
   }
+}
+
+/** A channel is busy only within a synchronous call. So a flag that is still set in a microtask is that of a terminated request. */
+export function whenFree(channel: RequestChannel, run: () => void): void {
+  hostMicrotask(() => {
+    channel.busy = false;
+    run();
+  });
 }
 
 /** A caller that takes and returns DynamoDB JSON. */

@@ -57,19 +57,23 @@ export class Handle<Database extends HandleTarget> {
   /** The registrations of event handlers that wait for the database. */
   private readonly registrations = new Set<(opened: Opened<Database>) => void>();
   private db: Database | undefined;
-  private opening: Promise<this> | undefined;
+  protected opening: Promise<this> | undefined;
 
   constructor(
     open: Opener<Database>,
     private readonly identity: () => Pick<DatabaseOptions, 'region' | 'credentials'>,
     observe?: (channel: LazyChannel<Database>) => Observer | undefined,
   ) {
+    let first: Opened<Database> | undefined;
     const channel = new LazyChannel(async (signal) => {
       const opened = await open(signal).catch((error) => {
         // Before any error handler runs, which may call `ready()` to retry.
         if (isTransient(error)) this.opening = undefined;
         throw error;
       });
+      first ??= opened;
+      // Attempts may overlap.
+      if (opened !== first) return opened.db.close().then(() => first!);
       this.db = opened.db;
       for (const register of this.registrations) register(opened);
       return opened;

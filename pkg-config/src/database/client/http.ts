@@ -11,7 +11,7 @@ import { hostMicrotask } from '../../base/host-timers.js';
 import type { Backend, EncodedResponse, RequestChannel, ResponseReader } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
 import type { Settings } from '../options/options.js';
-import { type AbortSignalLike, onAbort } from './caller.js';
+import { type AbortSignalLike, onAbort, whenFree } from './caller.js';
 import type { Observer } from './observer.js';
 import { isReadinessCheck, isReady, readinessResponse } from './readiness.js';
 
@@ -137,7 +137,7 @@ export class HttpChannel {
   async exchange(request: HttpRequest, signal?: AbortSignalLike): Promise<HttpResponse> {
     if (signal?.aborted === true) throw new AbortError(signal.reason);
     // Application code may send a request while another one is being encoded.
-    while (this.backend.busy) await undefined;
+    if (this.backend.busy) await new Promise<void>((resolve) => whenFree(this.backend, resolve));
     this.backend.check();
     // Access checks and health checks show no data, and must work while the storage fails.
     const reader =

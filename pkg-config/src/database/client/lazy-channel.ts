@@ -2,8 +2,9 @@
 // encoded, so that later changes to their arguments have no effect. See docs/internals/handles.md.
 
 import { BUFFER_BYTES_KEPT, REQUEST_BYTES_MAX, RequestBuffer } from '../../base/codec/host-buffers.js';
+import { isPageBuild } from '../../base/edition.js';
 import { DatabaseClosedError, type ErrorMetadata, serviceException } from '../../base/errors.js';
-import { delay, isFake } from '../../base/host-timers.js';
+import { delay, elapsedMs, isFake } from '../../base/host-timers.js';
 import { responseMetadata } from '../../base/metadata.js';
 import { nextTurn } from '../../base/next-turn.js';
 import { isTransient } from '../../base/transient.js';
@@ -26,6 +27,8 @@ const CALL_BYTES = 1_024;
 const SLICE_BYTES = 512 * 1_024;
 const RETRY_MS_STEP = 250;
 const RETRY_MS_MAX = 5_000;
+/** A call that is so much older than the successful attempt is that of an ended request. Its write must not apply hours later. */
+export const ORPHAN_MS = 30_000;
 
 export class LazyChannel<Database extends { close(): Promise<void> }> implements RequestChannel {
   readonly #buffer = new RequestBuffer();
@@ -36,8 +39,11 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
   opened: Opened<Database> | undefined;
   /** Called before a call is queued. It may throw to reject it. */
   onQueue: (() => void) | undefined;
+  /** Set on a host where an attempt ends with its request. Returns whether a later call may start another one beside it. */
+  mayOverlap: (() => boolean) | undefined;
+  #newest: object | undefined;
   readonly #open: Opener<Database>;
-  readonly #queue = new Map<Pending<unknown>, { start(opened: Opened<Database>): unknown; size: number }>();
+  readonly #queue = new Map<Pending<unknown>, { start(opened: Opened<Database>): unknown; size: number; queuedAt: number }>();
   #queuedBytes = 0;
   /** The current attempt. It ends when the queue is empty, and never rejects. */
   #attempt: Promise<void> | undefined;
@@ -61,6 +67,10 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
     else this.opened.backend.busy = isBusy;
   }
 
+  get isDrained(): boolean {
+    return this.opened !== undefined && this.#queue.size === 0;
+  }
+
   check(): void {
     if (this.#isClosed) throw new DatabaseClosedError();
     if (this.#failure !== undefined) throw this.#failure.error;
@@ -77,6 +87,7 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
 
   requestBuffer(capacity: number): void {
     if (capacity > REQUEST_BYTES_MAX) throw this.#serviceError('RequestEntityTooLargeException', 413, '');
+    this.limit = 0;
     this.#buffer.resize(capacity);
     this.limit = capacity;
   }
@@ -133,15 +144,20 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
 
   /** @param size 0 for a subscription */
   #run<Result>(start: (opened: Opened<Database>) => Result | Pending<Result>, size: number): Result | Pending<Result> {
-    if (this.opened !== undefined && this.#queue.size === 0) return start(this.opened);
+    if (this.isDrained) return start(this.opened!);
     this.check();
     if (size > 0) this.onQueue?.();
     if (this.#queuedBytes + size > REQUEST_BYTES_MAX)
       throw this.#serviceError('ServiceUnavailable', 503, 'Too many requests are queued: await db.ready() first');
     const pending = new Pending<unknown>();
-    this.#queue.set(pending, { start, size });
+    this.#queue.set(pending, { start, size, queuedAt: isPageBuild ? 0 : elapsedMs() });
     this.#queuedBytes += size;
     pending.onCancel = () => this.#remove(pending);
+    if (!isPageBuild && this.mayOverlap?.()) {
+      // The calls of one turn share an attempt.
+      this.#newest = pending;
+      this.#attempt = Promise.resolve().then(() => (this.#newest === pending ? this.#openAndDrain() : undefined));
+    }
     this.#attempt ??= this.#openAndDrain();
     return pending as Pending<Result>;
   }
@@ -157,13 +173,16 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
   }
 
   async #openAndDrain(): Promise<void> {
+    const orphanedAt = !isPageBuild && this.mayOverlap ? elapsedMs() - ORPHAN_MS : 0;
     try {
       this.#abort = new AbortController();
+      this.#abortIfUnused();
       // The first call is still being encoded.
       await (this.#retryMs > 0 && !isFake && delay(this.#retryMs));
       if (this.#abort.signal.aborted) return;
-      this.opened = await this.#open(this.#abort.signal);
+      this.opened ??= await this.#open(this.#abort.signal);
     } catch (error) {
+      if (this.opened !== undefined) return this.#openAndDrain();
       this.#attempt = undefined;
       this.#retryMs = Math.min(2 * this.#retryMs + RETRY_MS_STEP, RETRY_MS_MAX);
       if (!isTransient(error)) this.#failure = { error };
@@ -173,10 +192,12 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
     }
     const { opened } = this;
     let sliceBytes = 0;
-    for (const [pending, { start, size }] of this.#queue) {
+    for (const [pending, { start, size, queuedAt }] of this.#queue) {
       this.#remove(pending);
       pending.adopt(() => {
         opened.backend.check();
+        if (!isPageBuild && size > 0 && queuedAt < orphanedAt)
+          throw this.#serviceError('ServiceUnavailable', 503, 'The request timed out while the database was opening');
         return start(opened);
       });
       sliceBytes += size;

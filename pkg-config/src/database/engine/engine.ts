@@ -1,7 +1,9 @@
 // The interface between this package and the wasm module. The module's generated class has it, and so have the fakes in tests.
+import { isPageBuild } from '../../base/edition.js';
 import type { ArchiveFormat } from './archive-format.js';
 import type { ReadRound } from './loader.js';
 import type { StoredEngine, StoredFormat } from './stored-format.js';
+import type { TerminationGuard } from './termination.js';
 
 /** The index of each word in the register block. */
 export const Register = { Status: 0, Address: 1, Length: 2, Ticket: 3, Timed: 4, Recorded: 5, Noted: 6, IsWrite: 7 } as const;
@@ -297,6 +299,8 @@ export interface EngineModule {
   readonly requestLog?: { readRequestLog(engine: Engine, after: number): unknown; closeRequestLog(engine: Engine): void };
   /** A trap may leave state behind that all engines of the module's instance share. */
   readonly traps?: { noteTrap(): void; hasTrapped(): boolean };
+  /** Set on a host that terminates scripts. */
+  readonly termination?: TerminationGuard | undefined;
 }
 
 /** Loads the module; called when the first database is opened, and for the first one after a trap. */
@@ -304,16 +308,34 @@ export type EngineLoader = () => EngineModule | Promise<EngineModule>;
 
 let loader: EngineLoader | undefined;
 let loaded: Promise<EngineModule> | undefined;
+/** Used instead on a host that terminates requests. A promise that one of them has created may never settle. */
+let cache: { module?: EngineModule | undefined; hasBegun?: boolean } | undefined;
+
+/** Instantiating a compiled module takes fewer. */
+const LOAD_MICROTASKS = 32;
 
 /** Sets the loader of the module. Each host's entry calls it once. */
-export function installEngine(load: EngineLoader): void {
+export function installEngine(load: EngineLoader, mayBeTerminated = false): void {
   loader = load;
   loaded = undefined;
+  cache = mayBeTerminated ? {} : undefined;
+}
+
+/** Callers in the same turn share a load. A later one starts its own, and all use the first result. */
+async function cachedModule(load: EngineLoader): Promise<EngineModule> {
+  if (cache!.module?.traps?.hasTrapped()) cache = {};
+  const current = cache!;
+  for (let left = LOAD_MICROTASKS; current.hasBegun && current.module === undefined && left > 0; left -= 1) await undefined;
+  current.hasBegun = true;
+  const module = current.module ?? (await load());
+  current.module ??= module;
+  return current.module;
 }
 
 /** The module for a new database. A load that failed is retried by the next caller, and an instance that has trapped is replaced. */
 export async function engineModule(): Promise<EngineModule> {
   if (loader === undefined) throw new Error('No engine is installed: import snowglobe by its package name');
+  if (!isPageBuild && cache !== undefined) return cachedModule(loader);
   loaded ??= Promise.resolve().then(loader);
   const loading = loaded;
   const forget = (): void => {

@@ -7,7 +7,7 @@ import { Decoder } from '../../base/codec/decoder.js';
 import { BUFFER_BYTES_KEPT, responseWindow } from '../../base/codec/host-buffers.js';
 import { MemoryWindow } from '../../base/codec/memory.js';
 import { failed } from '../../base/deferred.js';
-import { isCore } from '../../base/edition.js';
+import { isCore, isPageBuild } from '../../base/edition.js';
 import {
   DatabaseClosedError,
   type DynamoDBServiceException,
@@ -18,6 +18,7 @@ import {
 import { type FailureCode, failureCodeOf, withFailureCode } from '../../base/failure-code.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
+import { TerminatedError } from '../../base/terminated-error.js';
 import { endPause, hasSlices } from '../../base/time-slice.js';
 import {
   Backend,
@@ -69,10 +70,12 @@ const CLOSED = new DatabaseClosedError();
 /** State shared by the sessions of one wasm instance. */
 const instances = new WeakMap<object, { readonly window: MemoryWindow; readonly numbers: Map<string, number> }>();
 
-function instanceOf({ memory, operations }: EngineModule) {
+function instanceOf({ memory, operations, termination }: EngineModule) {
   if (!instances.has(memory)) {
     const numbers = new Map(operations().map((name, number) => [name, number]));
-    instances.set(memory, { window: new MemoryWindow(memory), numbers });
+    const window = new MemoryWindow(memory);
+    termination?.onDiscard.push(() => window.renew());
+    instances.set(memory, { window, numbers });
   }
   return instances.get(memory)!;
 }
@@ -134,6 +137,7 @@ export class Session extends Backend implements EncodedResponse {
   onFailure: ((failure: Error) => void) | undefined;
   /** Called by {@link isOpen}, so that the session of an engine that was evicted without notice is superseded in time. */
   revalidate: (() => void) | undefined;
+  private releaseInstance: (() => void) | undefined;
   /** Set if the engine is a shard of a spread database, and can forward requests. */
   isShard = false;
   /** Returns what the response to a write has to wait for besides the storage, if anything. */
@@ -167,6 +171,11 @@ export class Session extends Backend implements EncodedResponse {
     this.numbers = numbers;
     if (hasSlices && clock.isReal) this.queue = new SliceQueue();
     this.responder = new Responder(this);
+  }
+
+  /** For a database that cannot reload: it continues in its wasm instance after another database's request was terminated there. */
+  retainInstance(): void {
+    this.releaseInstance = this.module.termination?.retain(this);
   }
 
   get session(): Session {
@@ -237,6 +246,8 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   requestBuffer(capacity: number): void {
+    // A termination must not leave the address of a freed area.
+    this.base = this.limit = 0;
     try {
       this.base = this.engine.requestBuffer(capacity);
     } catch (error) {
@@ -346,8 +357,8 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   releaseRequest(): void {
-    this.engine.releaseRequest();
     this.base = this.limit = 0;
+    this.engine.releaseRequest();
   }
 
   /** Not within a call. Returns the bytes that it has freed. */
@@ -821,8 +832,11 @@ export class Session extends Backend implements EncodedResponse {
 
   /** After a trap, the engine's state is undefined, so it is never called again. */
   fail(cause: unknown): Error {
+    const isInterrupted = !isPageBuild && this.module.termination?.check();
+    // A database that can reload supersedes its session instead.
+    if (isInterrupted) this.revalidate?.();
     if (this.hasFailed || this.isSuperseded) return this.rejection!;
-    const failure = new EngineFailedError(cause);
+    const failure = new EngineFailedError(isInterrupted ? new TerminatedError() : cause);
     let isStopped = false;
     const stop = (): void => {
       if (isStopped) return;
@@ -831,6 +845,7 @@ export class Session extends Backend implements EncodedResponse {
       void this.persistence?.abandon(failure);
       this.module.traps?.noteTrap();
       this.onFailure?.(failure);
+      this.releaseInstance?.();
       isStopped = true;
     };
     // After a stack overflow, there may be too little stack left to finish this now.
@@ -903,7 +918,17 @@ export class Session extends Backend implements EncodedResponse {
       await this.persistence?.close();
     } finally {
       this.loader?.stop(new DatabaseClosedError());
-      if (!this.hasFailed) this.engine.free();
+      if (!this.hasFailed) this.freeEngine();
     }
+  }
+
+  private freeEngine(): void {
+    try {
+      this.engine.free();
+    } catch (error) {
+      // A terminated request has left it borrowed.
+      if (!this.module.termination?.check()) throw error;
+    }
+    this.releaseInstance?.();
   }
 }

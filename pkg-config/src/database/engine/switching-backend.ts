@@ -109,7 +109,7 @@ export abstract class SwitchingBackend extends Backend {
     const session = new Session(engine, module, this.clock, this.ids, persistence);
     this.#session = session;
     this.switchSource(engine);
-    session.onChange(() => session === this.#session && this.sourceChanged(session), false);
+    session.onChange(() => session === this.#session && !session.isSuperseded && this.sourceChanged(session), false);
     session.onFailure = (failure) => {
       this.rejection = failure;
       this.rejectQueued(failure);
@@ -140,6 +140,7 @@ export abstract class SwitchingBackend extends Backend {
 
   requestBuffer(capacity: number): void {
     if (capacity > REQUEST_BYTES_MAX) throw this.serviceError('RequestEntityTooLargeException', 413, '');
+    this.limit = 0;
     this.#buffer.resize(capacity);
     this.limit = capacity;
   }

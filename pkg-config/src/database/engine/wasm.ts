@@ -3,11 +3,13 @@
 //
 // The package's public declarations do not import this file, because the generated code names types that not every host declares.
 
+import { isPageBuild } from '../../base/edition.js';
 import { ModuleLoadError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { moduleAt } from '../../base/module-files.js';
 import { type ModuleSource, providedModule } from '../../base/module-source.js';
 import { createGlue } from './glue.js';
+import { TerminationGuard } from './termination.js';
 
 /** The functions and classes that the wasm module exports. */
 export type Glue = ReturnType<typeof createGlue>;
@@ -17,12 +19,17 @@ export class WasmInstance {
   private readonly stackTop: number;
   private isDamaged = false;
 
-  /** @param moveStack adds to the stack pointer in the instance's memory, and returns the result */
   constructor(
     readonly glue: Glue,
-    private readonly moveStack: (bytes: number) => number,
+    private readonly exports: Record<string, unknown>,
+    readonly termination?: TerminationGuard,
   ) {
-    this.stackTop = moveStack(0);
+    this.stackTop = this.moveStack(0);
+  }
+
+  /** Adds to the stack pointer in the instance's memory, and returns the result. */
+  private moveStack(bytes: number): number {
+    return (this.exports['__wbindgen_add_to_stack_pointer'] as (bytes: number) => number)(bytes);
   }
 
   /** Records a trap. The stack is reset later, because wasm frames may still be active below the caller. */
@@ -38,24 +45,30 @@ export class WasmInstance {
   hasTrapped(): boolean {
     const leaked = this.stackTop - this.moveStack(0);
     if (leaked !== 0) this.moveStack(leaked);
+    // The glue has frames there too, and may have been terminated between two calls.
+    if (this.termination && leaked !== 0 && !this.isDamaged) this.termination.isInterrupted = true;
     this.isDamaged ||= leaked !== 0;
-    return this.isDamaged;
+    return this.termination?.check() || this.isDamaged;
   }
 }
 
 let compiled: WebAssembly.Module | undefined;
 
 /** Returns a new instance. A failure is not cached: the next call fetches the module again. @throws ModuleLoadError */
-export async function instantiate(): Promise<WasmInstance> {
+export async function instantiate(mayBeTerminated = false): Promise<WasmInstance> {
   const source = compiled ?? (await moduleSource());
   const glue = createGlue();
   const { instance, module } = await instantiated(source, glue.__wbg_get_imports()).catch((cause: unknown) => {
     throw loadError(cause);
   });
-  glue.__wbg_finalize_init(instance, module);
+  const termination = !isPageBuild && mayBeTerminated ? new TerminationGuard(instance.exports) : undefined;
+  const { exports } = termination ?? instance;
+  const bind = () => glue.__wbg_finalize_init({ exports } as WebAssembly.Instance, module);
+  bind();
+  // That also clears the glue's cached views.
+  termination?.onDiscard.push(bind);
   compiled = module;
-  const moveStack = instance.exports['__wbindgen_add_to_stack_pointer'] as (bytes: number) => number;
-  return new WasmInstance(glue, moveStack);
+  return new WasmInstance(glue, exports, termination);
 }
 
 async function moduleSource(): Promise<ModuleSource> {

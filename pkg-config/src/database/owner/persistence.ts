@@ -495,7 +495,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     void this.#driver.stop(failure);
     this.#closing ??= this.#release();
     const closed = this.#closing.catch(() => {}).finally(() => abandoned.delete(closed));
-    abandoned.add(closed);
+    // Otherwise its request may end first, and every later opening would wait forever.
+    if (!this.#host.isRequestScoped) abandoned.add(closed);
     return closed;
   }
 

@@ -3,23 +3,25 @@ import { deferred } from '../../base/deferred.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { withFailureCode } from '../../base/failure-code.js';
 // biome-ignore lint/style/noRestrictedImports: polls belong to their subscriber, and to its request.
-import { backgroundTimeout, clearHostTimeout, elapsedMs } from '../../base/host-timers.js';
+import { backgroundTimeout, clearHostTimeout, delay, elapsedMs } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
+import { TerminatedError } from '../../base/terminated-error.js';
+import { accessOf } from '../client/operations.js';
 import { copyOf, type DatabaseState, type StorageState, type Subscriber } from '../engine/backend.js';
 import type { ControlName } from '../engine/control.js';
 import type { Engine } from '../engine/engine.js';
 import { Pending } from '../engine/pending.js';
 import type { Session } from '../engine/session.js';
 import type { SessionPersistence } from '../engine/session-persistence.js';
-import type { SupersededError } from '../engine/superseded-error.js';
-import { type LiveQuery, SwitchingBackend, type Task } from '../engine/switching-backend.js';
+import { SupersededError } from '../engine/superseded-error.js';
+import { type LiveQuery, type RequestTask, SwitchingBackend, type Task } from '../engine/switching-backend.js';
 import type { Settings } from '../options/options.js';
 import type { PositionCommand } from '../streams/positions.js';
 import { Backlog, mayNeedNoSpace } from './backlog.js';
 import { Compaction } from './compaction.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { longRead } from './long-read.js';
-import { RequestDriver, type SharedWork } from './request-driver.js';
+import { HEARTBEAT_MS, RequestDriver, type SharedWork } from './request-driver.js';
 import { type Doubt, Rounds, type Tasks } from './rounds.js';
 
 /** How long, and how often, a write is at least retried while other instances take its slots. A slow store alone must not throttle it. */
@@ -63,6 +65,8 @@ export class SharedBackend extends SwitchingBackend {
   /** Whether another instance has taken over the upgrade of this one. */
   isDisplaced = false;
   #rounds: Rounds;
+  /** Set while the rounds have no usable engine after a termination. The next working request loads one. */
+  #isHalted = false;
   readonly #queue = new Set<Task>();
   /** The tasks that have started and are not settled, each with the interruption of its session. */
   readonly #running = new Map<Task, Interruption>();
@@ -73,11 +77,7 @@ export class SharedBackend extends SwitchingBackend {
   readonly #losses = new WeakMap<Task, Losses>();
   readonly #driver: RequestDriver | undefined;
   readonly #work: SharedWork = {
-    drive: (isDone) =>
-      this.#rounds.drive(
-        () => !isDone(),
-        () => !isDone() || this.#running.size > 0,
-      ),
+    drive: (isDone) => this.#drive(isDone),
     takeOver: () => this.#takeOver(),
   };
   /** On workerd: when the request of a task was last known to be alive. */
@@ -130,7 +130,17 @@ export class SharedBackend extends SwitchingBackend {
     };
   }
 
+  override get session(): Session | undefined {
+    this.#checkInstance();
+    return super.session;
+  }
+
+  get #hasEnded(): boolean {
+    return this.#rounds.isStopped && !this.#isHalted;
+  }
+
   storageState(): StorageState {
+    this.#checkInstance();
     return this.#rounds.state();
   }
 
@@ -182,7 +192,7 @@ export class SharedBackend extends SwitchingBackend {
     caller.onCancel = () => this.#withoutReads(() => pending.cancel(undefined));
     const onAlive = () => this.#aliveAt.set(submitted, elapsedMs());
     this.#submit(submitted);
-    void driver.attend(this.#work, () => isSettled || this.#rounds.isStopped, onAlive).then(() => caller.adopt(() => pending));
+    void driver.attend(this.#work, () => isSettled || this.#hasEnded, onAlive).then(() => caller.adopt(() => pending));
   }
 
   #submit(task: Task): void {
@@ -198,7 +208,7 @@ export class SharedBackend extends SwitchingBackend {
   }
 
   #enqueue(task: Task): void {
-    if (this.#rounds.isStopped) task.pending.reject(this.rejection);
+    if (this.#hasEnded) task.pending.reject(this.rejection);
     else this.#queue.add(task);
     this.#rounds.wake();
   }
@@ -211,7 +221,7 @@ export class SharedBackend extends SwitchingBackend {
       if (!this.#backlog.mayStart) break;
       if (!this.#queue.delete(task)) continue;
       if (now - (this.#aliveAt.get(task) ?? now) < ORPHAN_MS) this.#start(task);
-      else task.pending.reject(this.serviceError('ServiceUnavailable', 503, 'The request timed out before it was executed'));
+      else this.#timeOut(task);
     }
   }
 
@@ -258,21 +268,104 @@ export class SharedBackend extends SwitchingBackend {
     }
   }
 
-  #replaceSession({ engine }: LoadedEngine, persistence: SessionPersistence, doubt: Doubt | undefined): void {
+  #replaceSession({ engine, module }: LoadedEngine, persistence: SessionPersistence, doubt: Doubt | undefined): void {
     this.#interruption.doubt = doubt;
     this.#interruption = {};
     this.#lastStarted = 0;
     this.detach('another instance has written to the database');
-    const session = this.attach(engine, this.#rounds.store.module, persistence);
+    const session = this.attach(engine, module, persistence);
+    if (module.termination !== undefined) session.revalidate = () => this.#checkInstance();
     // A round counts on its tasks being executed when they are dispatched.
     session.queue = undefined;
     for (const query of this.liveQueries.values()) if (query.close !== undefined) this.subscribeOn(session, query);
   }
 
+  #checkInstance(): void {
+    if (super.session?.module.termination?.check() && !this.#rounds.isStopped) this.#halt();
+  }
+
+  /** Leaves the engine without calling it. Any write that has started may be committed. */
+  #halt(): void {
+    const error = new TerminatedError();
+    this.#isHalted = true;
+    this.#interruption.doubt = { through: this.#lastStarted, error };
+    this.#interruption = {};
+    this.#rounds.halt(error);
+    super.session?.supersede(`${error.message}. The next request reloads the database`);
+    this.#restartControlTasks();
+  }
+
+  async #drive(isDone: () => boolean): Promise<void> {
+    this.#checkInstance();
+    // An earlier call may have been terminated.
+    if (this.#isHalted) this.#halt();
+    const wereStranded = this.#running.size > 0 && (await this.#endStranded());
+    if (wereStranded || this.#isHalted) await this.#dropOrphans();
+    if (this.#isHalted) return this.#reload();
+    const rounds = this.#rounds;
+    try {
+      await rounds.drive(
+        () => !isDone(),
+        () => !isDone() || this.#running.size > 0,
+      );
+    } catch (error) {
+      this.#checkInstance();
+      if (!rounds.isStopped) throw error;
+    }
+  }
+
+  /** Ends the requests of earlier sessions whose microtasks a termination has discarded. Returns whether there were any. */
+  async #endStranded(): Promise<boolean> {
+    const earlier = [...this.#running].filter(([, interruption]) => interruption !== this.#interruption);
+    await delay(0);
+    const stranded = earlier.filter(
+      ([task, interruption]) => task.kind === 'request' && this.#running.get(task) === interruption,
+    );
+    for (const [task] of stranded) {
+      this.#end(task);
+      if (accessOf((task as RequestTask).request.operation ?? '') === 'read') this.#enqueue(task);
+      else this.giveUp(task, new SupersededError('the Worker request that was executing it was terminated'));
+    }
+    return stranded.length > 0;
+  }
+
+  /** Rejects the tasks of requests that have ended. The one that has exceeded the CPU limit would terminate its successor too. */
+  async #dropOrphans(): Promise<void> {
+    const queued = [...this.#queue].map((task) => [task, this.#aliveAt.get(task)] as const);
+    await delay(2 * HEARTBEAT_MS);
+    for (const [task, aliveAt] of queued) if (this.#queue.has(task) && this.#aliveAt.get(task) === aliveAt) this.#timeOut(task);
+  }
+
+  #timeOut({ pending }: Task): void {
+    pending.reject(this.serviceError('ServiceUnavailable', 503, 'The request timed out before it was executed'));
+  }
+
+  async #reload(): Promise<void> {
+    const rounds = this.#rounds;
+    const isNeeded = (): boolean => this.#isHalted && rounds === this.#rounds;
+    try {
+      const loaded = await this.engines.load(rounds.store.log.copy());
+      if (!isNeeded()) return loaded.release();
+      this.#rounds = rounds.handOver(new TerminatedError(), loaded);
+      this.#isHalted = false;
+      if (this.isOpen) this.onRewind?.();
+    } catch (error) {
+      if (isNeeded()) this.#rejectAll(this.session!.unavailable(error));
+    }
+  }
+
   #takeOver(): void {
-    if (this.#rounds.isStopped) return;
+    this.#checkInstance();
+    if (this.#rounds.isStopped || this.#isHalted) return;
+    // It stays set if this request is terminated too.
+    this.#isHalted = true;
     this.#rounds = this.#rounds.handOver(new StorageError('failed', 'the Worker request that was committing it was cancelled'));
-    // These wait for promises of the cancelled request, so nothing interrupts them. All are idempotent.
+    this.#restartControlTasks();
+    this.#isHalted = false;
+  }
+
+  /** They wait for promises of the previous working request, so nothing interrupts them. All are idempotent. */
+  #restartControlTasks(): void {
     for (const task of [...this.#running.keys()].filter(({ kind }) => kind === 'control')) {
       this.#end(task);
       this.#enqueue(task);
@@ -299,7 +392,7 @@ export class SharedBackend extends SwitchingBackend {
     if (waits && this.#driver !== undefined) {
       this.rejection ??= new DatabaseClosedError();
       const isIdle = () => [...this.#queue, ...this.#running.keys()].every(({ kind }) => kind !== 'request');
-      await this.#driver.attend(this.#work, () => this.#rounds.isStopped || isIdle());
+      await this.#driver.attend(this.#work, () => this.#hasEnded || isIdle());
     }
     return super.drain(waits);
   }
@@ -506,6 +599,7 @@ export class SharedBackend extends SwitchingBackend {
     while (rounds.committer.running !== undefined && driver === undefined) await rounds.committer.running;
     await rounds.markEnd();
     if (isIdle()) rounds.store.deadline.close();
+    this.#isHalted = false;
     await rounds.stop(new DatabaseClosedError());
     this.detach('the database is closed');
     this.#rejectAll(this.rejection);

@@ -39,7 +39,8 @@ export class Conversion<Engine> {
 
   /** `knownKeys` were there before the encryption key was read. Without them, the first load defines them. */
   constructor(
-    private readonly format: StoredFormat<Engine>,
+    /** Replaced with the wasm instance. */
+    public format: StoredFormat<Engine>,
     private readonly storage: StorageAdapter,
     private readonly database: string,
     private readonly anchor: Anchor,

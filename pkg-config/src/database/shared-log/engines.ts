@@ -6,9 +6,9 @@ import { dateOf } from '../../base/clock.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
 import { StorageError } from '../../base/storage-error.js';
 import { backfilled } from '../engine/backfilled.js';
-import type { Engine, EngineModule } from '../engine/engine.js';
+import { type Engine, type EngineModule, engineModule } from '../engine/engine.js';
 import { Loader, loaders, type SegmentSource } from '../engine/loader.js';
-import type { Location, StoredEngine, StoredFormat } from '../engine/stored-format.js';
+import type { Location, StoredEngine } from '../engine/stored-format.js';
 import type { Jobs } from '../jobs/jobs.js';
 import type { Host } from '../options/host.js';
 import { type Settings, storedEngineOptions } from '../options/options.js';
@@ -32,8 +32,6 @@ export const GROUP_TERM = 1;
 export interface SharedStore {
   readonly host: Host;
   readonly jobs: Jobs;
-  readonly module: EngineModule;
-  readonly format: StoredFormat<Engine & StoredEngine>;
   readonly storage: SharedStorage;
   readonly database: string;
   readonly isEncrypted: boolean;
@@ -72,6 +70,7 @@ export class LoadedEngine {
 
   /** `catalogue` is that of its root, and `origin` is set if it has none. */
   constructor(
+    readonly module: EngineModule,
     readonly engine: Engine & StoredEngine,
     source: SegmentSource,
     public generation: number,
@@ -100,7 +99,7 @@ export class LoadedEngine {
     const closed = new DatabaseClosedError();
     this.loader.stop(closed);
     void this.driver?.stop(closed);
-    if (this.hasFailed) return;
+    if (this.hasFailed || this.module.termination?.check()) return;
     this.engine.free();
   }
 }
@@ -115,6 +114,7 @@ export class EngineFactory {
 
   constructor(
     private readonly store: Omit<SharedStore, 'log'>,
+    private module: EngineModule,
     settings: Settings,
   ) {
     const cacheBytes = storedEngineOptions(settings).cacheBytes / 2;
@@ -133,15 +133,18 @@ export class EngineFactory {
   /** An engine with the slots that `log` has read. */
   async load(log: SharedLog): Promise<LoadedEngine> {
     for (;;) {
-      const { root } = log;
+      if (this.module.termination?.check()) this.module = await engineModule();
+      const [{ root }, { module }] = [log, this];
+      this.store.conversion.format = module.stored!;
       try {
         const loaded = await (root === undefined ? this.#fromSingleWriter(log) : this.#fromLog(log, root));
         this.#onProgress = undefined;
         // A conversion may have deleted what was being read.
         if (root === undefined) await log.sync().catch((error) => Promise.reject(error).finally(() => loaded.release()));
-        if (root !== undefined || log.root === undefined) return loaded;
+        if ((root !== undefined || log.root === undefined) && !module.termination?.check()) return loaded;
         loaded.release();
       } catch (error) {
+        if (module.termination?.check()) continue;
         if (!['damaged', 'busy'].includes((error as StorageError).reason)) throw error;
         await log.sync();
         if (log.root === root) throw error;
@@ -155,11 +158,12 @@ export class EngineFactory {
   }
 
   async #fromSingleWriter(log: SharedLog): Promise<LoadedEngine> {
-    const { conversion, database, module } = this.store;
+    const [{ conversion, database }, { module }] = [this.store, this];
     const { engine, refused, state } = await conversion.load(this.#options, { onProgress: this.#onProgress });
     for (const reason of refused) warnOfFallback(database, reason);
     const ready = await backfilled(engine ?? (new module.Engine(this.#options()) as Engine & StoredEngine));
     const loaded: LoadedEngine = new LoadedEngine(
+      module,
       ready,
       this.#source(log, () => loaded),
       0,
@@ -172,11 +176,11 @@ export class EngineFactory {
 
   async #fromLog(log: SharedLog, root: Root): Promise<LoadedEngine> {
     const { generation, value, group: first } = root;
-    const { database, format } = this.store;
+    const [{ database }, { module }] = [this.store, this];
     const [groups, last] = [[...log.groups], log.group];
     let loaded: LoadedEngine | undefined;
     const source = this.#source(log, () => loaded ?? { generation, isValid: true, isReleased: false, origin: undefined });
-    const job = checked(database, () => new format.ReplayJob(value, generation, this.#options()));
+    const job = checked(database, () => new module.stored!.ReplayJob(value, generation, this.#options()));
     const place = locationAt(job.cataloguePlace);
     try {
       const read = Float64Array.of(...job.cataloguePlace, 0, place[3]);
@@ -200,6 +204,7 @@ export class EngineFactory {
       throw error;
     }
     loaded = new LoadedEngine(
+      module,
       await backfilled(checked(database, () => job.finish())),
       source,
       generation,

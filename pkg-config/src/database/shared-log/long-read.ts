@@ -36,7 +36,7 @@ export async function longRead(
       if (pinsAll || (log.generation === generation && log.keys?.id === keys?.id)) break;
     }
     const loaded = await engines.load(log);
-    const session = new Session(loaded.engine, store.module, clock.fork(), { seed: 0, sequence: 0 });
+    const session = new Session(loaded.engine, loaded.module, clock.fork(), { seed: 0, sequence: 0 });
     free = () => {
       loaded.hasFailed = session.hasFailed;
       session.supersede('the read has ended');

@@ -161,8 +161,6 @@ export async function openShared(
     const store = {
       host: settings.host,
       jobs,
-      module,
-      format,
       storage,
       database,
       isEncrypted: encryption !== undefined,
@@ -173,7 +171,7 @@ export async function openShared(
       health,
       space,
     };
-    const engines = new EngineFactory(store, settings);
+    const engines = new EngineFactory(store, module, settings);
     await log.sync();
     if (log.root !== undefined) await conversion.restoreMarker(plain).catch(ignoreFull);
     const shared = new SharedBackend(store, engines, await engines.load(log), settings);

@@ -6,7 +6,7 @@ import { deferred } from '../../base/deferred.js';
 import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../base/host-timers.js';
 
 const POLL_MS = 5;
-const HEARTBEAT_MS = 20;
+export const HEARTBEAT_MS = 20;
 /** The polls without a heartbeat after which the working request counts as cancelled. All timers share a thread, so a pause counts as one. */
 const MISSED_POLLS_MAX = 200;
 
@@ -60,8 +60,8 @@ export class RequestDriver {
     await delay(POLL_MS);
     heartbeat.missedPolls = Math.max(heartbeat.missedPolls, missedPolls);
     if (heartbeat !== this.#heartbeat || missedPolls < MISSED_POLLS_MAX) return;
-    this.#heartbeat = undefined;
     work.takeOver?.();
+    this.#heartbeat = undefined;
   }
 
   /** It also returns if another request has taken over. */

@@ -424,7 +424,8 @@ export class Rounds {
       const isConfirmed = await check;
       if (isConfirmed) progress.confirmed = lastOrder;
       if (isConfirmed && isCommit) progress.committed = written;
-      this.#inFlight.through = 0;
+      // After a termination, a successor must not repeat committed writes.
+      if (!isConfirmed) this.#inFlight.through = 0;
       this.#confirmedThrough = arrived;
       this.#endBackoff();
       if (isConfirmed && isCommit) this.#saved();
@@ -639,26 +640,33 @@ export class Rounds {
 
   /**
    * Stops without waiting for the work in flight, and interrupts the requests. The successor is another writer of the log, so it is safe
-   * even if that work continues.
+   * even if that work continues. It inherits the engine, unless it gets another one.
    */
-  handOver(error: Error): Rounds {
+  handOver(error: Error, loaded = this.#loaded): Rounds {
     const { store, engines, tasks, staleMs } = this;
     const successor = new Rounds({ ...store, log: store.log.copy() }, engines, tasks, staleMs);
     this.#loaded.isValid = false;
     this.committer.abandon(error);
     store.writes.forgetSlow();
-    successor.use(this.#loaded, { through: this.#inFlight?.through ?? 0, error });
-    successor.#isInherited = true;
+    successor.use(loaded, { through: this.#inFlight?.through ?? 0, error });
+    successor.#isInherited = loaded === this.#loaded;
+    if (!successor.#isInherited) this.#loaded.release();
     successor.#failure = this.#failure;
     if (this.#failure !== undefined) successor.#retry.fail(this.#failure.error, this.#retry.failures);
     successor.#checkpointRetry.inherit(this.#checkpointRetry.error);
-    this.#jobs.close();
     successor.#savedAt = this.#savedAt;
     if (this.isDeleted) successor.#rejection = this.#rejection;
+    this.halt(error);
+    return successor;
+  }
+
+  /** Stops until {@link handOver}, without calling the engine. */
+  halt(error: Error): void {
     this.#isStopped = true;
+    this.committer.abandon(error);
+    this.#jobs.close();
     this.#inFlight?.round?.reject(error);
     this.#rejectNext(error);
-    return successor;
   }
 
   /** Records the end of the log, if this instance has written. All data is stored, so a failing storage must not hold up `close()`. */

@@ -2,6 +2,7 @@
 // so it holds plain data only. It has no reference to its owner, which the garbage collector can then take.
 
 import { isCore } from '../../base/edition.js';
+import { isTrap } from '../../base/errors.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
 import type { StoredEngine } from '../../database/engine/stored-format.js';
@@ -72,6 +73,10 @@ export class Lease {
   #engine: (Engine & StoredEngine) | undefined;
   #savedRevision: number | undefined;
   #hasTrapped = false;
+  /** Set if it stays in an interrupted instance: see {@link mustStay}. */
+  isStaying = false;
+  /** Set by the registry, on a host that terminates scripts. */
+  releaseInstance: (() => void) | undefined;
 
   constructor(readonly terms: LeaseTerms) {
     this.touch();
@@ -86,6 +91,7 @@ export class Lease {
   /** An engine that has trapped is not called again, not even to free it. Later loads get a new wasm instance. */
   noteTrap(): void {
     this.#hasTrapped = true;
+    this.isStaying = false;
     this.terms.module.traps?.noteTrap();
   }
 
@@ -100,7 +106,22 @@ export class Lease {
   }
 
   get #isSaved(): boolean {
-    return this.#engine !== undefined && !this.#hasTrapped && this.#engine.revision() === this.#savedRevision;
+    return this.#inspect((engine) => engine.revision() === this.#savedRevision) === true;
+  }
+
+  /** Undefined without a usable engine. The caller may be another object, which must not fail. */
+  #inspect<Result>(read: (engine: Engine & StoredEngine) => Result): Result | undefined {
+    try {
+      return this.#engine === undefined || this.#hasTrapped ? undefined : read(this.#engine);
+    } catch (error) {
+      if (!isTrap(error)) throw error;
+      return void this.noteTrap();
+    }
+  }
+
+  /** Whether it has data that a new wasm instance could not load. */
+  get mustStay(): boolean {
+    return (!this.terms.isEvictable || this.hasUnstoredWrites) && !this.#hasTrapped;
   }
 
   /** Whether freeing it may lose acknowledged writes. */
@@ -114,16 +135,16 @@ export class Lease {
     return waiters + unfinished + this.operations === 0 && this.handles.size === 1 && this.#isSaved;
   }
 
-  /** Frees the engine and its jobs. */
+  /** Frees the engine and its jobs. It may be repeated after a termination. */
   revoke(): void {
-    const engine = this.#engine;
     const handles = [...this.handles];
     this.wasSaved = this.#isSaved;
+    if (this.terms.isEvictable) this.summary = this.#inspect(summarize) ?? this.summary;
     this.isRevoked = true;
     this.#engine = undefined;
     this.handles.clear();
-    if (this.#hasTrapped) return;
-    if (engine !== undefined && this.terms.isEvictable) this.summary = summarize(engine);
+    this.releaseInstance?.();
+    if (this.#hasTrapped || this.terms.module.termination?.isInterrupted) return;
     for (const handle of handles) handle.free();
   }
 }

@@ -4,6 +4,7 @@
 import { isTrap } from '../../base/errors.js';
 import type { EngineModule } from '../../database/engine/engine.js';
 import type { Handle, Lease } from './lease.js';
+import { registry } from './registry.js';
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -49,7 +50,7 @@ function leasedMethod(name: PropertyKey): Method {
   const atMs = UNTIMED.test(String(name)) ? 0 : undefined;
   return function (this: Leased, ...args) {
     const { [HANDLE]: handle, [LEASE]: lease, [REVOKED]: revoked } = this;
-    if (lease.isRevoked) {
+    if (registry.check(lease)) {
       const error = revoked();
       if (CLEANUP.has(name)) return undefined;
       throw error;
@@ -71,7 +72,7 @@ function leasedPrototype(prototype: object): object {
   for (const name of [...Reflect.ownKeys(prototype), '__wbg_ptr']) {
     const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
     function get(this: Leased): unknown {
-      if (descriptor !== undefined && this[LEASE].isRevoked) throw this[REVOKED]();
+      if (descriptor !== undefined && registry.check(this[LEASE])) throw this[REVOKED]();
       return this[HANDLE][name];
     }
     members[name] = descriptor?.value ? { value: leasedMethod(name), writable: true } : { get };
@@ -96,7 +97,7 @@ export function leasedModule(lease: Lease, options: object, revoked: () => Error
   const tracked = <Class extends object>(Class: Class): Class =>
     new Proxy(Class, {
       construct(target, args: object[]) {
-        if (lease.isRevoked) throw revoked();
+        if (registry.check(lease)) throw revoked();
         const all = [...args.slice(0, -1), { ...args.at(-1), ...options }];
         return track(enter(lease, () => Reflect.construct(target as Method, all)) as Handle, lease, revoked);
       },

@@ -2,7 +2,7 @@
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
 
 import { DatabaseClosedError } from '../../base/errors.js';
-import { clearHostTimeout, elapsedMs, hostTimeout } from '../../base/host-timers.js';
+import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
 import type { Session } from '../../database/engine/session.js';
@@ -116,7 +116,7 @@ export class ObjectDatabase implements EngineSource {
   }
 
   checkLease(): void {
-    if (this.#loaded?.lease.isRevoked === true) this.#unload(new EvictedError());
+    if (this.#loaded !== undefined && registry.check(this.#loaded.lease)) this.#unload(new EvictedError());
   }
 
   get #current(): Loaded | undefined {
@@ -125,7 +125,7 @@ export class ObjectDatabase implements EngineSource {
   }
 
   isReady(): boolean {
-    return this.#current?.guard.isIntactNow() === true && !this.#mustDiscard;
+    return this.#current?.guard.isIntactNow() === true && !this.#mustDiscard && !this.#loaded!.lease.isStaying;
   }
 
   get #mustDiscard(): boolean {
@@ -175,6 +175,12 @@ export class ObjectDatabase implements EngineSource {
         this.#checkpointError = undefined;
         continue;
       }
+      if (loaded.lease.isStaying) {
+        // While the storage fails, the engine keeps its relaxed writes, and serves.
+        await loaded.persistence.save().catch(() => {});
+        registry.sweep();
+        if (loaded !== this.#current) continue;
+      }
       if (mayDiscard && this.#mustDiscard) {
         mayDiscard = false;
         this.#discardTime = elapsedMs() + DISCARD_MS;
@@ -220,6 +226,7 @@ export class ObjectDatabase implements EngineSource {
       if (!lease.isRevoked) {
         const { isSaved, fault, error } = persistence.state();
         if (isSaved) lease.markSaved(unleased(engine));
+        if (isSaved && lease.isStaying) hostMicrotask(() => registry.sweep());
         const isFull = fault !== undefined && error instanceof StorageError && error.reason === 'full';
         this.#overflow = isFull && session.isShard ? error : undefined;
       }

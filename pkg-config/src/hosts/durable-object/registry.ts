@@ -35,17 +35,44 @@ class Registry {
   readonly #loading = new Set<Lease>();
   /** Frees what cannot be evicted once its owner is collected. Older compatibility dates have no finalizers. */
   readonly #finalizers =
-    typeof FinalizationRegistry === 'function' ? new FinalizationRegistry<Lease>((lease) => this.revoke(lease)) : undefined;
+    typeof FinalizationRegistry === 'function' ? new FinalizationRegistry<Lease>((lease) => this.#collect(lease)) : undefined;
 
   /** Registers a database that is about to be loaded. */
   grant(terms: LeaseTerms): Lease {
     setUnloader(evict);
+    this.sweep();
     // A trap has replaced the wasm instance.
     this.revokeIdle((module) => module !== terms.module);
     const lease = new Lease(terms);
     this.#leases.add(lease);
     this.#loading.add(lease);
+    lease.releaseInstance = terms.module.termination?.retain();
     return lease;
+  }
+
+  /** Revokes the leases of terminated requests, and those that can leave an interrupted instance. No lease may be in a call. */
+  sweep(): void {
+    for (const lease of this.#leases) this.#sweepOne(lease);
+  }
+
+  #sweepOne(lease: Lease): void {
+    const { module } = lease.terms;
+    const isTerminated = lease.depth > 0;
+    if (!isTerminated && !module.termination?.check()) return;
+    if (isTerminated && module.traps?.hasTrapped()) lease.noteTrap();
+    lease.isStaying = !isTerminated && lease.mustStay;
+    if (!lease.isStaying) this.revoke(lease);
+  }
+
+  /** To be called before each use of an engine. Returns whether its lease is revoked. */
+  check(lease: Lease): boolean {
+    if (!lease.isRevoked && !lease.isStaying && lease.terms.module.termination?.check()) this.#sweepOne(lease);
+    return lease.isRevoked;
+  }
+
+  #collect(lease: Lease): void {
+    this.#sweepOne(lease);
+    this.revoke(lease);
   }
 
   /** Frees the idle engines in some wasm instances. */
@@ -84,9 +111,10 @@ class Registry {
   }
 
   revoke(lease: Lease): void {
-    if (!this.#leases.delete(lease)) return;
-    this.#finalizers?.unregister(lease);
+    if (!this.#leases.has(lease)) return;
     lease.revoke();
+    this.#leases.delete(lease);
+    this.#finalizers?.unregister(lease);
   }
 
   /** Called by the memory budget. Frees the least recently used idle engine, or else a stalled one. Returns false if there is neither. */

@@ -6,6 +6,7 @@ import { DynamoDBServiceException } from '../../base/errors.js';
 import { backgroundTimeout, clearHostTimeout, hostMicrotask } from '../../base/host-timers.js';
 import { failureOf, summaryOf } from '../../base/serialized-error.js';
 import { hasSlices } from '../../base/time-slice.js';
+import { whenFree } from '../../database/client/caller.js';
 import { type Backend, copyOf } from '../../database/engine/backend.js';
 import { type Controls, invokeControl } from '../../database/engine/control.js';
 import { Pending } from '../../database/engine/pending.js';
@@ -236,7 +237,7 @@ export class DatabaseServer {
   async #execute({ operation, bytes, client, number, acknowledged, isRetry, writers }: Message<'request'>): Promise<void> {
     const { backend } = this.#served;
     // A port of the application's own may deliver a message while a request is being encoded.
-    while (backend.busy) await undefined;
+    if (backend.busy) await new Promise<void>((resolve) => whenFree(backend, resolve));
     const id = this.#options.hasFailover ? { writers, client, number, acknowledged, isRetry } : undefined;
     const { retries } = this.#options;
     const [request, key] = [{ operation, bytes, id }, `${client} ${number}`];

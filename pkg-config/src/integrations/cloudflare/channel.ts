@@ -107,6 +107,7 @@ export class ObjectChannel implements RequestChannel {
       this.requestBuffer(0);
       throw this.#error(TOO_LARGE);
     }
+    area.limit = 0;
     area.buffer.resize(capacity);
     area.limit = capacity;
   }
