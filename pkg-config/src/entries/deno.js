@@ -13,9 +13,10 @@ provideModule(async () => {
   }
 });
 
-function read() {
+// Supabase restricts synchronous reads after start-up.
+async function read() {
   try {
-    return Deno.readFileSync(new URL('../snowglobe_wasm_bg.wasm', import.meta.url));
+    return await Deno.readFile(new URL('../snowglobe_wasm_bg.wasm', import.meta.url));
   } catch (cause) {
     const message = `Deno ${Deno.version.deno} needs read access to snowglobe's wasm module: pass --allow-read, or use Deno 2.6 or later`;
     throw new Error(message, { cause });
