@@ -23,6 +23,7 @@ installEngine(async () => {
 }, isWorkerd);
 
 export type { SalvageReport, StorageJob, StorageProblem, StorageStats } from './api/maintenance.js';
+export { type PostgresClient, PostgresStorage, type PostgresStorageOptions } from './api/postgres-storage.js';
 export { Regions } from './api/regions.js';
 export {
   type ConnectedSnowglobe,

@@ -18,6 +18,7 @@ import { DurableObjectStorage } from '../hosts/durable-object/durable-object.js'
 import { DenoKvStorage } from '../hosts/object-stores/deno-kv.js';
 import { R2Storage } from '../hosts/object-stores/r2.js';
 import { S3Storage } from '../hosts/object-stores/s3.js';
+import { PostgresStorage } from './postgres-storage.js';
 import { Regions } from './regions.js';
 import { Snowglobe } from './snowglobe.js';
 
@@ -28,7 +29,7 @@ const classes = [
   isCore ? [] : [Regions, Cluster, Faults, Metrics],
   // A client with the `instanceOf` option has a different prototype. It may be proxied, but its `Caller` is not.
   [Caller],
-  isPageBuild ? [] : [DirectoryStorage, DenoKvStorage, DurableObjectStorage, R2Storage, S3Storage],
+  isPageBuild ? [] : [DirectoryStorage, DenoKvStorage, DurableObjectStorage, PostgresStorage, R2Storage, S3Storage],
 ];
 
 markRaw(classes.flat());

@@ -6,6 +6,7 @@ import { copySegments, correctedSegments, dropDamage, recoverPrefix, SALVAGE_CAC
 import { Source } from './source.js';
 
 export { hasConditionalWrites, openShared } from '../database/shared-log/open.js';
+export { PostgresTable } from '../hosts/object-stores/postgres.js';
 export { openReadOnly } from './read-only.js';
 
 export const salvage = isCore

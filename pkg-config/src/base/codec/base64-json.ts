@@ -2,7 +2,9 @@
 
 export function decodeBase64(text: string): Uint8Array {
   const characters = atob(text);
-  return new Uint8Array(characters.length).map((_, index) => characters.charCodeAt(index));
+  const bytes = new Uint8Array(characters.length);
+  for (let at = 0; at < bytes.length; at += 1) bytes[at] = characters.charCodeAt(at);
+  return bytes;
 }
 
 /** A reviver for `JSON.parse`. */

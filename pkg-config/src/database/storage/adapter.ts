@@ -6,8 +6,8 @@ export interface StorageOperation {
 
 /**
  * A key-value store for a database, with string keys and binary values. Any object with these methods works. The package provides
- * `MemoryStorage`, `DirectoryStorage`, `DurableObjectStorage`, `DenoKvStorage`, `R2Storage` and `S3Storage`; in browsers, pass
- * `'indexeddb'` or `'opfs'`.
+ * `MemoryStorage`, `DirectoryStorage`, `DurableObjectStorage`, `DenoKvStorage`, `PostgresStorage`, `R2Storage` and `S3Storage`;
+ * in browsers, pass `'indexeddb'` or `'opfs'`.
  *
  * A write must be durable when its promise resolves. Errors reach the caller of `flush()`, `close()` or `open()` unchanged, and
  * previously stored data stays valid. The built-in adapters throw `StorageError`.

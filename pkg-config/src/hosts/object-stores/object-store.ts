@@ -1,4 +1,4 @@
-// What the adapters for R2 and S3 have in common. They name their objects alike, so either can open a database in an R2 bucket.
+// What the adapters for R2, S3 and PostgreSQL have in common. They encode keys alike, so the first two can open the same R2 bucket.
 
 import { backoffMs } from '../../base/backoff.js';
 import { delay } from '../../base/host-timers.js';
@@ -6,7 +6,7 @@ import { StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { hex } from '../../database/storage/keys.js';
 
-/** The limit of both stores. */
+/** The limit of R2 and S3. It also fits an index entry of PostgreSQL. */
 const NAME_BYTES_MAX = 1_024;
 /** A Worker can have six connections open. */
 const CONCURRENT_CALLS = 6;

@@ -1,0 +1,94 @@
+// The public class of the PostgreSQL adapter. Its statements load on first use, so that other programs do not parse them at start-up.
+
+import { expect, isRecord, rejectUnknown } from '../base/checks.js';
+import { isPageBuild } from '../base/edition.js';
+import { missingFeature } from '../base/missing-feature.js';
+import type { StorageAdapter, StorageOperation } from '../database/storage/adapter.js';
+import { setStoreIdentity } from '../hosts/object-stores/object-store.js';
+import type { Driver, PostgresTable } from '../hosts/object-stores/postgres.js';
+import { lazyModule } from './lazy-modules.js';
+
+/** A `Pool` or a connected `Client` of `pg`, the `sql` function of postgres.js, or an object with the same method. */
+export type PostgresClient =
+  | { query(text: string, values: (string | number | Uint8Array)[]): PromiseLike<unknown> }
+  | { unsafe(text: string, values: (string | number | Uint8Array)[]): PromiseLike<unknown> };
+
+/** The options of {@link PostgresStorage}. */
+export interface PostgresStorageOptions {
+  /** The schema of the table `storage`, without quotes. Defaults to `snowglobe`. */
+  schema?: string | undefined;
+}
+
+/** Drivers hold a value several times, and as hexadecimal text. */
+const VALUE_BYTES_MAX = 4_194_304;
+/** PostgreSQL silently truncates longer identifiers. */
+const IDENTIFIER_BYTES_MAX = 63;
+
+/**
+ * Storage adapter for PostgreSQL: `new PostgresStorage(pool)`. Any number of instances can share it. It creates its table on first use,
+ * and never closes the client.
+ */
+export class PostgresStorage implements StorageAdapter {
+  readonly maxValueBytes: number = VALUE_BYTES_MAX;
+  readonly supportsGetRange = true;
+  readonly #client: PostgresClient;
+  readonly #schema: string;
+  #table: PostgresTable | undefined;
+
+  /** @throws TypeError if `client` is not a PostgreSQL client, or for invalid options */
+  constructor(client: PostgresClient, options: PostgresStorageOptions = {}) {
+    if (isPageBuild) throw missingFeature('PostgresStorage in its build for browsers');
+    const { query, unsafe, savepoint }: Driver = Object(client);
+    // The value is not shown, because it may contain credentials.
+    if (typeof (query ?? unsafe) !== 'function' || typeof savepoint === 'function') {
+      throw new TypeError(
+        'PostgresStorage expects a client such as `postgres(url)` or `new pg.Pool()`, not a URL, a promise, a transaction or a supabase-js client',
+      );
+    }
+    expect(isRecord(options), 'the options of PostgresStorage', options, 'an object');
+    rejectUnknown('PostgresStorage option', options, ['schema']);
+    const { schema = 'snowglobe' } = options;
+    // A table in `pg_temp` would end with its connection.
+    const isName = typeof schema === 'string' && /^(?!pg_)[^\0\p{Cs}]+$/u.test(schema);
+    const fits = isName && new TextEncoder().encode(schema).length <= IDENTIFIER_BYTES_MAX;
+    expect(fits, 'schema', schema, `a name of 1 to ${IDENTIFIER_BYTES_MAX} bytes that does not start with pg_`);
+    this.#client = client;
+    this.#schema = schema;
+    if (new.target === PostgresStorage) setStoreIdentity(this, [client, schema]);
+  }
+
+  async get(key: string): Promise<Uint8Array | undefined> {
+    return (await this.#load()).getRange(key, 0, Number.MAX_SAFE_INTEGER);
+  }
+
+  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    return (await this.#load()).getRange(key, offset, length);
+  }
+
+  async put(key: string, value: Uint8Array): Promise<void> {
+    return (await this.#load()).put(key, value);
+  }
+
+  async create(key: string, value: Uint8Array): Promise<boolean> {
+    return (await this.#load()).create(key, value);
+  }
+
+  async delete(key: string): Promise<void> {
+    return (await this.#load()).delete(key);
+  }
+
+  async list(prefix: string): Promise<string[]> {
+    return (await this.#load()).list(prefix);
+  }
+
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
+    return (await this.#load()).batch(operations);
+  }
+
+  async #load(): Promise<PostgresTable> {
+    if (this.#table) return this.#table;
+    const { PostgresTable } = await lazyModule('unowned');
+    this.#table ??= new PostgresTable(this.#client, this.#schema);
+    return this.#table;
+  }
+}

@@ -1,0 +1,215 @@
+// A table of PostgreSQL as a shared store. Each call is one statement without session state, so it works behind a transaction pooler.
+
+import { joined } from '../../base/bytes.js';
+import { decodeBase64 } from '../../base/codec/base64-json.js';
+import { StorageError, type StorageErrorReason, storageError } from '../../base/storage-error.js';
+import { checkRange, type StorageOperation } from '../../database/storage/adapter.js';
+import { keysOf, objectName, withRetries } from './object-store.js';
+
+type Parameter = string | number | Uint8Array;
+
+/** The members of all drivers. */
+export interface Driver {
+  query?(text: string, values: Parameter[]): PromiseLike<unknown>;
+  unsafe?(text: string, values: Parameter[]): PromiseLike<unknown>;
+  /** Of a `pg` client: `T` inside a transaction. */
+  getTransactionStatus?(): string | null;
+  /** Of a postgres.js transaction. */
+  savepoint?: unknown;
+  /** Of postgres.js, from version 4. */
+  stats?: unknown;
+  reserve?(): Promise<Driver & { release(): void }>;
+}
+
+/** Beyond every value, while an offset plus a length still fits an `int`. */
+const RANGE_MAX = 1e9;
+const COLUMNS = '(key text COLLATE "C" PRIMARY KEY, value bytea NOT NULL)';
+/** A range read of a compressed value would decompress it from its start. */
+const UNCOMPRESSED = 'ALTER value SET STORAGE EXTERNAL';
+const OR_REPLACE = 'ON CONFLICT (key) DO UPDATE SET value = excluded.value';
+const ROW_SECURITY = 'row-level security could hide rows from this role. Connect as the owner of the table';
+
+/** The SQLSTATE, or '' if no response has caused the error. Bun has it in `errno`. System codes such as EPIPE start with E. */
+function sqlState(error: unknown): string {
+  const { code, errno } = Object(error);
+  return [code, errno].find((state) => typeof state === 'string' && /^[^E]\w{4}$/.test(state)) ?? '';
+}
+
+/** No response, a connection exception, a rollback, a restart, or too many connections. */
+const isTransient = (error: unknown): boolean =>
+  !(error instanceof StorageError) && /^(?:$|08|40|57P0|53300)/.test(sqlState(error));
+
+const isTableMissing = (error: unknown): boolean => sqlState(error) === '42P01';
+
+/** An escape string means the same with either setting of `standard_conforming_strings`. */
+const stringLiteral = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
+
+/** Drivers would store other values as their text. */
+function checkedValue(value: Uint8Array): Uint8Array {
+  if (ArrayBuffer.isView(value)) return value;
+  throw new TypeError('PostgresStorage expects values of type Uint8Array');
+}
+
+/**
+ * postgres.js 4 pipelines statements when its pool is busy, and some transaction poolers then lose responses. A reserved connection has only
+ * this statement. Version 3 pipelines nothing behind one with parameters, and would return a lost reserved connection to its pool.
+ */
+async function query(client: Driver, text: string, values: Parameter[]): Promise<unknown> {
+  if (client.query) return client.query(text, values);
+  const reserved = client.stats ? await client.reserve?.() : undefined;
+  try {
+    return await (reserved ?? client).unsafe!(text, values);
+  } finally {
+    reserved?.release();
+  }
+}
+
+/** The implementation of `PostgresStorage`. */
+export class PostgresTable {
+  readonly #client: Driver;
+  /** Both names are quoted. */
+  readonly #schema: string;
+  readonly #table: string;
+  /** From then on, a missing table is lost data, which creating it again would hide. */
+  #hasSeenTable = false;
+
+  constructor(client: Driver, schema: string) {
+    this.#client = client;
+    this.#schema = `"${schema.replaceAll('"', '""')}"`;
+    this.#table = `${this.#schema}.storage`;
+  }
+
+  /** Base64 is shorter than the text of a `bytea`, and does not depend on the client's parser for that type. */
+  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    checkRange(offset, length);
+    const [encoded] = await this.#execute(
+      `SELECT encode(substr(value, $2::int, $3::int), 'base64') FROM ${this.#table} WHERE key = $1`,
+      [objectName(key), Math.min(offset + 1, RANGE_MAX), Math.min(length, RANGE_MAX)],
+    );
+    return encoded === undefined ? undefined : decodeBase64(encoded);
+  }
+
+  async put(key: string, value: Uint8Array): Promise<void> {
+    await this.#insert(key, value, OR_REPLACE);
+  }
+
+  async create(key: string, value: Uint8Array): Promise<boolean> {
+    return (await this.#insert(key, value, 'ON CONFLICT (key) DO NOTHING RETURNING key')).length > 0;
+  }
+
+  #insert(key: string, value: Uint8Array, onConflict: string): Promise<string[]> {
+    const text = `INSERT INTO ${this.#table} (key, value) VALUES ($1, $2) ${onConflict}`;
+    return this.#execute(text, [objectName(key), checkedValue(value)]);
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#execute(`DELETE FROM ${this.#table} WHERE key = $1`, [objectName(key)]);
+  }
+
+  /** Every opening and every commit lists keys, so this is where hidden rows are ruled out. */
+  async list(prefix: string): Promise<string[]> {
+    const start = objectName(prefix);
+    // Object names have no `!`, and all their characters sort before DEL.
+    const names = await this.#execute(
+      `SELECT key FROM ${this.#table} WHERE key COLLATE "C" BETWEEN $1 AND $2 UNION ALL SELECT '!' WHERE row_security_active($3::text)`,
+      [start, `${start}\x7f`, this.#table],
+    );
+    if (names.includes('!')) throw this.#error('denied', ROW_SECURITY);
+    return keysOf(names);
+  }
+
+  async batch(operations: readonly StorageOperation[]): Promise<void> {
+    if (operations.length === 0) return;
+    // A statement can change a row only once.
+    const latest = new Map(operations.map(({ key, value }) => [objectName(key), value]));
+    const values: Uint8Array[] = [];
+    let end = 1;
+    const rows = Array.from(latest, ([key, value]) => {
+      if (value === undefined) return { key };
+      values.push(checkedValue(value));
+      end += value.length;
+      return { key, start: end - value.length, length: value.length };
+    });
+    // Only batches lock several rows, so serializing them prevents all deadlocks. The lock ends with the statement.
+    await this.#execute(
+      `WITH batch AS (SELECT op.* FROM pg_advisory_xact_lock(hashtext($1)), json_to_recordset($2::text::json) op(key text, start int, length int)),
+deleted AS (DELETE FROM ${this.#table} WHERE key = ANY (ARRAY(SELECT key FROM batch WHERE start IS NULL)))
+INSERT INTO ${this.#table} (key, value) SELECT key, substr($3::bytea, start, length) FROM batch WHERE start > 0 ${OR_REPLACE}`,
+      [this.#table, JSON.stringify(rows), joined(values)],
+    );
+  }
+
+  /** Executes a statement on the table, and returns its only column. */
+  async #execute(text: string, values: Parameter[]): Promise<string[]> {
+    const send = () => this.#send(text, values);
+    const attempt = this.#hasSeenTable ? send : () => this.#withTable(send);
+    try {
+      const column = await withRetries(attempt, isTransient);
+      this.#hasSeenTable = true;
+      return column;
+    } catch (error) {
+      throw await this.#translate(error);
+    }
+  }
+
+  /** Creates the table if `send` misses it. */
+  async #withTable(send: () => Promise<string[]>): Promise<string[]> {
+    try {
+      return await send();
+    } catch (error) {
+      if (!isTableMissing(error)) throw error;
+    }
+    // CREATE SCHEMA IF NOT EXISTS needs a privilege even if the schema exists.
+    const block = `BEGIN IF to_regnamespace(${stringLiteral(this.#schema)}) IS NULL THEN CREATE SCHEMA ${this.#schema}; END IF;
+CREATE TABLE ${this.#table} ${COLUMNS}; ALTER TABLE ${this.#table} ${UNCOMPRESSED}; END`;
+    // It also fails if another instance has just created the table.
+    return this.#send(`DO ${stringLiteral(block)}`, []).then(send, (failure) =>
+      send().catch((error) => Promise.reject(isTableMissing(error) ? failure : error)),
+    );
+  }
+
+  async #send(text: string, values: Parameter[]): Promise<string[]> {
+    const client = this.#client;
+    const result = await query(client, text, values);
+    // A rollback would undo an acknowledged write.
+    if (client.getTransactionStatus?.() === 'T') throw this.#error('failed', 'the client is in a transaction. Pass a pool');
+    const rows = Object(result).rows ?? result;
+    if (!Array.isArray(rows)) throw this.#error('failed', 'the client returned neither an array nor { rows }');
+    // The client may rename columns.
+    return Array.from(rows, (row) => Object.values<string>(row)[0]!);
+  }
+
+  async #translate(cause: unknown): Promise<StorageError> {
+    const { message, routine } = Object(cause);
+    switch (sqlState(cause)) {
+      case '42P01': // undefined_table
+        return this.#error('emptied', 'it was dropped. Restore it, or start empty with a new PostgresStorage', cause);
+      case '53100': // disk_full
+        return this.#error('full', message, cause);
+      case '25006': // read_only_sql_transaction
+        return this.#error('denied', `${message}. Connect to a writable primary server`, cause);
+      case '28000': // invalid_authorization_specification
+      case '28P01': // invalid_password
+        return this.#error('denied', message, cause);
+      case '42501': // insufficient_privilege
+        if (routine === 'ExecWithCheckOptions') return this.#error('denied', ROW_SECURITY, cause);
+        return this.#error('denied', `${message}. As an administrator, run:\n${await this.#setupScript()}`, cause);
+      default:
+        return storageError(`the PostgreSQL table ${this.#table}`, cause);
+    }
+  }
+
+  async #setupScript(): Promise<string> {
+    const [role] = await this.#send('SELECT quote_ident(current_user)', []).catch(() => []);
+    const grantee = `TO ${role ?? 'your_role'};`;
+    return `CREATE SCHEMA IF NOT EXISTS ${this.#schema};
+CREATE TABLE IF NOT EXISTS ${this.#table} ${COLUMNS};
+ALTER TABLE ${this.#table} ${UNCOMPRESSED};
+GRANT USAGE ON SCHEMA ${this.#schema} ${grantee}
+GRANT SELECT, INSERT, UPDATE, DELETE ON ${this.#table} ${grantee}`;
+  }
+
+  #error(reason: StorageErrorReason, detail: string, cause?: unknown): StorageError {
+    return new StorageError(reason, `the PostgreSQL table ${this.#table} cannot be used: ${detail}`, { cause });
+  }
+}
