@@ -1,7 +1,12 @@
-// A link shortener on Deno KV. Any number of processes can share its database.
-import { DenoKvStorage, Snowglobe } from 'snowglobe';
+// A link shortener on Deno KV or PostgreSQL. Any number of processes can share its database.
+import postgres from 'postgres';
+import { DenoKvStorage, PostgresStorage, Snowglobe } from 'snowglobe';
 
-const db = await Snowglobe.open({ name: 'links', storage: new DenoKvStorage(await Deno.openKv('links.sqlite')) });
+const databaseUrl = Deno.env.get('DATABASE_URL');
+const storage = databaseUrl
+  ? new PostgresStorage(postgres(databaseUrl, { prepare: false }))
+  : new DenoKvStorage(await Deno.openKv('links.sqlite'));
+const db = await Snowglobe.open({ name: 'links', storage });
 // This leaves an existing table unchanged.
 await db.createFrom({
   TableName: 'Links',

@@ -142,7 +142,10 @@ test('examples/deno keeps its links across a crash', async (t) => {
   const { project, remove } = await packedProject();
   t.after(remove);
   await copyExample('deno', project);
-  const { NODE_OPTIONS: _, ...inherited } = process.env;
+  await cp(inRoot('tests', 'runtimes', 'node_modules', 'postgres'), join(project, 'node_modules', 'postgres'), {
+    recursive: true,
+  });
+  const { NODE_OPTIONS: _, DATABASE_URL: __, ...inherited } = process.env;
   const env = { ...inherited, PORT: '0', DENO_DIR: join(project, '.deno'), DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
   const deno = inRoot('tests', 'runtimes', 'node_modules', '.bin', 'deno');
   async function withServer(use) {

@@ -1,0 +1,296 @@
+// `PostgresStorage` on a real server: the settings of clients and servers, and each error.
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { PostgresStorage, Snowglobe } from 'snowglobe';
+import { kvTable, openKv } from 'snowglobe/kv';
+import { nodeTool } from '../../../scripts/setup/npm.mjs';
+import { DUMP, NAME, VALUES } from '../../released/postgres.mjs';
+import { missingPostgres, pg, postgres, startPostgres } from '../../support/postgres-server.mjs';
+
+const BYTES = Uint8Array.from({ length: 256 }, (_, at) => at);
+const times = (length, make) => Promise.all(Array.from({ length }, (_, at) => make(at)));
+const causedBy = (reason) => (error) => (error.reason ?? error.cause?.reason) === reason;
+
+test('invalid arguments are rejected without showing credentials', async () => {
+  const client = { query: async () => ({}) };
+  const supabase = { from() {}, rpc() {}, supabaseKey: 'secret' };
+  for (const given of [
+    undefined,
+    null,
+    'postgres://me:secret@127.0.0.1',
+    supabase,
+    { query: {} },
+    Promise.resolve(client),
+    postgres,
+  ])
+    assert.throws(() => new PostgresStorage(given), /^TypeError: PostgresStorage expects a client(?!.*secret)/);
+  for (const schema of ['', null, 7, 'a\0b', '\ud800', 'é'.repeat(32), 'pg_temp'])
+    assert.throws(() => new PostgresStorage(client, { schema }), /^TypeError: schema is/);
+  assert.throws(() => new PostgresStorage(client, 'shop'), /must be an object/);
+  assert.throws(() => new PostgresStorage(client, { table: 'shop' }), /Unknown PostgresStorage option 'table'/);
+  const storage = new PostgresStorage(client);
+  await assert.rejects(storage.put('key', 'text'), TypeError);
+  await assert.rejects(storage.getRange('key', -1, 1), RangeError);
+  await assert.rejects(storage.get('key'), { reason: 'failed', message: /neither an array nor/ });
+});
+
+test("the drivers' types are accepted", () => {
+  const flags = '--ignoreConfig --noEmit --strict --exactOptionalPropertyTypes --skipLibCheck --module nodenext --types node';
+  const file = fileURLToPath(new URL('typed.ts', import.meta.url));
+  const { status, stdout } = spawnSync(...nodeTool('typescript/bin/tsc', ...flags.split(' '), file), { encoding: 'utf8' });
+  assert.deepEqual({ status, stdout }, { status: 0, stdout: '' });
+});
+
+describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
+  let server;
+  let shared;
+  const clients = [];
+  const track = (client) => clients[clients.push(client) - 1];
+  const newPool = (target, options) =>
+    track(new pg.Pool({ connectionString: server.url(target), max: 4, ...options }).on('error', () => {}));
+  const newSql = (target, options) => track(postgres(server.url(target), { max: 4, prepare: false, onnotice() {}, ...options }));
+  const storageIn = (schema, client = shared) => new PostgresStorage(client, { schema });
+  const createRole = (user) => server.sql(`CREATE ROLE "${user}" LOGIN PASSWORD '${server.password}'`);
+
+  before(async () => {
+    server = await startPostgres();
+    shared = newPool();
+  });
+  after(async () => {
+    await Promise.all(clients.map((client) => client.end()));
+    await server.stop();
+  });
+
+  async function open(t, storage, options) {
+    const db = await Snowglobe.open({ storage, template: kvTable, ...options });
+    db.on('storage', () => {});
+    t.after(() => db.close().catch(() => {}));
+    return { db, kv: openKv(db) };
+  }
+
+  /** Calls every method, with keys that SQL, LIKE or an encoding would alter. */
+  async function roundTrip(storage) {
+    const keys = ["'; --", '%', '_', '\\', '\0', '\ud800', '日本', '\u{10ffff}z', '!', '~0021'].map((name) => `a/${name}`);
+    await storage.batch(keys.map((key, at) => ({ key, value: BYTES.subarray(at) })));
+    assert.deepEqual(await storage.list(''), keys.toSorted());
+    for (const [at, key] of keys.entries()) {
+      assert.deepEqual([await storage.list(key), await storage.get(key)], [[key], BYTES.subarray(at)]);
+      await storage.delete(key);
+    }
+    assert.deepEqual([await storage.create('b', new Uint8Array(0)), await storage.create('b', BYTES)], [true, false]);
+    await storage.put('b', BYTES);
+    assert.deepEqual(await storage.getRange('b', 250, 2 ** 40), BYTES.subarray(250));
+    assert.deepEqual(await storage.getRange('b', 2 ** 40, 2 ** 40), new Uint8Array(0));
+    await storage.batch([{ key: 'b' }]);
+    assert.deepEqual(await storage.list(''), []);
+  }
+
+  test('the released table opens, in the default schema', async (t) => {
+    await server.sql(await readFile(DUMP, 'utf8'));
+    const { db, kv } = await open(t, new PostgresStorage(shared), { name: NAME });
+    await kv.set('later', 1);
+    for (const [key, value] of Object.entries(VALUES)) assert.deepEqual(await kv.get(key), value);
+    assert.deepEqual(await db.verify(), []);
+  });
+
+  test("the client's parsers and transforms do not matter", async () => {
+    const bytea = { to: 17, from: [17], serialize: (bytes) => `\\x${Buffer.from(bytes).toString('hex')}`, parse: String };
+    for (const client of [
+      newPool({}, { types: { getTypeParser: () => String } }),
+      newPool({}, { binary: true }),
+      newPool({}, { options: '-c bytea_output=escape -c search_path=' }),
+      newSql({}, { transform: postgres.pascal, fetch_types: false }),
+      newSql({ isPooled: true }, { prepare: true, types: { bytea } }),
+    ])
+      await roundTrip(storageIn('settings', client));
+  });
+
+  test("the server's encoding does not matter", async () => {
+    for (const database of ['latin1', 'sql_ascii']) {
+      await server.sql(`CREATE DATABASE ${database} TEMPLATE template0 ENCODING '${database}'`);
+      await roundTrip(new PostgresStorage(newSql({ database })));
+    }
+  });
+
+  test("a schema's name stays a name", async () => {
+    const client = newPool({}, { options: '-c backslash_quote=off' });
+    for (const schema of ['Shop', 'a.b c', `"; $$ $1 $& \\'\n--`, 'select', '123', '日'.repeat(21)]) {
+      await roundTrip(storageIn(schema, client));
+      assert.deepEqual(await server.sql('SELECT tablename FROM pg_tables WHERE schemaname = $1', [schema]), [
+        { tablename: 'storage' },
+      ]);
+    }
+  });
+
+  test('concurrent first calls create one table', async () => {
+    const serializable = newPool({}, { options: '-c default_transaction_isolation=serializable' });
+    const pools = [shared, serializable, newSql({ isPooled: true })];
+    for (let round = 0; round < 5; round += 1) {
+      const storages = pools.map((client) => storageIn(`first${round}`, client));
+      const created = await times(12, (at) => storages[at % 3].create('key', BYTES));
+      assert.equal(created.filter(Boolean).length, 1);
+    }
+  });
+
+  test('a batch is one statement, its last operation on a key wins, and opposite batches do not deadlock', async (t) => {
+    await storageIn('batches').list('');
+    const query = t.mock.fn((...given) => shared.query(...given));
+    const storage = storageIn('batches', { query });
+    const empty = new Uint8Array(0);
+    const operations = [['a', BYTES], ['a'], ['b'], ['b', BYTES], ['c', BYTES], ['c', empty]];
+    await storage.batch(operations.map(([key, value]) => ({ key, value })));
+    await times(60, (round) => {
+      const mixed = Array.from({ length: 200 }, (_, at) => ({ key: `${at}`, value: (at + round) % 3 ? BYTES : undefined }));
+      return storage.batch(round % 2 ? mixed : mixed.reverse());
+    });
+    assert.equal(query.mock.callCount(), 61);
+    assert.deepEqual(await times(3, (at) => storage.get('abc'[at])), [undefined, BYTES, empty]);
+  });
+
+  test('a warm request takes two statements, and a cold start at most 45', async (t) => {
+    let statements = 0;
+    const counted = () => storageIn('counts', { query: (...given) => ++statements && shared.query(...given) });
+    async function count(work) {
+      statements = 0;
+      await work();
+      return statements;
+    }
+    const [writes, reads, starts] = [[], [], []];
+    for (let round = 0; round < 5; round += 1) {
+      const kv = openKv({ storage: counted() });
+      starts.push(await count(() => kv.get('key0')));
+      for (let at = 0; at < 62; at += 1) {
+        writes.push(await count(() => kv.set(`key${at}`, round)));
+        reads.push(await count(() => kv.get(`key${at}`)));
+      }
+      await kv.close();
+    }
+    t.diagnostic(`statements of the creation, and of each cold start: ${starts}`);
+    const median = (counts) => counts.sort((a, b) => a - b)[counts.length >> 1];
+    assert.deepEqual([median(writes), median(reads)], [2, 2]);
+    assert.ok(Math.max(...starts.slice(1)) <= 45, `${starts}`);
+  });
+
+  test('a role without privileges gets the statements that grant them', async (t) => {
+    // The first role finds no table, and the second may not use it.
+    for (const [user, connect] of Object.entries({ First: newPool, second: newSql })) {
+      await createRole(user);
+      const storage = storageIn('Granted', connect({ user }));
+      const { reason, message } = await open(t, storage).catch((error) => error);
+      assert.equal(reason, 'denied');
+      await server.sql(message.split('run:\n')[1]);
+      await roundTrip(storage);
+    }
+    await assert.rejects(storageIn('Granted', newPool({ user: 'unknown' })).get('key'), { reason: 'denied' });
+  });
+
+  test('a role that may not create schemas creates the table in its own', async () => {
+    await createRole('tenant');
+    await server.sql('CREATE SCHEMA AUTHORIZATION tenant');
+    const storage = storageIn('tenant', newPool({ user: 'tenant' }));
+    await roundTrip(storage);
+    // The owner is exempt.
+    await server.sql('ALTER TABLE tenant.storage ENABLE ROW LEVEL SECURITY');
+    await roundTrip(storage);
+  });
+
+  test('row-level security is an error, not an empty database', async (t) => {
+    await createRole('hidden');
+    await server.sql('CREATE SCHEMA AUTHORIZATION hidden');
+    const storage = storageIn('hidden', newSql({ user: 'hidden' }));
+    const { kv } = await open(t, storage);
+    await kv.set('key', 1);
+    await server.sql('ALTER TABLE hidden.storage ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY');
+    await assert.rejects(kv.get('key'), causedBy('denied'));
+    for (const readOnly of [false, true])
+      await assert.rejects(Snowglobe.open({ storage, readOnly }), { reason: 'denied', message: /could hide rows/ });
+  });
+
+  test('no write is acknowledged inside a transaction', async () => {
+    const client = track(new pg.Client(server.url()).on('error', () => {}));
+    await client.connect();
+    const storage = storageIn('transactions', client);
+    await roundTrip(storage);
+    await client.query('BEGIN');
+    await assert.rejects(storage.create('key', BYTES), /is in a transaction/);
+    await client.query('ROLLBACK');
+    assert.equal(await storage.create('key', BYTES), true);
+    await assert.rejects(
+      newSql().begin((sql) => new PostgresStorage(sql)),
+      TypeError,
+    );
+  });
+
+  test('a full disk rejects writes until there is space', async (t) => {
+    const storage = storageIn('disk');
+    const { kv } = await open(t, storage);
+    await kv.set('key', 1);
+    await server.sql(`CREATE FUNCTION disk.fail() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+      CREATE TRIGGER fail BEFORE INSERT ON disk.storage EXECUTE FUNCTION disk.fail()`);
+    await assert.rejects(storage.put('key', BYTES), { reason: 'full' });
+    await assert.rejects(kv.set('key', 2), causedBy('full'));
+    await server.sql('DROP TRIGGER fail ON disk.storage');
+    assert.equal(await kv.increment('key'), 2);
+  });
+
+  test('a write whose response is lost is applied once', async (t) => {
+    let losses = 0;
+    async function query(text, values) {
+      const result = await shared.query(text, values);
+      if (text.includes('DO NOTHING') && losses-- > 0) throw Object.assign(new Error('write EPIPE'), { code: 'EPIPE' });
+      return result;
+    }
+    const storage = storageIn('lost', { query });
+    const { kv } = await open(t, storage);
+    // The adapter makes four attempts.
+    for (const [at, count] of [0, 1, 4].entries()) {
+      losses = count;
+      assert.equal(await kv.increment('key'), at + 1);
+      assert.ok(losses <= 0);
+    }
+    assert.equal(await (await open(t, storage)).kv.get('key'), 3);
+  });
+
+  for (const [schema, statement, reason, isRecreated] of [
+    ['dropped', 'DROP TABLE dropped.storage', 'emptied'],
+    ['cascaded', 'DROP SCHEMA cascaded CASCADE', 'emptied'],
+    ['truncated', 'TRUNCATE truncated.storage', 'taken'],
+    ['recreated', 'DROP TABLE recreated.storage', 'taken', true],
+  ]) {
+    test(`a table that is ${schema} under an open database is an error`, async (t) => {
+      const [writer, reader] = await times(2, () => open(t, storageIn(schema)));
+      await writer.kv.set('key', 1);
+      await server.sql(statement);
+      if (isRecreated) await open(t, storageIn(schema));
+      for (let repeat = 0; repeat < 2; repeat += 1) {
+        await assert.rejects(reader.kv.get('key'), causedBy(reason));
+        await assert.rejects(writer.kv.set('key', 2), causedBy(reason));
+      }
+      const { db, kv } = await open(t, storageIn(schema));
+      assert.deepEqual([await kv.increment('key'), await db.verify()], [1, []]);
+    });
+  }
+
+  test('an encrypted database is deleted without its neighbour', async (t) => {
+    const storage = storageIn('names');
+    const both = () => times(2, (at) => open(t, storage, { name: ['shop', 'shop2'][at], encryptionKey: BYTES.slice(0, 32) }));
+    for (const { db, kv } of await both()) await kv.set('key', 1).then(() => db.close());
+    await Snowglobe.delete({ storage, name: 'shop' });
+    assert.deepEqual(await Promise.all((await both()).map(({ kv }) => kv.get('key'))), [undefined, 1]);
+  });
+
+  test('a standby serves only a read-only database', async (t) => {
+    const { db, kv } = await open(t, storageIn('standby'));
+    await kv.set('key', 1);
+    await db.close();
+    await server.crash({ isStandby: true });
+    t.after(() => server.sql('SELECT pg_promote()'));
+    for (const schema of ['standby', 'missing'])
+      await assert.rejects(open(t, storageIn(schema)), { reason: 'denied', message: /primary server/ });
+    assert.equal(await (await open(t, storageIn('standby'), { readOnly: true, template: undefined })).kv.get('key'), 1);
+  });
+});

@@ -1,0 +1,124 @@
+// Real PostgreSQL on loopback, with PgBouncer in transaction mode before it.
+
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { inRoot } from '../../scripts/lib/paths.mjs';
+import { findPostgres, postgresEnvironment } from '../../scripts/setup/postgres.mjs';
+import { freePorts } from './free-ports.mjs';
+
+const { resolve } = createRequire(inRoot('tests', 'runtimes', 'package.json'));
+const load = async (name) => (await import(pathToFileURL(resolve(name)))).default;
+export const [pg, postgres] = await Promise.all(['pg', 'postgres'].map(load));
+
+const execute = promisify(execFile);
+const programs = await findPostgres();
+/** The reason to skip a test, if any. */
+export const missingPostgres = programs === undefined && 'needs PostgreSQL and PgBouncer on PATH, or apt';
+
+/** Neither server runs as root. */
+const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
+
+async function query(connectionString, text, values) {
+  const client = new pg.Client({ connectionString }).on('error', () => {});
+  await client.connect();
+  return (await client.query(text, values).finally(() => client.end())).rows;
+}
+
+/** Starts a server, and waits until `url` responds. Returns a function that stops it with `signal`. */
+async function launch([command, ...args], options, url, signal) {
+  const child = spawn(command, args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
+  let log = '';
+  child.stderr.on('data', (text) => {
+    log = (log + text).slice(-4_000);
+  });
+  const kill = () => child.kill(signal);
+  process.on('exit', kill);
+  const closed = once(child, 'close').finally(() => process.off('exit', kill));
+  while (!(await query(url, 'SELECT').catch(() => false))) {
+    assert.equal(child.exitCode ?? child.signalCode, null, `${command} has exited:\n${log}`);
+    await sleep(50);
+  }
+  return async () => {
+    kill();
+    await closed;
+  };
+}
+
+/** `fsync` matters only to benchmarks, because a crash of the server keeps the page cache. */
+export async function startPostgres({ fsync = false } = {}) {
+  const folder = await mkdtemp(join(tmpdir(), 'snowglobe-postgres-'));
+  let { root } = programs;
+  if (NOBODY) await chown(folder, NOBODY.uid, NOBODY.gid);
+  if (NOBODY && root) {
+    // Only root can read its cache.
+    await execute('cp', ['-R', root, 'programs'], { cwd: folder });
+    root = join(folder, 'programs');
+    await execute('chmod', ['-R', 'a+rX', root]);
+  }
+  const options = { cwd: folder, env: { ...postgresEnvironment(root), LC_ALL: 'C' }, ...NOBODY };
+  const run = (command, ...args) => execute(command, args, options);
+  async function write(file, text) {
+    await writeFile(join(folder, file), text);
+    if (NOBODY) await chown(join(folder, file), NOBODY.uid, NOBODY.gid);
+  }
+
+  const [port, poolerPort] = await freePorts(2);
+  const password = randomUUID();
+  const url = ({ user = 'postgres', database = 'postgres', isPooled = false } = {}) =>
+    `postgres://${user}:${password}@127.0.0.1:${isPooled ? poolerPort : port}/${database}`;
+  await write('password', password);
+  await write('users', `"postgres" "${password}"\n`);
+  await write(
+    'pgbouncer.ini',
+    `[databases]
+* = host=127.0.0.1 port=${port}
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = ${poolerPort}
+unix_socket_dir =
+auth_type = plain
+auth_file = users
+pool_mode = transaction
+default_pool_size = 4
+server_round_robin = 1
+server_login_retry = 0.1
+`,
+  );
+  await run('initdb', '-D', 'data', '-U', 'postgres', '-E', 'UTF8', '--auth=password', '--pwfile=password', '--no-sync');
+
+  const settings = { port, fsync, listen_addresses: '127.0.0.1', unix_socket_directories: '', jit: false };
+  const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+  // SIGQUIT ends all processes at once, without a checkpoint. Unlike SIGKILL, it leaves no orphans and no shared memory.
+  const start = () => launch(['postgres', '-D', 'data', ...flags], options, url(), 'SIGQUIT');
+  let stopServer = await start();
+  const stopPooler = await launch(['pgbouncer', 'pgbouncer.ini'], options, url({ isPooled: true }), 'SIGKILL');
+  const sql = (text, values) => query(url(), text, values);
+  return {
+    url,
+    password,
+    /** Runs one of PostgreSQL's programs. */
+    run,
+    /** Executes a statement as the superuser, and returns its rows. */
+    sql,
+    /** Kills the server, which loses its buffers, and restarts it after `downMs`. A standby is a read-only replica. */
+    async crash({ downMs = 0, isStandby = false } = {}) {
+      await stopServer();
+      await sleep(downMs);
+      if (isStandby) await write('data/standby.signal', '');
+      stopServer = await start();
+    },
+    async stop() {
+      await Promise.all([stopPooler(), stopServer()]);
+      await rm(folder, { recursive: true, force: true });
+    },
+  };
+}
