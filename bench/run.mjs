@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,shared,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,spread,idle-tables,tenants,archive,archive-list,soak`
+// capacity,10gb,large-object,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -69,7 +69,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,pytest,edge-calls,edge,spread,http';
+  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,pytest,edge-calls,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -131,6 +131,7 @@ if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', {
 if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });
 if (sections.has('large-object')) await measureLargeObject({ scale });
 if (sections.has('shared')) await measureShared({ seconds: options.quick ? 2 : 10 });
+if (sections.has('postgres')) await (await import('./postgres.mjs')).measurePostgres({ rounds: options.quick ? 1 : 7 });
 if (sections.has('sync')) await measureSync({ rounds: options.quick ? 3 : 9, baseline: baseline?.directory });
 if (sections.has('sync-load')) await measureSyncLoad({ isQuick: options.quick, subjects: options.subjects?.split(',') });
 if (sections.has('live')) await measureLive({ rounds });
