@@ -195,3 +195,21 @@ test('an object without SQLite has the key-value layout, and cannot migrate', as
   assert.deepEqual(await call('keys', MARKER), []);
   await assertHealthy(call, 5);
 });
+
+for (const storageLayout of ['table', 'key-value']) {
+  test(`${storageLayout} layout: an object recovers from a quota that runs out at any call of a wake and a write`, async () => {
+    const config = { storageLayout, hasQuota: true };
+    const call = await tenant(3, config);
+    for (let at = 0; ; at += 1) {
+      await call.restart(config);
+      await call('quota', 'begin', 'all calls', at);
+      await call('put', 0, 1).catch((error) => assert.match(error.message, /Exceeded allowed rows/));
+      if ((await call('quota', 'end')).length <= at) return assert.ok(at > 10);
+      await call('database', 'flush');
+      await call('put', 0, 1);
+      await assertHealthy(call, 3);
+      const { problems, shards } = await call('database', 'status');
+      assert.deepEqual([at, problems, shards[0].storageLayout], [at, [], storageLayout]);
+    }
+  });
+}

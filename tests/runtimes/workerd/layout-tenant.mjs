@@ -3,6 +3,7 @@
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { attribute, key } from '../../support/definitions.mjs';
+import { Quota } from '../../support/storage-quota.mjs';
 
 const TableName = 'Orders';
 const TABLE = {
@@ -12,6 +13,7 @@ const TABLE = {
   KeySchema: [key('id')],
 };
 const config = {};
+const quota = new Quota();
 
 async function put(doc, from, count) {
   for (let id = from; id < from + count; id += 1) {
@@ -32,6 +34,7 @@ export class Shop extends SnowglobeObject {
 
   constructor(ctx, env) {
     if (config.pages) ctx.storage.sql.setMaxPageCountForTest(config.pages);
+    if (config.hasQuota) quota.applyTo(ctx.storage);
     super(ctx, env);
   }
 
@@ -134,7 +137,9 @@ export default {
   async fetch(request, env) {
     const [binding, name, method, ...args] = await request.json();
     try {
-      if (method === 'configure') return Response.json(Object.assign(config, { pages: 0, storageLayout: undefined }, args[0]));
+      if (method === 'configure')
+        return Response.json(Object.assign(config, { pages: 0, hasQuota: false, storageLayout: undefined }, args[0]));
+      if (method === 'quota') return Response.json(quota[args[0]](...args.slice(1)) ?? null);
       const target = method === 'migrateLayout' ? connect(env[binding], name) : env[binding].getByName(name);
       return Response.json((await target[method](...args)) ?? null);
     } catch (error) {

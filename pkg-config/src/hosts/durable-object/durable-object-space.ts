@@ -1,6 +1,7 @@
 // Rejects the writes that a SQLite-backed Durable Object has no space for. A `put()` that fails with SQLITE_FULL rolls back the host's
 // transaction and resets the object, so the database would never see the error.
 import { StorageError } from '../../base/storage-error.js';
+import { meansNoSqlite } from './no-sqlite.js';
 
 interface Sql {
   /** Excludes free pages. */
@@ -80,42 +81,43 @@ class Space {
     const needed = this.#pendingBytes + Math.ceil(headroomBytes * (1 + this.#sizeBytes / ASSURED_BYTES));
     while (this.#sizeBytes + needed > this.#provenBytes) {
       const lookahead = this.#lookaheadBytes;
-      const failure = this.#probe(needed + lookahead);
-      if (failure === undefined) {
+      const error = this.#probe(needed + lookahead);
+      if (String(error).includes('integer overflow')) {
         this.#provenBytes = this.#sizeBytes + needed + lookahead;
         this.#lookaheadBytes = Math.min(2 * lookahead + LOOKAHEAD_BYTES.first, LOOKAHEAD_BYTES.max);
+      } else if (!isFull(error) && this.#sizeBytes + needed + lookahead <= LIMIT_BYTES) {
+        // Another error proves nothing. The write goes ahead, and the next one probes again.
+        return;
       } else if (lookahead > 0) this.#lookaheadBytes = 0;
-      else throw failure;
+      else throw fullError(error);
     }
     this.#creditBytes = (this.#provenBytes - this.#sizeBytes - needed) / 1024;
   }
 
-  /** Returns an error unless so many bytes are free. */
-  #probe(bytes: number): StorageError | undefined {
-    let cause: unknown;
+  /** Returns the error of {@link PROBE}. */
+  #probe(bytes: number): unknown {
     try {
       this.#sql.exec(PROBE, bytes);
+      return undefined;
     } catch (error) {
-      cause = error;
+      return error;
     }
-    if (String(cause).includes('integer overflow')) return undefined;
-    return isFull(cause) || this.#sizeBytes + bytes > LIMIT_BYTES ? fullError(cause) : undefined;
   }
 }
 
 /** By `ctx.storage`. An object without SQLite has no limit of its own. */
 const spaces = new WeakMap<object, Space | undefined>();
 
-function createSpace(storage: object): Space | undefined {
+function spaceOf(storage: { readonly sql?: Sql }): Space | undefined {
   try {
-    return new Space((storage as { sql: Sql }).sql);
-  } catch {
-    return undefined;
+    if (!spaces.has(storage)) spaces.set(storage, storage.sql && new Space(storage.sql));
+  } catch (error) {
+    if (meansNoSqlite(error)) spaces.set(storage, undefined);
   }
+  return spaces.get(storage);
 }
 
 /** Calls `write` synchronously if `ctx.storage` has space for values of so many bytes. Otherwise it rejects with StorageError `full`. */
 export function withSpace(storage: object, bytes: number, write: () => Promise<void>): Promise<void> {
-  if (!spaces.has(storage)) spaces.set(storage, createSpace(storage));
-  return spaces.get(storage)?.write(bytes, write) ?? Promise.resolve(write()).catch(rethrow);
+  return spaceOf(storage)?.write(bytes, write) ?? Promise.resolve(write()).catch(rethrow);
 }

@@ -6,7 +6,8 @@ import { GROWING_BYTES_MAX, GrowingValue } from '../../database/storage/growing-
 import { ownBytes } from '../../database/storage/own-bytes.js';
 import { withSpace } from './durable-object-space.js';
 import { markLayout, migrateLayout } from './layout-migration.js';
-import { type ValueTable, valueTableOf } from './value-table.js';
+import { meansNoSqlite } from './no-sqlite.js';
+import { STORE, type ValueTable, valueTableOf } from './value-table.js';
 
 /** The part of a transaction of `ctx.storage` that is used here. */
 export interface DurableObjectTransactionLike {
@@ -29,9 +30,6 @@ export interface DurableObjectStorageLike extends DurableObjectTransactionLike {
 const MAX_VALUE_BYTES = 127 * 1024;
 
 const NOTHING = new Uint8Array(0);
-
-/** The store as errors name it. */
-const STORE = "the Durable Object's storage";
 
 /** Listing keys brings their values along, and an object has 128 MB for everything: so many at a time. */
 const LISTED_MAX = 64;
@@ -67,8 +65,8 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
     const value = valueTableOf(host).get(key) ?? host.kv?.get(key);
     isSynchronous.set(host, true);
     return value instanceof Uint8Array ? value : undefined;
-  } catch {
-    if (!isSynchronous.has(host)) isSynchronous.set(host, false);
+  } catch (error) {
+    if (meansNoSqlite(error)) isSynchronous.set(host, false);
     return undefined;
   }
 }
@@ -245,7 +243,7 @@ export class DurableObjectStorage implements StorageAdapter {
    */
   async migrateLayout(name = 'snowglobe'): Promise<boolean> {
     expect(typeof name === 'string' && name !== '', 'name', name, 'the name of a database');
-    if (this.#table.sqlite === undefined) throw new TypeError('migrateLayout() requires a SQLite-backed object');
+    if (!this.#table.hasSqlite()) throw new TypeError('migrateLayout() requires a SQLite-backed object');
     return fromStore(STORE, migrateLayout(this.#storage, name));
   }
 

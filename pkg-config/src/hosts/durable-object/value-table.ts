@@ -2,10 +2,11 @@
 // whole of each row that it compares, so large values there slow down every call. See "The table layout" in docs/internals/storage-format.md.
 //
 // A value is in one of the two tables, never in both. The rows of a database count only while it has the layout marker.
-import { StorageError } from '../../base/storage-error.js';
+import { StorageError, storageError } from '../../base/storage-error.js';
 import type { StorageOperation } from '../../database/storage/adapter.js';
 import { deletionKey, journalPrefix, layoutMarkerKey } from '../../database/storage/keys.js';
 import { ownBytes } from '../../database/storage/own-bytes.js';
+import { meansNoSqlite } from './no-sqlite.js';
 
 /** The synchronous API of `ctx.storage`. */
 export interface SqliteStorage {
@@ -20,6 +21,9 @@ export interface SqliteStorage {
   };
   transactionSync(work: () => void): void;
 }
+
+/** The store as errors name it. */
+export const STORE = "the Durable Object's storage";
 
 const CREATE = 'CREATE TABLE IF NOT EXISTS snowglobe_values (id INTEGER PRIMARY KEY, key TEXT NOT NULL, value BLOB NOT NULL)';
 const GET = 'SELECT value FROM snowglobe_values WHERE id = ? AND key = ?';
@@ -62,23 +66,17 @@ const without = (key: string, suffix: string): string | undefined =>
 const missingTable = (database: string): StorageError =>
   new StorageError('damaged', `the SQL table snowglobe_values, which holds data of the database "${database}", is missing`);
 
-function sqliteOf(storage: Partial<SqliteStorage>): SqliteStorage | undefined {
-  try {
-    const { kv, sql, transactionSync } = storage;
-    if (!kv || !sql || !transactionSync) return undefined;
-    // An object without SQLite has these members too, but this method throws.
-    kv.get('');
-    return storage as SqliteStorage;
-  } catch {
-    return undefined;
-  }
+function probeSqlite({ kv, sql, transactionSync }: Partial<SqliteStorage>): boolean {
+  if (!kv || !sql || !transactionSync) return false;
+  kv.get('');
+  return true;
 }
 
 const tables = new WeakMap<object, ValueTable>();
 
 /** The table of a `ctx.storage`. All its adapters share it. */
 export function valueTableOf(storage: object): ValueTable {
-  if (!tables.has(storage)) tables.set(storage, new ValueTable(sqliteOf(storage)));
+  if (!tables.has(storage)) tables.set(storage, new ValueTable(storage));
   return tables.get(storage)!;
 }
 
@@ -88,12 +86,39 @@ export class ValueTable {
   isDefaultFor: (database: string) => boolean = () => false;
   /** Whether a database has the marker. It may be stale after `deleteAll()` or a rollback, so a write confirms it. */
   readonly #isMarked = new Map<string, boolean>();
+  readonly #storage: Partial<SqliteStorage>;
+  #hasSqlite: boolean | undefined;
 
-  /** @param sqlite undefined in an object without SQLite */
-  constructor(readonly sqlite: SqliteStorage | undefined) {}
+  constructor(storage: object) {
+    this.#storage = storage;
+    // Otherwise a single error could decide the layout of a new database.
+    void this.sqlite;
+  }
+
+  /** @throws StorageError if a failure of the storage leaves that unknown */
+  hasSqlite(): boolean {
+    try {
+      this.#hasSqlite ??= probeSqlite(this.#storage);
+    } catch (error) {
+      if (!meansNoSqlite(error)) throw storageError(STORE, error);
+      this.#hasSqlite = false;
+    }
+    return this.#hasSqlite;
+  }
+
+  /** Undefined unless the object is known to have SQLite. So an object without it keeps working if the host rewords its error. */
+  get sqlite(): SqliteStorage | undefined {
+    try {
+      return this.hasSqlite() ? (this.#storage as SqliteStorage) : undefined;
+    } catch {
+      return undefined;
+    }
+  }
 
   #readMarker(database: string): boolean {
-    const isMarked = this.sqlite?.kv.get(layoutMarkerKey(database)) !== undefined;
+    const { sqlite } = this;
+    if (sqlite === undefined) return false;
+    const isMarked = sqlite.kv.get(layoutMarkerKey(database)) !== undefined;
     this.#isMarked.set(database, isMarked);
     return isMarked;
   }
@@ -199,10 +224,12 @@ export class ValueTable {
    */
   completeListing(prefix: string, listed: string[]): string[] {
     const marked = listed.flatMap((key) => without(key, MARKER_SUFFIX) ?? []);
+    // A database with the marker must not be read while it is unknown whether its table can be.
+    const readable = marked.length > 0 && this.hasSqlite() ? marked : [];
     const keys = listed.filter((key) => !key.endsWith(MARKER_SUFFIX));
     const opened = without(prefix, ROOTS_SUFFIX);
     if (opened !== undefined) this.#open(opened, marked.includes(opened), keys.includes(deletionKey(opened)));
-    const owners = marked.filter((database) => `${database}/`.startsWith(prefix) && this.#readMarker(database));
+    const owners = readable.filter((database) => `${database}/`.startsWith(prefix) && this.#readMarker(database));
     const owner = databaseOf(prefix, LARGE_PREFIX);
     if (owner !== undefined && this.holds(owner)) owners.push(owner);
     if (owners.length === 0) return keys;

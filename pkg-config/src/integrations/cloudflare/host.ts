@@ -29,7 +29,7 @@ import { ObjectSync, type SyncOptions } from './object-sync.js';
 import type { ObjectId, ObjectState } from './platform.js';
 import { failureFrame, goneFrame, isOpaque, parseRequest, READY, STORED_BYTES, successFrame, withUnits } from './protocol.js';
 import { RequestQueue } from './request-queue.js';
-import { isServerError, Schema } from './schema.js';
+import { isOutage, isServerError, Schema } from './schema.js';
 import type { ServiceHost } from './service.js';
 import { Services } from './services.js';
 import { hintParser, ROOT, requestsUnits } from './shard-map.js';
@@ -74,8 +74,8 @@ export interface Instance {
   readonly sockets: LiveSockets;
 }
 
-/** The wait before a template is applied again that the storage or the memory had no room for. */
-const TEMPLATE_RETRY_MS = 10 * 60_000;
+/** The waits before a template is applied again: if the storage or the memory had no room for it, and after another storage error. */
+const TEMPLATE_RETRY_MS = { full: 10 * 60_000, outage: 5_000 };
 
 /** During a deployment, the root may serve replicas before another shard has registered this subscription. */
 const SYNC_STREAM = { name: 'snowglobe:sync', startingPosition: 'TRIM_HORIZON', batchSize: 1_000 } as const;
@@ -128,13 +128,15 @@ export class ObjectHost {
   readonly #queue: RequestQueue;
   readonly #newKey: () => Promise<Settings['encryptionKey']>;
   /** Set for one load after the template could not be stored. */
-  #skipsTemplate = false;
+  #templateRetryMs: number | undefined;
   /** The part of the template that the last load has not applied. */
   #upgrade: TemplateUpgrade | undefined;
   /** The storage of the last load. */
   #guarded: StorageAdapter | undefined;
   #instance: Instance | undefined;
   #hasStarted = false;
+  /** Set until {@link #checkEmpty} succeeds. If the storage fails at the start, each event repeats it. */
+  #mayBeEmpty = true;
   /** Why the first load has failed. */
   #loadError: unknown;
   /** It stays `'destroyed'` until a request begins to create a new database. */
@@ -163,12 +165,18 @@ export class ObjectHost {
     return (this.#loadError as Error | undefined)?.name === 'SpreadRequiredError';
   }
 
-  /** An empty object of a spread class may be a future or a deleted shard. Only a request tells whether it is to be a new database. */
   async #loadFirst(): Promise<void> {
+    await this.#checkEmpty();
+    if (this.#state !== 'destroyed') await this.#whenLoaded(() => {});
+  }
+
+  /** An empty object of a spread class may be a future or a deleted shard. Only a request tells whether it is to be a new database. */
+  async #checkEmpty(): Promise<void> {
     const wasDestroyed = this.#settings.archive !== undefined && (await this.#archive.disposal.load());
-    if ((this.spread !== undefined || wasDestroyed) && !(await hasDatabase(this.#ctx, this.#settings)))
-      this.#state = 'destroyed';
-    else await this.#whenLoaded(() => {});
+    const isEmpty = (this.spread !== undefined || wasDestroyed) && !(await hasDatabase(this.#ctx, this.#settings));
+    // After a concurrent check, a load may have begun.
+    if (isEmpty && this.#mayBeEmpty) this.#state = 'destroyed';
+    this.#mayBeEmpty = false;
   }
 
   private constructor(ctx: ObjectState, application: Application, storing: LazyModules['storing']) {
@@ -284,6 +292,7 @@ export class ObjectHost {
     const database = this.#storing.objectDatabase(this.#storage, settings, (loaded, storage) => this.#prepare(loaded, storage));
     // `options()` may depend on values that `destroy()` has deleted, such as the version of the key.
     database.beforeLoad = async () => {
+      if (this.#mayBeEmpty) await this.#checkEmpty();
       this.spread?.beforeLoad();
       if (this.#state === 'destroyed') database.settings = { ...database.settings, encryptionKey: await this.#newKey() };
       this.#waker.isPaused = true;
@@ -317,11 +326,13 @@ export class ObjectHost {
     const settings = this.#settings;
     // After a loss, an earlier release may have begun a new journal. A shard's tables are created elsewhere.
     const isShard = (): boolean => (engine as unknown as ShardEngine).shardIdentity() !== undefined;
-    if (!engine.hasHadTables() && !isShard()) await this.#storing.rejectLostTables(storage, settings.name);
+    const isNew = !engine.hasHadTables() && !isShard();
+    if (isNew) await this.#storing.rejectLostTables(storage, settings.name);
     const template = blockingJob(engine) === undefined ? this.#template : undefined;
     this.#guarded = storage;
-    const mayApply = !this.#skipsTemplate;
-    this.#skipsTemplate = false;
+    const retryMs = this.#templateRetryMs;
+    const mayApply = retryMs === undefined;
+    this.#templateRetryMs = undefined;
     this.#upgrade?.job.close();
     this.#upgrade = undefined;
     this.#state = 'loading';
@@ -345,13 +356,15 @@ export class ObjectHost {
       clock.onIdleDeadline = (deadline) => this.#maintenance.schedule(deadline - clock.now());
       if (schema === undefined || this.#upgrade !== undefined || (mayApply && (await schema.apply(session)))) return true;
       this.#upgrade = new TemplateUpgrade(schema, this.#waker);
-      if (!mayApply) this.#upgrade.postpone(TEMPLATE_RETRY_MS);
+      if (!mayApply) this.#upgrade.postpone(retryMs);
       return true;
     } catch (error) {
       if (template === undefined || !mayApply || !isServerError(error)) throw error;
+      // It has nothing to read, and would report its tables as missing. The next request retries.
+      if (isNew && isOutage(error)) throw error;
       // A full object must stay readable.
       console.error('snowglobe: the template could not be applied, and will be retried', error);
-      this.#skipsTemplate = true;
+      this.#templateRetryMs = isOutage(error) ? TEMPLATE_RETRY_MS.outage : TEMPLATE_RETRY_MS.full;
       return false;
     } finally {
       await session.handOver();
@@ -399,6 +412,7 @@ export class ObjectHost {
     let units = Number.NaN;
     const reader = requestsUnits(hint) ? { ...frames, onUnits: (consumed: number) => (units = consumed) } : frames;
     try {
+      if (this.#mayBeEmpty) await this.#checkEmpty();
       if (request.hint !== undefined && request.hint.shard !== ROOT) {
         const isAddressee = spread?.isAddressee(request.hint) ?? false;
         if (isAddressee !== true && !(await isAddressee)) return goneFrame();
@@ -434,6 +448,7 @@ export class ObjectHost {
   }
 
   async #work(until: number, interrupted: Promise<void>): Promise<void> {
+    if (this.#mayBeEmpty) await this.#checkEmpty();
     if (this.#state === 'destroyed') return this.#waker.run(undefined, until, interrupted);
     const { database } = this.instance;
     const { backend } = database;
@@ -458,6 +473,7 @@ export class ObjectHost {
 
   async destroy(options?: DestroyOptions): Promise<void> {
     const deletesArchive = this.#archive.deletes(options);
+    if (this.#mayBeEmpty) await this.#checkEmpty();
     if (this.spread !== undefined) return this.spread.destroy(deletesArchive);
     // The other shards would stay forever.
     if (this.#lacksSpread) throw this.#loadError;

@@ -24,7 +24,7 @@ export function layoutService(host: ServiceHost): ObjectService {
     await host.loaded((session) => {
       const reject = (message: string) => session.serviceError('ValidationException', 400, `migrateLayout() ${message}`);
       if (host.layout === 'key-value') throw reject("contradicts static storageLayout = 'key-value'");
-      if (valueTableOf(storage).sqlite === undefined) throw reject('requires a SQLite-backed object');
+      if (!valueTableOf(storage).hasSqlite()) throw reject('requires a SQLite-backed object');
     });
     return encodeJson(host.isEmpty() || (await new DurableObjectStorage(storage).migrateLayout(host.settings.name)));
   }

@@ -141,3 +141,7 @@ export class Schema {
 export const isServerError = (error: unknown): boolean =>
   error instanceof StorageError ||
   (error instanceof Error && ((error as { $fault?: string }).$fault === 'server' || isServerError(error.cause)));
+
+/** Whether the storage has failed for an unknown reason, which may end at any moment. */
+export const isOutage = (error: unknown): boolean =>
+  error instanceof StorageError ? error.reason === 'failed' : error instanceof Error && isOutage(error.cause);

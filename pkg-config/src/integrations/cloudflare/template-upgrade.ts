@@ -78,6 +78,8 @@ export class TemplateUpgrade implements ContinuousWork {
 
   /** See `ReloadingBackend.hold`. */
   hold(request: EncodedRequest, resume: () => void, isLive: boolean): (() => void) | undefined {
+    // The storage may have rejected the alarm too.
+    if (this.failures > 0) this.#alarm.require(this.nextTime);
     const dependency = this.isFinished ? undefined : dependencyOf(request);
     return dependency && this.#held?.add({ request, dependency, resume, isLive });
   }
