@@ -8,6 +8,7 @@ import { compiled, glue, inRoot } from '../lib/paths.mjs';
 import { run } from '../lib/run.mjs';
 import { filesUnder } from '../lib/stamp.mjs';
 import { StepFailed, step } from '../lib/terminal.mjs';
+import { engineLinks } from './engine-links.mjs';
 import { nodeTool } from './npm.mjs';
 import { glueFile, wasmFile } from './rust-build.mjs';
 
@@ -148,7 +149,7 @@ function bundleLinks(name) {
  */
 function sharedWithIndex(publicNames) {
   const isOwn = (id) =>
-    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live|jobs|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|kv[\\/]table|base64-json|host-buffers)\.js$/.test(
+    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live|jobs|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|kv[\\/](?:table|wrong-binding)|base64-json|host-buffers)\.js$/.test(
       id,
     );
   const reexports = [];
@@ -215,7 +216,12 @@ async function bundle(dist, publicNames) {
   const shared = sharedWithIndex(publicNames);
   const options = (name) => ({
     ...bundleOptions(BUNDLES[name], dist, name),
-    plugins: [shared[name], bundleLinks(name), folderInStorageChunk, name === 'index.js' && [followersChunk, compactText]],
+    plugins: [
+      shared[name],
+      bundleLinks(name),
+      folderInStorageChunk,
+      name === 'index.js' && [followersChunk, engineLinks, compactText],
+    ],
     ...(name === 'index.js' && {
       preserveEntrySignatures: 'allow-extension',
       output: { ...bundleOptions(BUNDLES[name], dist, name).output, ...WHOLE_INDEX },
