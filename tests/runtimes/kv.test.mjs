@@ -69,7 +69,7 @@ describe('workerd', () => {
 
   test("the manual's Worker counts, and Node reads the count through the binding", async () => {
     assert.deepEqual([await send('guide/path'), await send('guide/path')], [1, 2]);
-    assert.equal(await openKv(await workerd.getDurableObjectNamespace('KV')).take('/path'), 2);
+    assert.equal(await openKv(await workerd.getDurableObjectNamespace('KV_OBJECT')).take('/path'), 2);
   });
 
   test('a watcher and a missing binding are errors', async () => {

@@ -22,6 +22,7 @@ import { isReadinessCheck, readinessResponse } from '../../database/client/readi
 import { type SdkClientConfig, sdkClientConfig } from '../../database/client/sdk-config.js';
 import { withStatusRoute } from '../../database/client/status-route.js';
 import type { TableTypes, TypedDocumentClient } from '../../database/client/typed-client.js';
+import { wrongBinding } from '../kv/wrong-binding.js';
 import { ObjectChannel } from './channel.js';
 import type { ObjectNamespace } from './object-ids.js';
 import { httpOutcome } from './outcome.js';
@@ -239,8 +240,6 @@ export class ObjectConnection {
   }
 }
 
-const isFetcher = (binding: object): boolean => Reflect.has(Object.getPrototypeOf(binding) ?? {}, 'fetch');
-
 /**
  * Connects to the database in the `SnowglobeObject` of that name. It returns immediately, and performs no I/O.
  *
@@ -252,9 +251,12 @@ export function connect<Id, StubOptions>(
   name: string,
   options?: StubOptions & ConnectionOptions,
 ): ObjectConnection {
-  // A stub or a service binding appears to have every method.
-  if (typeof (namespace as ObjectNamespace | undefined)?.idFromName !== 'function' || isFetcher(namespace)) {
-    throw new TypeError("connect() expects a Durable Object namespace, such as env.SHOP. Check the binding's name");
+  const mistake = wrongBinding(namespace);
+  if (mistake !== undefined || typeof (namespace as ObjectNamespace | undefined)?.idFromName !== 'function') {
+    throw new TypeError(
+      `connect() expects a Durable Object namespace, such as env.SHOP${mistake ? `, not ${mistake}` : ''}. Check the binding's name: ` +
+        "durable_objects in Wrangler's configuration must bind it to a SnowglobeObject or a KvObject",
+    );
   }
   // Otherwise all callers whose tenant is missing would share one database.
   expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');

@@ -13,7 +13,9 @@ export type Opener = (source: unknown, table: string) => Connection | Promise<Co
 
 export const hasMethod = (source: unknown, name: string): boolean => typeof Object(source)[name] === 'function';
 
-export const isClientSource = (source: unknown): boolean => hasMethod(source, 'documentClient') || hasMethod(source, 'query');
+/** `prepare()` reveals D1, which has `query()` too, and an RPC stub, which appears to have every method. */
+export const isClientSource = (source: unknown): boolean =>
+  !hasMethod(source, 'prepare') && (hasMethod(source, 'documentClient') || hasMethod(source, 'query'));
 
 /** A function in `wrapNumbers` can make numbers indistinguishable from strings. The result shares the client's middleware. */
 function withPlainNumbers(doc: DocumentClient): DocumentClient {
@@ -27,13 +29,20 @@ function withPlainNumbers(doc: DocumentClient): DocumentClient {
 
 /** Uses a database or a client that the caller owns. A replica is rejected, because two of them could take the same value. */
 export function borrow(source: unknown): Connection | Promise<Connection> {
-  if (!isClientSource(source)) throw new TypeError('openKv() expects a database, a document client or a DynamoDBDocument');
-  const doc = withPlainNumbers(Object(source).documentClient?.() ?? source);
+  if (!isClientSource(source)) throw new TypeError('openKv() expects a database, a KvObject connection or a DynamoDBDocument');
+  const doc = withPlainNumbers(
+    (source as { documentClient?(): DocumentClient }).documentClient?.() ?? (source as DocumentClient),
+  );
   const probe: ReplicaProbe | undefined = Object(doc['native']?.['backend'])[REPLICA_PROBE];
   return (
     probe?.().then(
-      () => Promise.reject(new TypeError('openKv() cannot use a sync replica')),
-      (error) => (error.name === 'TypeError' ? { doc } : Promise.reject(error)),
+      () => {
+        throw new TypeError('openKv() cannot use a sync replica');
+      },
+      (error) => {
+        if (error.name !== 'TypeError') throw error;
+        return { doc };
+      },
     ) ?? { doc }
   );
 }

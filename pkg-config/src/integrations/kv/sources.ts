@@ -4,8 +4,9 @@ import { borrow, hasMethod, isClientSource, type Opener } from './connection.js'
 import { expect } from './expect.js';
 import { openStore } from './store.js';
 import { kvTable } from './table.js';
-import { isPlainObject } from './tagged-json.js';
+import { isPlainObject, typeName } from './tagged-json.js';
 import type { Kv, KvOptions } from './types.js';
+import { wrongBinding } from './wrong-binding.js';
 
 /** The parts of the package that an entry loads. */
 interface Host {
@@ -50,16 +51,30 @@ export function openOnHost(source: unknown, options: KvOptions | undefined, host
   return store;
 }
 
+const bindingError = (mistake: string): TypeError =>
+  new TypeError(
+    `openKv() expects the Durable Object binding of a KvObject, a database or a DynamoDBDocument, not ${mistake}. ` +
+      "Export { KvObject } from 'snowglobe/cloudflare', bind it under durable_objects in Wrangler's configuration, and pass that binding",
+  );
+
+function describe(source: unknown): string {
+  if (source === undefined) return 'undefined, which is the value of a missing binding';
+  return isPlainObject(source) ? 'storage options' : `a value of type ${typeName(source)}`;
+}
+
 function hostOpener({ Snowglobe, connect }: Host, onOwned: (db: Owned) => void): Opener {
-  return (source = {}, TableName) => {
+  return (given, TableName) => {
+    const source = given === undefined ? {} : given;
+    const mistake = wrongBinding(source);
+    if (mistake !== undefined) throw bindingError(mistake);
     if (hasMethod(source, 'idFromName')) {
       if (!connect) throw new TypeError("This bundle is for browsers: pass connect(binding, 'snowglobe') to openKv()");
       const connection = connect(source as never, 'snowglobe');
       return connection instanceof Promise ? connection.then(borrow) : borrow(connection);
     }
-    if (isClientSource(source) || !isPlainObject(source)) return borrow(source);
-    if (!Snowglobe)
-      throw new TypeError('In a Worker, openKv() expects a Durable Object binding or a database, not storage options');
+    if (isClientSource(source)) return borrow(source);
+    if (!Snowglobe) throw bindingError(describe(given));
+    if (!isPlainObject(source)) return borrow(source);
     expect(source.template === undefined, 'template', 'omitted: open a database with kvTable instead');
     const template = source.readOnly ? undefined : { ...kvTable, TableName };
     const owned = Snowglobe.lazy({ ...source, storage: storageOf(source), template });
