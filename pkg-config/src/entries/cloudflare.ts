@@ -7,7 +7,9 @@ import type { DocumentClient } from '../database/client/document-client.js';
 import type { HandlerAnswer, SubscribeOptions } from '../database/streams/streams.js';
 import {
   type DestroyOptions,
+  isOrWraps,
   kvTable,
+  nameHandler,
   ObjectHost,
   type ObjectOptions,
   rootIdOf,
@@ -39,7 +41,9 @@ function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 's
     if (value !== undefined || !Object.hasOwn(object, name)) continue;
     console.warn(`snowglobe: the ${name} of ${Class.name} is ignored, because it is not static`);
   }
-  if (object.alarm !== SnowglobeObject.prototype.alarm && !String(object.alarm).includes('super.alarm')) {
+  const { alarm: method } = Object.getPrototypeOf(object) as SnowglobeObject;
+  const alarm = isOrWraps(object.alarm, method) ? method : object.alarm;
+  if (!isOrWraps(alarm, SnowglobeObject.prototype.alarm) && !String(alarm).includes('super.alarm')) {
     console.warn(`snowglobe: ${Class.name} overrides alarm(), which stops TTL and stream retries. Use onAlarm()`);
   }
 }
@@ -81,7 +85,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   #started: ObjectHost | undefined;
   #rootId: unknown;
   /** The `fetch` that a class with `spread` gets. */
-  readonly #shardFetch: unknown;
+  readonly #shardFetch: ((request: Request) => unknown) | undefined;
 
   constructor(ctx: State, env: Env) {
     super(ctx, env);
@@ -100,7 +104,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
       // A socket can only be opened through `fetch`, and other shards forward live queries.
       const value = (request: Request) => this.#host.spread?.live.redeem(request) ?? callOfClass(this, 'fetch', request);
       defineOwn(this, 'fetch', value);
-      this.#shardFetch = value;
+      this.#shardFetch = nameHandler(value, 'fetch');
     }
     const started = state.blockConcurrencyWhile(async () => {
       // The subclass initialises its fields first.
@@ -193,7 +197,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
 
   /** Returns the response to a WebSocket upgrade request. The socket serves a live query to `followLive()`, and lets the object hibernate. */
   acceptLive(query: GetInput | QueryInput | ScanInput): Response {
-    if (this.#shardFetch !== undefined && this.#shardFetch !== Reflect.get(this, 'fetch')) {
+    if (this.#shardFetch !== undefined && !isOrWraps(Reflect.get(this, 'fetch'), this.#shardFetch)) {
       throw new TypeError('With static spread, acceptLive() requires fetch() to be a method of the class, not a field');
     }
     return this.#host.instance.sockets.accept(query);
@@ -250,6 +254,8 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     this.#host.instance.sockets.close(socket as unknown as HibernatingSocket, 1011);
   }
 }
+
+nameHandler(SnowglobeObject.prototype.alarm, 'alarm');
 
 /** A {@link SnowglobeObject} with the table of `snowglobe/kv`. Export it from the Worker, and pass its binding to `openKv()`. */
 // biome-ignore lint/suspicious/noExplicitAny: a class without a type argument can use any binding.

@@ -12,3 +12,4 @@ export type { SyncOptions } from './object-sync.js';
 export { watchRemovals } from './removals.js';
 export { rootIdOf } from './spread/begin.js';
 export type { SpreadOptions } from './spread/options.js';
+export { isOrWraps, nameHandler } from './wrapped-handlers.js';

@@ -1,0 +1,76 @@
+// What a Worker meets first, in workerd: the size of a client, wrong bindings, and a tracing library's wrapper.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
+
+const CLIENT_BYTES_MAX = 600_000;
+const CONNECT = "import { connect } from 'snowglobe/cloudflare/client';";
+/** The imports of each client, and an expression that is 1 if it has reached the object. */
+const CLIENTS = {
+  'cloudflare-client': [CONNECT, "(await connect(env.STORE, 'a').listTables()).TableNames.length"],
+  'kv-client': [
+    `${CONNECT} import { openKv } from 'snowglobe/kv/client';`,
+    "await openKv(connect(env.STORE, 'a')).increment('n')",
+  ],
+  kv: ["import { openKv } from 'snowglobe/kv';", "await openKv(env.STORE).increment('n')"],
+};
+const ALARMS = ['Plain', 'Super', 'Method', 'Field'].flatMap((name) => [name, `Traced${name}`]);
+
+let workerd;
+const bundles = {};
+const get = (url) => json(workerd.dispatchFetch(`http://${url}`));
+
+before(async () => {
+  const modules = await bundle({ entryPoints: [here('../workerd/first-use.mjs')] });
+  const bindings = { kvNamespaces: ['KV'], d1Databases: ['D1'], r2Buckets: ['R2'], serviceBindings: { SERVICE: 'main' } };
+  const workers = [worker(modules, [...ALARMS, 'LiveMethod', 'LiveField'], { name: 'main', ...bindings })];
+  const durableObjects = { STORE: { className: 'Plain', scriptName: 'main', useSQLite: true } };
+  for (const [name, [imports, result]] of Object.entries(CLIENTS)) {
+    const contents = `${imports} export default { fetch: async (_, env) => Response.json(${result}) };`;
+    bundles[name] = await bundle({ stdin: { contents, resolveDir: here('.') } });
+    workers.push(worker(bundles[name], [], { name, durableObjects, routes: [`${name}/*`] }));
+  }
+  workerd = startWorkerd({ workers });
+});
+after(() => workerd?.dispose());
+
+for (const name of Object.keys(CLIENTS)) {
+  test(`a Worker with only the entry ${name} is one script of less than 600 KB, and reaches an object`, async (t) => {
+    const [bytes, ...others] = bundles[name].map(({ contents }) => Buffer.byteLength(contents));
+    t.diagnostic(`${bytes} bytes`);
+    assert.ok(bytes < CLIENT_BYTES_MAX, `${bytes} bytes`);
+    assert.deepEqual([others, await get(`${name}/`)], [[], 1]);
+  });
+}
+
+test('the entries of one Worker share their classes', async () => {
+  assert.deepEqual(await get('main/classes/PLAIN'), [true, true, true]);
+});
+
+test('the error for a wrong binding names it, and the remedy', async () => {
+  const names = {
+    KV: /Workers KV/,
+    D1: /D1/,
+    R2: /R2/,
+    STUB: /stub/,
+    SERVICE: /service binding/,
+    MISSING: /missing|binding's name/,
+  };
+  for (const [binding, name] of Object.entries(names)) {
+    const [store, connection, client] = await get(`main/errors/${binding}`);
+    for (const error of [store, connection, client]) assert.match(error, /^TypeError.*KvObject/);
+    for (const error of [store, connection]) for (const part of [name, /durable_objects/]) assert.match(error, part);
+  }
+});
+
+test('only a real override of alarm() causes a warning, with or without a wrapper', async () => {
+  const warned = [];
+  for (const name of ALARMS) if (/overrides alarm/.test(await get(`main/warnings/${name.toUpperCase()}`))) warned.push(name);
+  assert.deepEqual(warned, ['Method', 'TracedMethod', 'Field', 'TracedField']);
+});
+
+test('acceptLive() of a spread class tells a wrapper of fetch() from a field', async () => {
+  assert.equal(await get('main/live/LIVEMETHOD'), 101);
+  assert.match(await get('main/live/LIVEFIELD'), /not a field/);
+});
