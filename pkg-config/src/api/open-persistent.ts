@@ -611,8 +611,10 @@ async function fromStorage(
     // Even a stale read must not show a batch that the rival's first one would void.
     if (await hasRivalClaim(storage, found)) await persistence.confirmOwnership();
     if (encryption && !isNewerThan(engine, settings.version)) {
+      const rewrite = () => persistence!.compact();
+      const sliced = !isPageBuild && adapter instanceof GuardedStorage ? () => adapter.inSlices(rewrite) : rewrite;
       // Tabs rotate in `checkKey`.
-      await encryption.encryptRest(tabKeys ? encryption.masterKey : encryptionKey!, () => persistence!.compact());
+      await encryption.encryptRest(tabKeys ? encryption.masterKey : encryptionKey!, sliced);
       if (tabKeys === undefined) await encryption.rewrap(encryptionKey!);
     }
     if (shipper) shipper.start();

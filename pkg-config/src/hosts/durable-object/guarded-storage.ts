@@ -36,6 +36,8 @@ interface Witness {
 
 const WITNESS_BYTES = 64;
 const ID_BYTES = 16;
+/** The bytes that a long load reads and writes in one slice. */
+const SLICE_BYTES = 32 * 2 ** 20;
 const NOTHING = new Uint8Array(0);
 
 const witnessOf = (key: string, value: Uint8Array): Witness => ({
@@ -71,6 +73,9 @@ export class GuardedStorage implements StorageAdapter {
   readonly #pauses: ObjectPauses;
   /** The {@link #epoch} in which the storage was last found intact. */
   #intactEpoch = Number.NaN;
+  readonly #endSlice: () => Promise<void>;
+  /** Set during {@link inSlices}. */
+  #slice: { bytes: number; ended?: Promise<void> } | undefined;
   #hasWritten = false;
   #hasGap = false;
   #isClosed = false;
@@ -91,6 +96,7 @@ export class GuardedStorage implements StorageAdapter {
     this.#idKey = `${settings.name}/object-id`;
     this.#removals = watchedRemovals.get(hostStorageOf(storage));
     this.#pauses = pausesOf(hostStorageOf(storage));
+    this.#endSlice = settings.host.endSlice ?? (() => this.sync());
   }
 
   /** Gives the lease the stored id, if there is one. */
@@ -134,6 +140,7 @@ export class GuardedStorage implements StorageAdapter {
     if (listed !== undefined) return this.#run(async () => listed);
     const value = await this.#run(() => this.#read(key));
     this.lease.readBytes += value?.length ?? 0;
+    if (this.#slice !== undefined) this.#slice.bytes += value?.length ?? 0;
     if (value !== undefined && key === cipherKey(this.database)) this.#noteFound(key, value);
     return value;
   }
@@ -197,8 +204,32 @@ export class GuardedStorage implements StorageAdapter {
     return witnessOf(key, key === cipherKey(this.database) ? NOTHING : value);
   }
 
+  /** Runs a step of a load that rewrites all data. Without pauses, the host would make it one transaction, which a reset discards. */
+  async inSlices(rewrite: () => Promise<void>): Promise<void> {
+    this.dropListedValues();
+    registry.endRecovery(this.lease);
+    this.#slice = { bytes: 0 };
+    try {
+      await rewrite();
+    } finally {
+      this.#slice = undefined;
+    }
+  }
+
+  /** Counts a write, which has to wait if the slice is full. */
+  #admit(bytes: number): Promise<void> | undefined {
+    const slice = this.#slice;
+    if (slice === undefined) return undefined;
+    slice.bytes += bytes;
+    if (slice.bytes < SLICE_BYTES) return undefined;
+    slice.ended ??= this.#endSlice().finally(() => {
+      this.#slice &&= { bytes };
+    });
+    return slice.ended;
+  }
+
   put(key: string, value: Uint8Array): Promise<void> {
-    return this.#write(key, value);
+    return this.#admit(value.length)?.then(() => this.#write(key, value)) ?? this.#write(key, value);
   }
 
   /** The journal appends to its latest value or begins a new one, also after a failure, so there is nothing to read. */
@@ -274,6 +305,7 @@ export class GuardedStorage implements StorageAdapter {
   }
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
+    if (this.#slice !== undefined) await this.#admit(operations.reduce((sum, { value }) => sum + (value?.length ?? 0), 0));
     // With SQLite, nothing comes between this check and the write.
     const checked = this.isIntactNow() ? this.#witnesses : await this.#check();
     const keys = new Set(operations.map(({ key }) => key));

@@ -84,10 +84,15 @@ class Registry {
 
   /** Resolves when a database may read its next value. After a deployment, all objects of an isolate may load at once. */
   async admitRead(lease: Lease, pauses: ObjectPauses): Promise<void> {
-    while (lease.isLoading && !pauses.isInSection && this.#mustWait(lease)) {
+    while (lease.isLoading && this.#loading.has(lease) && !pauses.isInSection && this.#mustWait(lease)) {
       lease.touch();
       await pauses.sleep(POLL_MS);
     }
+  }
+
+  /** For a load whose further reads go to the block cache. It neither waits for other loads nor delays them. */
+  endRecovery(lease: Lease): void {
+    this.#loading.delete(lease);
   }
 
   #mustWait(lease: Lease): boolean {

@@ -234,6 +234,8 @@ export class SharedAlarm {
     this.#resetTime = NEVER;
     try {
       await this.#work.run(until, interrupted);
+      // A long load may still fail.
+      if (this.#nextRun !== undefined && this.#work.nextTime() === undefined) return undefined;
       // Counting a failure of this would store the key again, even in a destroyed object.
       if (failures > 0)
         await this.#storage.delete(FAILURES_KEY).catch(() => (this.#resetTime = retryTime(WORK_RETRY_MS, failures)));

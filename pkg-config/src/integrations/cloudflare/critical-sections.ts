@@ -8,6 +8,9 @@ export type SectionListener = (isTransaction: boolean) => () => void;
 /** By `ctx.storage`. */
 export const sectionListeners = new WeakMap<object, SectionListener>();
 
+/** By `ctx.storage`. A transaction begins only after the promise has resolved, and its entry is deleted. */
+export const transactionGates = new WeakMap<object, Promise<unknown>>();
+
 /** Call it before the application can keep a reference to one of the methods. */
 export function watchCriticalSections(ctx: ObjectState, started: Promise<unknown>): void {
   const pauses = pausesOf(ctx.storage);
@@ -16,6 +19,12 @@ export function watchCriticalSections(ctx: ObjectState, started: Promise<unknown
   const wrap = (api: object, name: string): void => {
     const method = Reflect.get(api, name) as (...args: unknown[]) => Promise<unknown>;
     const value = (work: unknown, ...options: unknown[]): Promise<unknown> => {
+      const gate = name === 'transaction' ? transactionGates.get(ctx.storage) : undefined;
+      if (gate !== undefined) {
+        // The caller may be inside another section.
+        pauses.interrupt();
+        return gate.then(() => value(work, ...options));
+      }
       let close: (() => void) | undefined;
       const open = (...args: unknown[]): unknown => {
         close ??= sectionListeners.get(ctx.storage)?.(name === 'transaction');

@@ -24,6 +24,7 @@ import { AlarmWaker } from './alarm-waker.js';
 import { type DestroyOptions, ObjectArchive } from './archive/object-archive.js';
 import { checkLayout } from './layout.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
+import { LongLoad } from './long-load.js';
 import { Maintenance } from './maintenance.js';
 import { ObjectSync, type SyncOptions } from './object-sync.js';
 import type { ObjectId, ObjectState } from './platform.js';
@@ -117,6 +118,7 @@ export class ObjectHost {
   readonly #storing: LazyModules['storing'];
   readonly #storage: DurableObjectStorage;
   readonly #settings: Settings;
+  readonly #longLoad: LongLoad;
   readonly #maintenance: Maintenance;
   readonly #waker: AlarmWaker;
   readonly #triggers: readonly StreamTrigger[];
@@ -148,10 +150,11 @@ export class ObjectHost {
     const members = conflict === undefined ? application : { ...application, spread: undefined };
     const host = new ObjectHost(ctx, members, await lazyModule('storing'));
     if (!application.awaitsRoot) await host.#configureSync(application, host.#settings);
-    await host.#loadFirst().catch((error) => {
+    const loaded = host.#loadFirst().catch((error) => {
       host.#loadError = error;
       console.error('snowglobe: the database could not be loaded', error);
     });
+    await Promise.race([loaded, host.#longLoad.paused.promise]);
     if (conflict !== undefined) {
       if (host.#lacksSpread) throw conflict;
       console.warn(`snowglobe: this database stays in one object, because ${conflict.message}`);
@@ -190,11 +193,12 @@ export class ObjectHost {
       run: (until, interrupted) => this.#work(until, interrupted),
     });
     this.#queue = new RequestQueue(this.alarm.pauses);
+    this.#longLoad = new LongLoad(ctx.storage, this.alarm, () => this.#whenLoaded(() => {}));
     const waker = new AlarmWaker(this.alarm, () => this.#state === 'destroyed');
     this.#waker = waker;
     const settingsFrom = (given: ObjectOptions): Settings => {
       const checked = objectSettings(given, this.#storage);
-      const settings = { ...checked, host: { ...checked.host, jobs: waker.jobs } };
+      const settings = { ...checked, host: { ...checked.host, jobs: waker.jobs, endSlice: () => this.#longLoad.endSlice() } };
       if (spread === undefined) return settings;
       const conflict = conflictOf(settings);
       if (conflict !== undefined) throw conflict;
@@ -454,14 +458,19 @@ export class ObjectHost {
     const { backend } = database;
     const { discards } = database;
     let slice: Promise<void> | undefined;
+    let hasEnded = false;
     const start = (): void => {
+      if (hasEnded) return;
       slice = this.#waker.run(backend, until, interrupted);
       slice.catch(() => {});
     };
     try {
       const mayStayEvicted = backend.session === undefined && database.wasSaved && database.fault === undefined;
       if (mayStayEvicted && !this.#waker.needsEngine) start();
-      else await this.#whenLoaded(start);
+      else await Promise.race([this.#whenLoaded(start), interrupted]);
+      // A long load continues in the next run.
+      hasEnded = slice === undefined;
+      if (hasEnded) return;
       await slice;
       // It waits for queued requests, which may wait for a call.
       await Promise.race([backend.flush(), interrupted]);
