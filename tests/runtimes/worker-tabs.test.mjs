@@ -175,6 +175,28 @@ inEachBrowser('a worker in each tab', (browser) => {
   }
 
   if (browser.name !== 'Chromium') return;
+  browser.test('a page that is left while its worker serves a backlog of requests does not crash', async (t) => {
+    const [a, b] = (await siteOf(t, 2, {})).tabs;
+    await inWorker(a, () => {
+      const { get } = Object.getOwnPropertyDescriptor(MessageEvent.prototype, 'data');
+      Object.defineProperty(MessageEvent.prototype, 'data', {
+        get() {
+          for (const until = Date.now() + 30; Date.now() < until; );
+          return get.call(this);
+        },
+      });
+    });
+    await until(a, 'ran');
+    await b.evaluate(async () => {
+      globalThis.adds = [];
+      while (adds.push(add()) < 100) await new Promise((resolve) => setTimeout(resolve));
+    });
+    await a.goto('/other');
+    assert.equal(await b.evaluate(async () => Math.max(...(await Promise.all(adds)))), 100);
+    await a.evaluate(connect, {});
+    assert.equal(await add(a), 101);
+  });
+
   browser.test('opfs: a page that is frozen hands the file over, and rejoins', async (t) => {
     // The page gives its worker a fixed time to resign. This clock stands still until it has released its lock.
     const holdClock = () => {

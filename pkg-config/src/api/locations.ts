@@ -1,5 +1,6 @@
 // The stored databases that are open in this thread, by storage and name, so that an upgrade or a deletion can close them. Databases in
 // IndexedDB are not listed: their tabs have a protocol of their own.
+import { channelListener } from '../base/channel-listener.js';
 import { isPageBuild } from '../base/edition.js';
 import { nodeModule } from '../base/node-modules.js';
 import { isWorkerd } from '../base/workerd.js';
@@ -134,15 +135,17 @@ export class Location {
   }
 
   #outdateOnMessage(channel: BroadcastChannel, reference: { deref(): DatabaseHandle | undefined }): void {
-    channel.onmessage = ({ data }) => {
+    let isClosed = false;
+    channel.onmessage = channelListener(({ data }: MessageEvent) => {
       const handle = reference.deref();
-      if (handle === undefined) return;
+      if (handle === undefined || !this.handles.includes(handle) || isClosed) return;
       if (typeof data === 'number' && !handle.user) void outdate(handle, data);
       if (data !== null) return;
       if (handle.opened.outdate !== undefined) return void outdate(handle, null);
       // The sender repeats its message. It may end as soon as its page is notified, so this worker removes the file first.
+      isClosed = true;
       channel.close();
       void this.deleting(() => outdate(handle, null).then(() => tryRemoveFile(this.name))).catch(() => {});
-    };
+    });
   }
 }

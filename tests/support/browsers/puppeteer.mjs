@@ -33,9 +33,12 @@ async function launch(options, prepare) {
       const log = recordLog(page);
       await prepare?.(browser, url);
       await page.goto(url, { timeout: TIMEOUT_MS });
+      // Puppeteer never settles a call into a page that has crashed.
+      const crashed = new Promise((resolve) => page.once('error', resolve));
+      const run = (expression) => Promise.race([page.evaluate(expression), crashed.then((error) => Promise.reject(error))]);
       return {
-        run: (expression) => page.evaluate(expression),
-        traverse: (expression) => page.evaluate(expression),
+        run,
+        traverse: run,
         setLifecycle: async (state) => (await page.createCDPSession()).send('Page.setWebLifecycleState', { state }),
         log,
         close: () => page.close(),

@@ -1,4 +1,5 @@
 // Detects that an open OPFS file was removed with the site's data. No event reports that, and Chromium even lets writes to the file succeed.
+import { channelListener } from '../../base/channel-listener.js';
 import { deferred, failed } from '../../base/deferred.js';
 import { clearHostTimeout, elapsedMs, hostTimeout } from '../../base/host-timers.js';
 import { emptiedError } from './indexeddb-connection.js';
@@ -34,7 +35,10 @@ export class OpfsWatch implements SiteData {
   ) {
     const openedAt = Date.now();
     this.#openings = globalThis.BroadcastChannel && new BroadcastChannel(`snowglobe-opfs-opened:${database}`);
-    this.#openings?.addEventListener('message', ({ data }) => data > openedAt && this.#noteEmptied());
+    this.#openings?.addEventListener(
+      'message',
+      channelListener(({ data }: MessageEvent) => data > openedAt && this.#noteEmptied()),
+    );
     this.#openings?.postMessage(openedAt);
     this.#poll();
   }

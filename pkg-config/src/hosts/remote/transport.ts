@@ -1,4 +1,5 @@
 // Carries messages through a port: a BroadcastChannel, a MessagePort, a worker, or the global scope inside one.
+import { channelListener } from '../../base/channel-listener.js';
 import { ModuleLoadError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 
@@ -82,7 +83,8 @@ export class PortTransport<Outgoing> {
       return;
     }
     const web = port as WebPort;
-    const listener = (event: { data?: unknown }): void => unpack(event.data);
+    const handle = (event: { data?: unknown }): void => unpack(event.data);
+    const listener = globalThis.BroadcastChannel && port instanceof BroadcastChannel ? channelListener(handle) : handle;
     web.addEventListener('message', listener);
     web.addEventListener('close', onEnd);
     web.start?.();

@@ -4,6 +4,7 @@
 // deleted is disconnected for good, so that none of its requests reaches the new one. The handles of a directory with
 // `followers` are tabs too.
 
+import { defersMessages } from '../../../base/channel-listener.js';
 import { isRecord } from '../../../base/checks.js';
 import { backgroundTimeout, clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../../base/host-timers.js';
 import { isPage, isWebKit, onPageFrozen, onPageLeft, onPageRestored } from '../../../base/page-lifecycle.js';
@@ -747,6 +748,8 @@ export class Tab {
     const lock = await holdLock(this.#locks, name, { signal }).catch(() => undefined);
     lock?.release();
     if (lock === undefined) return;
+    // The lock must not overtake the follower's last writes.
+    if (defersMessages()) await delay(0);
     this.#dropped.add(from);
     // It may have returned already, and then has to say hello again.
     follower.leave();
