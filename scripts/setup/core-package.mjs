@@ -87,7 +87,12 @@ function writeEntries(folder, names) {
   const write = (file, text) => writeFileSync(join(folder, file), text);
   mkdirSync(join(folder, 'entries'), { recursive: true });
   for (const file of SHARED_ENTRIES) {
-    write(`entries/${file}`, coreName(indexExports(readFileSync(join(compiled, 'entries', file), 'utf8'), names)));
+    const entry = indexExports(readFileSync(join(compiled, 'entries', file), 'utf8'), names);
+    // Chunks are beside the index, wherever their sources are.
+    write(
+      `entries/${file}`,
+      coreName(entry.replace(/'\.\.\/(?:api|database)\/(?:.*\/)?([\w-]+?)(?:-module)?\.js'/g, "'../$1.js'")),
+    );
   }
   write('entries/browser.js', `${exportsOf(names, '../page.js')}\n`);
   write('index.d.ts', `export type * from '../index.js';\n${exportsOf(names, '../index.js')}\n`);

@@ -1,7 +1,14 @@
 // The entry for Cloudflare Workers and Durable Objects. They may not compile bytes, so the bundler gives them a compiled module.
 
+import * as lifeCycle from '../api/life-cycle.js';
+import * as storing from '../api/open-persistent.js';
+import * as unowned from '../api/unowned-module.js';
+import * as encryption from '../database/storage/encryption/encrypted-storage.js';
 import { provideModule } from '../index.js';
 import module from '../snowglobe_wasm_bg.wasm';
+
+// A module whose evaluation is terminated stays broken. So those that open a database are evaluated at start-up, outside a request's CPU limit.
+storing.provideLazyModules({ lifeCycle, storing, unowned, encryption });
 
 provideModule(() => module);
 

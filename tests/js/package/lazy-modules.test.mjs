@@ -29,6 +29,11 @@ test('the entry for browsers leaves nothing to a dynamic import', async () => {
   assert.ok((await lazyFiles('entries/node.js')).includes('open-persistent.js'));
 });
 
+test('a Worker evaluates the code that opens a database at start-up, where no CPU limit of a request can terminate it', async () => {
+  for (const folder of ['', 'core/'])
+    assert.doesNotMatch((await lazyFiles(`${folder}entries/workerd.js`)).join(), /life-cycle|open-persistent|unowned|encrypt/);
+});
+
 test('only the entries for servers reach the code of followers, and only on first use', async () => {
   for (const folder of ['', 'core/']) {
     assert.ok((await lazyFiles(`${folder}entries/node.js`)).includes(`${folder}followers.js`));
