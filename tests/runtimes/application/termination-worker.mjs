@@ -7,16 +7,16 @@ import { memories, terminateAt, watchCrossings } from './crossings.mjs';
 import { configure, TABLE, TableName } from './objects.mjs';
 import application from './worker.mjs';
 
-export { Legacy, Plain, Shop } from './objects.mjs';
+export { Gate, Legacy, Plain, Shop } from './objects.mjs';
 
 watchCrossings();
 
 const terminate = () => process.exit(1);
 const databases = new Map();
 
-async function databaseOf(env, { storage, name, isLazy }) {
+async function databaseOf(env, { storage, name, isLazy, settings = {} }) {
   if (storage === 'object') {
-    configure(env.SHOP, name, {});
+    configure(env.SHOP, name, settings);
     return connect(env.SHOP, name);
   }
   if (!databases.has(name)) {
@@ -41,6 +41,7 @@ const ACTIONS = {
     const request = { method: 'POST', hostname: 'shop', path: '/', headers, body: '{}' };
     return (await db.requestHandler().handle(request)).response.statusCode;
   },
+  flushArchive: (db) => db.flushArchive(),
   describe: (db) => db.cluster.describe(),
   async close(db, { name }) {
     databases.delete(name);

@@ -18,7 +18,7 @@ const TERMINATED = { error: 'terminated' };
 let workerd;
 before(async () => {
   const modules = await bundle({ entryPoints: [here('../application/termination-worker.mjs')] });
-  const options = worker(modules, ['Shop', 'Plain'], { r2Buckets: ['ARCHIVE'], compatibilityFlags: ['nodejs_compat'] });
+  const options = worker(modules, ['Shop', 'Plain', 'Gate'], { r2Buckets: ['ARCHIVE'], compatibilityFlags: ['nodejs_compat'] });
   options.durableObjects.LEGACY = { className: 'Legacy' };
   workerd = startWorkerd(options);
 });
@@ -37,8 +37,7 @@ function database(storage, options) {
     );
 }
 
-function tenant(binding, settings = {}) {
-  const name = `${++names}`;
+function tenant(binding, settings = {}, name = `${++names}`) {
   return async (operation, crossing) =>
     (await post('', { binding, name, settings, calls: [['run', { operations: [operation], crossing }]] }))[0][0];
 }
@@ -110,6 +109,21 @@ test('a neighbour stores its relaxed writes before it leaves the instance', asyn
     ids.map((id) => [id, 1]),
   );
   await assertOneInstance();
+});
+
+test("a neighbour's flushArchive() continues", async () => {
+  const gate = (method) => post('', { binding: 'GATE', name: 'gate', calls: [[method]] });
+  const [name, settings] = [`${++names}`, { hasArchive: true, isGated: true, intervalMs: 600_000 }];
+  const object = tenant('SHOP', settings, name);
+  await object(['flushArchive']);
+  await gate('close');
+  await object(['write', [[1, 1, 200_000]]]);
+  const flushed = post('act', { storage: 'object', name, settings, action: 'flushArchive' });
+  await gate('whenCalled');
+  await terminateTenant();
+  await object(['scan']);
+  await gate('open');
+  assert.deepEqual(await flushed, {});
 });
 
 test('idle neighbours keep no interrupted instance alive', async () => {

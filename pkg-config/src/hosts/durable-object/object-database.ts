@@ -59,6 +59,8 @@ export class ObjectDatabase implements EngineSource {
   onLoad: ((session: Session) => Promise<void>) | undefined;
   /** Counts the calls of {@link discard}. */
   discards = 0;
+  /** Counts the engines that have left an interrupted wasm instance. */
+  #interruptions = 0;
   readonly #storage: DurableObjectStorage;
   readonly #writers: Map<string, ObjectDatabase>;
   readonly #reopen: Opener;
@@ -135,6 +137,16 @@ export class ObjectDatabase implements EngineSource {
   whenReady(work: () => void): Promise<void> {
     this.pauses.interrupt();
     return this.#hold(this.#verify(work));
+  }
+
+  /** Repeats idempotent work that has lost its engine because another object's request was terminated. */
+  retryIfInterrupted<Result>(work: () => Promise<Result>): Promise<Result> {
+    const [interruptions, { discards }] = [this.#interruptions, this];
+    return work().catch((error) => {
+      this.checkLease();
+      if (interruptions === this.#interruptions || discards !== this.discards) throw error;
+      return this.retryIfInterrupted(work);
+    });
   }
 
   /** Keeps the engine from being evicted as idle while `work` runs. */
@@ -248,6 +260,7 @@ export class ObjectDatabase implements EngineSource {
     const { guard, persistence, lease } = loaded;
     this.#loaded = this.#overflow = undefined;
     registry.revoke(lease);
+    if (lease.terms.module.termination?.isInterrupted) this.#interruptions += 1;
     this.#previous = lease.wasSaved ? guard : undefined;
     this.#checkpointError = persistence.checkpointRetry.error;
     for (const job of persistence.jobs.own) this.#suspend(job);

@@ -51,7 +51,11 @@ export class ObjectArchive {
   }
 
   /** Returns a restorable cut with all writes acknowledged before the call. It works in any shard. */
-  async flush(restart = false): Promise<Cut> {
+  flush(restart = false): Promise<Cut> {
+    return restart ? this.#flush(true) : this.host.instance().database.retryIfInterrupted(() => this.#flush(false));
+  }
+
+  async #flush(restart: boolean): Promise<Cut> {
     await this.archive();
     this.uploads.checkFlush();
     if (restart) {

@@ -62,7 +62,8 @@ export class Uploads implements ObjectService, ArchiveHost {
   }
 
   #upload(incarnation: string | undefined): Promise<Position> {
-    return this.withShipper((shipper) => shipper.flush({ restart: incarnation ?? false }));
+    const upload = () => this.withShipper((shipper) => shipper.flush({ restart: incarnation ?? false }));
+    return this.host.instance().database.retryIfInterrupted(upload);
   }
 
   /** Resolves with the incarnation when no upload is in flight. The engine must be discarded afterwards. */
