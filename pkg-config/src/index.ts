@@ -1,12 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The package's public surface. An entry per host says where the wasm module is and re-exports this.
+import { lazyModule } from './api/lazy-modules.js';
 import { isWorkerd } from './base/workerd.js';
 import { installEngine } from './database/engine/engine.js';
 import { instantiate } from './database/engine/wasm.js';
 import './api/reactivity.js';
 
 installEngine(async () => {
-  const instance = await instantiate(isWorkerd);
+  const instance = await instantiate(isWorkerd ? (await lazyModule('storing')).TerminationGuard : undefined);
   const { glue, termination } = instance;
   return {
     Engine: glue.Engine,

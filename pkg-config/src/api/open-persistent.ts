@@ -12,6 +12,7 @@ import { checkReplica } from '../database/engine/replica-hooks.js';
 import { isNewerThan, newerVersionError, schemaState } from '../database/engine/schema-version.js';
 import { backfillStall, storageJobs } from '../database/engine/storage-jobs.js';
 import type { StoredEngine, StoredFormat } from '../database/engine/stored-format.js';
+import { TerminationGuard as Guard } from '../database/engine/termination.js';
 import { instantiate } from '../database/engine/wasm.js';
 import {
   masterKeys,
@@ -70,6 +71,7 @@ export { provideLazyModules } from './lazy-modules.js';
 export { openMigrated, register } from './life-cycle.js';
 export { databaseStatus, inspect, openingStatus } from './status/status.js';
 export const Folder = (isPageBuild ? undefined : FolderStorage) as typeof FolderStorage;
+export const TerminationGuard = (isPageBuild ? undefined : Guard) as typeof Guard;
 export const openInWorker = (isPageBuild ? undefined : openJointly) as typeof openJointly;
 export const importTabs = isPageBuild ? (undefined as never) : () => import('./tabs-module.js');
 export const importUnowned = isPageBuild ? (undefined as never) : () => import('./unowned-module.js');

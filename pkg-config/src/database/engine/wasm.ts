@@ -3,13 +3,12 @@
 //
 // The package's public declarations do not import this file, because the generated code names types that not every host declares.
 
-import { isPageBuild } from '../../base/edition.js';
 import { ModuleLoadError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { moduleAt } from '../../base/module-files.js';
 import { type ModuleSource, providedModule } from '../../base/module-source.js';
 import { createGlue } from './glue.js';
-import { TerminationGuard } from './termination.js';
+import type { TerminationGuard } from './termination.js';
 
 /** The functions and classes that the wasm module exports. */
 export type Glue = ReturnType<typeof createGlue>;
@@ -55,13 +54,13 @@ export class WasmInstance {
 let compiled: WebAssembly.Module | undefined;
 
 /** Returns a new instance. A failure is not cached: the next call fetches the module again. @throws ModuleLoadError */
-export async function instantiate(mayBeTerminated = false): Promise<WasmInstance> {
+export async function instantiate(Guard?: typeof TerminationGuard): Promise<WasmInstance> {
   const source = compiled ?? (await moduleSource());
   const glue = createGlue();
   const { instance, module } = await instantiated(source, glue.__wbg_get_imports()).catch((cause: unknown) => {
     throw loadError(cause);
   });
-  const termination = !isPageBuild && mayBeTerminated ? new TerminationGuard(instance.exports) : undefined;
+  const termination = Guard && new Guard(instance.exports);
   const { exports } = termination ?? instance;
   const bind = () => glue.__wbg_finalize_init({ exports } as WebAssembly.Instance, module);
   bind();
