@@ -85,6 +85,11 @@ export class PostgresStorage implements StorageAdapter {
     return (await this.#load()).batch(operations);
   }
 
+  /** Lets the next opening accept a table that was dropped or restored meanwhile. The client stays open. */
+  async close(): Promise<void> {
+    this.#table = undefined;
+  }
+
   async #load(): Promise<PostgresTable> {
     if (this.#table) return this.#table;
     const { PostgresTable } = await lazyModule('unowned');

@@ -52,7 +52,8 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
   const track = (client) => clients[clients.push(client) - 1];
   const newPool = (target, options) =>
     track(new pg.Pool({ connectionString: server.url(target), max: 4, ...options }).on('error', () => {}));
-  const newSql = (target, options) => track(postgres(server.url(target), { max: 4, prepare: false, onnotice() {}, ...options }));
+  const newSql = (target, options) =>
+    track(postgres(server.url(target), { max: 4, prepare: false, onnotice() {}, ...options }));
   const storageIn = (schema, client = shared) => new PostgresStorage(client, { schema });
   const createRole = (user) => server.sql(`CREATE ROLE "${user}" LOGIN PASSWORD '${server.password}'`);
 
@@ -259,10 +260,11 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     ['dropped', 'DROP TABLE dropped.storage', 'emptied'],
     ['cascaded', 'DROP SCHEMA cascaded CASCADE', 'emptied'],
     ['truncated', 'TRUNCATE truncated.storage', 'taken'],
-    ['recreated', 'DROP TABLE recreated.storage', 'taken', true],
+    ['recreated', 'DROP TABLE recreated.storage', 'emptied', true],
   ]) {
     test(`a table that is ${schema} under an open database is an error`, async (t) => {
-      const [writer, reader] = await times(2, () => open(t, storageIn(schema)));
+      const storage = storageIn(schema);
+      const [writer, reader] = await Promise.all([open(t, storage), open(t, storageIn(schema))]);
       await writer.kv.set('key', 1);
       await server.sql(statement);
       if (isRecreated) await open(t, storageIn(schema));
@@ -270,10 +272,30 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
         await assert.rejects(reader.kv.get('key'), causedBy(reason));
         await assert.rejects(writer.kv.set('key', 2), causedBy(reason));
       }
-      const { db, kv } = await open(t, storageIn(schema));
+      await writer.db.close().catch(() => {});
+      const { db, kv } = await open(t, storage);
       assert.deepEqual([await kv.increment('key'), await db.verify()], [1, []]);
     });
   }
+
+  test('an instance that was open during a restore cannot change the restored table', async (t) => {
+    const storage = storageIn('restored');
+    const { kv } = await open(t, storage);
+    await kv.set('key', 1);
+    await server.run('pg_dump', '--schema=restored', '-Fc', '-f', 'dump', server.url());
+    await kv.set('key', 2);
+    await server.run('pg_restore', '--clean', '-d', server.url(), 'dump');
+    const rows = () => server.sql('SELECT key, md5(value) FROM restored.storage ORDER BY key');
+    const restored = await rows();
+    await assert.rejects(kv.set('key', 3), causedBy('emptied'));
+    for (const key of [restored[0].key, 'missing']) {
+      for (const method of ['get', 'list', 'put', 'create', 'delete'])
+        await assert.rejects(storage[method](key, BYTES), { reason: 'emptied' });
+      await assert.rejects(storage.batch([{ key }]), { reason: 'emptied' });
+    }
+    assert.deepEqual(await rows(), restored);
+    assert.equal(await (await open(t, storageIn('restored'))).kv.increment('key'), 2);
+  });
 
   test('an encrypted database is deleted without its neighbour', async (t) => {
     const storage = storageIn('names');

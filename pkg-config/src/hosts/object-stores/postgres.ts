@@ -72,6 +72,8 @@ export class PostgresTable {
   readonly #table: string;
   /** From then on, a missing table is lost data, which creating it again would hide. */
   #hasSeenTable = false;
+  /** The identity of the table at the first listing. */
+  #oid: number | undefined;
 
   constructor(client: Driver, schema: string) {
     this.#client = client;
@@ -79,11 +81,21 @@ export class PostgresTable {
     this.#table = `${this.#schema}.storage`;
   }
 
+  /**
+   * A condition that raises `undefined_table` if the table was dropped and created again. After a restore, an instance that remembers later
+   * commits would otherwise write beyond the end of the log.
+   */
+  get #isSameTable(): string {
+    if (this.#oid === undefined) return 'true';
+    const name = stringLiteral(this.#table);
+    return `(CASE ${name}::regclass::oid WHEN '${this.#oid}' THEN ${name} ELSE 'pg_catalog.dropped' END)::regclass IS NOT NULL`;
+  }
+
   /** Base64 is shorter than the text of a `bytea`, and does not depend on the client's parser for that type. */
   async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
     checkRange(offset, length);
     const [encoded] = await this.#execute(
-      `SELECT encode(substr(value, $2::int, $3::int), 'base64') FROM ${this.#table} WHERE key = $1`,
+      `SELECT encode(substr(value, $2::int, $3::int), 'base64') FROM ${this.#table} WHERE key = $1 AND ${this.#isSameTable}`,
       [objectName(key), Math.min(offset + 1, RANGE_MAX), Math.min(length, RANGE_MAX)],
     );
     return encoded === undefined ? undefined : decodeBase64(encoded);
@@ -98,24 +110,27 @@ export class PostgresTable {
   }
 
   #insert(key: string, value: Uint8Array, onConflict: string): Promise<string[]> {
-    const text = `INSERT INTO ${this.#table} (key, value) VALUES ($1, $2) ${onConflict}`;
+    const text = `INSERT INTO ${this.#table} (key, value) SELECT $1::text, $2::bytea WHERE ${this.#isSameTable} ${onConflict}`;
     return this.#execute(text, [objectName(key), checkedValue(value)]);
   }
 
   async delete(key: string): Promise<void> {
-    await this.#execute(`DELETE FROM ${this.#table} WHERE key = $1`, [objectName(key)]);
+    await this.#execute(`DELETE FROM ${this.#table} WHERE key = $1 AND ${this.#isSameTable}`, [objectName(key)]);
   }
 
-  /** Every opening and every commit lists keys, so this is where hidden rows are ruled out. */
+  /** Every opening and every commit lists keys, so an extra row reports on the table: `!` and its OID, or only `!` if rows may be hidden. */
   async list(prefix: string): Promise<string[]> {
     const start = objectName(prefix);
     // Object names have no `!`, and all their characters sort before DEL.
     const names = await this.#execute(
-      `SELECT key FROM ${this.#table} WHERE key COLLATE "C" BETWEEN $1 AND $2 UNION ALL SELECT '!' WHERE row_security_active($3::text)`,
+      `SELECT key FROM ${this.#table} WHERE key COLLATE "C" BETWEEN $1 AND $2 AND ${this.#isSameTable}
+UNION ALL SELECT CASE WHEN row_security_active($3::text) THEN '!' ELSE '!' || $3::text::regclass::oid END`,
       [start, `${start}\x7f`, this.#table],
     );
-    if (names.includes('!')) throw this.#error('denied', ROW_SECURITY);
-    return keysOf(names);
+    const report = names.find((name) => name.startsWith('!'));
+    if (report === '!') throw this.#error('denied', ROW_SECURITY);
+    if (report) this.#oid ??= Number(report.slice(1));
+    return keysOf(names.filter((name) => name !== report));
   }
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
@@ -132,7 +147,8 @@ export class PostgresTable {
     });
     // Only batches lock several rows, so serializing them prevents all deadlocks. The lock ends with the statement.
     await this.#execute(
-      `WITH batch AS (SELECT op.* FROM pg_advisory_xact_lock(hashtext($1)), json_to_recordset($2::text::json) op(key text, start int, length int)),
+      `WITH batch AS (SELECT op.* FROM pg_advisory_xact_lock(hashtext($1)),
+  json_to_recordset($2::text::json) op(key text, start int, length int) WHERE ${this.#isSameTable}),
 deleted AS (DELETE FROM ${this.#table} WHERE key = ANY (ARRAY(SELECT key FROM batch WHERE start IS NULL)))
 INSERT INTO ${this.#table} (key, value) SELECT key, substr($3::bytea, start, length) FROM batch WHERE start > 0 ${OR_REPLACE}`,
       [this.#table, JSON.stringify(rows), joined(values)],
@@ -183,7 +199,7 @@ CREATE TABLE ${this.#table} ${COLUMNS}; ALTER TABLE ${this.#table} ${UNCOMPRESSE
     const { message, routine } = Object(cause);
     switch (sqlState(cause)) {
       case '42P01': // undefined_table
-        return this.#error('emptied', 'it was dropped. Restore it, or start empty with a new PostgresStorage', cause);
+        return this.#error('emptied', 'it was dropped or replaced. Close its databases, and reopen them', cause);
       case '53100': // disk_full
         return this.#error('full', message, cause);
       case '25006': // read_only_sql_transaction
