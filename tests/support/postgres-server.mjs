@@ -33,6 +33,14 @@ async function query(connectionString, text, values) {
   return (await client.query(text, values).finally(() => client.end())).rows;
 }
 
+function killIfRunning(pid) {
+  try {
+    process.kill(pid, 'SIGKILL');
+  } catch (error) {
+    if (error.code !== 'ESRCH') throw error;
+  }
+}
+
 /** Starts a server, and waits until `url` responds. Returns a function that stops it with `signal`. */
 async function launch([command, ...args], options, url, signal) {
   const child = spawn(command, args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
@@ -111,6 +119,8 @@ server_login_retry = 0.1
     sql,
     /** Kills the server, which loses its buffers, and restarts it after `downMs`. A standby is a read-only replica. */
     async crash({ downMs = 0, isStandby = false } = {}) {
+      const backends = await sql('SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()');
+      for (const { pid } of backends) killIfRunning(pid);
       await stopServer();
       await sleep(downMs);
       if (isStandby) await write('data/standby.signal', '');
