@@ -32,6 +32,9 @@ test('invalid arguments are rejected without showing credentials', async () => {
     assert.throws(() => new PostgresStorage(client, { schema }), /^TypeError: schema is/);
   assert.throws(() => new PostgresStorage(client, 'shop'), /must be an object/);
   assert.throws(() => new PostgresStorage(client, { table: 'shop' }), /Unknown PostgresStorage option 'table'/);
+  const connectionString = 'postgres://me:secret@127.0.0.1';
+  for (const storage of [connectionString, new pg.Pool({ connectionString }), postgres(connectionString)])
+    await assert.rejects(openKv({ storage }).get('key'), /^TypeError: storage is '\(hidden\)'.*new PostgresStorage/);
   const storage = new PostgresStorage(client);
   await assert.rejects(storage.put('key', 'text'), TypeError);
   await assert.rejects(storage.getRange('key', -1, 1), RangeError);

@@ -481,6 +481,12 @@ function storageOf(storage: StorageOption = 'auto'): StorageOption {
   }
   const isName = storage === 'auto' || storage === 'memory' || storage === 'indexeddb' || storage === 'opfs';
   const isStore = isName || isFolder(storage) || isStorageAdapter(storage);
+  if (!isPageBuild && !isStore) {
+    // A client or a URL of PostgreSQL contains a password.
+    const { query, unsafe } = Object(storage);
+    const isPostgres = typeof storage === 'string' ? /^postgres/.test(storage) : typeof (query ?? unsafe) === 'function';
+    expect(!isPostgres, 'storage', '(hidden)', 'an adapter, such as new PostgresStorage(client)');
+  }
   expect(
     isStore,
     'storage',
