@@ -2,11 +2,29 @@
 
 use super::Cluster;
 use crate::time::{Span, Time};
+use std::fmt::Write;
 
 /// Makes the next step delete a slice of the expired items, without waiting for the sweep interval. Returns the time of the
 /// next sweep: the present if an item has expired, and `None` if none is going to.
 pub fn sweep_now(cluster: &mut Cluster) -> Option<Time> {
     cluster.consumers.expedite_sweeps(&mut cluster.runtime)
+}
+
+/// Limits the items that a table's sweeps delete from now on, or removes that limit. Tables without one share that of the empty name.
+/// Returns what was left of the previous limit.
+pub fn limit_sweeps(cluster: &mut Cluster, table: String, rows: Option<usize>) -> usize {
+    cluster.runtime.budget().limit_sweeps(table, rows)
+}
+
+/// A line `TABLE COUNT` for each partition with TTL to which items were written since the last call.
+pub fn take_ttl_writes(cluster: &mut Cluster) -> String {
+    let mut lines = String::new();
+    for sweeper in cluster.consumers.sweepers.iter_mut() {
+        if let (table, count @ 1..) = sweeper.take_written() {
+            let _ = writeln!(lines, "{} {count}", table.name);
+        }
+    }
+    lines
 }
 
 /// Keeps items for `lag` after they have expired. The next step deletes those that a shorter lag no longer covers.

@@ -330,6 +330,16 @@ impl Engine {
         self.database.region.has_queued_deletion()
     }
 
+    #[wasm_bindgen(js_name = limitSweeps)]
+    pub fn limit_sweeps(&mut self, table: String, rows: Option<usize>) -> usize {
+        crate::cluster::limit_sweeps(self.database.region.cluster_mut(), table, rows)
+    }
+
+    #[wasm_bindgen(js_name = takeTtlWrites)]
+    pub fn take_ttl_writes(&mut self) -> String {
+        crate::cluster::take_ttl_writes(self.database.region.cluster_mut())
+    }
+
     #[wasm_bindgen(js_name = unmergedTrees)]
     pub fn unmerged_trees(&self) -> String {
         self.database.unmerged_trees()

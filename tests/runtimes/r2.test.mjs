@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
@@ -158,6 +159,21 @@ test('a request that waits for a block delays no other', async () => {
 
 test('a read times out, and readiness checks detect the recovery', async () => {
   assert.deepEqual(await send('a', 'timeOut'), ['unreadable', 'TimeoutError', 503, 'saved']);
+});
+
+test('instances that serve one request delete expired items', async () => {
+  const write = (n, expires) =>
+    send(
+      either(n),
+      'expire',
+      Array.from({ length: 20 }, (_, at) => `${n} ${at}`),
+      expires,
+    );
+  const expires = Math.floor(Date.now() / 1000) + 1;
+  for (const n of [0, 1]) await write(n, expires);
+  await setTimeout(Math.max((expires + 1) * 1000 + 10 - Date.now(), 0));
+  await times(2, (n) => write(2 + n, expires + 3_600));
+  assert.equal(await send('a', 'expire', []), 40);
 });
 
 test('the data key is replaced', async () => {

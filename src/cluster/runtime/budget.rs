@@ -45,6 +45,8 @@ pub struct WorkBudget {
     pub swept_bytes: usize,
     /// The cluster's count of changes at that batch.
     pub batched_changes: u64,
+    /// The rows that sweeps may still delete, by table name. The empty name stands for all other tables together.
+    sweep_limits: Vec<(String, usize)>,
 }
 
 impl WorkBudget {
@@ -59,6 +61,7 @@ impl WorkBudget {
             sweep_calls: 0,
             swept_bytes: 0,
             batched_changes: 0,
+            sweep_limits: Vec::new(),
         }
     }
 
@@ -103,6 +106,23 @@ impl WorkBudget {
 
     pub fn may_sweep(&self) -> bool {
         self.swept_bytes < SWEPT_BYTES_MAX
+    }
+
+    /// Sets or removes the row limit of a table's sweeps. Returns what was left of the previous one.
+    pub fn limit_sweeps(&mut self, table: String, rows: Option<usize>) -> usize {
+        let at = self.sweep_limits.iter().position(|(name, _)| *name == table);
+        let left = at.map_or(0, |at| self.sweep_limits.swap_remove(at).1);
+        if let Some(rows) = rows {
+            self.sweep_limits.push((table, rows));
+        }
+        left
+    }
+
+    /// The rows that a table's sweeps may still delete, if they are limited.
+    pub fn sweep_limit(&mut self, table: &str) -> Option<&mut usize> {
+        let find = |wanted: &str| self.sweep_limits.iter().position(|(name, _)| name == wanted);
+        let at = find(table).or_else(|| find(""))?;
+        self.sweep_limits.get_mut(at).map(|(_, rows)| rows)
     }
 
     fn has_sweeps(&self) -> bool {

@@ -293,5 +293,32 @@ export class SharedDeployment extends Deployment {
       !slots.some((key) => replaced.includes(key)) && journal.length === 0 && drafts.length <= 1,
       `garbage is left: ${[slots, journal, drafts]}`,
     );
+    // Another build may sweep only on timers.
+    if (world.has.ttl && !process.env.MODEL_BUILD) await this.#expireInShortLivedInstances();
+  }
+
+  /** Concurrent instances serve one request each. Their writes must delete the items that have expired before. */
+  async #expireInShortLivedInstances() {
+    const { world } = this;
+    const { TableName } = ID_TABLE;
+    const template = { ...ID_TABLE, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } };
+    const request = async (handler) => {
+      const [{ connection, open }, compute] = [this.connect('short-lived'), this.newHost()];
+      const db = await compute.invoke(() => open({ name: 'expiring', template }));
+      const result = await compute.invoke(() => handler(db.documentClient({ params: { TableName } })));
+      connection.isDead = true;
+      db.on('storage', () => {});
+      await compute.invoke(() => db.close());
+      return result;
+    };
+    const length = world.random.pick([1, 30]);
+    let id = 0;
+    const put = (doc) => doc.put({ Item: { id: ++id, expires: Math.floor(host.now / 1000) + 300 } });
+    const write = () => request((doc) => Promise.all(Array.from({ length }, () => put(doc))));
+    await write();
+    host.moveClock(600_000);
+    await Promise.all([write(), write()]);
+    const ids = (await request((doc) => doc.scan({}))).Items.map((item) => item.id);
+    world.check(ids.length === 2 * length && Math.min(...ids) > length, `short-lived instances have left the items ${ids}`);
   }
 }

@@ -89,6 +89,14 @@ const commands = {
     reader ??= await Snowglobe.open({ storage, readOnly: true });
     return (await reader.documentClient().get({ TableName: 'Things', Key: { id } })).Item;
   },
+  /** Writes items with a TTL from an instance that is never used again. Returns the number of items. */
+  async expire(env, ids, expires) {
+    const expiring = { ...template, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } };
+    const other = await Snowglobe.open({ name: 'expiring', storage: new R2Storage(env.BUCKET), template: expiring });
+    const doc = other.documentClient({ params: { TableName: 'Things' } });
+    await Promise.all(ids.map((id) => doc.put({ Item: { id, expires } })));
+    return (await doc.scan({})).Count;
+  },
   isHeld: () => isHeld,
   release() {
     isHeld = false;

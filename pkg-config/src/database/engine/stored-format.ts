@@ -111,6 +111,9 @@ export interface StoredEngine {
   reserveBytes(): number;
   // For a shared store: see src/database/shared.rs.
   limitWrites(batchBytes: number, firstCheckpoint: number, margin: number, isPaused: boolean, rejects: boolean): void;
+  /** See src/cluster/expiry.rs. */
+  limitSweeps(table: string, rows: number | undefined): number;
+  takeTtlWrites(): string;
   unmergedTrees(): string;
   hasErased(): boolean;
   hasQueuedDeletion(): boolean;

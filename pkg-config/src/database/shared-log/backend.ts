@@ -98,7 +98,7 @@ export class SharedBackend extends SwitchingBackend {
     super(settings);
     this.#backlog = new Backlog(settings);
     engines.clock = this.clock;
-    this.#rounds = new Rounds(store, engines, this.#tasks(), settings.staleMs);
+    this.#rounds = new Rounds(store, engines, this.#tasks(), settings);
     if (this.settings.host.isRequestScoped) {
       // A timer would fire in a request that is not the working one. Every request processes what is due.
       this.clock.onIdleDeadline = () => {};

@@ -43,7 +43,7 @@ export class Committer {
   #commits = 0;
   /** Whether the last commit is this instance's first, and follows a root. */
   #isFirstCommit = false;
-  /** Whether the last commit was free to start a checkpoint that nothing had requested. */
+  /** Whether the last commit was free to start a checkpoint that nothing but its TTL slice had requested. */
   #mayHaveStarted = false;
   /** The storage call at which the last checkpoint has failed. */
   #failedCall: FailedCall | undefined;
@@ -140,7 +140,8 @@ export class Committer {
     loaded.driver ??= this.#driverOf(loaded);
     const { driver } = loaded;
     this.#isFirstCommit = this.#commits === 0 && loaded.origin === undefined;
-    this.#mayHaveStarted = this.running === undefined && !isCheckpointDue;
+    const isForSlice = loaded.slice !== undefined && this.#requests.length === 0;
+    this.#mayHaveStarted = this.running === undefined && (!isCheckpointDue || isForSlice);
     const request = isCheckpointDue ? this.#requests[0] : undefined;
     const isPlain = request?.job === 'commit';
     this.#served = isPlain ? undefined : request;

@@ -56,6 +56,8 @@ export class LoadedEngine {
   isFull = false;
   /** Whether it was loaded from a log that exceeds its limit, and has not stored a root since. */
   isOverlong = false;
+  /** Set if its next batch has a slice of TTL deletions, which the writes can do without. */
+  slice: 'included' | 'tooLarge' | undefined;
   /** The last compaction that began on it, whose concurrent deletions it tracks. */
   compaction: object | undefined;
   /** Created by its first commit. */

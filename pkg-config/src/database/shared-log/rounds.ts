@@ -1,6 +1,7 @@
 // Runs the tasks of a shared database optimistically. They execute on the current engine, and their responses wait for a round: a commit
 // of the changes, or a check that no other instance has written. If one has, the engine is replaced and the tasks execute again.
 
+import { isVirtual } from '../../base/clock.js';
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
 import { deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
@@ -13,6 +14,7 @@ import { Wait } from '../engine/stored-format.js';
 import type { Job } from '../jobs/job.js';
 import type { Jobs } from '../jobs/jobs.js';
 import { COMMIT_RETRY } from '../jobs/kinds.js';
+import type { Settings } from '../options/options.js';
 import { CheckpointRetry } from '../owner/checkpoint-retry.js';
 import { messageOf, reasonOf } from '../owner/driver.js';
 import { Committer, type Step, type StepOutcome } from './committer.js';
@@ -21,6 +23,7 @@ import { commitProbeKey, PLACEHOLDER } from './keys.js';
 import { portableDeferred } from './portable-promise.js';
 import { slowLoadDetector } from './request-driver.js';
 import { SessionProgress } from './session-progress.js';
+import { Sweeps } from './sweeps.js';
 import { Upkeep } from './upkeep.js';
 
 const MARKING_MS = 2_000;
@@ -58,6 +61,7 @@ export class Rounds {
   readonly upkeep: Upkeep;
   /** Set while all tasks belong to the `open()` that has read the log, so that they need no check. */
   isOpening = false;
+  readonly #sweeps: Sweeps;
   #loaded!: LoadedEngine;
   #persistence!: SessionPersistence;
   #progress = new SessionProgress();
@@ -99,10 +103,12 @@ export class Rounds {
     readonly store: SharedStore,
     private readonly engines: EngineFactory,
     private readonly tasks: Tasks,
-    private readonly staleMs: number,
+    private readonly settings: Pick<Settings, 'clock' | 'staleMs'>,
   ) {
     this.#probeKey = commitProbeKey(store.database);
     this.committer = new Committer(store, (outcome) => this.#checkpointEnded(outcome));
+    // On a virtual clock, items expire only when it advances.
+    this.#sweeps = new Sweeps(store.host.isRequestScoped, !isVirtual(settings.clock), this.committer);
     store.space.log = store.log;
     store.writes.onChange = (hasSucceeded) => this.#followHungWrite(hasSucceeded);
     this.#jobs = store.jobs.scope();
@@ -167,7 +173,7 @@ export class Rounds {
 
   /** Whether the log was read within this share of `staleMs`. During an outage, an attempt counts, so that stale reads continue. */
   isFresh(share = 1): boolean {
-    return Math.min(ageMs(this.store.log.confirmedAt), ageMs(this.#unconfirmedAt)) < this.staleMs * share;
+    return Math.min(ageMs(this.store.log.confirmedAt), ageMs(this.#unconfirmedAt)) < this.settings.staleMs * share;
   }
 
   state(): StorageState {
@@ -210,6 +216,7 @@ export class Rounds {
     this.tasks.replaceSession(loaded, this.#persistence, doubt);
     this.#rejectNext(doubt?.error);
     previous?.release();
+    this.#sweeps.use(this.tasks.session);
     this.tasks.session.onChange(() => this.#onChange?.(), false);
     // On workerd, only the working request may start to read blocks.
     if (!this.store.host.isRequestScoped || previous !== undefined) this.tasks.session.tickInBackground();
@@ -323,7 +330,7 @@ export class Rounds {
     const awaitsUpkeep = this.#loaded.isFull && this.upkeep.running !== undefined;
     if (this.#isHolding && !this.#isInherited && !awaitsUpkeep) return true;
     if (this.isDeleted || (this.#isBackingOff && this.#retry.delayMs > 0)) return false;
-    return !this.#isCurrent || this.#hasChanges || this.committer.isCheckpointDue;
+    return !this.#isCurrent || this.#hasChanges || this.committer.isCheckpointDue || (this.#sweeps.isOwed && this.isHealthy);
   }
 
   /** To be called when there may be work. On workerd, {@link drive} does it. */
@@ -398,12 +405,20 @@ export class Rounds {
     if (mayStartTasks && !this.#isStopped) tasks.start(this.#confirmedThrough);
     const [{ session }, progress] = [tasks, this.#progress];
     if (tasks.lastStarted <= this.#confirmedThrough && !this.#isStopped) progress.confirmed = session.lastOrder;
+    let hasSwept = false;
     while (!this.#isStopped && this.#isCurrent) {
       // A request that is partly in the group could not be repeated. One that waits for its blocks has changed nothing.
       const isExecuting = session.hasWaitingRequests && (session.isMidWrite || !session.isLoading);
       this.#isSealed = isExecuting || committer.mustWait(loaded);
-      if (!this.#isSealed && (this.#isHolding || !session.isWaitingThrough(progress.starving))) break;
-      await this.#changed();
+      if (this.#isSealed || (!this.#isHolding && session.isWaitingThrough(progress.starving))) {
+        await this.#changed();
+        continue;
+      }
+      const hasWrites = progress.written > progress.committed && this.#hasChanges;
+      const slice = hasSwept || this.#rejection !== undefined ? undefined : this.#sweeps.beginRound(hasWrites);
+      if (slice === undefined) break;
+      hasSwept = true;
+      await slice;
     }
     if (this.#isStopped || this.#rejection !== undefined || !this.#isCurrent) return;
 
@@ -414,10 +429,12 @@ export class Rounds {
     const [written, lastOrder] = [progress.written, session.lastOrder];
     const hadChanges = this.#hasChanges;
     let isCommit = true;
+    loaded.slice = hasSwept ? 'included' : undefined;
     try {
       const commit = committer.commit(loaded, this.#isHolding);
       isCommit = commit !== undefined;
       const check = commit ?? (needsCheck ? this.#check(loaded) : undefined);
+      if (!isCommit) this.#sweeps.endRound('done');
       if (check === undefined) return round?.resolve();
       this.#inFlight = { round, through: isCommit ? started : 0 };
       if (isCommit) progress.committing = round && { order: written, round: round.promise };
@@ -428,6 +445,7 @@ export class Rounds {
       if (!isConfirmed) this.#inFlight.through = 0;
       this.#confirmedThrough = arrived;
       this.#endBackoff();
+      if (isCommit) this.#sweeps.endRound(isConfirmed ? 'done' : 'lost', loaded);
       if (isConfirmed && isCommit) this.#saved();
       if (isConfirmed && isCommit && hadChanges && !this.#isStopped) this.upkeep.noteWrite();
       // No other round may run meanwhile: a new engine would execute the committed writes again. On workerd, `drive` waits.
@@ -442,6 +460,7 @@ export class Rounds {
     } catch (error) {
       if (isTrap(error)) this.#persistence.hooks.onTrap(error);
       else this.#fail(error, isCommit);
+      this.#sweeps.endRound('failed');
       if (isCommit && !this.isDeleted) await this.#reload({ through: started, error, isOutage: true });
       round?.reject(error);
     }
@@ -464,7 +483,7 @@ export class Rounds {
     if (upkeep.isRecovering) return;
     // A later write waits for its own round, because there may be space by then.
     if (rejects) space.limit(loaded);
-    else if (this.#isHolding && loaded.isFull && !this.#hasChanges) upkeep.recover(true);
+    else if (this.#isHolding && loaded.isFull && !this.#hasChanges && !this.#sweeps.makesRoom()) upkeep.recover(true);
   }
 
   #check(loaded: LoadedEngine): Promise<boolean> {
@@ -625,6 +644,7 @@ export class Rounds {
   /** Does the work that is left, including what other tasks have started. For a host where nothing runs in the background. */
   async drive(mayStartTasks: () => boolean, isBusy: () => boolean): Promise<void> {
     const isSlow = slowLoadDetector();
+    this.#sweeps.renewLimit();
     while (!this.#isStopped) {
       if (!this.#isInherited) this.tasks.session.loadBlocks();
       const { hasWaitingRequests, loader, unfinished } = this.tasks.session;
@@ -643,8 +663,8 @@ export class Rounds {
    * even if that work continues. It inherits the engine, unless it gets another one.
    */
   handOver(error: Error, loaded = this.#loaded): Rounds {
-    const { store, engines, tasks, staleMs } = this;
-    const successor = new Rounds({ ...store, log: store.log.copy() }, engines, tasks, staleMs);
+    const { store, engines, tasks, settings } = this;
+    const successor = new Rounds({ ...store, log: store.log.copy() }, engines, tasks, settings);
     this.#loaded.isValid = false;
     this.committer.abandon(error);
     store.writes.forgetSlow();

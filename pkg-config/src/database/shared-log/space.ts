@@ -129,7 +129,7 @@ export class Space {
     if (rejects && !isRecovering) this.#noteRejection(loaded);
   }
 
-  /** Before a batch of `bytes` bytes is committed: resizes the reserve for it. Returns false if the store is full. */
+  /** Before a batch of `bytes` bytes is committed: resizes the reserve for it. Returns false if it does not fit. */
   async cover(loaded: LoadedEngine, bytes: number, mayShrink: boolean): Promise<boolean> {
     if (this.isFull) return false;
     const target = this.#target(loaded, bytes);
@@ -138,6 +138,10 @@ export class Space {
     // After any other failure, this batch continues without it.
     const held = await this.#resize(target, mayShrink).catch(() => Number.POSITIVE_INFINITY);
     this.#known = { generation, bytes: Number.isFinite(held) ? held : 0 };
+    if (held < target && loaded.slice !== undefined) {
+      loaded.slice = 'tooLarge';
+      return false;
+    }
     if (held < target && !this.isFull) {
       if (this.#isTight) this.#demand = { bytes: target, groupBytes: this.log!.groupBytes };
       await this.release();

@@ -62,6 +62,8 @@ pub struct Sweeper {
     has_deleted: bool,
     /// If it has reached its limit: the replies that the next sweep waits for.
     awaited: usize,
+    /// The items written since [`Sweeper::take_written`].
+    written: usize,
 }
 
 impl Sweeper {
@@ -79,6 +81,7 @@ impl Sweeper {
             has_failed: false,
             has_deleted: false,
             awaited: 0,
+            written: 0,
         }
     }
 
@@ -88,6 +91,11 @@ impl Sweeper {
 
     pub(super) fn table(&self) -> TableId {
         self.table.id
+    }
+
+    /// Its table, and the number of items written to its partition since the last call.
+    pub fn take_written(&mut self) -> (&Table, usize) {
+        (&self.table, std::mem::take(&mut self.written))
     }
 
     /// A second before which no TTL attribute in the partition expires; `None` if the queue cannot tell.
@@ -147,9 +155,11 @@ impl Sweeper {
                 self.deadline = None;
                 self.arm_timer_after(Time::from_micros(self.backoff.retry_at - 1), out);
             }
-            Message::Control(ControlMessage::Tick) if self.bytes_max(out) == 0 => {
+            Message::Control(ControlMessage::Tick) if self.bytes_max(out) == 0 || self.rows_left(out) == 0 => {
                 self.deadline = None;
-                out.paging.iter_mut().for_each(|paging| paging.has_paused_sweep = true);
+                if self.bytes_max(out) == 0 {
+                    out.paging.iter_mut().for_each(|paging| paging.has_paused_sweep = true);
+                }
                 // Otherwise a long sleep would replay every tick.
                 let until = out.paging.as_ref().map_or(out.now(), |paging| paging.until);
                 self.arm_timer_after(until.max(out.now()), out);
@@ -163,9 +173,14 @@ impl Sweeper {
             Message::Control(ControlMessage::Tick) => {
                 let rows_max = self.rows_max(out);
                 let cutoff = Time::from_micros(out.date().micros().saturating_sub(lag(out).micros()));
-                let Ok(due) = self.queue.due(cutoff, rows_max) else {
+                let Ok(mut due) = self.queue.due(cutoff, rows_max.min(self.rows_left(out))) else {
                     return out.stall(own, own, message);
                 };
+                if let Some(left) = out.budget().sweep_limit(self.table.name.as_str()) {
+                    // Other partitions may have used the limit while this sweep was waiting for blocks.
+                    due.truncate(*left);
+                    *left -= due.len();
+                }
                 self.deadline = None;
                 if due.is_empty() && !self.queue.is_unreadable || self.has_deleted && !self.has_failed {
                     self.backoff = Backoff::default();
@@ -205,6 +220,12 @@ impl Sweeper {
         ((bytes_max as i64 / row_bytes) as usize).clamp(1, SWEEP_ROWS_MAX)
     }
 
+    /// What is left of the host's limit, which the partitions of a table share.
+    fn rows_left(&self, out: &mut Runtime) -> usize {
+        let limit = out.budget().sweep_limit(self.table.name.as_str());
+        limit.map_or(usize::MAX, |rows| *rows)
+    }
+
     /// Counts a reply to a sweep that has reached its limit. The last one starts the next sweep, unless this one has made no progress.
     fn count_reply(&mut self, out: &mut Runtime) {
         self.awaited -= 1;
@@ -235,9 +256,13 @@ impl Sweeper {
                 return self.continue_backfill(out);
             }
             Reply::Feed(Feed::Entries(entries)) => {
-                let mut deliver = |entry: &Rc<Entry>| match &mut self.backfill {
-                    Some((_, held)) => held.push(Rc::clone(entry)),
-                    None => self.queue.apply(entry, clock),
+                let mut deliver = |entry: &Rc<Entry>| {
+                    let written = entry.change.rows().iter().filter(|change| change.after.is_some());
+                    self.written = self.written.saturating_add(written.count());
+                    match &mut self.backfill {
+                        Some((_, held)) => held.push(Rc::clone(entry)),
+                        None => self.queue.apply(entry, clock),
+                    }
                 };
                 self.subscription
                     .on_feed(ActorId::Sweeper(self.id), &entries, out, &mut deliver);

@@ -27,6 +27,14 @@ export default {
     with: ['lambda'],
     seed: 1,
   },
+  'a write deletes expired items': {
+    file: 'database/shared-log/sweeps.js',
+    find: '!this.isEnabled ||',
+    replace: 'CANARY || $&',
+    with: ['lambda', 'ttl'],
+    failsWith: 'short-lived instances have left the items',
+    seed: 1,
+  },
   'a lease excludes other instances': {
     file: 'database/shared-log/lease.js',
     find: '!this.#isFree(this.#read(engine))',

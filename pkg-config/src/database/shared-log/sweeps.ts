@@ -1,0 +1,124 @@
+// Makes writes delete a slice of the expired items, because an engine may not live until its TTL timer. See "TTL" in
+// docs/internals/shared-storage.md.
+import type { Session } from '../engine/session.js';
+import type { LoadedEngine } from './engines.js';
+import { jobsOf, limit, OTHER_TABLES, type Rows, SweepSlice } from './sweep-slice.js';
+
+/** The interval of an engine's own sweeps. */
+const INTERVAL_MS = 5_000;
+/** Each row may take a storage call. */
+const ROWS = {
+  perTable: 6,
+  perWrite: 2,
+  inFullStore: 256,
+  /** For an engine's own sweeps in one Worker request. */
+  perRequest: 100,
+};
+/** A slice makes a commit more likely to lose its slot. This is half of the losses at which a write is throttled. */
+const LOSSES_MAX = 8;
+
+const add = (rows: Rows, table: string, count: number) => rows.set(table, (rows.get(table) ?? 0) + count);
+
+export class Sweeps {
+  #session!: Session;
+  #loadedAt = 0;
+  /** The tables that may have expired items, and when that was determined. */
+  #due = new Set<string>();
+  #checkedAt = Number.NEGATIVE_INFINITY;
+  /** Whether that rests on an engine that no commit has confirmed since. */
+  #isTentative = false;
+  /** The items that the current round writes, if a request has written. */
+  #written: Rows | undefined;
+  /** The items of earlier commits whose slice is not committed yet. */
+  #owed: Rows | undefined;
+  #losses = 0;
+  #isMakingRoom = false;
+
+  /** In a Worker, a slice follows the commit of its writes, because it could use up the request's storage calls. */
+  constructor(
+    private readonly isRequestScoped: boolean,
+    private readonly isEnabled: boolean,
+    private readonly committer: { readonly isBackfillDue: boolean },
+  ) {}
+
+  /** Whether a slice needs a round. */
+  get isOwed(): boolean {
+    return this.#owed !== undefined;
+  }
+
+  /** Continues on another engine. */
+  use(session: Session): void {
+    this.#session = session;
+    this.#loadedAt = session.engine.now();
+    if (this.#isTentative) this.#checkedAt = Number.NEGATIVE_INFINITY;
+    this.renewLimit();
+  }
+
+  /** To be called when a Worker request starts to work. */
+  renewLimit(): void {
+    limit(this.#session, OTHER_TABLES, this.isRequestScoped && this.isEnabled ? ROWS.perRequest : undefined);
+  }
+
+  /** Before a full store is reclaimed: whether a slice goes first. The two alternate. */
+  makesRoom(): boolean {
+    this.#isMakingRoom = !this.#isMakingRoom && this.#hasDue();
+    if (this.#isMakingRoom) this.#owed ??= new Map();
+    return this.#isMakingRoom;
+  }
+
+  /** To be called once before each commit. Starts the slice that belongs into it, if there is one. */
+  beginRound(hasWrites: boolean): Promise<void> | undefined {
+    this.#written = hasWrites ? this.#takeWritten() : undefined;
+    const written = this.#owed ?? (this.isRequestScoped ? undefined : this.#written);
+    if (written === undefined || this.#losses >= LOSSES_MAX || !this.#hasDue()) return undefined;
+    const base = this.#isMakingRoom ? ROWS.inFullStore : ROWS.perTable;
+    const limits: Rows = new Map();
+    for (const [table, count] of written) if (this.#due.has(table)) limits.set(table, base + ROWS.perWrite * count);
+    // Instances share no position, so they take the other tables at random.
+    const others = [...this.#due].filter((table) => !limits.has(table));
+    if (others.length > 0) limits.set(others[Math.floor(Math.random() * others.length)]!, base);
+    this.#isTentative = true;
+    return this.#slice(limits);
+  }
+
+  /** A round is `done` if it has committed, or had nothing to commit. */
+  endRound(outcome: 'done' | 'lost' | 'failed', loaded?: LoadedEngine): void {
+    const written = this.#written;
+    this.#written = undefined;
+    this.#losses = outcome === 'lost' ? this.#losses + 1 : 0;
+    if (loaded?.slice === 'tooLarge') this.#losses = LOSSES_MAX;
+    if (outcome !== 'lost') this.#owed = undefined;
+    if (outcome !== 'done') return;
+    if (this.isRequestScoped && written !== undefined && this.#hasDue()) this.#owed = written;
+    this.#isTentative = false;
+  }
+
+  #takeWritten(): Rows {
+    const written: Rows = new Map();
+    const lines = this.#session.useStored((engine) => engine.takeTtlWrites());
+    for (const [, table, count] of lines.matchAll(/(\S+) (\d+)/g)) add(written, table!, Number(count));
+    return written;
+  }
+
+  #hasDue(): boolean {
+    const session = this.#session;
+    if (!this.isEnabled || !session.isOpen) return false;
+    const now = session.engine.now();
+    // Such an engine sweeps in the background, without a limit.
+    if (!this.isRequestScoped && now - this.#loadedAt > INTERVAL_MS) return false;
+    if (Math.abs(now - this.#checkedAt) >= INTERVAL_MS) {
+      this.#due = new Set(jobsOf(session, 'ttl').map(({ table }) => table));
+      [this.#checkedAt, this.#isTentative] = [now, true];
+    }
+    return this.#due.size > 0;
+  }
+
+  async #slice(limits: Rows): Promise<void> {
+    try {
+      const behind = await new SweepSlice(this.#session).run(limits, this.committer);
+      for (const table of limits.keys()) if (!behind.includes(table)) this.#due.delete(table);
+    } finally {
+      this.renewLimit();
+    }
+  }
+}
