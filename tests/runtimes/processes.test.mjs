@@ -1,7 +1,7 @@
 // Real processes on real storages: several processes on one Deno KV file or one S3 server, and processes that are killed while they load the sample.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -43,17 +43,21 @@ let s3;
 before(async () => {
   [packed, s3] = await Promise.all([packedProject(), weed && startS3(weed, signedFetch)]);
   await cp(here('node_modules/aws4fetch/dist/aws4fetch.esm.mjs'), join(packed.project, 'aws4fetch.mjs'));
-  for (const name of ['storage-process.mjs', 'movie-workload.mjs']) await cp(here(name), join(packed.project, name));
+  for (const name of ['storage-process.mjs', 'movie-workload.mjs', 'deno-downloads.mjs'])
+    await cp(here(name), join(packed.project, name));
 });
 after(() => Promise.all([packed.remove(), s3?.stop()]));
+
+function environment() {
+  const { NODE_OPTIONS: _, ...env } = process.env;
+  return { ...env, DENO_DIR: join(packed.project, '.deno'), DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
+}
 
 /** Starts `storage-process.mjs`. `run` resolves with a command's result, or with undefined if the process is killed first. */
 function start(t, runtime, kind, path) {
   const [command, ...args] = RUNTIMES[runtime];
-  const env = { ...process.env, DENO_DIR: join(packed.project, '.deno'), DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
-  delete env.NODE_OPTIONS;
   // In a process group of its own, because npm's Deno is started by a wrapper.
-  const options = { cwd: packed.project, env, stdio: ['pipe', 'pipe', 'inherit'], detached: true };
+  const options = { cwd: packed.project, env: environment(), stdio: ['pipe', 'pipe', 'inherit'], detached: true };
   const child = spawn(command, [...args, 'storage-process.mjs', kind, path], options);
   const closed = once(child, 'close');
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
@@ -179,6 +183,19 @@ test('S3: the adapter conforms, and names what is wrong with its configuration',
   await assert.rejects(open({}), { name: 'StorageError', reason: 'denied', message: /HTTP 403 AccessDenied/ });
   const unconditional = (target, { headers, ...init }) => signedFetch(target, init);
   await assert.rejects(open({ fetch: unconditional }), { name: 'StorageError', message: /ignores conditional writes/ });
+});
+
+test('Deno KV: no listing downloads the reserve or the log', TIMEOUT, () => {
+  const [command, ...args] = RUNTIMES.Deno;
+  const output = execFileSync(command, [...args, 'deno-downloads.mjs', '4'], { cwd: packed.project, env: environment() });
+  const { steps, leftSlots, reserveKeys } = JSON.parse(output);
+  const valueBytes = 65_536;
+  // A batch of a megabyte has 17 parts, of which its deletion downloads two.
+  for (const [name, { listed }] of Object.entries(steps))
+    assert.ok(listed <= (name === 'load' ? 10 : 2) * valueBytes, `${name}: ${listed} bytes`);
+  assert.ok(steps['first write'].total <= 6 * valueBytes, `${steps['first write'].total} bytes`);
+  assert.equal(leftSlots, 0);
+  assert.ok(reserveKeys > 1, 'a reserve that has lost its pieces is rebuilt');
 });
 
 test('Deno KV: processes that create an encrypted database at the same time can all read it', TIMEOUT, async (t) => {

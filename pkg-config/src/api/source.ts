@@ -26,6 +26,7 @@ import {
   sharedMarkerKey,
   termPrefix,
 } from '../database/storage/keys.js';
+import { lastKeyReaders } from '../database/storage/last-key.js';
 import { Overlay } from '../database/storage/overlay.js';
 import { ReadDeadline } from '../database/storage/read-deadline.js';
 import { noIndexedDb } from '../hosts/browser/indexeddb-connection.js';
@@ -89,6 +90,9 @@ export class Source implements OpenedState {
     const { name } = settings;
     const plain = new Overlay(this.reads);
     await plain.batch(edits);
+    // Only edits and an incomplete deletion hide slots, and the latter hides the whole log.
+    const lastKey = edits.length === 0 && lastKeyReaders.get(this.storage);
+    if (lastKey) lastKeyReaders.set(plain, lastKey);
     const surveyed = await survey(format, plain, name);
     this.#deletedTerm = surveyed.deletedTerm;
     const decrypted = await this.#decrypted(plain, surveyed);

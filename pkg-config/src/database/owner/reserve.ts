@@ -55,6 +55,12 @@ export class Reserve {
     return keys[last] === this.#key(last);
   }
 
+  /** Like {@link isComplete}, from one piece. The larger a gap is, the sooner repeated calls find it. */
+  async hasRandomPiece(): Promise<boolean> {
+    const piece = 1 + Math.floor((Math.random() * this.bytes) / this.#pieceBytes);
+    return this.bytes > 0 && (await getValue(this.storage, this.#key(piece))) !== undefined;
+  }
+
   /** Returns its new size, which is less than `bytes` if the storage is full. Releasing all of it needs no space. */
   async resize(bytes: number): Promise<number> {
     // The size that the stored marker has, if it stays.

@@ -6,6 +6,7 @@ import type { SharedStorage } from '../storage/adapter.js';
 import { deletedTerm, hex, termPrefix } from '../storage/keys.js';
 import { getValue, storedKeys } from '../storage/values.js';
 import { anchorKey, headPrefix, LogKeys, PLACEHOLDER, randomId } from './keys.js';
+import { SlotListing } from './slot-listing.js';
 
 /** The ids of earlier releases are wholly random, so they do not tell whether they predate a deletion. */
 const ID_PREFIX = 'ffff';
@@ -72,10 +73,10 @@ export class Anchor {
     return (await fromStore('the storage', Promise.resolve(this.#store(id)))) === false;
   }
 
-  /** The keys of the database's slots. It has some if and only if it is converted. */
-  async slotKeys(): Promise<string[]> {
+  /** The key of the database's last slot. It has one if and only if it is converted. */
+  async lastSlotKey(): Promise<string | undefined> {
     const id = await this.find(await this.listHead());
-    return id === undefined ? [] : this.#slotsOf(id);
+    return id === undefined ? undefined : this.#lastSlotOf(id);
   }
 
   /** The id of a database without a predecessor. If the anchor is lost or damaged, a pointer whose slot exists still has it. */
@@ -83,22 +84,22 @@ export class Anchor {
     if (stored !== undefined && this.#rootSlot(stored, head) !== undefined) return stored;
     for (const id of this.idsIn(head)) {
       const root = this.#rootSlot(id, head);
-      if (root !== undefined && (await this.#slotsOf(id)).some((slot) => slot >= root)) return id;
+      if (root !== undefined && ((await this.#lastSlotOf(id)) ?? '') >= root) return id;
     }
     return stored;
   }
 
   /** The id after a deletion. It is not the derived one if an earlier release has created the database, or the deletion has failed. */
   async #choose(stored: string | undefined, derived: string, head: readonly string[]): Promise<string | undefined> {
-    if (stored === derived || (await this.#slotsOf(derived)).length > 0) return derived;
+    if (stored === derived || (await this.#lastSlotOf(derived)) !== undefined) return derived;
     const ids = this.idsIn(head);
     const isIntact = stored !== undefined && isId(stored) && !ids.some((id) => differsInOneDigit(id, stored));
     if (isIntact && !stored.startsWith(ID_PREFIX)) return stored;
     for (const id of ids.filter((id) => id === stored || !id.startsWith(ID_PREFIX))) {
       // A late pointer of a deleted database has no slot. That of a live one may have been superseded since the listing.
       const root = this.#rootSlot(id, head);
-      const isLive = (slot: string): boolean => slot === root || (id === stored && slot > root!);
-      if (root !== undefined && (await this.#slotsOf(id)).some(isLive)) return id;
+      if (root === undefined) continue;
+      if (id === stored ? ((await this.#lastSlotOf(id)) ?? '') >= root : await getValue(this.storage, root)) return id;
     }
     return ids.includes(derived) ? derived : undefined;
   }
@@ -110,10 +111,10 @@ export class Anchor {
     return pointers.map(({ numbers }) => keys.key('slot', numbers[1]!)).at(-1);
   }
 
-  async #slotsOf(id: string): Promise<string[]> {
+  async #lastSlotOf(id: string): Promise<string | undefined> {
     const keys = new LogKeys(this.database, id);
-    const listed = keys.parse('slot', await storedKeys(this.storage, this.database, keys.prefix('slot')));
-    return listed.filter(({ numbers }) => numbers.length === 1).map(({ key }) => key);
+    const last = await new SlotListing(this.storage, this.database, keys).last();
+    return last === 0 ? undefined : keys.key('slot', last);
   }
 
   async #read(): Promise<string | undefined> {

@@ -127,6 +127,6 @@ export class Conversion<Engine> {
     const listed = await Promise.all([stateKeys(format, storage, database), ...older]);
     const keys = listed.flat().filter((key) => key !== deletionKey(database));
     // If this database was deleted meanwhile, they may be those of a successor that is not converted.
-    if (keys.length > 0 && (await this.anchor.slotKeys()).length > 0) await deleteKeys(storage, keys);
+    if (keys.length > 0 && (await this.anchor.lastSlotKey()) !== undefined) await deleteKeys(storage, keys);
   }
 }

@@ -11,6 +11,7 @@ import type { Anchor } from './anchor.js';
 import type { Group } from './copies.js';
 import { anchorKey, LogKeys, PLACEHOLDER, randomId } from './keys.js';
 import { Notice, Notices } from './notices.js';
+import { SlotListing } from './slot-listing.js';
 import { CONCURRENT_SLOTS, type RootFields, type Slot, Slots, type WriterEntry } from './slots.js';
 import { Turns } from './turns.js';
 
@@ -89,6 +90,11 @@ export class SharedLog {
 
   get keys(): LogKeys | undefined {
     return this.#slots?.keys;
+  }
+
+  /** Needs an anchor. */
+  get listing(): SlotListing {
+    return new SlotListing(this.plain, this.database, this.keys!);
   }
 
   get generation(): number {
@@ -259,7 +265,7 @@ export class SharedLog {
   /** Reads the slots after a root's checkpoint, or after the last known one. */
   async #read(start: Pointer | undefined, firstWindow: number): Promise<{ rootSlot: Slot | undefined; slots: Slot[] }> {
     const source = this.#slots!;
-    const [rootSlot, listed] = start ? await Promise.all([source.read(start.slot), source.last()]) : [];
+    const [rootSlot, listed] = start ? await Promise.all([source.read(start.slot), this.listing.last()]) : [];
     if (start !== undefined && rootSlot?.root?.generation !== start.generation) throw source.missing(start.slot);
     const first = (rootSlot?.root ?? this).position + 1;
     const slots: Slot[] = [];
@@ -268,7 +274,7 @@ export class SharedLog {
     for (let window = start ? LISTING_WINDOW : firstWindow; ; window = Math.min(2 * window, CONCURRENT_SLOTS)) {
       if (window === LISTING_WINDOW && !hasListed) {
         const known = new Map(start ? [[start.slot, rootSlot!]] : []);
-        for (const slot of await source.readRange(first + slots.length, listed ?? (await source.last()), known))
+        for (const slot of await source.readRange(first + slots.length, listed ?? (await this.listing.last()), known))
           slots.push(slot);
         [hasListed, window] = [true, 1];
       }

@@ -118,7 +118,7 @@ function withSlots({ deletedTerm, sampleKeys }: Survey, anchor: Anchor, database
   const isReliable = (key: string): boolean => deletedTerm < 0 || key !== sharedMarkerKey(database);
   return {
     deletedTerm,
-    sampleKeys: async () => [...(await sampleKeys()).filter(isReliable), ...(await anchor.slotKeys()).slice(-1)],
+    sampleKeys: async () => [...(await sampleKeys()).filter(isReliable), (await anchor.lastSlotKey()) ?? []].flat(),
   };
 }
 

@@ -236,19 +236,13 @@ export class SlotLog implements CommitLog {
 
   /** Publishes the root, and deletes the slots that neither it nor the previous one needs. */
   async #publish(generation: number, { previousPosition, slot }: Attempt): Promise<void> {
-    const { conversion, database, log, storage } = this.store;
+    const { conversion, log } = this.store;
     await log.publish({ generation, slot: slot! });
     if (generation <= CONVERTING_GENERATIONS || this.isThorough) await conversion.deleteLayout();
     if (previousPosition === undefined) return;
-    const slots = log.keys!.parse('slot', await storedKeys(storage, database, log.keys!.prefix('slot')));
-    const old = [
-      ...slots.filter(({ numbers }) => numbers[0]! < previousPosition),
-      // Last, so that they show an interrupted cleanup.
-      ...log.pointers.filter((pointer) => pointer.generation < generation - 1),
-    ];
-    await deleteKeys(
-      storage,
-      old.map(({ key }) => key),
-    );
+    // They are deleted last, so that they show an interrupted cleanup.
+    const pointers = log.pointers.filter((pointer) => pointer.generation < generation - 1).map(({ key }) => key);
+    // A root usually follows the last slot that it includes.
+    await log.listing.deleteBelow(previousPosition, (log.pointers[0]?.slot ?? 0) - 1, pointers);
   }
 }

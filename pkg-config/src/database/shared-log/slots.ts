@@ -6,7 +6,7 @@ import { reasonOf } from '../owner/driver.js';
 import { newerRelease, rejectIfEncrypted } from '../owner/recovery.js';
 import type { SharedStorage } from '../storage/adapter.js';
 import { partKey, SHARED_FORMAT } from '../storage/keys.js';
-import { getValue, partsOf, storedKeys } from '../storage/values.js';
+import { getValue, partsOf } from '../storage/values.js';
 import { type Copy, copiesFor, type Group, groupOf, spanOf } from './copies.js';
 import type { LogKeys } from './keys.js';
 
@@ -99,13 +99,6 @@ export class Slots {
     await inWindows(parts, ({ key, value }) => storage.put(key, value));
     const reference = encodeSlot({ writer, attempt, parts: parts.length, payload: new Uint8Array(0) });
     return storage.create(keys.key('slot', number), reference);
-  }
-
-  /** The number of the last slot in a listing, or 0. */
-  async last(): Promise<number> {
-    const { storage, database, keys } = this;
-    const listed = keys.parse('slot', await storedKeys(storage, database, keys.prefix('slot')));
-    return listed.filter(({ numbers }) => numbers.length === 1).at(-1)?.numbers[0] ?? 0;
   }
 
   /** Reads the slots from `first` to `last` into `known`, through copies where there are any. @throws StorageError `damaged` */

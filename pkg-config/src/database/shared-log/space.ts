@@ -6,6 +6,7 @@ import { resourcesOf } from '../engine/resources.js';
 import { reasonOf } from '../owner/driver.js';
 import { Reserve } from '../owner/reserve.js';
 import type { SharedStorage } from '../storage/adapter.js';
+import { lastKeyReaders } from '../storage/last-key.js';
 import type { LoadedEngine } from './engines.js';
 import type { SharedLog } from './log.js';
 import { Notice } from './notices.js';
@@ -90,7 +91,8 @@ export class Space {
         return await write();
       } catch (error) {
         ignoreFull(error);
-        if ((await this.#reserve().keys()).length > 0) await this.release();
+        const reserve = await this.#toRelease();
+        if (reserve.bytes > 0 || (await reserve.keys()).length > 0) await this.release();
         return write();
       }
     };
@@ -162,7 +164,7 @@ export class Space {
   async release(): Promise<void> {
     this.#isExhausted = this.isReleased = true;
     this.#tightUntil = elapsedMs() + TIGHT_MS;
-    await this.#reserve().resize(0);
+    await (await this.#toRelease()).resize(0);
     await this.log?.notices?.raise(Notice.Full, 0).catch(ignoreFull);
   }
 
@@ -236,9 +238,25 @@ export class Space {
     return new Reserve(this.storage, this.database);
   }
 
+  get #listsValues(): boolean {
+    return lastKeyReaders.has(this.storage);
+  }
+
+  /** With its size, the pieces can be deleted without a listing. */
+  async #toRelease(): Promise<Reserve> {
+    const reserve = this.#reserve();
+    if (this.#listsValues) await reserve.read();
+    return reserve;
+  }
+
   /** Instances that resize it at the same time may delete each other's pieces. */
   async #read(): Promise<Reserve> {
     const reserve = this.#reserve();
+    // In a full store, a missing piece would pass for free space.
+    if (this.#listsValues && !this.isFull) {
+      await reserve.read();
+      return (await reserve.hasRandomPiece()) ? reserve : this.#reserve();
+    }
     const [keys] = await Promise.all([reserve.keys(), reserve.read()]);
     return reserve.isComplete(keys) ? reserve : this.#reserve();
   }

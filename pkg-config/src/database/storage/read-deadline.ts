@@ -5,6 +5,7 @@ import { deadlineTimer } from '../../base/host-timers.js';
 import { abortRead } from './abort-read.js';
 import type { StorageAdapter, StorageOperation } from './adapter.js';
 import { readInto } from './direct-read.js';
+import { lastKeyReaders } from './last-key.js';
 import { locationId } from './location-id.js';
 import { revocableLock } from './revocable-lock.js';
 import { deferredPut, directAppends, directAppendsOf, type JournalStorage, rangeReader } from './values.js';
@@ -87,6 +88,8 @@ export class ReadDeadline {
       const get = (): unknown => (typeof methods[member] === 'function' ? methods[member].bind(storage) : methods[member]);
       if (typeof member === 'string' || member in storage) Object.defineProperty(timed, member, { get });
     }
+    const lastKey = isPageBuild ? undefined : lastKeyReaders.get(storage);
+    if (lastKey) lastKeyReaders.set(timed, (prefix, before) => this.run(prefix, () => lastKey(prefix, before)));
     return timed as Storage;
   }
 }

@@ -1,6 +1,7 @@
 import { delay } from '../../base/host-timers.js';
 import { StorageError, storageError } from '../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
+import { lastKeyReaders } from '../../database/storage/last-key.js';
 
 type KvKey = readonly string[];
 
@@ -37,6 +38,9 @@ function kvKey(key: string): KvKey {
   throw new StorageError('failed', sentence);
 }
 
+/** A test double may ignore these options, and the end of the range. */
+const LAST_ONLY = { reverse: true, limit: 1 };
+
 /** With a pause of about 10 ms between them. */
 const LOCKED_ATTEMPTS_MAX = 500;
 
@@ -65,6 +69,11 @@ export class DenoKvStorage implements StorageAdapter {
       throw new TypeError('DenoKvStorage expects the result of `await Deno.openKv()`');
     }
     this.#kv = kv;
+    // A subclass may change the keys.
+    if (this.list === DenoKvStorage.prototype.list)
+      lastKeyReaders.set(this, (prefix, before) =>
+        call(() => this.#keys(prefix, before, LAST_ONLY)).then((keys) => keys.sort().at(-1)),
+      );
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {
@@ -89,12 +98,13 @@ export class DenoKvStorage implements StorageAdapter {
     return call(() => this.#keys(prefix));
   }
 
-  async #keys(prefix: string): Promise<string[]> {
+  async #keys(prefix: string, before?: string, ...options: [] | [object]): Promise<string[]> {
     const keys: string[] = [];
     // U+10FFFF sorts after every key this project writes.
-    const selector = { start: kvKey(prefix), end: [NAMESPACE, `${prefix}\u{10ffff}`] };
-    for await (const entry of this.#kv.list(selector)) keys.push(String(entry.key[1]));
-    return keys;
+    const selector = { start: kvKey(prefix), end: [NAMESPACE, before ?? `${prefix}\u{10ffff}`] };
+    const kv: { list(selector: object, options?: object): ReturnType<DenoKvLike['list']> } = this.#kv;
+    for await (const entry of kv.list(selector, ...options)) keys.push(String(entry.key[1]));
+    return before === undefined ? keys : keys.filter((key) => key < before);
   }
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {

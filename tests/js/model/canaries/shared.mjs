@@ -155,8 +155,8 @@ export default {
   },
   'the slots after the previous root are retained': {
     file: 'database/shared-log/slot-log.js',
-    find: 'numbers[0] < previousPosition',
-    replace: 'CANARY ? numbers[0] < log.root.position : $&',
+    find: 'deleteBelow(previousPosition',
+    replace: 'deleteBelow(CANARY ? log.root.position : previousPosition',
     with: ['suspensions'],
     seed: 0,
   },

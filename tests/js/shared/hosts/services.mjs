@@ -136,7 +136,14 @@ export function denoKv({ store, call }) {
     set: (key, value) => atomic().set(key, value).commit(),
     delete: (key) => atomic().delete(key).commit(),
     // Deno, "Deno.KvListOptions": each batch is consistent in itself, but not with the others.
-    async *list({ start: [namespace, prefix] }) {
+    async *list({ start: [namespace, prefix], end }, { reverse, limit } = {}) {
+      if (reverse) {
+        const keys = await send('list', prefix, () => store.keys(prefix).filter((key) => key < end[1]));
+        return yield* keys
+          .reverse()
+          .slice(0, limit)
+          .map((key) => ({ key: [namespace, key] }));
+      }
       for (let after = ''; after !== undefined; ) {
         const { keys, cursor } = await send('list', prefix, () => store.page(prefix, after));
         yield* keys.map((key) => ({ key: [namespace, key] }));
