@@ -102,6 +102,15 @@ test('a database in memory fails only if its own engine was interrupted', async 
   await assertOneInstance();
 });
 
+test('a database on R2 reloads its interrupted engine', async () => {
+  const db = database('r2');
+  await db('add', { id: 1 });
+  assert.equal(await db('add', { id: 2, crossing: IN_WASM }), TERMINATED);
+  assert.deepEqual(await db('add', { id: 1 }), {});
+  assert.deepEqual(await db('scan'), { value: { 1: 2 } });
+  await assertOneInstance();
+});
+
 test('a neighbour stores its relaxed writes before it leaves the instance', async () => {
   const ids = range(0, 5);
   assert.deepEqual(
@@ -144,7 +153,7 @@ test('idle neighbours keep no interrupted instance alive', async () => {
 
 describe('a database on R2 applies each acknowledged write once', () => {
   for (const seed of SEEDS) {
-    test(`seed ${seed}`, async () => {
+    test(`writes of seed ${seed}`, async () => {
       const [random, db] = [randomOf(seed), database('r2')];
       const acknowledged = [];
       if (random.chance(0.7)) await db('scan');

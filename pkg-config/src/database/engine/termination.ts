@@ -36,7 +36,8 @@ export class TerminationGuard {
       typeof value === 'function' ? this.#guard(name, value) : value,
     ]);
     const exports = Object.fromEntries(guarded);
-    this.exports = exports;
+    // V8 stores so large an object as a hash table, unless it is a prototype.
+    this.exports = Object.create(exports);
     this.memory = {
       get buffer() {
         return exports.memory.buffer;
@@ -82,7 +83,7 @@ export class TerminationGuard {
   /** It can be terminated too, and is then repeated. */
   #discardIfUnused(): void {
     if (this.#holders.size > 0 || this.onDiscard.length === 0) return;
-    const { exports } = this;
+    const exports = Object.getPrototypeOf(this.exports);
     for (const name in exports) if (name !== 'memory') exports[name] = CLEANUP.test(name) ? ignore : reject;
     exports['memory'] = new Uint8Array(0);
     for (const dropViews of this.onDiscard) dropViews();
