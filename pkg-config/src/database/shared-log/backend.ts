@@ -318,9 +318,7 @@ export class SharedBackend extends SwitchingBackend {
   async #endStranded(): Promise<boolean> {
     const earlier = [...this.#running].filter(([, interruption]) => interruption !== this.#interruption);
     await delay(0);
-    const stranded = earlier.filter(
-      ([task, interruption]) => task.kind === 'request' && this.#running.get(task) === interruption,
-    );
+    const stranded = earlier.filter(([task, previous]) => task.kind === 'request' && this.#running.get(task) === previous);
     for (const [task] of stranded) {
       this.#end(task);
       if (accessOf((task as RequestTask).request.operation ?? '') === 'read') this.#enqueue(task);
