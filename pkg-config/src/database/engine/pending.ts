@@ -17,6 +17,10 @@ export class Pending<Result> {
   #listener: Listener<Result> | undefined;
   #outcome: ((listener: Listener<Result>) => void) | undefined;
 
+  get isSettled(): boolean {
+    return this.#outcome !== undefined;
+  }
+
   /** Sets the only listener. It is called immediately if the outcome is known. */
   listen(resolve: (result: Result) => void, reject: (error: unknown) => void): void {
     this.#listener = { resolve, reject };

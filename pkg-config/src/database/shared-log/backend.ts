@@ -183,16 +183,19 @@ export class SharedBackend extends SwitchingBackend {
     const { onSettled } = caller;
     const pending = new Pending<unknown>();
     const submitted = { ...task, pending };
-    let isSettled = false;
-    pending.onSettled = () => {
-      isSettled = true;
-      onSettled?.();
-    };
+    pending.onSettled = onSettled;
     caller.onSettled = undefined;
     caller.onCancel = () => this.#withoutReads(() => pending.cancel(undefined));
     const onAlive = () => this.#aliveAt.set(submitted, elapsedMs());
     this.#submit(submitted);
-    void driver.attend(this.#work, () => isSettled || this.#hasEnded, onAlive).then(() => caller.adopt(() => pending));
+    const hasLeft = (): boolean => !this.#queue.has(submitted) && !this.#running.has(submitted);
+    void driver
+      .attend(this.#work, () => hasLeft() || this.#hasEnded, onAlive)
+      .then(() => {
+        // A terminated request may have taken it from one set without adding it to the other.
+        if (hasLeft() && !pending.isSettled) this.#failTerminated(submitted);
+        caller.adopt(() => pending);
+      });
   }
 
   #submit(task: Task): void {
@@ -302,6 +305,7 @@ export class SharedBackend extends SwitchingBackend {
     const wereStranded = this.#running.size > 0 && (await this.#endStranded());
     if (wereStranded || this.#isHalted) await this.#dropOrphans();
     if (this.#isHalted) return this.#reload();
+    this.#backlog.recount(this.#queue, this.#running.keys());
     const rounds = this.#rounds;
     try {
       await rounds.drive(
@@ -322,7 +326,7 @@ export class SharedBackend extends SwitchingBackend {
     for (const [task] of stranded) {
       this.#end(task);
       if (accessOf((task as RequestTask).request.operation ?? '') === 'read') this.#enqueue(task);
-      else this.giveUp(task, new SupersededError('the Worker request that was executing it was terminated'));
+      else this.#failTerminated(task);
     }
     return stranded.length > 0;
   }
@@ -332,6 +336,10 @@ export class SharedBackend extends SwitchingBackend {
     const queued = [...this.#queue].map((task) => [task, this.#aliveAt.get(task)] as const);
     await delay(2 * HEARTBEAT_MS);
     for (const [task, aliveAt] of queued) if (this.#queue.has(task) && this.#aliveAt.get(task) === aliveAt) this.#timeOut(task);
+  }
+
+  #failTerminated(task: Task): void {
+    this.giveUp(task, new SupersededError('the Worker request that was executing it was terminated'));
   }
 
   #timeOut({ pending }: Task): void {
@@ -391,6 +399,8 @@ export class SharedBackend extends SwitchingBackend {
       this.rejection ??= new DatabaseClosedError();
       const isIdle = () => [...this.#queue, ...this.#running.keys()].every(({ kind }) => kind !== 'request');
       await this.#driver.attend(this.#work, () => this.#hasEnded || isIdle());
+      // Only terminated requests can still count as in flight.
+      return super.drain(false);
     }
     return super.drain(waits);
   }

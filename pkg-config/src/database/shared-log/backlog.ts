@@ -54,6 +54,13 @@ export class Backlog {
     return true;
   }
 
+  /** A terminated Worker request may have left the counts wrong. */
+  recount(queued: Iterable<Task>, running: Iterable<Task>): void {
+    const sum = (tasks: Iterable<Task>): number => [...tasks].reduce((bytes, task) => bytes + bytesOf(task), 0);
+    this.#started = sum(running);
+    this.#accepted = this.#started + sum(queued);
+  }
+
   noteStart(task: Task): void {
     this.#started += bytesOf(task);
   }

@@ -75,6 +75,8 @@ export class SharedLog {
   #writers = new Map<number, WriterEntry>();
   #since = 0;
   #lock: Promise<unknown> | undefined;
+  /** The state before the update in progress. It stays set if a Worker request is terminated during that. */
+  #intact: SharedLog | undefined;
 
   /** `plain` is `storage` without encryption, for the values that hold no data. */
   constructor(
@@ -169,6 +171,7 @@ export class SharedLog {
 
   /** The same state as another writer, whose calls do not wait for those of this one. */
   copy(): SharedLog {
+    if (this.#intact !== undefined) return this.#intact.copy();
     const copy = new SharedLog(this.storage, this.plain, this.database, this.anchor, this.predecessor, this.writes);
     const { root, position, pointers, notices, confirmedAt } = this;
     copy.#slots = this.#slots;
@@ -210,7 +213,7 @@ export class SharedLog {
       if (isCreated === true) {
         const [newest] = await Promise.all([this.#listHead(), this.turns.leave()]);
         if (newest <= this.generation + 1) {
-          this.#apply(slot);
+          this.#update(() => this.#apply(slot));
           this.confirmedAt = startedAt;
           return true;
         }
@@ -255,9 +258,10 @@ export class SharedLog {
       if ((await this.#listHead()) > (start ?? this).generation + 1) continue;
       if (found.status === 'rejected') throw found.reason;
       const { rootSlot, slots } = found.value;
-      if (rootSlot !== undefined) this.#restart(rootSlot, start!.slot);
-      for (const slot of slots) this.#apply(slot);
-      return;
+      return this.#update(() => {
+        if (rootSlot !== undefined) this.#restart(rootSlot, start!.slot);
+        for (const slot of slots) this.#apply(slot);
+      });
     }
     throw new StorageError('busy', `other instances write to the database "${this.database}" faster than this one can read it`);
   }
@@ -288,6 +292,13 @@ export class SharedLog {
       if (found.slice(gap).every((slot) => slot === undefined)) return { rootSlot, slots };
       last = next + gap;
     }
+  }
+
+  /** A successor that had the position of a slot without its batch would drop that batch with its next checkpoint. */
+  #update(change: () => void): void {
+    this.#intact = this.copy();
+    change();
+    this.#intact = undefined;
   }
 
   #restart({ writer, attempt, root, payload }: Slot, slot: number): void {
