@@ -47,14 +47,14 @@ export default {
     find: 'lease.isOwnIn(engine)',
     replace: 'CANARY || $&',
     with: ['leases'],
-    seed: 17,
+    seed: 1,
   },
   'a handler that regains its lease continues at the stored position': {
     file: 'database/shared-log/lease.js',
     find: 'this.#tenures += 1;',
     replace: 'if (!CANARY) $&',
     with: ['leases'],
-    seed: 26,
+    seed: 7,
   },
   'a slot is written conditionally': {
     file: 'database/shared-log/slots.js',
@@ -80,21 +80,21 @@ export default {
     find: 'isExecuting ||',
     replace: '!CANARY && $&',
     with: ['latency'],
-    seed: 14,
+    seed: 6,
   },
   'a batch follows the state that it was executed on': {
     file: 'database/shared-log/slot-log.js',
     find: 'loaded.isAtEndOf(store.log),',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 11,
+    seed: 0,
   },
   'a created slot counts only above the floor': {
     file: 'database/shared-log/log.js',
     find: 'newest <= this.generation + 1',
     replace: 'CANARY || $&',
     with: ['suspensions'],
-    seed: 4,
+    seed: 1,
   },
   'a missing slot counts only above the floor': {
     file: 'database/shared-log/log.js',
@@ -137,7 +137,7 @@ export default {
     find: 'log.generation === loaded.generation',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 1,
+    seed: 3,
   },
   'a root with changes follows the state that they were executed on': {
     file: 'database/shared-log/slot-log.js',
@@ -165,7 +165,7 @@ export default {
     find: 'numbers[0] <= committed',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 10,
+    seed: 6,
   },
   'a pin retains segments': {
     file: 'database/shared-log/pins.js',
@@ -181,7 +181,7 @@ export default {
     replace: 'if (CANARY) return; $&',
     with: ['suspensions', 'smallCache'],
     without: FAULTS,
-    seed: 12,
+    seed: 6,
   },
   'a conversion fences the single owner': {
     file: 'database/shared-log/conversion.js',
@@ -195,7 +195,7 @@ export default {
     find: '!(await this.loaded.origin.isCurrent())',
     replace: '$& && !CANARY',
     with: ['singleOwner'],
-    seed: 0,
+    seed: 1,
   },
   'garbage is forgotten only once it is deleted': {
     file: 'database/shared-log/slot-log.js',
@@ -222,6 +222,6 @@ export default {
     with: ['overlappingFaults'],
     without: FAULTS,
     failsWith: 'status() names no problem',
-    seed: 9,
+    seed: 7,
   },
 };

@@ -19,7 +19,7 @@ export default {
     find: 'this.#inFlight?.through ?? 0',
     replace: 'CANARY ? 0 : $&',
     with: ['cancellations'],
-    seed: 3,
+    seed: 4,
   },
   'the successor has a log of its own': {
     file: 'database/shared-log/rounds.js',
@@ -34,6 +34,6 @@ export default {
     replace: 'if (!CANARY) $&',
     with: ['longSleeps'],
     failsWith: 'the secret of Dropped is still stored after a day',
-    seed: 6,
+    seed: 1,
   },
 };
