@@ -80,3 +80,17 @@ test('writers that close in any order leave one notice, and readers none', async
   store.values.delete(store.keys('slot').at(-1));
   await assert.rejects(store.open(t), { reason: 'damaged' });
 });
+
+test('an instance stops once it finds that its store was restored to an earlier checkpoint', async (t) => {
+  const store = new Store();
+  const { db, doc } = await store.open(t);
+  await doc.put({ Item: { id: 'a' } });
+  const backup = new Map(store.values);
+  await db.compact();
+  await doc.put({ Item: { id: 'b' } });
+  store.values.clear();
+  for (const entry of backup) store.values.set(...entry);
+  await assert.rejects(doc.get({ Key: { id: 'b' }, ConsistentRead: true }), /restored to an earlier state/);
+  await assert.rejects(doc.put({ Item: { id: 'c' } }), /restored to an earlier state/);
+  assert.deepEqual(await idsIn({ storage: store.adapter() }), ['a']);
+});

@@ -336,6 +336,7 @@ export class SharedLog {
   async #listHead(): Promise<number> {
     const startedAt = elapsedMs();
     const { anchor, database } = this;
+    const published = this.pointers.at(-1)?.generation ?? 0;
     const keys = await anchor.listHead();
     const tripMs = elapsedMs() - startedAt;
     const ids = anchor.idsIn(keys);
@@ -344,14 +345,21 @@ export class SharedLog {
       if ((await anchor.find(keys)) !== this.keys!.id) throw deletedError(database);
       this.#knownIds = [this.keys!.id, ...ids];
     }
-    this.#readHead(keys, tripMs);
+    this.#readHead(keys, tripMs, published);
     return this.pointers.at(-1)?.generation ?? 0;
   }
 
-  #readHead(keys: readonly string[], tripMs: number): void {
+  /** `published` is the newest generation that was listed before. */
+  #readHead(keys: readonly string[], tripMs: number, published = 0): void {
     const entries = this.keys!.parse('head', keys);
     const pointers = entries.filter(({ numbers }) => numbers.length === 2);
     if (pointers.length === 0 && this.pointers.length > 0) throw deletedError(this.database);
+    // A write would follow a gap in the log, where nobody reads it.
+    if ((pointers.at(-1)?.numbers[0] ?? 0) < published)
+      throw new StorageError(
+        'taken',
+        `the store of the database "${this.database}" was restored to an earlier state. Reopen it`,
+      );
     this.pointers = pointers.map(({ key, numbers: [generation, slot] }) => ({ key, generation: generation!, slot: slot! }));
     this.notices = new Notices(this.plain, this.keys!, keys);
     const tickets = entries.filter(({ numbers }) => numbers.length === 3);
