@@ -114,9 +114,14 @@ export const followersChunk = {
   renderChunk: (code) => code.replace(/^globalThis\.CHUNK = .*\n/m, ''),
 };
 
+/** A string or a template, or else a punctuator with its spaces. */
+const SPACED_TOKEN = /("(?:\\.|[^"\\])*"|`[^`]*`)| ?([=,;{}?:|&<>]) ?/g;
+
 /** The glue is generated and its locals have no names, so a line for each function is enough for a stack trace. */
 const withCompactGlue = (code) =>
-  code.replace(/^const createGlue = [\s\S]*?^\}\);$/m, (glueCode) => glueCode.replace(/\n\t{3,}|\n\t\t(?=\})/g, ' '));
+  code.replace(/^const createGlue = [\s\S]*?^\}\);$/m, (glueCode) =>
+    glueCode.replace(/\n\t{3,}|\n\t\t(?=\})/g, ' ').replace(SPACED_TOKEN, '$1$2'),
+  );
 
 /** One character outside ASCII makes a runtime decode the whole file into a string of twice the size. */
 const inAscii = (code) =>
