@@ -209,7 +209,11 @@ CREATE TABLE ${this.#table} ${COLUMNS}; ALTER TABLE ${this.#table} ${UNCOMPRESSE
         return this.#error('denied', message, cause);
       case '42501': // insufficient_privilege
         if (routine === 'ExecWithCheckOptions') return this.#error('denied', ROW_SECURITY, cause);
-        return this.#error('denied', `${message}. As an administrator, run:\n${await this.#setupScript()}`, cause);
+        return this.#error(
+          'denied',
+          `${message}. Restart this instance after an administrator has run:\n${await this.#setupScript()}`,
+          cause,
+        );
       default:
         return storageError(`the PostgreSQL table ${this.#table}`, cause);
     }

@@ -74,6 +74,8 @@ function hostOpener({ Snowglobe, connect }: Host, onOwned: (db: Owned) => void):
     }
     if (isClientSource(source)) return borrow(source);
     if (!Snowglobe) throw bindingError(describe(given));
+    const isStorage = hasMethod(source, 'batch') || hasMethod(source, 'unsafe');
+    expect(!isStorage, 'A storage', 'an adapter in the options: openKv({ storage: adapter })');
     if (!isPlainObject(source)) return borrow(source);
     expect(source.template === undefined, 'template', 'omitted: open a database with kvTable instead');
     const template = source.readOnly ? undefined : { ...kvTable, TableName };
