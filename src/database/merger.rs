@@ -84,6 +84,10 @@ pub(super) struct Merger {
     pub is_compaction_unfinished: bool,
     /// The [`Merger::unmerged_trees`] of the database that it continues from.
     pub inherited: String,
+    /// See [`Database::limit_checkpoints`](super::Database::limit_checkpoints).
+    pub input_limit: Option<u64>,
+    /// The input that merges may still read before the next flush.
+    input_left: u64,
     /// Whether a tree has worked off its debt while a merge was due.
     is_cut_short: bool,
     /// Counts the flushes. It is the clock of the backoff.
@@ -124,6 +128,10 @@ impl Merger {
             (self.merge, self.step) = (None, None);
         }
         let (plain_bytes, mut overdue) = (inventory.listed_plain_bytes(), 0);
+        // The share of the flush lets merges keep up with writes, even if they drop half of their input.
+        let flushed: u64 = trees.iter().map(|tree| tree.bytes).sum();
+        let share = if goal.is_forced() { 0 } else { 2 * DEBT_PER_BYTE };
+        self.input_left = self.input_limit.map_or(u64::MAX, |limit| limit + share * flushed);
         trees.retain(|tree| {
             let Some(base) = tree.base.upgrade() else { return false };
             self.segment_bytes = base.pager.cache.sizes.segment_bytes as u64;
@@ -286,9 +294,13 @@ impl Merger {
     ) -> Result<(), Violation> {
         while self.step.is_none() && self.has_debt && !self.needs_root() {
             let Some(merge) = &mut self.merge else {
-                self.has_debt = self.plan() && self.fit_step();
+                self.is_cut_short |= self.input_left == 0;
+                self.has_debt = self.input_left > 0 && self.plan() && self.fit_step();
                 continue;
             };
+            if self.input_limit.is_some_and(|limit| merge.input_bytes() > limit) {
+                merge.end_early();
+            }
             let (before, result) = (self.slice.0, merge.run(&mut self.slice));
             self.owed -= (self.slice.0 - before) as i64;
             let (step, action) = match (result, &merge.output) {
@@ -375,6 +387,8 @@ impl Merger {
                     Goal::Obsolete(share) if all > CLEANED_SEGMENTS * self.segment_bytes || self.room.is_some() => {
                         is_first && runs.is_obsolete(share)
                     }
+                    // With a limit, even a small tree may take several checkpoints, and get a new run in each.
+                    _ if !is_first && self.input_limit.is_some() => false,
                     Goal::Compact if all <= debt.bytes || all - oldest > all / COMPACTED_SEGMENTS => true,
                     _ => is_first && runs.is_obsolete(i64::MAX),
                 }
@@ -400,6 +414,10 @@ impl Merger {
         let Some(merge) = self.merge.take_if(|merge| !has_succeeded || !merge.continues()) else {
             return;
         };
+        // Otherwise a step that fails in every checkpoint could keep a compaction from ending.
+        if has_succeeded {
+            self.input_left = self.input_left.saturating_sub(merge.input_bytes());
+        }
         let least = self.segment_bytes.div_ceil(CLASS_SHARE);
         let (bytes, stored_bytes) = match merge.output_bytes() {
             (0, _) => (least, least),

@@ -357,6 +357,15 @@ impl Database {
         Some(self.writer.as_ref()?.cleanup_due()? + self.region.cluster().calendar().lead)
     }
 
+    /// For a single owner that cannot yield during a checkpoint: bounds the input of its merges, over all trees, and the segments that it
+    /// deletes. Routine merges also get a share for the flush. A compaction or a cleanup stays unfinished while either has work left.
+    pub fn limit_checkpoints(&mut self, merged_bytes: u64, deleted_bytes: u64) {
+        if let Some(writer) = &mut self.writer {
+            writer.maintenance.merger.input_limit = Some(merged_bytes);
+            writer.maintenance.garbage_limit = Some(deleted_bytes);
+        }
+    }
+
     /// Collects the garbage again after the next [`Database::begin`], because the archive has released some.
     pub fn collect_garbage(&mut self) {
         if let Some(writer) = &mut self.writer {

@@ -296,6 +296,11 @@ impl Engine {
         self.database.cleanup_due().map_or(f64::NAN, |due| due.as_ms())
     }
 
+    #[wasm_bindgen(js_name = limitCheckpoints)]
+    pub fn limit_checkpoints(&mut self, merged_bytes: u32, deleted_bytes: u32) {
+        (self.database).limit_checkpoints(merged_bytes.into(), deleted_bytes.into());
+    }
+
     #[wasm_bindgen(js_name = hasDroppedData)]
     pub fn has_dropped_data(&self) -> bool {
         self.database.has_dropped_data()

@@ -135,6 +135,17 @@ impl Merge {
         })
     }
 
+    /// The work of the step so far. Unlike its output, this includes the entries that it has dropped.
+    pub fn input_bytes(&self) -> u64 {
+        let work = |sums: &Sums| sums.gross_bytes + sums.entries * ENTRY_COST_BYTES as i64;
+        self.scan.consumed.iter().map(work).sum::<i64>().cast_unsigned()
+    }
+
+    /// Ends the step after its next entry.
+    pub fn end_early(&mut self) {
+        self.budget_bytes = self.budget_bytes.min(1);
+    }
+
     /// Continues the step until the slice is over. Returns whether the step is complete.
     ///
     /// # Errors

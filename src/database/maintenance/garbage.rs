@@ -72,11 +72,32 @@ impl Maintenance {
         }
         let writing = self.merger.writing().filter(|_| !is_in(Canary::CollectMergeOutput));
         let garbage = journal.inventory.garbage().filter(|garbage| Some(*garbage) != writing);
-        let segments: Vec<Location> = garbage
+        let mut segments: Vec<Location> = garbage
             .filter(|garbage| deletes_all || garbage.name.epoch == self.epoch)
             .collect();
+        if let Some(limit) = self.garbage_limit.filter(|_| !self.is_closing) {
+            self.defer_garbage(&mut segments, limit, journal.inventory.next_checkpoint());
+        }
         let names = segments.iter().map(|segment| segment.name).collect();
         self.cleanup = Cleanup::Delete(segments, names);
+    }
+
+    /// Leaves the segments beyond `limit` to later checkpoints, except for leftovers, which no catalog lists.
+    fn defer_garbage(&mut self, segments: &mut Vec<Location>, limit: u64, next_checkpoint: u64) {
+        // A full storage has to regain the space of its reserve.
+        let mut left = limit + u64::from(self.needs_space()) * 2 * self.space.merge_room;
+        let count = segments.len();
+        segments.retain(|segment| {
+            let is_deleted = left > 0 || segment.name.checkpoint >= next_checkpoint;
+            left = left.saturating_sub(segment.bytes.into());
+            is_deleted
+        });
+        if segments.len() < count
+            && matches!(self.compaction, Some((_, Compaction::Deleting)))
+            && let Occasion::Root(ending) = &mut self.occasion
+        {
+            (ending.is_unfinished, self.merger.is_compaction_unfinished) = (true, true);
+        }
     }
 
     pub(super) fn end_cleanup(&mut self, contents: &Contents<'_>, out: &mut Outbox) {

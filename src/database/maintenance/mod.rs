@@ -57,6 +57,8 @@ pub(super) struct Maintenance {
     pub debt: Debt,
     /// Whether the archive has released garbage that the last collection has kept.
     pub is_collection_due: bool,
+    /// See [`Database::limit_checkpoints`](super::Database::limit_checkpoints).
+    pub garbage_limit: Option<u64>,
     options: StorageOptions,
     epoch: u64,
     /// The journal after `checkpointed`.
@@ -107,6 +109,7 @@ impl Maintenance {
             space: Space::new(&options, region, journal),
             debt: Debt::new(journal),
             is_collection_due: false,
+            garbage_limit: None,
             goal: Goal::Compact,
             may_drop: false,
             buffer: Buffer::new(&options, region, journal),
