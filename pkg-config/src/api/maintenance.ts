@@ -1,5 +1,6 @@
 // Verification, compaction and statistics of a session's stored data.
 import type { Session } from '../database/engine/session.js';
+import type { CompactionProgress } from '../database/engine/session-persistence.js';
 import { mergeFailure, type StorageJob, storageJobs } from '../database/engine/storage-jobs.js';
 import type { Loss } from '../database/engine/stored-format.js';
 
@@ -65,11 +66,12 @@ export async function verify(session: Session): Promise<StorageProblem[]> {
   }
 }
 
-export async function compact(session: Session): Promise<void> {
+export async function compact(session: Session, progress?: CompactionProgress): Promise<void> {
   // Logs and tokens expire by the time of the engine.
   session.inspect(() => {});
-  await session.flush();
-  await session.persistence?.compact();
+  if (progress?.unmerged === undefined) await session.flush();
+  await session.persistence?.compact(progress);
+  if (progress?.isDone === false) return;
   const failure = session.isOpen && session.use(mergeFailure);
   if (failure) throw failure;
 }

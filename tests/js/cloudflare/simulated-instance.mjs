@@ -1,6 +1,6 @@
 // One instance of a simulated Durable Object: its `ctx`, its gates, and what it has used of its limits.
 
-import { clearTimer, setTimer, timers } from './simulated-isolate.mjs';
+import { clearTimer, pausesOf, setTimer, timers } from './simulated-isolate.mjs';
 import { cpuMsOf, LIMIT_ERRORS } from './simulated-limits.mjs';
 import { execute, isSql } from './simulated-sql.mjs';
 
@@ -70,6 +70,7 @@ export class Instance {
     const { object, ctx } = this;
     const { ObjectHost, watchRemovals, engineModule } = object.build;
     watchRemovals(ctx.storage);
+    if (object.checkpointLimits) Object.assign(pausesOf(ctx.storage).limits, object.checkpointLimits);
     this.members = { options: {}, stream: {}, ...object.application(this) };
     let open;
     const initialised = new Promise((resolve) => (open = resolve));

@@ -59,3 +59,5 @@ async function buildOf(importModule) {
 export const loadBuild = (directory) => buildOf((path) => import(pathToFileURL(join(directory, path)).href));
 
 export const currentBuild = await buildOf(load);
+/** An earlier release, as `MODEL_BUILD`, lacks it. */
+export const { pausesOf } = await load('hosts/durable-object/pauses.js').catch(() => ({}));

@@ -57,6 +57,7 @@ export const PERIODIC_FEATURES = {
   overlappingFaults: (seed) => seed % 4 === 0,
   keyLists: (seed) => seed % 9 > 4,
   uncompressed: (seed) => seed % 10 === 2,
+  smallSlices: (seed) => seed % 6 === 4,
   layoutMigrations: (seed) => seed % 4 === 3,
 };
 

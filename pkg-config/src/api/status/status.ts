@@ -207,7 +207,7 @@ async function checkStreams(report: Report, { opened, deliveringSince }: StatusS
 /** Stored positions also cover the subscriptions of other tabs and instances, and those that nobody has opened. */
 async function oldestUnhandled({ shared }: OpenDatabase, session: Session) {
   if (session.feeds().length === 0) return undefined;
-  const read = (current: Session) => current.useLoaded((engine) => engine.oldestUnhandled());
+  const read = (current: Session) => current.useLoaded((engine) => engine.oldestUnhandled(), false);
   // In a Worker, only a task of a shared store may load blocks.
   const oldest = shared?.control('database.status', [], read) ?? read(session);
   const [since, source, name] = await withTimeout(CHECK_TIMEOUT_MS, oldest).catch(() => []);

@@ -6,4 +6,5 @@ import type { Pauses } from '../options/host.js';
 export const requestBreather = (pauses: Pauses | undefined) => breather(pauses && (() => undefined));
 
 /** For work that only its caller waits for, such as a verification or an export. */
-export const jobBreather = (pauses: Pauses | undefined) => breather(pauses && (() => pauses.yieldJob()));
+export const jobBreather = (pauses: Pauses | undefined) =>
+  pauses ? async (bytes: number) => pauses.yieldJob(bytes) : breather();

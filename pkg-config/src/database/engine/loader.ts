@@ -5,7 +5,7 @@ import { hostMicrotask } from '../../base/host-timers.js';
 import { hasSlices, nextSlice } from '../../base/time-slice.js';
 import type { Pauses } from '../options/host.js';
 import { memoryPause } from '../options/memory-budget.js';
-import { jobBreather, requestBreather } from './breathers.js';
+import { requestBreather } from './breathers.js';
 
 /** The reads of one round. Freeing it ends the round. */
 export interface ReadRound {
@@ -36,6 +36,8 @@ export interface SegmentSource {
 const READ_FIGURES = 7;
 /** The assumed size of a round. */
 const ROUND_BYTES = 32 * 1024;
+/** The least work of a job's round, whose rows may be cached or compressed. */
+const JOB_ROUND_BYTES = 128 * 1024;
 /** Many rounds may end in one task. Each waits for a time slice with room, but only so often, so that none starves. */
 const SLICE_WAITS_MAX = 16;
 const NO_BYTES = new Uint8Array(0);
@@ -44,7 +46,7 @@ interface Waiter {
   retry(): void;
   fail(error: unknown): void;
   /** Set if it yields by itself, instead of with all other readers. */
-  readonly breathe?: ((bytes: number) => Promise<void>) | undefined;
+  readonly breathe?: ((bytes: number) => Promise<void> | undefined) | undefined;
 }
 
 /** The loaders of stored engines and of their forks. */
@@ -98,12 +100,16 @@ export class Loader {
 
   /** Repeats `attempt` for as long as it returns undefined, which means that it has missed blocks. No request waits for a job. */
   until<Result>(attempt: () => Result | undefined, isJob = true): Promise<Result> {
-    const breathe = isJob && this.pauses ? jobBreather(this.pauses) : undefined;
+    const pauses = isJob ? this.pauses : undefined;
+    let paused: Promise<void> | undefined;
+    const breathe = pauses && ((bytes: number) => (paused = pauses.yieldJob(Math.max(bytes, JOB_ROUND_BYTES))));
     return new Promise((resolve, reject) => {
+      // Another request may replace the engine inside its critical section, where the caller must not continue.
+      const fail = (error: unknown): void => void (paused ? paused.then(() => reject(error)) : reject(error));
       const retry = (): void => {
         try {
           const result = attempt();
-          if (result === undefined) this.wait({ retry, fail: reject, breathe });
+          if (result === undefined) this.wait({ retry, fail, breathe });
           else resolve(result);
         } catch (error) {
           reject((error as Error).name === 'SnapshotError' ? (this.failure ?? error) : error);
@@ -139,7 +145,7 @@ export class Loader {
       );
       const settled = Promise.allSettled(reads.map(({ bytes }) => bytes));
       // A storage that reads synchronously must not block the event loop for a long scan.
-      await (waiter.breathe ?? this.#breathe!)(ROUND_BYTES);
+      await (waiter.breathe ? waiter.breathe(reads.reduce((sum, { read }) => sum + read[6]!, 0)) : this.#breathe!(ROUND_BYTES));
       const results = await settled;
       const partial: (Uint8Array | undefined)[] = [];
       for (const [at, result] of results.entries()) {

@@ -17,11 +17,27 @@ export interface SessionHooks {
   onFaultChange(): void;
   /** A write may have stopped waiting, or the engine needs the time. */
   onResume(): void;
+  /** Whether a write waits for the storage's budgets. */
+  isHolding(): boolean;
   /** Reads the database's clock. */
   now(): number;
 }
 
-export const noHooks = (): SessionHooks => ({ onTrap() {}, onSettled() {}, onFaultChange() {}, onResume() {}, now: Date.now });
+export const noHooks = (): SessionHooks => ({
+  onTrap() {},
+  onSettled() {},
+  onFaultChange() {},
+  onResume() {},
+  isHolding: () => false,
+  now: Date.now,
+});
+
+/** The state of one call of `compact()` between its slices. It outlives engines. */
+export interface CompactionProgress {
+  isDone: boolean;
+  /** The trees whose merge has yet to begin; undefined before the first slice. */
+  unmerged: string | undefined;
+}
 
 /** Stores a session's database. No member is optional, so that a wrapper cannot omit one. */
 export interface SessionPersistence {
@@ -53,8 +69,8 @@ export interface SessionPersistence {
   readonly mayWriteUnasked: boolean;
   /** Resolves once the current state is stored. */
   save(): Promise<void>;
-  /** Migrates the stored data to the current format, merges its runs, and deletes what is obsolete. */
-  compact(): Promise<void>;
+  /** Migrates the stored data to the current format, merges its runs, and deletes what is obsolete. With `progress`, it takes one slice. */
+  compact(progress?: CompactionProgress): Promise<void>;
   close(): Promise<void>;
   /** Releases the storage without writing. */
   abandon(failure: Error): Promise<void>;

@@ -155,6 +155,7 @@ export class Session extends Backend implements EncodedResponse {
     if (persistence !== undefined) {
       const { hooks } = persistence;
       hooks.now = () => clock.now();
+      hooks.isHolding = () => this.isHolding;
       hooks.onTrap = (cause) => void this.fail(cause);
       hooks.onSettled = (isCommitted) => this.storageSettled(isCommitted);
       hooks.onFaultChange = () => hostMicrotask(() => this.rejection === undefined && this.notify());
@@ -650,8 +651,8 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   /** Repeats a call of the engine for as long as it returns undefined because it needs blocks. */
-  async useLoaded<Result>(use: (engine: Engine) => Result | undefined): Promise<Result> {
-    return this.loader === undefined ? this.use(use)! : this.loader.until(() => this.use(use));
+  async useLoaded<Result>(use: (engine: Engine) => Result | undefined, isJob = true): Promise<Result> {
+    return this.loader === undefined ? this.use(use)! : this.loader.until(() => this.use(use), isJob);
   }
 
   /** Runs a job that reads the storage. `close()` waits for it. */

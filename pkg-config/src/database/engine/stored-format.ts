@@ -109,6 +109,7 @@ export interface StoredEngine {
   cleanupDue(): number;
   hasDroppedData(): boolean;
   reserveBytes(): number;
+  limitCheckpoints(mergedBytes: number, deletedBytes: number): void;
   // For a shared store: see src/database/shared.rs.
   limitWrites(batchBytes: number, firstCheckpoint: number, margin: number, isPaused: boolean, rejects: boolean): void;
   /** See src/cluster/expiry.rs. */

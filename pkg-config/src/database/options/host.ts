@@ -2,8 +2,12 @@ import type { Jobs } from '../jobs/jobs.js';
 
 /** The waits of a host on which a request cannot rely on a timer. */
 export interface Pauses {
-  /** Lets requests run between the slices of a job that none of them depends on. Returns undefined if that is not safe now. */
-  yieldJob(): Promise<void> | undefined;
+  /** A checkpoint does not yield, so these bound the input of its merges and the garbage that it deletes. */
+  readonly limits: { readonly mergedBytes: number; readonly deletedBytes: number };
+  /** Whether stored jobs continue without a request. */
+  readonly hasAlarm: boolean;
+  /** Counts the work of a job that no request depends on. At the end of a slice, it lets requests run if that is safe. */
+  yieldJob(bytes: number): Promise<void> | undefined;
   /** Resolves when work that lacks memory should retry: after `ms` at the latest. */
   awaitMemory(ms: number): Promise<void>;
   /** A timeout that delays none of the application's. Returns the function that cancels it. */

@@ -89,6 +89,10 @@ export class Driver {
     return this.#committing !== undefined;
   }
 
+  get hasJobs(): boolean {
+    return this.#jobs.size > 0;
+  }
+
   /** Calls the engine. Returns undefined if the driver has stopped, or stops because the call throws. */
   use<Value>(call: (engine: StoredEngine) => Value): Value | undefined {
     if (this.#stop !== undefined) return undefined;

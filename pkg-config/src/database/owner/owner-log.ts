@@ -39,6 +39,8 @@ export class OwnerLog implements CommitLog {
   whenReserved: Promise<unknown> | undefined;
   observer: LogObserver | undefined;
   isRootAbsent = false;
+  /** Counts the deleted segments while the reserve is released. */
+  reclaimedBytes: number | undefined;
   readonly #journal: Journal;
   readonly #reserve: Reserve;
   #hasFailedRelease = false;
@@ -123,6 +125,7 @@ export class OwnerLog implements CommitLog {
 
   reserve(bytes: number): Promise<number> {
     this.#hasFailedRelease = false;
+    this.reclaimedBytes = bytes === 0 ? 0 : undefined;
     const resized = Promise.resolve(this.whenReserved)
       .then(() => (this.fencing.isNeeded ? this.fencing.verify() : undefined))
       .then(() => this.#reserve.resize(bytes));
@@ -207,6 +210,7 @@ export class OwnerLog implements CommitLog {
       for (let added = own; (await this.deleteGarbage(added)) === 'partial'; ) added = [];
       await this.#fenceRoots();
     }
+    if (this.reclaimedBytes !== undefined) for (const [, , , bytes] of segments) this.reclaimedBytes += bytes;
     let garbage = this.#garbage;
     if (segments.length > 0) garbage = segments.flatMap((location) => this.segments.keys(location)).concat(garbage);
     // If this batch fails, the rest is found again later: segments must not be deleted before their root.

@@ -13,7 +13,7 @@ import { hasSlices, isUnlimited } from '../../base/time-slice.js';
 import type { StorageState } from '../engine/backend.js';
 import { Loader, loaders } from '../engine/loader.js';
 import { resourcesOf } from '../engine/resources.js';
-import { noHooks, type ResponseKind, type SessionPersistence } from '../engine/session-persistence.js';
+import { type CompactionProgress, noHooks, type ResponseKind, type SessionPersistence } from '../engine/session-persistence.js';
 import { SliceQueue } from '../engine/slice-queue.js';
 import {
   type DatabaseEvent,
@@ -32,11 +32,13 @@ import { lockOf, type RevocableLock } from '../storage/revocable-lock.js';
 import type { WriteDeadline } from '../storage/write-deadline.js';
 import { CheckpointRetry } from './checkpoint-retry.js';
 import { Cleanup } from './cleanup.js';
+import { Compactions } from './compactions.js';
 import { Driver, messageOf, reasonOf } from './driver.js';
 import type { Opened } from './fencing.js';
 import type { LogObserver } from './log-observer.js';
 import { type ObservedLog, observedLog } from './observed-log.js';
 import { OwnerLog } from './owner-log.js';
+import { Reclamation } from './reclamation.js';
 import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';
 import { StorageHealth } from './storage-health.js';
@@ -54,11 +56,6 @@ const TRIM_MS = 300;
 /** The rounds of microtasks in which callers may still join a commit. Those that do not wait for the storage could continue forever. */
 const ROUNDS_MAX = 10;
 const ROUND_MICROTASKS = 4;
-
-/** The checkpoints of a cleanup that `close()` waits for. */
-const CLOSING_CLEANUPS = 16;
-/** Where a request's CPU time is limited, a cleanup pauses after so many checkpoints. */
-const CLEANUP_SLICE = 4;
 
 interface PersistenceOptions {
   readonly host: Host;
@@ -113,6 +110,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   readonly #spaceProbe: Job;
   readonly #trim: Job;
   readonly #cleanup: Cleanup;
+  readonly #compactions: Compactions;
+  readonly #reclamation: Reclamation | undefined;
   readonly #directWrites = new Queue();
   /** Set on a page's main thread. A commit batch, and the writes that it unblocks, each take a time slice or more. */
   readonly #slices: SliceQueue | undefined;
@@ -122,9 +121,6 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   #savedAt: number | undefined;
   /** True while another process, which has claimed an epoch and not written yet, may void the last batch that was read here. */
   #isInDoubt: boolean;
-  /** Resolves when the last call of {@link compact} has ended. */
-  #compacted: Promise<void> = Promise.resolve();
-  #isCompactionUnfinished = false;
   /** The last attempt of {@link writeDirectly}, which must not outlast the lock. */
   #directWrite: Promise<void> | undefined;
   /** Whether {@link hasFreeSpace} has to write. */
@@ -132,8 +128,6 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   #isTrimDue = false;
   /** Set from an opening that has found an overlong journal until a checkpoint ends. */
   #isOverlong: boolean;
-  /** Whether a root of the current format is stored. */
-  #hasRoot: boolean;
   #isWorking = false;
   /** Resolves when the engine has no more work. */
   #idle: Deferred | undefined;
@@ -183,7 +177,6 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     const layout = found.isSnapshot ? 'foreign' : checkpoint?.pages.size ? 'pages' : 'segments';
     this.isLegacy = layout !== 'segments' || (checkpoint === undefined && found.hasLegacyJournal === true);
     this.mayWriteUnasked = !this.isLegacy && !fencing.isNeeded;
-    this.#hasRoot = checkpoint?.pages.size === 0;
     this.#isOverlong = engine.attach(fencing.isNeeded ? 'fenced' : 'locked', layout, {
       epoch: fencing.term,
       isStrict: this.#isStrict,
@@ -229,10 +222,30 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
         },
       },
     );
+    this.#compactions = new Compactions(host, this.#driver, checkpoint?.pages.size === 0, {
+      isClosing: () => this.#closing !== undefined,
+      request: (job) => {
+        if (this.#outage !== undefined) throw this.#outage.error;
+        return this.#request(job);
+      },
+      settle: async () => {
+        // A failure is an outage, which the next write reports.
+        if (this.#closing === undefined) await this.#request('commit')?.catch(() => {});
+        await writes.unlessHung(this.#log.whenReserved);
+      },
+    });
+    if (!isPageBuild && host.pauses) {
+      const { mergedBytes, deletedBytes } = host.pauses.limits;
+      engine.limitCheckpoints(mergedBytes, deletedBytes);
+      this.#reclamation = new Reclamation(jobs, this.#log, mergedBytes, () => {
+        this.wake();
+        return this.#whenIdle();
+      });
+    }
     this.#cleanup = new Cleanup(jobs, this.#driver, this.hooks, {
       isVirtual,
       mayStart: () => this.#outage === undefined && this.#closing === undefined,
-      merge: () => this.#merge('cleanup', CLOSING_CLEANUPS),
+      merge: () => this.#compactions.cleanUp(),
     });
     this.#unload = new UnloadWatcher(lifecycle, () => void this.#driver.request('unload'));
     this.#listeners = [
@@ -254,6 +267,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   touch(needsCheckpoint = false): void {
     this.#unload.touch();
     if (this.#cleanup.awaitsBackfill) this.cleanUp();
+    if (this.#reclamation?.isPaused) void this.#reclamation.job.runIfDue();
     if (needsCheckpoint) void this.#request('checkpoint');
     if (this.#outage !== undefined) {
       void this.#commitRetry.runIfDue();
@@ -427,31 +441,12 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   }
 
   /** Takes checkpoints until no merge, and no plaintext in an encrypted database, is left. */
-  compact(): Promise<void> {
-    return this.#merge('compact', 0);
+  compact(progress?: CompactionProgress): Promise<void> {
+    return this.#compactions.compact(progress);
   }
 
   cleanUp(): void {
     this.#cleanup.check();
-  }
-
-  /** Repeats a job until it leaves no merges, but at most `closingRounds` times once the database is closing. */
-  #merge(job: 'compact' | 'cleanup', closingRounds: number): Promise<void> {
-    let roundsLeft = closingRounds;
-    let sliceLeft = this.#host.isRequestScoped && job === 'cleanup' ? CLEANUP_SLICE : Number.POSITIVE_INFINITY;
-    const mayContinue = (): boolean => (this.#closing === undefined ? sliceLeft-- : roundsLeft--) > 0;
-    const compacted = this.#compacted.then(async () => {
-      if (!mayContinue()) return this.#driver.whenDone() ?? failed(new DatabaseClosedError());
-      do {
-        if (this.#outage !== undefined) throw this.#outage.error;
-        await this.#request(job);
-      } while (this.#isCompactionUnfinished && mayContinue());
-      // The new deadline and the new size of the reserve. A failure to store them is an outage, which the next write reports.
-      if (this.#closing === undefined) await this.#request('commit')?.catch(() => {});
-      await this.#writes.unlessHung(this.#log.whenReserved);
-    });
-    this.#compacted = compacted.catch(() => {});
-    return compacted;
   }
 
   /** Stores what is not stored yet, completes a checkpoint that is in progress, and releases the storage, also if that fails. */
@@ -473,6 +468,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (isTaken(this.#outage?.error) && this.#engine.isSaved()) return;
     const { running } = this.#cleanup.job;
     if (running !== undefined) await running.catch(() => {});
+    if (this.#compactions.isPaused) await this.#compactions.cleanUp().catch(() => {});
     if (!isCore) this.#driver.use((engine) => engine.saveCorrection(this.mayWriteUnasked));
     void this.#driver.request('close');
     await this.save().catch(async (error) => {
@@ -594,11 +590,16 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.#newWrites = 0;
     }
     this.#isBeginning = false;
+    if (this.#reclamation?.isPaused && this.#isAwaited()) this.#reclamation.endPause();
     // A commit that finishes synchronously wakes it again.
-    if (this.#driver.begin() || this.#isBeginning) return;
+    if (!this.#reclamation?.isPaused && (this.#driver.begin() || this.#isBeginning)) return;
     this.#isWorking = false;
     this.#idle?.resolve();
     this.#idle = undefined;
+  }
+
+  #isAwaited(): boolean {
+    return this.#driver.hasJobs || this.hooks.isHolding() || !this.#driver.use((engine) => engine.isSaved());
   }
 
   #whenIdle(): Promise<void> | undefined {
@@ -618,9 +619,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.#isTrimDue = true;
       this.#trim.pause(TRIM_MS);
     } else if (event.kind === 'checkpointed') {
-      // If the root of a first checkpoint is lost after its journal was deleted, the rest looks like an interrupted restore.
-      this.#isCompactionUnfinished = event.isUnfinished || !this.#hasRoot;
-      this.#hasRoot = true;
+      this.#compactions.noteCheckpoint(event.isUnfinished);
+      this.#reclamation?.noteCheckpoint(event.isUnfinished);
       this.checkpointRetry.succeed();
       this.#onCheckpointEnd();
     } else if (event.kind === 'checkpointFailed') {

@@ -9,6 +9,14 @@ import type { Settings } from '../../database/options/options.js';
 /** On SQLite, work advances in microtasks, and makes a storage call at least this often. */
 const QUIET_MICROTASKS = 256;
 
+const MB = 2 ** 20;
+/** Jobs let requests run after so much work. They count bytes, because a hosted object's clock stands still while it computes. */
+const SLICE_BYTES = 2 * MB;
+/** After so much, they wait for an incoming event. A timer does not renew the CPU limit. */
+const INVOCATION_BYTES = 32 * MB;
+/** They continue without one after this time: the application may have deleted or overridden the alarm. */
+const ALARM_TIMEOUT_MS = 5_000;
+
 interface Timer {
   readonly dueAt: number;
   /** Undefined while it is suspended. */
@@ -17,6 +25,9 @@ interface Timer {
 }
 
 export class ObjectPauses implements Pauses {
+  readonly limits = { mergedBytes: 8 * MB, deletedBytes: 64 * MB };
+  /** Sets the alarm, and resolves in the next invocation. Only a `SnowglobeObject` has it. */
+  nextInvocation: (() => Promise<void>) | undefined;
   /** Counts the storage calls that have ended. */
   calls = 0;
   /** Set once the object has started, if all its critical sections pass through {@link around}. */
@@ -30,6 +41,12 @@ export class ObjectPauses implements Pauses {
   #quiet: Promise<boolean> | undefined;
   #waiters = 0;
   #previousWaiters = Number.POSITIVE_INFINITY;
+  #sliceBytes = 0;
+  #invocationBytes = 0;
+
+  get hasAlarm(): boolean {
+    return this.nextInvocation !== undefined;
+  }
 
   get isInSection(): boolean {
     return this.isWatched && this.#sections > 0;
@@ -82,7 +99,7 @@ export class ObjectPauses implements Pauses {
   }
 
   /** Waits for another object. The next request ends the wait early. */
-  sleep(ms: number, sleepers = this.#sleepers.needed): Promise<void> {
+  sleep(ms: number, sleepers = this.#sleepers.needed, until?: Promise<void>): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         cancel();
@@ -91,11 +108,35 @@ export class ObjectPauses implements Pauses {
       };
       const cancel = this.timeout(wake, ms);
       sleepers.add(wake);
+      void until?.then(wake);
     });
   }
 
-  yieldJob(): Promise<void> | undefined {
-    return this.isWatched && this.#sections === 0 ? this.sleep(0, this.#sleepers.jobs) : undefined;
+  /** To be called when an incoming event has renewed the CPU limit. */
+  noteInvocation(): void {
+    this.#invocationBytes = 0;
+  }
+
+  get #mayYield(): boolean {
+    return this.isWatched && this.#sections === 0;
+  }
+
+  yieldJob(bytes: number): Promise<void> | undefined {
+    this.#sliceBytes += bytes;
+    this.#invocationBytes += bytes;
+    if (this.#sliceBytes < SLICE_BYTES || !this.#mayYield) return undefined;
+    return this.#endSlice();
+  }
+
+  async #endSlice(): Promise<void> {
+    const { jobs } = this.#sleepers;
+    if (this.#invocationBytes >= INVOCATION_BYTES && this.nextInvocation !== undefined) {
+      await this.sleep(ALARM_TIMEOUT_MS, jobs, this.nextInvocation());
+      this.noteInvocation();
+    }
+    // The event that has ended that wait goes first.
+    if (this.#mayYield) await this.sleep(0, jobs);
+    this.#sliceBytes = 0;
   }
 
   /** The object's own work holds the memory if the waiters become fewer each time that work has ended. That wait needs no timer. */

@@ -7,9 +7,11 @@ import { hostMicrotask } from '../../base/host-timers.js';
 import { deserializeError } from '../../base/serialized-error.js';
 import { isWorkerd } from '../../base/workerd.js';
 import type { DatabaseState, EncodedRequest, ResponseReader, StorageState } from '../../database/engine/backend.js';
+import type { ControlName } from '../../database/engine/control.js';
 import type { Engine } from '../../database/engine/engine.js';
 import { Pending } from '../../database/engine/pending.js';
 import { Session } from '../../database/engine/session.js';
+import type { CompactionProgress } from '../../database/engine/session-persistence.js';
 import { SupersededError } from '../../database/engine/superseded-error.js';
 import { type ControlTask, type LiveQuery, SwitchingBackend, type Task } from '../../database/engine/switching-backend.js';
 import type { Settings } from '../../database/options/options.js';
@@ -17,6 +19,7 @@ import type { PositionCommand } from '../../database/streams/positions.js';
 import { hasRoomFor, OVERLOADED, requestMeter, Share } from './in-flight.js';
 import type { Summary, Workload } from './lease.js';
 import type { Loaded } from './load.js';
+import { compactInSlices, withLimitedRestarts } from './long-calls.js';
 import type { ObjectPauses } from './pauses.js';
 
 /** The backoff of a reload that an event of the evicted engine needs. */
@@ -186,6 +189,23 @@ export class ReloadingBackend extends SwitchingBackend {
     counted = held;
     requestMeter.add(this.#inFlight, counted);
     return pending;
+  }
+
+  override control<Result>(
+    name: ControlName,
+    args: readonly unknown[],
+    run: (session: Session, progress?: CompactionProgress) => Result,
+    onProgress?: (value: never) => void,
+  ): Result {
+    if (isWorkerd && name === 'database.verify') return super.control(name, args, withLimitedRestarts(run));
+    if (!isWorkerd || name !== 'database.compact') return super.control(name, args, run, onProgress);
+    const cancelled = this.#cancelled;
+    const slice = (progress: CompactionProgress): Result => {
+      // A further task would create the database again.
+      if (cancelled !== this.#cancelled) throw this.serviceError('InternalServerError', 500, this.#cancelled.reason);
+      return super.control(name, args, (session) => run(session, progress));
+    };
+    return compactInSlices(this.#source.pauses, slice, () => this.flush()) as Result;
   }
 
   protected dispatch(task: Task): void {

@@ -67,6 +67,7 @@ export class SharedAlarm {
 
   constructor(storage: ObjectStorage, work: BackgroundWork) {
     this.pauses = pausesOf(storage);
+    this.pauses.nextInvocation = () => this.nextRun();
     this.#storage = storage;
     this.#work = work;
   }
@@ -120,6 +121,7 @@ export class SharedAlarm {
 
   /** Ends the waits of {@link nextRun}. */
   resume(): void {
+    this.pauses.noteInvocation();
     this.#nextRun?.resolve();
     this.#nextRun = undefined;
   }

@@ -79,6 +79,7 @@ export class ObjectDeployment extends Deployment {
     };
     this.namespace = new SimulatedNamespace(members, (object) => {
       Object.assign(object, { hasSqlite: config.hasSqlite, idleMs: config.idleMs, check: () => this.check(object) });
+      if (world.has.smallSlices) object.checkpointLimits = { mergedBytes: 8_000, deletedBytes: 64_000 };
       if (!config.hasSqlite) object.latency = () => pick([0, 0, 3, 50]);
     });
     this.namespace.latencyMs = () => next() * config.networkMs;
@@ -291,7 +292,9 @@ export class ObjectDeployment extends Deployment {
     for (const object of objects) object.alarmRuns = 0;
     // PITR history expires after 35 days, and obsolete data is erased within another 30.
     await host.sleep(65 * 24 * HOUR_MS);
-    const awake = objects.find(({ disk, instance, alarmRuns }) => disk.alarm || instance || alarmRuns > 20);
+    // Each slice of a cleanup takes an alarm.
+    const runsMax = this.world.has.smallSlices ? 200 : 20;
+    const awake = objects.find(({ disk, instance, alarmRuns }) => disk.alarm || instance || alarmRuns > runsMax);
     this.world.check(awake === undefined, `${awake?.id} has no work, and does not rest: ${awake?.alarmRuns} alarms`);
   }
 

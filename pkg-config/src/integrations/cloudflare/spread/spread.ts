@@ -27,6 +27,9 @@ import { type Addressee, decodeJson, encodeJson, NO_BYTES, Peers, parseCall, UNK
 import { StreamHandover } from './stream-handover.js';
 import { SpreadTemplate } from './template.js';
 
+/** A comparison of the GSIs pauses for 2 ms after each 256 KB, so it reads at most 64 MB in this time. */
+const RENEWAL_MS = 500;
+
 /** The parts of the `ObjectHost`. */
 export interface ShardObject extends ServiceHost {
   readonly archive: ObjectArchive;
@@ -288,7 +291,18 @@ export class Spread implements Maintainer, ContinuousWork {
   }
 
   async crossCheck(): Promise<CrossCheck> {
-    return decodeJson(await this.#loaded((carrier) => carrier.execute(ShardOperation.Verify, NO_BYTES)));
+    const { alarm } = this.#object;
+    // Messages renew the CPU limit of the other shards, but this one gets none.
+    const renew = (): void => {
+      void alarm.nextRun();
+      cancel = alarm.pauses.timeout(renew, RENEWAL_MS);
+    };
+    let cancel = alarm.pauses.timeout(renew, RENEWAL_MS);
+    try {
+      return decodeJson(await this.#loaded((carrier) => carrier.execute(ShardOperation.Verify, NO_BYTES)));
+    } finally {
+      cancel();
+    }
   }
 
   async maintain<Result>(task: MaintenanceTask): Promise<Result[]> {
