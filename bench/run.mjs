@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,spread,idle-tables,tenants,archive,archive-list,soak`
+// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -92,7 +92,7 @@ const { values: options, positionals } = parseArgs({
   },
 });
 const selected = [...positionals, ...(options.only?.split(',') ?? [])].map((name) => ALIASES[name] ?? name);
-const unknown = selected.find((name) => !`${SECTIONS},capacity,large-object,10gb,soak`.split(',').includes(name));
+const unknown = selected.find((name) => !`${SECTIONS},capacity,large-object,long-jobs,10gb,soak`.split(',').includes(name));
 if (unknown !== undefined) throw new RangeError(`There is no section ${unknown}`);
 const sections = new Set(
   selected.length > 0 ? selected : (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS).split(','),
@@ -130,6 +130,7 @@ if (sections.has('slow-storage')) await measureSlowStorage({ scale: orderScale }
 if (sections.has('capacity')) await measureCapacity('Beyond the memory limit', { scale });
 if (sections.has('10gb')) await measureCapacity('Ten gigabytes', { scale });
 if (sections.has('large-object')) await measureLargeObject({ scale });
+if (sections.has('long-jobs')) await (await import('./long-jobs.mjs')).measureLongJobs({ scale });
 if (sections.has('shared')) await measureShared({ seconds: options.quick ? 2 : 10 });
 if (sections.has('postgres')) await (await import('./postgres.mjs')).measurePostgres({ rounds: options.quick ? 1 : 7 });
 if (sections.has('sync')) await measureSync({ rounds: options.quick ? 3 : 9, baseline: baseline?.directory });
