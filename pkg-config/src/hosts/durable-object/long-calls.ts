@@ -13,6 +13,7 @@ export async function compactInSlices(
   pauses: ObjectPauses,
   slice: (progress: CompactionProgress) => unknown,
   flush: () => Promise<void>,
+  closed: Promise<void>,
 ): Promise<void> {
   const progress: CompactionProgress = { isDone: false, unmerged: undefined };
   await slice(progress);
@@ -25,6 +26,7 @@ export async function compactInSlices(
   } catch (error) {
     // `close()` takes the compaction over.
     if (!(error instanceof DatabaseClosedError)) throw error;
+    await closed;
   }
 }
 

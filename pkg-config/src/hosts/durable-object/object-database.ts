@@ -1,6 +1,7 @@
 // A database in a Durable Object. Its engine is a cache of the storage: the registry may evict it, and the application may remove stored
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
 
+import { deferred } from '../../base/deferred.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
@@ -49,6 +50,7 @@ export class ObjectDatabase implements EngineSource {
   readonly workload = new Workload();
   readonly pauses: ObjectPauses;
   readonly backend: ReloadingBackend;
+  readonly closed = deferred();
   readonly events = new StorageEvents();
   /** Set while there is no engine, if the last one had unstored changes or the last load has failed. */
   fault: string | undefined;
@@ -389,6 +391,7 @@ export class ObjectDatabase implements EngineSource {
     this.#closeJobs();
     this.#unload(reason);
     if (this.#writers.get(this.settings.name) === this) this.#writers.delete(this.settings.name);
+    this.closed.resolve();
     await release(this.#storage);
   }
 }

@@ -29,6 +29,8 @@ const RETRY_MS = { first: 1_000, max: 60_000 };
 export interface EngineSource {
   readonly workload: Workload;
   readonly pauses: ObjectPauses;
+  /** Resolves when the last engine is unloaded. */
+  readonly closed: { readonly promise: Promise<void> };
   /** Why the stored state may differ from what callers have seen, while there is no engine. */
   readonly fault: string | undefined;
   /** Unloads the engine if it was evicted. */
@@ -205,7 +207,7 @@ export class ReloadingBackend extends SwitchingBackend {
       if (cancelled !== this.#cancelled) throw this.serviceError('InternalServerError', 500, this.#cancelled.reason);
       return super.control(name, args, (session) => run(session, progress));
     };
-    return compactInSlices(this.#source.pauses, slice, () => this.flush()) as Result;
+    return compactInSlices(this.#source.pauses, slice, () => this.flush(), this.#source.closed.promise) as Result;
   }
 
   protected dispatch(task: Task): void {
