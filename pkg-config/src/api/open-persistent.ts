@@ -208,7 +208,7 @@ export function objectDatabase(
   settings: Settings,
   prepare: (loaded: StoredDatabase, storage: StorageAdapter) => Promise<boolean>,
 ): ObjectDatabase {
-  if (isPageBuild) throw missingFeature('Durable Objects in its build for browsers');
+  if (isCore) throw missingFeature('SnowglobeObject');
   return new ObjectDatabase(storage, settings, async (module, current, guard, notify) => {
     const loaded = await reopen(module, current, guard, notify);
     try {

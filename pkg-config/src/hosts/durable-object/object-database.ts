@@ -2,6 +2,7 @@
 // data. In both cases the next request reloads it, while clients, subscriptions and live queries stay valid.
 
 import { deferred } from '../../base/deferred.js';
+import { isCore } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
@@ -287,6 +288,8 @@ export class ObjectDatabase implements EngineSource {
 
   /** Frees the engine, and runs `remove`, which deletes the stored data. Requests in flight fail, and later ones wait for it. */
   async discard(remove: () => Promise<unknown>): Promise<void> {
+    // Only a `SnowglobeObject` calls it.
+    if (isCore) return;
     this.pauses.interrupt();
     while (this.#loading !== undefined) await this.#loading.catch(() => {});
     this.discards += 1;

@@ -199,12 +199,12 @@ export class ReloadingBackend extends SwitchingBackend {
     run: (session: Session, progress?: CompactionProgress) => Result,
     onProgress?: (value: never) => void,
   ): Result {
-    if (isWorkerd && name === 'database.verify') return super.control(name, args, withLimitedRestarts(run));
+    if (!isCore && isWorkerd && name === 'database.verify') return super.control(name, args, withLimitedRestarts(run));
     if (!isWorkerd || name !== 'database.compact') return super.control(name, args, run, onProgress);
     const cancelled = this.#cancelled;
     const slice = (progress: CompactionProgress): Result => {
       // A further task would create the database again.
-      if (cancelled !== this.#cancelled) throw this.serviceError('InternalServerError', 500, this.#cancelled.reason);
+      if (!isCore && cancelled !== this.#cancelled) throw this.serviceError('InternalServerError', 500, this.#cancelled.reason);
       return super.control(name, args, (session) => run(session, progress));
     };
     return compactInSlices(this.#source.pauses, slice, () => this.flush(), this.#source.closed.promise) as Result;
@@ -224,6 +224,7 @@ export class ReloadingBackend extends SwitchingBackend {
 
   /** Fails the tasks that are queued or get interrupted. Otherwise they would load a database that is being deleted, and so create it. */
   cancelTasks(reason: string): void {
+    if (isCore) return;
     this.#cancelled = { number: this.lastNumber, reason };
     for (const task of this.#queue.splice(0)) this.dispatch(task);
   }
