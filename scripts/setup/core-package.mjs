@@ -23,6 +23,13 @@ const FULL_ONLY = ['Cluster', 'Faults', 'Metrics', 'Regions'];
 /** The entries that differ from the full package's only in their module. */
 const SHARED_ENTRIES = ['node.js', 'bundler.jsx', 'workerd.js', 'deno.js', 'deno-module.js'];
 
+/** Removes the lazy modules that core lacks from an entry: their imports, and their names in `provideLazyModules()`. */
+const withCoreModules = (entry) =>
+  ['archive', 'transfers', 'regions'].reduce(
+    (text, name) => text.replace(new RegExp(`^import \\* as ${name} .*\n|, ${name}\\b`, 'gm'), ''),
+    entry,
+  );
+
 /** An application may serve both modules from one directory. */
 const coreName = (text) => text.replaceAll('snowglobe_wasm_', 'snowglobe_core_');
 
@@ -87,7 +94,7 @@ function writeEntries(folder, names) {
   const write = (file, text) => writeFileSync(join(folder, file), text);
   mkdirSync(join(folder, 'entries'), { recursive: true });
   for (const file of SHARED_ENTRIES) {
-    const entry = indexExports(readFileSync(join(compiled, 'entries', file), 'utf8'), names);
+    const entry = indexExports(withCoreModules(readFileSync(join(compiled, 'entries', file), 'utf8')), names);
     // Chunks are beside the index, wherever their sources are.
     write(
       `entries/${file}`,

@@ -29,9 +29,8 @@ test('the entry for browsers leaves nothing to a dynamic import', async () => {
   assert.ok((await lazyFiles('entries/node.js')).includes('open-persistent.js'));
 });
 
-test('a Worker evaluates the code that opens a database at start-up, where no CPU limit of a request can terminate it', async () => {
-  for (const folder of ['', 'core/'])
-    assert.doesNotMatch((await lazyFiles(`${folder}entries/workerd.js`)).join(), /life-cycle|open-persistent|unowned|encrypt/);
+test('a Worker evaluates all code that it can use at start-up, where no CPU limit of a request can terminate it', async () => {
+  for (const folder of ['', 'core/']) assert.deepEqual(await lazyFiles(`${folder}entries/workerd.js`), [`${folder}tabs.js`]);
 });
 
 test('only the entries for servers reach the code of followers, and only on first use', async () => {
