@@ -207,8 +207,9 @@ export const bundleOptions = (source, dist, name) => ({
     banner: licence,
     // Pages may load it without a bundler.
     ...(name === 'live.js' && { minify: true }),
-    // A Worker with `snowglobe/cloudflare` would otherwise contain two wasm modules.
-    ...(name === 'sync-server-workerd.js' && { paths: { 'snowglobe/core': 'snowglobe' } }),
+    // A Worker with `snowglobe/cloudflare` would otherwise contain two wasm modules. The static import evaluates the
+    // scripts at start-up, where no request's CPU limit can terminate them.
+    ...(name === 'sync-server-workerd.js' && { paths: { 'snowglobe/core': 'snowglobe' }, intro: "import 'snowglobe';" }),
     // Editors show those of the declarations. Pages would download them.
     comments: { jsdoc: false },
   },

@@ -13,6 +13,9 @@ async function lazyFiles(entry) {
     bundle: true,
     format: 'esm',
     platform: entry.endsWith('node.js') ? 'node' : 'browser',
+    conditions: entry.endsWith('workerd.js') ? ['workerd'] : [],
+    // The checkout's tsconfig.json maps `snowglobe` to its sources.
+    tsconfigRaw: {},
     loader: { '.wasm': 'empty' },
     write: false,
     metafile: true,
@@ -31,6 +34,7 @@ test('the entry for browsers leaves nothing to a dynamic import', async () => {
 
 test('a Worker evaluates all code that it can use at start-up, where no CPU limit of a request can terminate it', async () => {
   for (const folder of ['', 'core/']) assert.deepEqual(await lazyFiles(`${folder}entries/workerd.js`), [`${folder}tabs.js`]);
+  assert.deepEqual(await lazyFiles('sync-server-workerd.js'), ['tabs.js']);
 });
 
 test('only the entries for servers reach the code of followers, and only on first use', async () => {
