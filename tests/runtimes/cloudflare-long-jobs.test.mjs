@@ -115,6 +115,19 @@ describe('a compaction of several slices', options, () => {
   });
 });
 
+describe('verify() reports no damage for segments that are removed', options, () => {
+  const { call } = tenant('SHOP', 'removed');
+  before(() => call('fill', 'First', 10));
+
+  test('by a rollback', async () => {
+    assert.deepEqual(await call('verifyBeside', ['rollBack', ['put', 0], ['compact']]), []);
+  });
+
+  test('by deleteAll()', async () => {
+    assert.deepEqual(await call('verifyBeside', ['deleteAll']), []);
+  });
+});
+
 describe('with the adapter alone,', options, () => {
   const { call, assertSliced, shrinkTo } = tenant('PLAIN', 'plain');
   before(() => call('fill', 'First', 56));

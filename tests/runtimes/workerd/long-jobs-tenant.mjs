@@ -128,6 +128,16 @@ const withJobs = (Base) =>
       return times;
     }
 
+    /** The call runs in the first pause, and no request follows that would notice a removal. */
+    async verifyBeside([method, ...args]) {
+      const [problems] = await Promise.all([this.db.verify(), scheduler.wait(0).then(() => this.invoke(method, args))]);
+      return problems;
+    }
+
+    deleteAll() {
+      return this.ctx.storage.deleteAll();
+    }
+
     segmentMb() {
       const query = "SELECT total(length(value)) AS bytes FROM snowglobe_values WHERE key LIKE '%/segment/%'";
       return this.ctx.storage.sql.exec(query).one().bytes / MB;

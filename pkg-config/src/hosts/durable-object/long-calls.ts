@@ -3,6 +3,7 @@ import { DatabaseClosedError } from '../../base/errors.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { Session } from '../../database/engine/session.js';
 import type { CompactionProgress } from '../../database/engine/session-persistence.js';
+import { SupersededError } from '../../database/engine/superseded-error.js';
 import type { ObjectPauses } from './pauses.js';
 
 /** A verification starts over on each new engine. Beside regular rollbacks, it would never end. */
@@ -30,11 +31,22 @@ export async function compactInSlices(
   }
 }
 
-export function withLimitedRestarts<Result>(verify: (session: Session) => Result): (session: Session) => Result {
+/** @param checkStorage supersedes the session if a rollback or `deleteAll()` has removed its data */
+export function withLimitedRestarts(
+  verify: (session: Session) => unknown,
+  checkStorage: () => Promise<void>,
+): (session: Session) => Promise<unknown> {
   let attempts = 0;
-  return (session) => {
-    if (++attempts <= VERIFICATIONS_MAX) return verify(session);
-    const advice = 'Retry it while no transaction that writes to the database is rolled back';
-    throw new StorageError('busy', `the database was reloaded ${VERIFICATIONS_MAX} times during verify(). ${advice}`);
+  return async (session) => {
+    if (++attempts > VERIFICATIONS_MAX) {
+      const advice = 'Retry it while no transaction that writes to the database is rolled back';
+      throw new StorageError('busy', `the database was reloaded ${VERIFICATIONS_MAX} times during verify(). ${advice}`);
+    }
+    const problems = (await verify(session)) as readonly unknown[];
+    if (problems.length === 0) return problems;
+    // Segments that were removed during a pause look like damage.
+    if (session.isOpen) await checkStorage();
+    if (session.isSuperseded) throw new SupersededError('the database was reloaded during verify()', false);
+    return problems;
   };
 }

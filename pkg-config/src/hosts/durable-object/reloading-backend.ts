@@ -199,7 +199,10 @@ export class ReloadingBackend extends SwitchingBackend {
     run: (session: Session, progress?: CompactionProgress) => Result,
     onProgress?: (value: never) => void,
   ): Result {
-    if (!isCore && isWorkerd && name === 'database.verify') return super.control(name, args, withLimitedRestarts(run));
+    if (!isCore && isWorkerd && name === 'database.verify') {
+      const checkStorage = () => this.#source.whenReady(() => {});
+      return super.control(name, args, withLimitedRestarts(run, checkStorage)) as Result;
+    }
     if (!isWorkerd || name !== 'database.compact') return super.control(name, args, run, onProgress);
     const cancelled = this.#cancelled;
     const slice = (progress: CompactionProgress): Result => {
