@@ -16,7 +16,7 @@ const SLICE_BYTES = 2 * MB;
 /** After so much, they wait for an incoming event. A timer does not renew the CPU limit. */
 const INVOCATION_BYTES = 32 * MB;
 /** They continue without one after this time: the application may have deleted or overridden the alarm. */
-const ALARM_TIMEOUT_MS = 5_000;
+export const ALARM_TIMEOUT_MS = 5_000;
 
 interface Timer {
   readonly dueAt: number;

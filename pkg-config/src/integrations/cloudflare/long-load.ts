@@ -2,12 +2,10 @@
 import { deferred } from '../../base/deferred.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import { watchedRemovals } from '../../hosts/durable-object/durable-object.js';
+import { ALARM_TIMEOUT_MS } from '../../hosts/durable-object/pauses.js';
 import type { SharedAlarm } from './alarm.js';
 import { transactionGates } from './critical-sections.js';
 import type { ObjectStorage } from './platform.js';
-
-/** The load continues without an alarm after this time: the application may have deleted or overridden it. */
-const ALARM_TIMEOUT_MS = 5_000;
 
 export class LongLoad {
   /** Resolves when a load first needs the alarm, which cannot fire until the object's constructor has ended. */
