@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import '../../support/synchronous-gzip.mjs';
 import { FIXTURE_IDS, loadFixture } from '../../released/spread.mjs';
 import { time } from '../cloudflare/simulated-object.mjs';
 import { INDEXED, itemOf, PLAIN, range, Shop, TableName } from '../cloudflare/spread-support.mjs';

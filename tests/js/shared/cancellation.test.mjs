@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gzipSync } from 'node:zlib';
+import '../../support/synchronous-gzip.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
@@ -26,13 +26,6 @@ const HANG_MS = 20_000;
 await load('api/transfers-module.js');
 await preload(await load('entries/node.js'));
 const { memory } = await (await load('database/engine/engine.js')).engineModule();
-
-// Nor does it wait for the thread pool, in which the real stream compresses an export.
-globalThis.CompressionStream = class extends TransformStream {
-  constructor() {
-    super({ transform: (chunk, output) => output.enqueue(gzipSync(chunk)) });
-  }
-};
 
 const simulate = (name, run) => test(name, () => host.until(run()));
 
