@@ -1,6 +1,5 @@
 // Chromium crashes the page if it freezes a worker inside a BroadcastChannel's listener, evicts the page from the back/forward cache, and
 // has another message for that channel. Only JavaScript can be frozen, so the listener is a native function that posts a task.
-import { hostTimeout } from './host-timers.js';
 
 /** Whether messages are handled one task after their arrival. */
 export const defersMessages = (): boolean =>
@@ -8,4 +7,5 @@ export const defersMessages = (): boolean =>
 
 /** The `message` listener of a BroadcastChannel. `handle` may still be called after the channel is closed. */
 export const channelListener = <Event>(handle: (event: Event) => unknown): ((event: Event) => unknown) =>
-  defersMessages() ? (hostTimeout as (...args: unknown[]) => unknown).bind(globalThis, handle, 0) : handle;
+  // The application may have wrapped the global `setTimeout`.
+  defersMessages() ? (Object.getPrototypeOf(globalThis).setTimeout ?? setTimeout).bind(globalThis, handle, 0) : handle;
