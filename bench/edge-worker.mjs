@@ -2,7 +2,6 @@
 
 import { DurableObject } from 'cloudflare:workers';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
-import { seededRandom } from './clients.mjs';
 import { item, key, workload } from './documents.mjs';
 import { INDEXED_TABLE, serveCommands } from './edge-commands.mjs';
 import { meter, usage } from './edge-meter.mjs';
@@ -29,12 +28,6 @@ const measured = (Base) =>
 
 export class Orders extends measured(SnowglobeObject) {
   static template = { Tables: [TABLE_DEFINITION] };
-}
-
-export class SmallCacheOrders extends Orders {
-  options() {
-    return { cacheBytes: 4 * 2 ** 20 };
-  }
 }
 
 export class IndexedOrders extends Orders {
@@ -112,13 +105,9 @@ function stubSubject(newStub, count) {
 function documentSubject(newClient, count) {
   const methods = ['get', 'put', 'batchWrite', 'transactWrite'];
   const doc = Object.fromEntries(methods.map((method) => [method, (input) => newClient()[method](input)]));
-  const random = seededRandom();
-  const anyNumber = () => Math.floor(random() * count);
   return {
     load: () => load(doc, count),
     ...documentOperations(doc, count),
-    'uniform get': () => doc.get({ TableName: TABLE, Key: key(anyNumber()) }),
-    'uniform put': () => doc.put({ TableName: TABLE, Item: { ...item(anyNumber()), revision: anyNumber() } }),
   };
 }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundleWorker } from '../tests/support/workerd.mjs';
 
-const CLASSES = ['Orders', 'SmallCacheOrders', 'IndexedOrders', 'StreamedOrders', 'KvOrders', 'SqlOrders', 'IndexedSqlOrders'];
+const CLASSES = ['Orders', 'IndexedOrders', 'StreamedOrders', 'KvOrders', 'SqlOrders', 'IndexedSqlOrders'];
 const RUNTIMES = new URL('../tests/runtimes/', import.meta.url);
 const CHILDREN = `/proc/self/task/${process.pid}/children`;
 

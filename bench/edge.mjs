@@ -10,11 +10,10 @@ import { scaled } from './sizes.mjs';
 const MB = 2 ** 20;
 const BATCH = 'batch write 25';
 const TRANSACTION = 'transaction 10';
-const BURST = { get: 250, put: 100, [BATCH]: 15, 'uniform get': 100, 'uniform put': 60 };
+const BURST = { get: 250, put: 100, [BATCH]: 15 };
 /** Calls that write about 2 MB of items: several checkpoints, with the deletions that follow them. */
 const LONG_RUN = { get: 100, put: 4_800, [BATCH]: 220, [TRANSACTION]: 520 };
 const LARGE = 50_000;
-const BEYOND_CACHE = 100_000;
 /** Likewise for a large table, whose checkpoints are further apart. */
 const LARGE_BATCHES = 1_000;
 const MILLION = { items: 1_000_000, perRequest: 5_000, wakes: 15, gets: 2_000, wakeTimesMax: 2 };
@@ -67,7 +66,7 @@ export async function compare(start, subjects, operations, { rounds, count, roun
 
 export async function measureEdgeCalls(plan) {
   if (obstacle() !== undefined) return console.log(`\nDurable Objects: skipped, because ${obstacle()}`);
-  for (const section of [calls, beyondCache]) await withWorkerd((start) => section(start, plan));
+  await withWorkerd((start) => calls(start, plan));
 }
 
 const baselineSubject = (baseline, className) => baseline && { [baseline.name]: { className, build: baseline.directory } };
@@ -84,15 +83,6 @@ async function calls(start, plan) {
     get: { subject: 'snowglobe', limit: 1.6 },
     put: { subject: 'snowglobe', limit: 2 },
   });
-}
-
-/** Most requests miss the cache. */
-async function beyondCache(start, { rounds, baseline, scale }) {
-  const subjects = { ...baselineSubject(baseline, 'SmallCacheOrders'), snowglobe: { className: 'SmallCacheOrders' } };
-  const operations = ['uniform get', 'uniform put'];
-  const results = await compare(start, subjects, operations, { rounds, count: scaled(BEYOND_CACHE, scale) });
-  const targets = baseline && Object.fromEntries(operations.map((name) => [name, { subject: 'snowglobe', limit: 0.7 }]));
-  printComparison('An object beyond its cache', results, operations, Object.keys(subjects)[0], targets);
 }
 
 async function indexedBatches(start, plan) {

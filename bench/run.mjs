@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,spread,idle-tables,tenants,archive,archive-list,soak`
+// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { measureArchive } from './archive.mjs';
 import { resolveBaseline } from './baseline.mjs';
+import { measureBeyondCache } from './beyond-cache/section.mjs';
 import { measureBrowserQuota } from './browser-quota.mjs';
 import { runInChromium } from './chromium.mjs';
 import { measureConsole } from './console.mjs';
@@ -69,7 +70,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,pytest,edge-calls,edge,spread,http';
+  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,pytest,edge-calls,beyond-cache,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -98,7 +99,7 @@ const sections = new Set(
   selected.length > 0 ? selected : (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS).split(','),
 );
 const scale = positiveOption('scale') ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE);
-// The targets of the directory, edge-calls, slow-storage and tenants sections apply to the full size.
+// The targets of the directory, beyond-cache, slow-storage and tenants sections apply to the full size.
 const orderScale = options.scale !== undefined || options.quick ? scale : 1;
 if (options.write) writeTablesToPage();
 const rounds = positiveOption('rounds') ?? (options.quick ? 8 : 40);
@@ -147,7 +148,8 @@ if (sections.has('start-up')) await measureStartUp({ isQuick: options.quick, bas
 if (sections.has('first')) first();
 if (sections.has('first-paint')) await measureFirstPaint({ rounds: options.quick ? 1 : 3 });
 if (sections.has('pytest')) await measurePytest({ rounds: options.quick ? 1 : 5 });
-if (sections.has('edge-calls')) await measureEdgeCalls({ rounds, count, baseline, scale: orderScale });
+if (sections.has('edge-calls')) await measureEdgeCalls({ rounds, count, baseline });
+if (sections.has('beyond-cache')) await beyondCache();
 if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
 if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });
 if (sections.has('http')) await overHttp();
@@ -162,6 +164,10 @@ function positiveOption(name) {
 function tenants() {
   const args = [fileURLToPath(new URL('tenants.mjs', import.meta.url)), `${orderScale}`, ...(options.write ? ['--write'] : [])];
   if (spawnSync(process.execPath, ['--expose-gc', ...args], { stdio: 'inherit' }).status !== 0) process.exitCode = 1;
+}
+
+function beyondCache() {
+  return measureBeyondCache({ scale: orderScale, baseline, workloads: options.workloads?.split(',') });
 }
 
 function inDirectory() {

@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { latenciesOf } from '../clients.mjs';
+import { requestsOn } from '../order-requests.mjs';
 import { openStore } from './stores.mjs';
-import { requestsOn } from './workloads.mjs';
 
 const plan = JSON.parse(process.argv[2]);
 const store = await openStore(plan);

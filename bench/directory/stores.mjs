@@ -3,7 +3,8 @@
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { TABLE_DEFINITION, TABLE as TableName } from '../snowglobe-subject.mjs';
+import { documentStore } from '../document-store.mjs';
+import { TABLE_DEFINITION } from '../snowglobe-subject.mjs';
 
 const INDEXED_TABLE = {
   ...TABLE_DEFINITION,
@@ -59,40 +60,7 @@ async function snowglobe({ build, directory, cacheBytes, isIndexed }) {
   const { Snowglobe } = await import(build === 'snowglobe' ? build : pathToFileURL(join(build, 'dist/entries/node.js')));
   const db = await Snowglobe.open({ storage: { directory }, durability: 'strict', cacheBytes });
   await db.createTable(isIndexed ? INDEXED_TABLE : TABLE_DEFINITION);
-  const doc = db.documentClient();
-  const put = (Item) => doc.put({ TableName, Item });
-  const itemsOf = async (page) => (await page).Items;
-  return {
-    get: async (Key) => (await doc.get({ TableName, Key, ConsistentRead: true })).Item,
-    query: ({ pk, sk }, Limit) =>
-      itemsOf(
-        doc.query({
-          TableName,
-          KeyConditionExpression: 'pk = :pk AND sk >= :sk',
-          ExpressionAttributeValues: { ':pk': pk, ':sk': sk },
-          Limit,
-          ConsistentRead: true,
-        }),
-      ),
-    queryIndex: (seller, since, Limit) =>
-      itemsOf(
-        doc.query({
-          TableName,
-          IndexName: 'bySeller',
-          KeyConditionExpression: 'seller = :seller AND placedAt >= :since',
-          ExpressionAttributeValues: { ':seller': seller, ':since': since },
-          Limit,
-        }),
-      ),
-    scan: (last, Limit) =>
-      itemsOf(doc.scan({ TableName, ExclusiveStartKey: last && { pk: last.pk, sk: last.sk }, Limit, ConsistentRead: true })),
-    put,
-    putConcurrently: put,
-    async putBatch(items) {
-      const RequestItems = { [TableName]: items.map((Item) => ({ PutRequest: { Item } })) };
-      if ((await doc.batchWrite({ RequestItems })).UnprocessedItems[TableName]) throw new Error('A batch was throttled');
-    },
-  };
+  return documentStore(db.documentClient());
 }
 
 async function betterSqlite3({ directory, cacheBytes, isIndexed }) {
