@@ -1,14 +1,22 @@
-// Measures Deno KV on a file, and prints the results as JSON.
+// Measures Deno KV on a file, and `snowglobe/kv` in a directory and on Deno KV. Prints the results as JSON.
 
-import { collect, measureStores } from './workload.mjs';
+import { DenoKvStorage } from 'snowglobe';
+import { openKv } from 'snowglobe/kv';
+import { collect, kvStore, measureStores } from './workload.mjs';
 
-const [path, rounds] = Deno.args;
-const kv = await Deno.openKv(path);
-const store = {
-  get: async (id) => (await kv.get(['users', id])).value,
-  set: (id, value) => kv.set(['users', id], value),
-  increment: () => kv.atomic().sum(['count'], 1n).commit(),
-  list: () => collect(kv.list({ prefix: ['users'] }, { batchSize: 500 })),
+const [folder, rounds] = Deno.args;
+const [kv, shared] = [await Deno.openKv(`${folder}/plain.kv`), await Deno.openKv(`${folder}/shared.kv`)];
+const stores = {
+  'Deno KV': {
+    get: async (id) => (await kv.get(['users', id])).value,
+    set: (id, value) => kv.set(['users', id], value),
+    increment: () => kv.atomic().sum(['count'], 1n).commit(),
+    list: () => collect(kv.list({ prefix: ['users'] }, { batchSize: 500 })),
+    close: () => kv.close(),
+  },
+  'snowglobe/kv in a directory': kvStore(openKv({ storage: { directory: `${folder}/in-deno`, followers: false } })),
+  'snowglobe/kv on Deno KV': kvStore(openKv({ storage: new DenoKvStorage(shared) })),
 };
-console.log(JSON.stringify(await measureStores({ 'Deno KV': store }, Number(rounds))));
-kv.close();
+console.log(JSON.stringify(await measureStores(stores, Number(rounds))));
+for (const store of Object.values(stores)) await store.close();
+shared.close();

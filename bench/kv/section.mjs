@@ -1,29 +1,18 @@
-// `snowglobe/kv` in a directory, beside the document client, `@keyv/sqlite` and Deno KV. All of them flush every write.
+// `snowglobe/kv` in Node, beside the document client and `@keyv/sqlite`, and in Deno, beside Deno KV. All of them flush every write.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 import { printComparison, printTarget, ratio } from '../report.mjs';
-import { collect, KEYS, measureStores, OPERATIONS } from './workload.mjs';
+import { collect, KEYS, kvStore, measureStores, OPERATIONS } from './workload.mjs';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const WRITE_TARGET = { subject: 'snowglobe/kv', limit: 1.3 };
-
-function kvStore(directory) {
-  const kv = openKv({ storage: { directory } });
-  return {
-    get: (id) => kv.get(`users/${id}`),
-    set: (id, value) => kv.set(`users/${id}`, value),
-    increment: () => kv.increment('count'),
-    list: () => collect(kv.list('users/')),
-    close: kv.close,
-  };
-}
 
 async function documentStore(directory) {
   const db = await Snowglobe.open({ storage: { directory }, template: kvTable });
@@ -63,30 +52,41 @@ async function sqliteStore(path) {
 
 async function measureDeno(folder, rounds) {
   const deno = here('../../tests/runtimes/node_modules/.bin/deno');
-  const flags = ['--no-config', '--no-prompt', '--unstable-kv', `--allow-read=${folder}`, `--allow-write=${folder}`];
+  const importMap = join(folder, 'imports.json');
+  const entry = (name) => new URL(`../../pkg/dist/entries/${name}.js`, import.meta.url);
+  const imports = { snowglobe: entry('deno'), 'snowglobe/kv': entry('kv') };
+  writeFileSync(importMap, JSON.stringify({ imports }));
+  const permissions = [`--allow-read=${folder},${here('../../pkg')}`, `--allow-write=${folder}`];
+  const flags = ['--no-config', '--no-prompt', '--unstable-kv', `--import-map=${importMap}`, ...permissions];
   const env = { ...process.env, DENO_DIR: join(folder, 'deno'), DENO_NO_UPDATE_CHECK: '1', DENO_NO_PACKAGE_JSON: '1' };
-  return JSON.parse(execFileSync(deno, ['run', ...flags, here('deno.mjs'), join(folder, 'deno.kv'), `${rounds}`], { env }));
+  return JSON.parse(execFileSync(deno, ['run', ...flags, here('deno.mjs'), folder, `${rounds}`], { env }));
 }
 
 const skip = (name) => (error) => console.log(`  skipped ${name}: ${error.message.split('\n')[0]}`);
+
+function printReadTargets(results, subject, peer) {
+  for (const operation of ['get', 'list 100']) {
+    const times = results[subject][operation].median / results[peer][operation].median;
+    printTarget(times < 1, `${operation}: ${ratio(times)} ${peer}, target below 1×`);
+  }
+}
 
 export async function measureKv({ rounds }) {
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
   const sqlite = await sqliteStore(join(folder, 'keyv.sqlite')).catch(skip('@keyv/sqlite'));
   const stores = {
     'document client': await documentStore(join(folder, 'documents')),
-    'snowglobe/kv': kvStore(join(folder, 'kv')),
+    'snowglobe/kv': kvStore(openKv({ storage: { directory: join(folder, 'kv') } })),
     ...(sqlite && { '@keyv/sqlite': sqlite }),
   };
   try {
-    const results = { ...(await measureStores(stores, rounds)), ...(await measureDeno(folder, rounds).catch(skip('Deno KV'))) };
+    const results = await measureStores(stores, rounds);
     printComparison('Key-value store', results, OPERATIONS, 'document client', { set: WRITE_TARGET, increment: WRITE_TARGET });
-    for (const peer of ['@keyv/sqlite', 'Deno KV'].filter((name) => name in results)) {
-      for (const operation of ['get', 'list 100']) {
-        const times = results['snowglobe/kv'][operation].median / results[peer][operation].median;
-        printTarget(times < 1, `${operation}: ${ratio(times)} ${peer}, target below 1×`);
-      }
-    }
+    if (sqlite) printReadTargets(results, 'snowglobe/kv', '@keyv/sqlite');
+    const inDeno = await measureDeno(folder, rounds).catch(skip('Deno'));
+    if (inDeno === undefined) return;
+    printComparison('Key-value store in Deno', inDeno, OPERATIONS, 'Deno KV');
+    printReadTargets(inDeno, 'snowglobe/kv in a directory', 'Deno KV');
   } finally {
     for (const store of Object.values(stores)) await store.close();
     rmSync(folder, { recursive: true });

@@ -16,6 +16,17 @@ export async function collect(entries) {
   return all;
 }
 
+/** @param kv the result of `openKv()` */
+export function kvStore(kv) {
+  return {
+    get: (id) => kv.get(`users/${id}`),
+    set: (id, value) => kv.set(`users/${id}`, value),
+    increment: () => kv.increment('count'),
+    list: () => collect(kv.list('users/')),
+    close: kv.close,
+  };
+}
+
 /** @param stores `{ get(id), set(id, value), increment(), list() }` by name */
 export async function measureStores(stores, rounds) {
   const subjects = [];
@@ -27,5 +38,5 @@ export async function measureStores(stores, rounds) {
       operations: { get: (n) => get(idOf(n)), set: (n) => set(idOf(n), user(n)), increment, 'list 100': list },
     });
   }
-  return measure(subjects, OPERATIONS, { rounds, warmUp: rounds / 4, burst: BURST });
+  return measure(subjects, OPERATIONS, { rounds, warmUp: Math.floor(rounds / 4), burst: BURST });
 }
