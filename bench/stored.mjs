@@ -14,7 +14,7 @@ import { FIRST_PUTS, openSubject, SUBJECTS } from './stored-subjects.mjs';
 const OPERATIONS = ['put', '25 puts'];
 const FIRST = `first ${FIRST_PUTS.toLocaleString('en')} puts`;
 const PEERS = ['better-sqlite3', 'classic-level'];
-/** Against the better peer. */
+/** Against each peer. */
 const TARGETS = { put: 1.6, [FIRST]: 1.4, '25 puts': 1.4 };
 
 /** Writes to a table of `count` items in a directory. */
@@ -33,12 +33,12 @@ export function measureStored({ rounds, count, baseline }) {
     for (const [id, times] of firstPuts(ids, Math.ceil(rounds / 3), plan)) figures(id)[FIRST] = summary(times);
     printComparison('In a directory, in Node', results, Object.keys(TARGETS), subjects.get('floor').name);
     for (const [operation, limit] of Object.entries(TARGETS)) {
-      const best = Math.min(...PEERS.map((id) => figures(id)?.[operation].median ?? Number.POSITIVE_INFINITY));
-      if (!Number.isFinite(best)) continue;
-      const times = (id) => figures(id)[operation].median / best;
-      const before = baseline ? `; ${baseline.name} ${ratio(times('baseline'))}` : '';
-      const description = `${operation}: ${ratio(times('snowglobe'))} the better peer, target ${limit}×${before}`;
-      printTarget(times('snowglobe') <= limit, description);
+      for (const peer of PEERS.filter(figures)) {
+        const times = (id) => figures(id)[operation].median / figures(peer)[operation].median;
+        const before = baseline ? `; ${baseline.name} ${ratio(times('baseline'))}` : '';
+        const description = `${operation}: ${ratio(times('snowglobe'))} ${peer}, target ${limit}×${before}`;
+        printTarget(times('snowglobe') <= limit, description);
+      }
     }
   });
 }

@@ -1,6 +1,7 @@
-// The databases behind one interface. All have the same cache size, read the table consistently, and acknowledge a write once it is on disk.
+// The databases behind one interface. All but LMDB have the same cache size. All read the table consistently, and acknowledge a write once it is on disk.
 // `put` is for a single writer, and `putConcurrently` and `putBatch` share commits. `scan` continues after an item, in the database's own order.
 
+import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { documentStore } from '../document-store.mjs';
@@ -63,41 +64,75 @@ async function snowglobe({ build, directory, cacheBytes, isIndexed }) {
   return documentStore(db.documentClient());
 }
 
-async function betterSqlite3({ directory, cacheBytes, isIndexed }) {
-  const { default: Database } = await import('better-sqlite3');
-  const database = new Database(join(directory, 'orders.db'));
-  database.pragma('locking_mode = EXCLUSIVE');
-  database.pragma('journal_mode = WAL');
-  database.pragma('synchronous = FULL');
-  database.pragma(`cache_size = -${cacheBytes / 1024}`);
+/** `driver` has `exec(sql)`, and `writer(sql)`, `one(sql)` and `all(sql)`, which prepare a statement and return a function of its parameters. */
+function sqliteStore(driver, { cacheBytes, isIndexed }) {
+  // The lock comes first: without shared memory, which WebAssembly lacks, SQLite allows a WAL only with an exclusive lock.
+  driver.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');
+  driver.exec(`PRAGMA cache_size = -${cacheBytes / 1024}`);
+  const settings = driver.one(`SELECT journal_mode || ' ' || synchronous AS body FROM pragma_journal_mode, pragma_synchronous`);
+  assert.equal(settings(), 'wal 2');
   const columns = isIndexed ? ['seller', 'placedAt', 'invoice', 'body'] : ['body'];
   // A rowid table, as SQLite recommends for rows above a twentieth of a page.
-  database.exec(`CREATE TABLE orders (pk TEXT, sk TEXT, ${columns}, PRIMARY KEY (pk, sk))`);
-  if (isIndexed)
-    database.exec('CREATE INDEX bySeller ON orders (seller, placedAt); CREATE INDEX byInvoice ON orders (invoice)');
-  const upsert = database.prepare(
+  driver.exec(`CREATE TABLE orders (pk TEXT, sk TEXT, ${columns}, PRIMARY KEY (pk, sk))`);
+  if (isIndexed) driver.exec('CREATE INDEX bySeller ON orders (seller, placedAt); CREATE INDEX byInvoice ON orders (invoice)');
+  const upsert = driver.writer(
     `INSERT INTO orders VALUES (?, ?, ${columns.map(() => '?')})
      ON CONFLICT (pk, sk) DO UPDATE SET ${columns.map((column) => `${column} = excluded.${column}`)}`,
   );
   const put = isIndexed
-    ? (item) => upsert.run(item.pk, item.sk, item.seller, item.placedAt, item.invoice, JSON.stringify(item))
-    : (item) => upsert.run(item.pk, item.sk, JSON.stringify(item));
-  const select = (clauses) => database.prepare(`SELECT body FROM orders WHERE ${clauses}`).pluck();
+    ? (item) => upsert(item.pk, item.sk, item.seller, item.placedAt, item.invoice, JSON.stringify(item))
+    : (item) => upsert(item.pk, item.sk, JSON.stringify(item));
+  const select = (clauses) => driver.all(`SELECT body FROM orders WHERE ${clauses}`);
   // The casts keep SQLite from planning a statement again whenever its limit is bound.
   const limit = 'LIMIT CAST(? AS INTEGER)';
-  const byKey = select('pk = ? AND sk = ?');
+  const byKey = driver.one('SELECT body FROM orders WHERE pk = ? AND sk = ?');
   const byCollection = select(`pk = ? AND sk >= ? ORDER BY sk ${limit}`);
   const bySeller = isIndexed && select(`seller = ? AND placedAt >= ? ORDER BY placedAt ${limit}`);
   const page = select(`rowid > ifnull((SELECT rowid FROM orders WHERE pk = ? AND sk = ?), 0) ORDER BY rowid ${limit}`);
+  const [begin, commit] = ['BEGIN', 'COMMIT'].map(driver.writer);
   const parse = (body) => JSON.parse(body);
   return {
-    get: ({ pk, sk }) => parse(byKey.get(pk, sk)),
-    query: ({ pk, sk }, count) => byCollection.all(pk, sk, count).map(parse),
-    queryIndex: (seller, since, count) => bySeller.all(seller, since, count).map(parse),
-    scan: (last, count) => page.all(last?.pk, last?.sk, count).map(parse),
+    get: ({ pk, sk }) => parse(byKey(pk, sk)),
+    query: ({ pk, sk }, count) => byCollection(pk, sk, count).map(parse),
+    queryIndex: (seller, since, count) => bySeller(seller, since, count).map(parse),
+    scan: (last, count) => page(last?.pk ?? null, last?.sk ?? null, count).map(parse),
     put,
-    ...groupCommit(database.transaction((items) => items.forEach(put))),
+    ...groupCommit((items) => {
+      begin();
+      items.forEach(put);
+      commit();
+    }),
   };
+}
+
+async function betterSqlite3(plan) {
+  const { default: Database } = await import('better-sqlite3');
+  const database = new Database(join(plan.directory, 'orders.db'));
+  const bound = (statement, method) => statement[method].bind(statement);
+  const driver = {
+    exec: (sql) => database.exec(sql),
+    writer: (sql) => bound(database.prepare(sql), 'run'),
+    one: (sql) => bound(database.prepare(sql).pluck(), 'get'),
+    all: (sql) => bound(database.prepare(sql).pluck(), 'all'),
+  };
+  return sqliteStore(driver, plan);
+}
+
+async function wasmSqlite3(plan) {
+  const { Database } = (await import('node-sqlite3-wasm')).default;
+  const database = new Database(join(plan.directory, 'orders.db'));
+  const prepared = (execute) => (sql) => {
+    const statement = database.prepare(sql);
+    return (...values) => execute(statement, values);
+  };
+  const driver = {
+    exec: (sql) => database.exec(sql),
+    writer: prepared((statement, values) => statement.run(values)),
+    // `get` would leave its read transaction open, which prevents checkpoints.
+    one: prepared((statement, values) => statement.all(values)[0].body),
+    all: prepared((statement, values) => statement.all(values).map(({ body }) => body)),
+  };
+  return sqliteStore(driver, plan);
 }
 
 async function classicLevel({ directory, cacheBytes }) {
@@ -120,9 +155,34 @@ async function classicLevel({ directory, cacheBytes }) {
   };
 }
 
-export const PEERS = { 'better-sqlite3': betterSqlite3, 'classic-level': classicLevel };
+/** LMDB has no cache to limit: it maps the whole file. */
+async function lmdb({ directory }) {
+  const { open } = await import('lmdb');
+  // With `overlappingSync`, which is the default, a commit can return before its flush.
+  const database = open({ path: join(directory, 'orders.mdb'), encoding: 'json', overlappingSync: false });
+  const keyOf = ({ pk, sk }) => `${pk} ${sk}`;
+  const values = (range) => Array.from(database.getRange(range), ({ value }) => value);
+  const commit = (items) =>
+    database.transactionSync(() => {
+      for (const item of items) database.putSync(keyOf(item), item);
+    });
+  return {
+    get: (key) => database.get(keyOf(key)),
+    query: (key, limit) => values({ start: keyOf(key), end: `${key.pk}!`, limit }),
+    scan: (last, limit) => values({ start: last && keyOf(last), exclusiveStart: last !== undefined, limit }),
+    put: (item) => commit([item]),
+    ...groupCommit(commit),
+  };
+}
 
-export const supportsIndexes = (name) => PEERS[name] !== classicLevel;
+export const PEERS = {
+  'better-sqlite3': betterSqlite3,
+  'node-sqlite3-wasm': wasmSqlite3,
+  'classic-level': classicLevel,
+  'lmdb-js': lmdb,
+};
+
+export const supportsIndexes = (name) => ![classicLevel, lmdb].includes(PEERS[name]);
 
 /** Unless `plan.name` is a peer, `plan.build` is `snowglobe` or the directory of another build of the package. */
 export const openStore = (plan) => (PEERS[plan.name] ?? snowglobe)(plan);
