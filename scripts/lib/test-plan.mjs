@@ -45,7 +45,7 @@ export const QUICK_NODE = {
   formats: { only: ['csv-changes', 'csv-types', 'other-formats'] },
   health: { only: ['status'] },
   jobs: { only: ['jobs'] },
-  kv: { only: ['items', 'methods'] },
+  kv: { only: ['items', 'methods', 'order'] },
   live: {},
   metrics: { only: ['metrics'] },
   options: {},

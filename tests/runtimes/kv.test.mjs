@@ -39,10 +39,12 @@ describe('workerd', () => {
       KV: { ...object, scriptName: 'guide' },
       SPREAD: { className: 'Spread', scriptName: 'spread', useSQLite: true },
     };
+    const requests = await bundle({ entryPoints: [here('../workerd/kv-requests.mjs')] });
     const workers = [
       worker(await bundleText(guide['worker.mjs']), [], { name: 'guide', durableObjects: { [binding.name]: object } }),
       worker(await bundleText(SPREAD), ['Spread'], { name: 'spread' }),
       ...['a', 'b'].map((name) => worker(modules, [], { name, durableObjects, r2Buckets: ['R2'] })),
+      worker(requests, [], { name: 'requests', durableObjects, compatibilityFlags: ['nodejs_compat'] }),
     ];
     workerd = startWorkerd({ workers: workers.map((options) => ({ ...options, routes: [`${options.name}/*`] })) });
   });
@@ -52,6 +54,8 @@ describe('workerd', () => {
 
   test('the model passes on a spread database', async () => {
     await send('spread/');
+    // Requests that are redirected keep no order, so each isolate learns the shards first.
+    for (const name of ['a', 'b']) await send(`${name}/SPREAD`, { method: 'scan', key: '', aheadMs: 0 });
     await run('SPREAD', 60);
   });
 
@@ -75,6 +79,22 @@ describe('workerd', () => {
   test('a watcher and a missing binding are errors', async () => {
     assert.match(await send('a/KV', { method: 'watch' }), /^TypeError.*live query/);
     assert.match(await send('a/MISSING', { method: 'watch' }), /^TypeError.*binding/);
+  });
+
+  test('errors name the binding within env, and a missing table', async () => {
+    assert.match(await send('requests/whole'), /^TypeError.*openKv\(env\.KV\)/);
+    assert.match(await send('requests/table'), /^ResourceNotFoundException.*'Mine'.*template/);
+  });
+
+  test("a module's store keeps the order of each request, and waits for none that has ended", async () => {
+    for (const ending of ['cancel', 'terminate', 'terminateInUpdate']) {
+      const ended = send(`requests/${ending}/${ending}`);
+      await (ending === 'cancel' ? ended : assert.rejects(ended, /process\.exit/));
+      assert.deepEqual(await send(`requests/spell/${ending}`), ['hello world', 1]);
+    }
+    const spelled = await Promise.all([1, 2, 3].map((key) => send(`requests/spell/${key}`)));
+    assert.deepEqual(spelled, Array(3).fill(['hello world', 1]));
+    await send('requests/close');
   });
 
   test('a Worker that only calls an object has no wasm module', async () => {

@@ -7,7 +7,7 @@ import { brotliCompressSync } from 'node:zlib';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument, DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import { build } from 'esbuild';
-import { DatabaseClosedError, Snowglobe } from 'snowglobe';
+import { DatabaseClosedError, MemoryStorage, Snowglobe } from 'snowglobe';
 import { connect } from 'snowglobe/connect';
 import * as full from 'snowglobe/kv';
 import * as client from 'snowglobe/kv/client';
@@ -154,7 +154,7 @@ test('a directory keeps the writes that precede close()', async () => {
 test("the caller's database needs the table, and stays open", async () => {
   const db = Snowglobe.lazy();
   const kv = client.openKv(db);
-  await assert.rejects(kv.get('a'), /^ResourceNotFoundException.*kvTable/);
+  await assert.rejects(kv.get('a'), /^ResourceNotFoundException.*'SnowglobeKv'.*kvTable/);
   await db.createFrom(kvTable);
   await kv.set('a', 1);
   await kv.close();
@@ -170,7 +170,9 @@ test('opening errors reject the calls', async (t) => {
     [openKv({ storage: 'auto' }), /storage/],
     [openKv({ storage: 'memory', template: kvTable }), /template/],
     [openKv({ storage: 'memory', ttl: 1 }), /ttl/],
-    [openKv('./data'), /expects/],
+    [openKv('./data'), /expects.*\{ storage: \{ directory.*KvObject/],
+    [openKv('memory'), /\{ storage: 'memory' \}/],
+    [openKv({ COUNTS: { idFromName() {} } }), /openKv\(env\.COUNTS\)/],
     [openKv(Promise.resolve(db)), /expects/],
     [openKv(DynamoDBDocumentClient.from(new DynamoDBClient(db.clientConfig()))), /DynamoDBDocument/],
     [client.openKv({ storage: 'memory' }), /expects/],
@@ -179,6 +181,17 @@ test('opening errors reject the calls', async (t) => {
     await assert.rejects(firstValue(kv), { name: 'TypeError', message });
     await kv.close();
   }
+});
+
+test('the warning about a deleted database has a remedy for a store', async (t) => {
+  const options = { name: 'settings', storage: new MemoryStorage() };
+  const warning = new Promise((resolve) => t.mock.method(console, 'warn', resolve));
+  await openKv(options).set('a', 1);
+  await Snowglobe.delete(options);
+  assert.match(await warning, /'settings' is being deleted. Call openKv\(\) again/);
+  const kv = openKv(options);
+  t.after(kv.close);
+  assert.deepEqual([await kv.get('a'), console.warn.mock.callCount()], [undefined, 1]);
 });
 
 test('a replica is rejected, also through a document client or a port', async (t) => {
@@ -200,11 +213,11 @@ test('a replica is rejected, also through a document client or a port', async (t
   }
 });
 
-test('the client entry has the same exports in at most 5,000 bytes with Brotli', async (t) => {
+test('the client entry has the same exports in at most 6,800 bytes with Brotli', async (t) => {
   assert.deepEqual({ ...client, openKv }, { ...full });
   const stdin = { contents: "export * from 'snowglobe/kv/client'", resolveDir: import.meta.dirname };
   const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false, tsconfigRaw: {} });
   const bytes = brotliCompressSync(outputFiles[0].text).length;
   t.diagnostic(`${bytes} bytes`);
-  assert.ok(bytes <= 5_000, `${bytes} bytes`);
+  assert.ok(bytes <= 6_800, `${bytes} bytes`);
 });

@@ -1,5 +1,6 @@
-// A seeded model of `snowglobe/kv`. Each round races up to four calls on one key: some serial order must explain their results and the
-// entry that they leave. The callers' clocks jump by hours, and keys expire half-way between, so real time decides nothing.
+// A seeded model of `snowglobe/kv`. Each round races up to five calls on one key: some serial order must explain their results and the
+// entry that they leave, and keep the order of each sequence of calls that one store received.
+// The callers' clocks jump by hours, and keys expire half-way between, so real time decides nothing.
 // `KV_SEEDS=50` runs more seeds.
 
 import assert from 'node:assert/strict';
@@ -9,7 +10,7 @@ import { generator } from '../support/random.mjs';
 const HOUR_MS = 3_600_000;
 // UTF-8 and UTF-16 order the last two differently.
 const KEYS = ['a', 'a:b', '/a/b', 'https://a/b', 'g/', 'g/a', 'g/a/b', 'g/\uffff', 'g/😀'];
-const METHODS = ['get', 'set', 'set', 'set', 'delete', 'take', 'increment', 'increment', 'increment', 'update'];
+const METHODS = ['get', 'set', 'set', 'set', 'delete', 'take', 'increment', 'increment', 'increment', 'update', 'update'];
 const realNow = () => performance.timeOrigin + performance.now();
 /** Shared by all runs, so that no clock goes back. */
 let aheadMs = 0;
@@ -24,7 +25,7 @@ function randomCall({ pick, below }, key, versions, method = pick(METHODS)) {
     update: ttl,
   };
   const value = pick([below(99), below(99), pick([1, -1]) * Number.MAX_SAFE_INTEGER, pick(['', '7', 1.5, { $n: below(99) }])]);
-  return { method, key, value, options: options[method] };
+  return { method, key, value, options: options[method], isAsync: method === 'update' && below(3) === 0 };
 }
 
 /** Returns the result of a call, and the next entry. A version is `undefined` until it is observed. */
@@ -48,6 +49,8 @@ function apply(entry, { method, value, options: { ttlMs, ifVersion, by } = {}, r
 function outcomes(entry, calls) {
   if (calls.length === 0) return [entry];
   return calls.flatMap((call, at) => {
+    // An update whose function returns a promise gives up its place.
+    if (calls.slice(0, at).some((earlier) => earlier.sender === call.sender && !earlier.isAsync)) return [];
     const [result, next] = apply(entry, call);
     return isDeepStrictEqual(result, call.result) ? outcomes(next, calls.toSpliced(at, 1)) : [];
   });
@@ -59,6 +62,14 @@ function matches(expected, found, versions) {
   const hasVersion =
     (expected.version ?? found.version) === found.version && expected.isNew !== versions.includes(found.version);
   return isOnTime && hasVersion && isDeepStrictEqual(expected.value, found.value);
+}
+
+/** Divides the calls into concurrent sequences, and adds their results. */
+async function race({ below }, send, planned) {
+  const sequences = Array.from({ length: 1 + below(3) }, () => []);
+  for (const call of planned) sequences[below(sequences.length)].push(call);
+  const run = async (sequence, sender) => (await send({ sequence })).map((result, at) => ({ ...sequence[at], sender, result }));
+  return (await Promise.all(sequences.filter(({ length }) => length > 0).map(run))).flat();
 }
 
 async function checkListings({ pick }, send, entries, label) {
@@ -91,8 +102,8 @@ export async function runModel(clients, rounds) {
       const key = random.pick(KEYS);
       const versions = history.get(key);
       const method = random.pick([undefined, random.pick(METHODS)]);
-      const planned = Array.from({ length: 1 + random.below(4) }, () => randomCall(random, key, versions, method));
-      const calls = await Promise.all(planned.map(async (call) => ({ ...call, result: await send(call) })));
+      const planned = Array.from({ length: 1 + random.below(5) }, () => randomCall(random, key, versions, method));
+      const calls = await race(random, send, planned);
       const found = await send({ method: 'entry', key });
       const explained = outcomes(entries.get(key), calls).filter((entry) => matches(entry, found, versions));
       assert.ok(explained.length > 0, `${label}: ${JSON.stringify({ before: entries.get(key), calls, found })}`);

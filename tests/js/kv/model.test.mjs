@@ -8,7 +8,7 @@ import { openKv } from 'snowglobe/kv';
 import { openKv as openClient } from 'snowglobe/kv/client';
 import { runModel } from './model.mjs';
 import { perform } from './perform.mjs';
-import { memoryKv, temporaryDirectory } from './support.mjs';
+import { memoryKv, reordering, temporaryDirectory } from './support.mjs';
 
 function run(t, stores, rounds) {
   t.after(() => Promise.all(stores.map((kv) => kv.close())));
@@ -48,14 +48,21 @@ test('on the AWS SDK with any marshalling options', async (t) => {
   );
 });
 
+test('on clients that reorder requests', async (t) => {
+  const { doc } = await memoryKv(t);
+  await run(t, [openClient(reordering(doc)), openClient(reordering(doc))], 400);
+});
+
 const canaries = {
+  'an update that ignores call order': (_, db) => ({ update: openKv(db).update }),
+  'an increment that ignores call order': (_, db) => ({ increment: (...args) => openKv(db).increment(...args) }),
   'a take that is not atomic': (kv) => ({ take: (key) => kv.get(key).finally(() => kv.delete(key)) }),
   'a set that ignores its condition': (kv) => ({ set: (key, value, { ttlMs }) => kv.set(key, value, { ttlMs }) }),
   'a counter that never expires': (kv) => ({ increment: (key, { by }) => kv.increment(key, { by }) }),
 };
 for (const [name, patch] of Object.entries(canaries)) {
   test(`the model detects ${name}`, async (t) => {
-    const { kv } = await memoryKv(t);
-    await assert.rejects(run(t, [{ ...kv, ...patch(kv) }], 600), /seed 1, round/);
+    const { kv, db } = await memoryKv(t);
+    await assert.rejects(run(t, [{ ...kv, ...patch(kv, db) }], 600), /seed 1, round/);
   });
 }

@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 
@@ -19,7 +20,17 @@ export async function memoryKv(t) {
     return next(args);
   });
   const plant = (key, attributes) => doc.put({ TableName, Item: { pk: key, sk: key, ...attributes } });
-  return { db, doc, kv: openKv(counted), sent, plant };
+  return { db, doc, counted, kv: openKv(counted), sent, plant };
+}
+
+/** A client whose concurrent requests overtake each other, as those of the AWS SDK do. */
+export function reordering(doc) {
+  let requests = 0;
+  const delayed = (method) => async (input) => {
+    for (let turns = 3 - (requests++ % 4); turns > 0; turns--) await nextTurn();
+    return doc[method](input);
+  };
+  return Object.fromEntries(['get', 'put', 'update', 'delete', 'query', 'scan'].map((method) => [method, delayed(method)]));
 }
 
 export function temporaryDirectory() {

@@ -21,17 +21,24 @@ export function versionCondition(expected: string | null | undefined, own?: stri
   };
 }
 
-/**
- * Adds to a live counter, unless it would overflow or already has the version `own`.
- *
- * @param expiresMs the expiry of a new counter. The update fails on a counter without an expiry, which must not get one.
- */
-export function addition(by: number, own: string, mayCreate: boolean, expiresMs?: number): object {
+/** The sum of consecutive increments, and the range of their running total, which includes 0. */
+export type Amount = Record<'by' | 'low' | 'high', number>;
+
+interface AdditionTarget {
+  mayCreate?: boolean;
+  /** The expiry of a new counter. The update fails on a counter without an expiry, which must not get one. */
+  expiresMs?: number | undefined;
+  /** The version that the counter must have. */
+  version?: string;
+}
+
+/** Adds to a live counter, unless it would overflow or already has the version `own`. */
+export function addition({ by, low, high }: Amount, own: string, { mayCreate, expiresMs, version }: AdditionTarget): object {
   const expiry = expiresMs !== undefined && expiryAttributes(expiresMs);
   const setExpiry = ', expiresMs = if_not_exists(expiresMs, :expiresMs), expires = if_not_exists(expires, :expires)';
   // With only `expiresMs`, a hand-written item would get an unrelated `expires`.
   const isLive = expiry ? 'expiresMs > :now AND attribute_exists(expires)' : `NOT ${EXPIRED}`;
-  const isRunning = `val BETWEEN :min AND :max AND NOT version = :own AND ${isLive}`;
+  const isRunning = `val BETWEEN :min AND :max AND ${version ? 'version = :expected' : 'NOT version = :own'} AND ${isLive}`;
   return {
     UpdateExpression: `ADD val :by SET version = :own${expiry ? setExpiry : ''}`,
     ConditionExpression: mayCreate ? `${MISSING} OR ${isRunning}` : isRunning,
@@ -39,8 +46,9 @@ export function addition(by: number, own: string, mayCreate: boolean, expiresMs?
       ':now': Date.now(),
       ':by': by,
       ':own': own,
-      ':min': -Number.MAX_SAFE_INTEGER - Math.min(by, 0),
-      ':max': Number.MAX_SAFE_INTEGER - Math.max(by, 0),
+      ':min': -Number.MAX_SAFE_INTEGER - low,
+      ':max': Number.MAX_SAFE_INTEGER - high,
+      ...(version && { ':expected': version }),
       ...(expiry && { ':expiresMs': expiry.expiresMs, ':expires': expiry.expires }),
     },
     ReturnValues: 'ALL_NEW',

@@ -17,9 +17,11 @@ export const isCount = (value: unknown): value is number => Number.isSafeInteger
 /** The UTF-8 size, or 0 if the text is too short to exceed `limit`. */
 const sizeNear = (text: string, limit: number) => (text.length * 3 > limit ? new Blob([text]).size : 0);
 
+export const exceedsKeyLimit = (text: string) => sizeNear(text, KEY_BYTES_MAX) > KEY_BYTES_MAX;
+
 export function checkPrefix(prefix: string, name = 'prefix'): void {
   expect(isWellFormed(prefix), name, 'a well-formed string');
-  if (sizeNear(prefix, KEY_BYTES_MAX) > KEY_BYTES_MAX) throw new RangeError(`The ${name} exceeds 1,024 bytes`);
+  if (exceedsKeyLimit(prefix)) throw new RangeError(`The ${name} exceeds 1,024 bytes`);
 }
 
 /** Paths and URLs have no group, or all of them would share one partition. */
@@ -37,6 +39,10 @@ export function itemKey(key: string): ItemKey {
 /** `randomUUID()` is missing in insecure contexts. */
 export const newVersion = (): string =>
   Array.from(crypto.getRandomValues(new Uint32Array(3)), (word) => word.toString(36)).join('-');
+
+export const versionOf = (attribute: unknown): string => (typeof attribute === 'string' && attribute) || UNVERSIONED;
+
+export const expiryAfter = (ttlMs: number | undefined) => ttlMs && Date.now() + Math.ceil(ttlMs);
 
 export const expiryAttributes = (expiresMs: number) => ({ expiresMs, expires: Math.ceil(expiresMs / 1_000) });
 
@@ -70,7 +76,7 @@ export function entryOf<Value>({ sk: key, val, doc, version, expiresMs }: Item):
   try {
     const value = (val === undefined && typeof doc === 'string' ? parse(doc) : scalarOf(numberOf(val) ?? val)) as Value;
     if (value === undefined) throw new TypeError('it has no valid val or doc');
-    return { key, value, version: (typeof version === 'string' && version) || UNVERSIONED, expiresMs: numberOf(expiresMs) };
+    return { key, value, version: versionOf(version), expiresMs: numberOf(expiresMs) };
   } catch (error) {
     throw new TypeError(`Cannot read the key '${key}': ${(error as Error).message}`);
   }

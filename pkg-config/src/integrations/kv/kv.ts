@@ -4,5 +4,6 @@ export { DatabaseClosedError } from '../../base/closed-error.js';
 export { borrow } from './connection.js';
 export { betterAuthStorage, keyvStore, unstorageDriver } from './drivers.js';
 export { openOnHost } from './sources.js';
-export { KvConflictError, openStore } from './store.js';
+export { openStore } from './store.js';
 export { kvTable } from './table.js';
+export { KvConflictError } from './update.js';

@@ -18,7 +18,7 @@ function storageOf({ storage = 'auto', durability }: OpenOptions): OpenOptions['
   if (storage === 'auto') {
     if ('indexedDB' in globalThis) return 'indexeddb';
     throw new TypeError(
-      "Outside a browser, openKv() needs a storage, such as { storage: { directory: './data' } } or 'memory'",
+      "Outside a browser, openKv() needs a storage, such as { storage: { directory: './data' } } or { storage: 'memory' }",
     );
   }
   const { directory, followers } = Object(storage);
@@ -28,15 +28,27 @@ function storageOf({ storage = 'auto', durability }: OpenOptions): OpenOptions['
 
 type Owned = ReturnType<typeof Snowglobe.lazy>;
 
+function closedWarning(name: string, newVersion: number | null): string {
+  const reason = newVersion === null ? 'deleted' : `upgraded to version ${newVersion}`;
+  const advice = newVersion === null ? '' : '. A new store with a name of its own, openKv({ name }), shares no database';
+  return `snowglobe: the key-value store was closed because its database '${name}' is being ${reason}. Call openKv() again, or reload${advice}`;
+}
+
 /** An upgrade or a deletion ends live queries silently. If the store opened the database, only its watchers can tell the caller. */
 export function openOnHost(source: unknown, options: KvOptions | undefined, host: Host, ClosedError: new () => Error): Kv {
   let owned: Owned | undefined;
-  const opener = hostOpener(host, (db) => (owned = db));
+  const watchers = new Set<unknown>();
+  const opener = hostOpener(host, (db) => {
+    owned = db;
+    const { name = 'snowglobe' } = Object(source);
+    db.on('versionchange', ({ newVersion }) => watchers.size > 0 || console.warn(closedWarning(name, newVersion)));
+  });
   const store = openStore(source, options, opener, ClosedError);
   const { watch } = store;
   store.watch = (key, handler, onError) => {
     if (owned === undefined || typeof onError !== 'function') return watch(key, handler, onError);
     const stop = (): void => {
+      watchers.delete(stop);
       unwatch();
       unlisten();
     };
@@ -46,20 +58,30 @@ export function openOnHost(source: unknown, options: KvOptions | undefined, host
     };
     const unwatch = watch(key, handler, fail);
     const unlisten = owned.on('versionchange', () => fail(new ClosedError()));
+    watchers.add(stop);
     return stop;
   };
   return store;
 }
 
+const OPTIONS = "options such as { storage: { directory: './data' } } or { storage: 'memory' }";
+
 const bindingError = (mistake: string): TypeError =>
   new TypeError(
     `openKv() expects the Durable Object binding of a KvObject, a database or a DynamoDBDocument, not ${mistake}. ` +
-      "Export { KvObject } from 'snowglobe/cloudflare', bind it under durable_objects in Wrangler's configuration, and pass that binding",
+      "Export { KvObject } from 'snowglobe/cloudflare', bind it under durable_objects in Wrangler's configuration, and pass that binding. " +
+      `Outside a Worker, it also accepts ${OPTIONS}`,
   );
 
 function describe(source: unknown): string {
   if (source === undefined) return 'undefined, which is the value of a missing binding';
-  return isPlainObject(source) ? 'storage options' : `a value of type ${typeName(source)}`;
+  return isPlainObject(source) ? 'storage options or the whole env' : `a value of type ${typeName(source)}`;
+}
+
+function rejectEnv(source: object): void {
+  const bindings = Object.entries(source).filter(([, value]) => hasMethod(value, 'idFromName') && !wrongBinding(value));
+  const calls = bindings.map(([name]) => `openKv(env.${name})`).join(' or ');
+  if (calls) throw new TypeError(`openKv() expects the binding of a KvObject, not the whole env: call ${calls}`);
 }
 
 function hostOpener({ Snowglobe, connect }: Host, onOwned: (db: Owned) => void): Opener {
@@ -73,10 +95,14 @@ function hostOpener({ Snowglobe, connect }: Host, onOwned: (db: Owned) => void):
       return connection instanceof Promise ? connection.then(borrow) : borrow(connection);
     }
     if (isClientSource(source)) return borrow(source);
+    if (isPlainObject(source) && !('storage' in source)) rejectEnv(source);
     if (!Snowglobe) throw bindingError(describe(given));
     const isStorage = hasMethod(source, 'batch') || hasMethod(source, 'unsafe');
     expect(!isStorage, 'A storage', 'an adapter in the options: openKv({ storage: adapter })');
-    if (!isPlainObject(source)) return borrow(source);
+    if (!isPlainObject(source))
+      throw new TypeError(
+        `openKv() expects ${OPTIONS}, a database, the binding of a KvObject or a DynamoDBDocument, not ${describe(source)}`,
+      );
     expect(source.template === undefined, 'template', 'omitted: open a database with kvTable instead');
     const template = source.readOnly ? undefined : { ...kvTable, TableName };
     const owned = Snowglobe.lazy({ ...source, storage: storageOf(source), template });

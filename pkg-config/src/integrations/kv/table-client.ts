@@ -1,7 +1,9 @@
-// Sends the requests of one store in call order, and owns its connection and its watchers.
+// Sends the requests of one store, and owns its connection, its queues and its watchers.
 import type { DocumentClient } from '../../database/client/document-client.js';
+import { callQueues } from './call-queues.js';
 import type { Connection } from './connection.js';
 import { type Item, type ItemKey, liveEntry } from './items.js';
+import { type KeyQueue, PIPELINED } from './key-queue.js';
 import type { KvEntry } from './types.js';
 
 interface Output {
@@ -14,11 +16,11 @@ interface Output {
 /** Timers do not follow the date across a suspension or a clock correction. */
 const EXPIRY_CHECK_MS = 1_000;
 
-function explained(error: Error): Error {
+function explained(error: Error, table: string): Error {
   if (error?.name === 'ResourceNotFoundException' && !error.message.includes('kvTable')) {
     const { message, stack } = error;
-    error.message += '. Create the table from kvTable';
-    error.stack = stack?.replace(message, error.message);
+    error.message += `. The store needs the table '${table}'. Create the table from kvTable, or add it to the template of the database or KvObject`;
+    error.stack = stack?.replace(message, () => error.message);
   }
   return error;
 }
@@ -27,16 +29,32 @@ export type TableClient = ReturnType<typeof tableClient>;
 
 export function tableClient(TableName: string, open: () => Connection | Promise<Connection>, ClosedError: new () => Error) {
   const watchers = new Set<() => void>();
+  const queues = callQueues();
   let opened: Connection | Promise<Connection> | undefined;
-  let isClosed = false;
+  /** While it is closing, only the calls that preceded `close()` send requests. */
+  let state: 'open' | 'closing' | 'closed' = 'open';
 
   function check(): void {
-    if (isClosed) throw new ClosedError();
+    if (state !== 'open') throw new ClosedError();
   }
 
-  /** Calls `work` synchronously if it can, so that a `close()` in the same turn finds the request in flight. */
-  async function use<Result>(work: (doc: DocumentClient) => Result): Promise<Awaited<Result> | undefined> {
+  /** Whether concurrent requests execute in call order. Those of the AWS SDK do not, and only other sources open asynchronously. */
+  const keepsOrder = (): boolean => opened === undefined || opened instanceof Promise || opened.doc['native'] !== undefined;
+
+  function queueOf(Key: ItemKey): KeyQueue {
     check();
+    return queues.queueOf(Key.sk);
+  }
+
+  /** Runs a call of one request after the earlier calls on its key. */
+  function enqueue<Result>(Key: ItemKey, access: 'read' | 'write', work: (Key: ItemKey) => Promise<Result>): Promise<Result> {
+    const unorderedKind = access === 'read' ? access : undefined;
+    return queueOf(Key).run(Key.sk, () => work(Key), keepsOrder() ? PIPELINED : unorderedKind);
+  }
+
+  /** Calls `work` synchronously if it can, so that concurrent calls share an RPC, and `db.close()` finds them in flight. */
+  async function use<Result>(work: (doc: DocumentClient) => Result): Promise<Awaited<Result> | undefined> {
+    if (state === 'closed') throw new ClosedError();
     opened ??= open();
     let connection = opened;
     try {
@@ -45,7 +63,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     } catch (error) {
       if (connection instanceof Promise) opened = undefined;
       else if ((error as Error)?.name === 'ConditionalCheckFailedException') return undefined;
-      throw explained(error as Error);
+      throw explained(error as Error, TableName);
     }
   }
 
@@ -71,7 +89,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
       if (!watchers.has(stop)) return;
       stop();
       if (!onError) throw error;
-      onError(explained(error));
+      onError(explained(error, TableName));
     };
     const expireAt = (expiresMs: number) => {
       const recheck = () => (Date.now() < expiresMs ? expireAt(expiresMs) : deliver({}));
@@ -95,22 +113,27 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
       delivered = state;
       handler(entry?.value);
     };
-    watchers.add(stop);
-    use((doc) => {
+    const subscribe = (doc: DocumentClient) => {
       if (!doc.live) throw new TypeError('watch() needs a database with live queries');
       if (watchers.has(stop)) unsubscribe = doc.live<Item>({ TableName, Key, ConsistentRead: true }, deliver, fail);
-    }).catch(fail);
+    };
+    const start = async () => enqueue(Key, 'read', () => use(subscribe));
+    watchers.add(stop);
+    start().catch(fail);
     return stop;
   }
 
   async function close(): Promise<void> {
-    isClosed = true;
+    if (state === 'open') state = 'closing';
     for (const stop of watchers) stop();
+    const earlier = queues.pending();
+    if (earlier.length > 0) await Promise.all(earlier);
+    state = 'closed';
     // Only borrowed sources open asynchronously.
     await (opened as Connection | undefined)?.owned?.close();
   }
 
   // Captures the caller's options. An error recurs at the first call.
   use(() => {}).catch(() => {});
-  return { check, send, watch, close };
+  return { check, keepsOrder, queueOf, enqueue, pending: queues.pending, send, watch, close };
 }

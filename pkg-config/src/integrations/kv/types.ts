@@ -28,7 +28,7 @@ export interface ListOptions {
   limit?: number | undefined;
 }
 
-/** A key-value store. Each call on one key is atomic, reads are strongly consistent, and an expired key is absent. */
+/** A key-value store. Its calls on a key are atomic and take effect in call order, reads are strongly consistent, and an expired key is absent. */
 export interface Kv {
   /** Returns the value, or `undefined` if the key is absent. */
   get<Value = unknown>(key: string): Promise<Value | undefined>;
@@ -46,6 +46,7 @@ export interface Kv {
   increment(key: string, options?: ExpiryOptions & { by?: number | undefined }): Promise<number>;
   /**
    * Stores and returns the result of `fn`, which is retried after a conflicting write. Without `ttlMs`, the key keeps its expiry.
+   * If `fn` returns a promise, later calls on the key and `close()` do not wait for the update.
    *
    * @throws KvConflictError after 50 attempts
    */
@@ -67,7 +68,7 @@ export interface Kv {
     handler: (value: Value | undefined) => void,
     onError?: (error: Error) => void,
   ): () => void;
-  /** Stops the watchers, and closes the database if the store opened it. */
+  /** Stops the watchers, waits for earlier calls, and closes the database if the store opened it. */
   close(): Promise<void>;
 }
 

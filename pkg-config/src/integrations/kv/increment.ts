@@ -1,0 +1,130 @@
+// `increment()`. Concurrent increments of a key apply in call order, and still share commits: see docs/internals/kv.md.
+import { type Amount, addition, subtraction } from './expressions.js';
+import { entryOf, expiryAfter, type ItemKey, isCount, liveEntry, newVersion, valueAttribute } from './items.js';
+import { read, write } from './requests.js';
+import type { TableClient } from './table-client.js';
+
+interface Call {
+  readonly by: number;
+  readonly ttlMs: number | undefined;
+  /** Resolves to `undefined` if the call has not been applied. */
+  count?: Promise<number | undefined>;
+}
+
+/** The kind of a stage of increments. */
+interface Batch {
+  /** The calls that wait for the stage. No call joins one that has started. */
+  waiting?: Call[] | undefined;
+  /** The version that the last call writes, if its request was sent at the call. */
+  version?: string | undefined;
+  applied?: Promise<void>;
+}
+
+function amountOf(calls: Call[]): Amount {
+  const amount = { by: 0, low: 0, high: 0 };
+  for (const { by } of calls) {
+    amount.by += by;
+    amount.low = Math.min(amount.low, amount.by);
+    amount.high = Math.max(amount.high, amount.by);
+  }
+  return amount;
+}
+
+const staysSafe = (count: number, { low, high }: Amount) => isCount(count + low) && isCount(count + high);
+
+/** Returns the new count, or `undefined` if the condition fails. */
+async function sendAddition(client: TableClient, Key: ItemKey, ...[amount, own, target]: Parameters<typeof addition>) {
+  const added = await client.send('update', { Key, ...addition(amount, own, target) });
+  try {
+    return added && entryOf<number>(added.Attributes!).value;
+  } catch (error) {
+    // A condition cannot tell a hand-written fraction from an integer.
+    await client.send('update', { Key, ...subtraction(amount.by, own) });
+    throw error;
+  }
+}
+
+/**
+ * Applies the calls in one write. Returns the last count, or `undefined` if any would overflow.
+ * Needs no backoff or limit: it repeats only if the key was created, replaced or removed meanwhile, or expired.
+ */
+async function add(client: TableClient, Key: ItemKey, calls: Call[], own = newVersion()): Promise<number | undefined> {
+  const amount = amountOf(calls);
+  if (!staysSafe(0, amount)) return undefined;
+  // Only the first can create the counter.
+  const { ttlMs } = calls[0]!;
+  for (let exists = false; ; ) {
+    const added = await sendAddition(
+      client,
+      Key,
+      amount,
+      own,
+      exists ? {} : { mayCreate: true, expiresMs: expiryAfter(ttlMs) },
+    );
+    if (added !== undefined) return added;
+    const item = await read(client, Key);
+    // The AWS SDK resent the update.
+    if (item?.version === own) return entryOf<number>(item).value;
+    const entry = liveEntry(item);
+    const count = entry ? entry.value : 0;
+    if (!isCount(count)) throw new TypeError(`Cannot increment the key '${Key.sk}': the value is not a safe integer`);
+    if (!staysSafe(count, amount)) return undefined;
+    exists = entry !== undefined && item!.val !== undefined;
+    if (exists) continue;
+    const sum = count + amount.by;
+    const expiresMs = entry ? entry.expiresMs : expiryAfter(ttlMs);
+    if (await write(client, Key, valueAttribute(sum), expiresMs, entry?.version ?? null)) return sum;
+  }
+}
+
+/** A call whose request has failed may have been applied, so it is never resent. */
+const isUnapplied = async ({ count }: Call) => (await count?.catch(() => null)) === undefined;
+
+/** Settles the `count` of each call that no request has applied yet. */
+async function applyRemaining(client: TableClient, Key: ItemKey, batch: Batch): Promise<void> {
+  const calls = batch.waiting!;
+  batch.waiting = batch.version = undefined;
+  const remaining = [];
+  for (const call of calls) if (!call.count || (await isUnapplied(call))) remaining.push(call);
+  if (remaining.length === 0) return;
+  const total = add(client, Key, remaining);
+  const last = await total.catch(() => null);
+  let count = (last ?? 0) - amountOf(remaining).by;
+  for (const call of remaining) {
+    count += call.by;
+    if (last === null) call.count = total;
+    else if (last !== undefined) call.count = Promise.resolve(count);
+    else {
+      // Only the calls that overflow must fail.
+      call.count = add(client, Key, [call]);
+      await call.count.catch(() => {});
+    }
+  }
+}
+
+function enqueue(client: TableClient, Key: ItemKey, call: Call): Promise<number | undefined> {
+  const queue = client.queueOf(Key);
+  const blocker = queue.blocker(Key.sk);
+  const own = newVersion();
+  if (!blocker) return queue.run(Key.sk, () => add(client, Key, [call], own), { version: own } satisfies Batch);
+  const previous: Batch = Object(blocker.kind);
+  const batch: Batch = previous.waiting ? previous : { waiting: [] };
+  batch.waiting!.push(call);
+  if (previous.version && client.keepsOrder()) {
+    call.count = sendAddition(client, Key, amountOf([call]), own, { version: previous.version });
+    call.count.catch(() => {});
+    batch.version = own;
+  }
+  const result = async () => {
+    batch.applied ??= applyRemaining(client, Key, batch);
+    await batch.applied;
+    return call.count;
+  };
+  return queue.run(Key.sk, result, batch);
+}
+
+export async function increment(client: TableClient, Key: ItemKey, by: number, ttlMs: number | undefined): Promise<number> {
+  const count = await enqueue(client, Key, { by, ttlMs });
+  if (count === undefined) throw new RangeError(`Cannot increment the key '${Key.sk}': the result is not a safe integer`);
+  return count;
+}

@@ -1,0 +1,27 @@
+// The requests that read, write and remove one item.
+import { versionCondition } from './expressions.js';
+import { expiryAttributes, type ItemKey, newVersion } from './items.js';
+import type { TableClient } from './table-client.js';
+
+export const read = async (client: TableClient, Key: ItemKey) =>
+  (await client.send('get', { Key, ConsistentRead: true }))!.Item;
+
+/**
+ * Returns the new version, or `undefined` if the condition fails.
+ *
+ * @param attribute a result of `valueAttribute()`
+ */
+export async function write(
+  client: TableClient,
+  Key: ItemKey,
+  attribute: object,
+  expiresMs?: number,
+  ifVersion?: string | null,
+) {
+  const version = newVersion();
+  const Item = { ...Key, ...attribute, version, ...(expiresMs && expiryAttributes(expiresMs)) };
+  return (await client.send('put', { Item, ...versionCondition(ifVersion, version) })) && version;
+}
+
+export const remove = async (client: TableClient, Key: ItemKey, ifVersion?: string | null) =>
+  (await client.send('delete', { Key, ReturnValues: 'ALL_OLD', ...versionCondition(ifVersion) }))?.Attributes;

@@ -1,0 +1,39 @@
+// `update()`: a read and a conditional write, which are retried after a conflict.
+import { hasMethod } from './connection.js';
+import { expiryAfter, type ItemKey, liveEntry, valueAttribute } from './items.js';
+import { read, write } from './requests.js';
+import type { TableClient } from './table-client.js';
+
+/** Retries continue under fake timers. Importing host-timers.ts would exceed the size limit of the client entry. */
+const hostTimeout = setTimeout;
+const UPDATE_ATTEMPTS = 50;
+const BACKOFF_MS_MAX = 480;
+
+/** Every attempt of an `update()` conflicted with another write. It stored nothing. */
+export class KvConflictError extends Error {
+  override readonly name = 'KvConflictError';
+}
+
+export function update<Value>(
+  client: TableClient,
+  Key: ItemKey,
+  fn: (value: Value | undefined) => Value | PromiseLike<Value>,
+  ttlMs: number | undefined,
+): Promise<Value> {
+  return client.queueOf(Key).run(Key.sk, async (leaveQueue) => {
+    for (let attempt = 0; attempt < UPDATE_ATTEMPTS; attempt++) {
+      if (attempt > 0)
+        await new Promise((resolve) => hostTimeout(resolve, Math.random() * Math.min(4 ** attempt, BACKOFF_MS_MAX)));
+      const entry = liveEntry<Value>(await read(client, Key));
+      let value = fn(entry?.value) as Value;
+      if (hasMethod(value, 'then')) {
+        // The promise may wait for a later call on this key, or for ever. If it is already fulfilled, the write still precedes the next call.
+        Promise.resolve().then(leaveQueue);
+        value = await value;
+      }
+      const expiresMs = expiryAfter(ttlMs) ?? entry?.expiresMs;
+      if (await write(client, Key, valueAttribute(value), expiresMs, entry?.version ?? null)) return value;
+    }
+    throw new KvConflictError(`Cannot update the key '${Key.sk}': ${UPDATE_ATTEMPTS} attempts conflicted`);
+  });
+}
