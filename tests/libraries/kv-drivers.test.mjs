@@ -1,6 +1,7 @@
 // The drivers of `snowglobe/kv`, through their libraries.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { betterAuth } from 'better-auth';
 import { memoryAdapter } from 'better-auth/adapters/memory';
@@ -116,4 +117,57 @@ test("Better Auth's storage hands out a token once, and stores none that has exp
   const { set, get, getAndDelete } = betterAuthStorage((await memoryKv(t)).kv);
   await Promise.all([set('token', 'a', 0), set('late', 'b'), set('late', 'c', -1)]);
   assert.deepEqual(await Promise.all([getAndDelete('token'), getAndDelete('token'), get('late')]), ['a', null, null]);
+});
+
+/** Prefixes and keys that the store rejects. */
+const UNSTORABLE = [
+  ...['x'.repeat(1_025), encodeURIComponent('雪'.repeat(70)), '/'.repeat(342), '\ud800', '\udc00'].map((key) => ['a:', key]),
+  ['group/'.padEnd(1_024, 'x'), 'a'],
+  ['', ''],
+];
+
+test('for Keyv and unstorage, a key that cannot be stored is absent', async (t) => {
+  const { kv } = await memoryKv(t);
+  for (const [prefix, key] of UNSTORABLE) {
+    const [store, driver] = [keyvStore(kv, { prefix }), unstorageDriver(kv, { prefix })];
+    assert.deepEqual([await store.get(key), await store.has(key), await store.delete(key)], [undefined, false, false]);
+    assert.deepEqual([await driver.getItem(key), await driver.getItemRaw(key), await driver.hasItem(key)], [null, null, false]);
+    assert.deepEqual([await driver.getKeys(key), await collect(store.iterator(key))], [[], []]);
+    store.namespace = key;
+    await Promise.all([driver.removeItem(key), driver.clear(key), store.clear(), store.set(key, 1, -1)]);
+    await assert.rejects(store.set(key, 1), /^TypeError: key|^RangeError.*% and \/ count as three bytes/);
+  }
+  const cache = new Keyv6({ store: keyvStore(kv) });
+  await cache.set('\0', 1);
+  assert.deepEqual(await cache.get(['%'.repeat(400), '\0']), [undefined, 1]);
+});
+
+test('clear() removes earlier writes, and spares a write that follows its listing', async (t) => {
+  const store = keyvStore((await memoryKv(t)).kv);
+  await Promise.all([store.set('a', 1), store.set('b', 1), store.clear(), store.set('a', 2)]);
+  assert.deepEqual([await store.get('a'), await store.get('b')], [2, undefined]);
+});
+
+test("Better Auth's storage takes any key, in call order", async (t) => {
+  const { kv } = await memoryKv(t);
+  for (const [prefix, key] of [...UNSTORABLE, ['', '\0']]) {
+    const { get, set, getAndDelete, increment, delete: remove } = betterAuthStorage(kv, { prefix });
+    const calls = [get(key), set(key, 'a'), getAndDelete(key), increment(key, 3_600), remove(key), increment(key), get(key)];
+    assert.deepEqual(await Promise.all(calls), [null, undefined, 'a', 1, undefined, 1, 1]);
+  }
+});
+
+test('hashed keys are permanent, and no other key reaches them', async (t) => {
+  const { kv } = await memoryKv(t);
+  const repeated = ([text, count]) => text.repeat(count);
+  for (const { prefix, key, stored } of JSON.parse(readFileSync(new URL('../released/kv-hashed-keys.json', import.meta.url)))) {
+    const { get } = betterAuthStorage(kv, { prefix: repeated(prefix) });
+    await kv.set(stored, 'a');
+    assert.deepEqual([await get(repeated(key)), await get(stored.slice(stored.indexOf('%')))], ['a', null]);
+  }
+});
+
+test('Better Auth limits the rate of a long URL', async (t) => {
+  const send = authOn((await memoryKv(t)).kv);
+  for (const status of [...Array(10).fill(404), 429]) assert.equal((await send('x'.repeat(1_100))).status, status);
 });

@@ -1,6 +1,7 @@
 // Drivers for unstorage, Keyv and Better Auth. They import none of them, and never close the store. Their stored keys are permanent.
+import { callQueues } from './call-queues.js';
 import { expect } from './expect.js';
-import { checkPrefix, entryOf } from './items.js';
+import { checkPrefix, entryOf, exceedsKeyLimit, isWellFormed, versionOf } from './items.js';
 import { checked, TTL_MS_MAX } from './options.js';
 import { SCAN_ITEMS, type Store } from './store.js';
 import type { Kv } from './types.js';
@@ -16,30 +17,48 @@ const CLEAR_BATCH = 100;
 /** For all three libraries, a TTL of 0 means none. */
 const expiry = (ttl: number | undefined, unitMs: number) => ({ ttlMs: ttl ? Math.min(ttl * unitMs, TTL_MS_MAX) : undefined });
 
-/** The keys of one driver. */
-function keySpace(kv: Kv, options: DriverOptions | undefined, defaultPrefix: string, unitMs: number) {
+const fits = (text: string) => isWellFormed(text) && !exceedsKeyLimit(text);
+const isStorable = (key: string) => key !== '' && fits(key);
+
+/** A TTL that is computed from a past date is negative. */
+const isPast = (ttl: number | undefined) => ttl! < 0;
+
+/** No escaped key contains `%s`. JSON keeps lone surrogates distinct, which UTF-8 does not. */
+async function hashedKey(prefix: string, stored: string): Promise<string> {
+  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(JSON.stringify(stored)));
+  const hash = `%sha256:${Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, '0')).join('')}`;
+  // The hash covers the prefix, so one that leaves no room can be omitted.
+  return fits(prefix + hash) ? prefix + hash : hash;
+}
+
+/** The keys of one driver. Libraries build them from visitors' input, so one that cannot be stored is absent. */
+function keySpace(kv: Kv, options: DriverOptions | undefined, defaultPrefix: string) {
   expect(SCAN_ITEMS in Object(kv), 'kv', 'the result of openKv()');
   const { prefix = defaultPrefix } = checked(options, 'prefix');
   checkPrefix(prefix);
   const stored = (key: string) => prefix + `${key}`.replace(/[%/]/g, encodeURIComponent);
-  const items = (base = '') => (kv as Store)[SCAN_ITEMS](stored(base));
+  const items = (base = '') => (fits(stored(base)) ? (kv as Store)[SCAN_ITEMS](stored(base)) : []);
+  const get = async <Value>(key: string) => (isStorable(stored(key)) ? kv.get<Value>(stored(key)) : undefined);
+  const remove = async (key: string) => isStorable(stored(key)) && kv.delete(stored(key));
   return {
+    prefix,
     stored,
     items,
     original: (key: string) => key.slice(prefix.length).replace(/%2[5F]/g, decodeURIComponent),
-    has: async (key: string) => (await kv.get(stored(key))) !== undefined,
-    get: async (key: string) => (await kv.get<string>(stored(key))) ?? null,
-    async set(key: string, value: unknown, ttl?: number): Promise<void> {
-      // A TTL that is computed from a past date is negative.
-      await (ttl! < 0 ? kv.delete(stored(key)) : kv.set(stored(key), value, expiry(ttl, unitMs)));
+    has: async (key: string) => (await get(key)) !== undefined,
+    get,
+    async set(key: string, value: unknown, ttl: number | undefined, unitMs: number): Promise<void> {
+      if (isPast(ttl)) await remove(key);
+      else if (exceedsKeyLimit(stored(key)))
+        throw new RangeError("The key exceeds 1,024 bytes, including the driver's prefix. % and / count as three bytes each");
+      else await kv.set(stored(key), value, expiry(ttl, unitMs));
     },
-    async remove(key: string): Promise<void> {
-      await kv.delete(stored(key));
-    },
+    remove,
     async clear(base?: string): Promise<void> {
-      const keys: string[] = [];
-      const flush = () => Promise.all(keys.splice(0).map((key) => kv.delete(key)));
-      for await (const { sk } of items(base)) if (keys.push(sk) === CLEAR_BATCH) await flush();
+      const found: [key: string, version: string][] = [];
+      // The condition spares a value that was written after the listing.
+      const flush = () => Promise.all(found.splice(0).map(([key, ifVersion]) => kv.delete(key, { ifVersion })));
+      for await (const { sk, version } of items(base)) if (found.push([sk, versionOf(version)]) === CLEAR_BATCH) await flush();
       await flush();
     },
   };
@@ -47,16 +66,17 @@ function keySpace(kv: Kv, options: DriverOptions | undefined, defaultPrefix: str
 
 /** Returns a driver for `createStorage({ driver })` of unstorage. `ttl` is in seconds. The default prefix is `unstorage:`. */
 export function unstorageDriver(kv: Kv, options?: DriverOptions) {
-  const { items, original, has, get, set, remove, clear } = keySpace(kv, options, 'unstorage:', 1_000);
-  const setItem = (key: string, value: unknown, options?: { ttl?: number }) => set(key, value, options?.ttl);
+  const { items, original, has, get, set, remove, clear } = keySpace(kv, options, 'unstorage:');
+  const getItem = async (key: string) => (await get<string>(key)) ?? null;
+  const setItem = (key: string, value: unknown, options?: { ttl?: number }) => set(key, value, options?.ttl, 1_000);
   return {
     name: 'snowglobe',
     hasItem: has,
-    getItem: get,
-    getItemRaw: get as (key: string) => Promise<unknown>,
+    getItem,
+    getItemRaw: getItem as (key: string) => Promise<unknown>,
     setItem,
     setItemRaw: setItem,
-    removeItem: remove,
+    removeItem: async (key: string): Promise<void> => void (await remove(key)),
     async getKeys(base?: string): Promise<string[]> {
       const keys = [];
       for await (const { sk } of items(base)) keys.push(original(sk));
@@ -68,15 +88,17 @@ export function unstorageDriver(kv: Kv, options?: DriverOptions) {
 
 /** Returns a store for `new Keyv({ store })`, versions 5 and 6. TTLs are in milliseconds. The default prefix is `keyv:`. */
 export function keyvStore(kv: Kv, options?: DriverOptions) {
-  const { stored, items, original, has, set, clear } = keySpace(kv, options, 'keyv:', 1);
+  const { items, original, has, get, set, remove, clear } = keySpace(kv, options, 'keyv:');
   const baseOf = (namespace?: string) => (namespace ? `${namespace}:` : '');
   const store = {
     /** Set by Keyv 5, which also puts it before each key. */
     namespace: undefined as string | undefined,
+    /** Part of an adapter's interface in Keyv 5, which searches `url` for the names of databases. */
+    opts: { url: '' },
     has,
-    get: async <Value>(key: string) => kv.get<Value>(stored(key)),
-    set,
-    delete: async (key: string) => kv.delete(stored(key)),
+    get,
+    set: (key: string, value: unknown, ttl?: number) => set(key, value, ttl, 1),
+    delete: remove,
     clear: async (): Promise<void> => clear(baseOf(store.namespace)),
     async *iterator(namespace?: string): AsyncGenerator<unknown[], void> {
       // Keyv 6 clears a namespace through this iterator, so an unreadable value must throw only when it is used.
@@ -89,12 +111,26 @@ export function keyvStore(kv: Kv, options?: DriverOptions) {
 
 /** Returns a `secondaryStorage` for Better Auth. TTLs are in seconds. The default prefix is `auth:`. */
 export function betterAuthStorage(kv: Kv, options?: DriverOptions) {
-  const { stored, get, set, remove } = keySpace(kv, options, 'auth:', 1_000);
+  const { prefix, stored } = keySpace(kv, options, 'auth:');
+  const hashing = callQueues();
+  /** Rate limits also write under a visitor's path, so a key that cannot be stored is hashed. */
+  async function withKey<Result>(given: string, call: (key: string) => Promise<Result>): Promise<Result> {
+    const key = stored(given);
+    if (isStorable(key)) return call(key);
+    // Concurrent digests can finish in any order.
+    return hashing.queueOf(key).run(key, async (leaveQueue) => {
+      const result = call(await hashedKey(prefix, key));
+      leaveQueue();
+      return result;
+    });
+  }
   return {
-    get,
-    set,
-    delete: remove,
-    getAndDelete: async (key: string) => (await kv.take<string>(stored(key))) ?? null,
-    increment: (key: string, ttl?: number) => kv.increment(stored(key), expiry(ttl, 1_000)),
+    get: async (key: string) => (await withKey(key, (key) => kv.get<string>(key))) ?? null,
+    set: async (key: string, value: unknown, ttl?: number): Promise<void> => {
+      await withKey<unknown>(key, (key) => (isPast(ttl) ? kv.delete(key) : kv.set(key, value, expiry(ttl, 1_000))));
+    },
+    delete: async (key: string): Promise<void> => void (await withKey(key, (key) => kv.delete(key))),
+    getAndDelete: async (key: string) => (await withKey(key, (key) => kv.take<string>(key))) ?? null,
+    increment: (key: string, ttl?: number) => withKey(key, (key) => kv.increment(key, expiry(ttl, 1_000))),
   };
 }
