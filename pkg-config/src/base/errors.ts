@@ -1,7 +1,7 @@
 // AWS's exceptions as classes, for `err instanceof` and `err.name` in applications written for the AWS SDK. Each class has the
 // SDK's shape id, so the SDK's own classes recognise these errors too. They also have the fields of SDK v2 errors, such as
 // `code`, `statusCode` and `retryable`.
-import { isPageBuild } from './edition.js';
+import { isCore, isPageBuild } from './edition.js';
 import { TerminatedError } from './terminated-error.js';
 import type { AttributeValue, CancellationReason, ThrottlingReason } from './types/api.js';
 import type { ErrorMetadata } from './types/document.js';
@@ -247,7 +247,15 @@ const classes = /* @__PURE__ */ withShapeIds({
 /** Creates the error class of that name, or a plain {@link DynamoDBServiceException} if the API has none. */
 export function serviceException(failure: ServiceFailure): DynamoDBServiceException {
   const Exception = Object.hasOwn(classes, failure.name) ? classes[failure.name]! : DynamoDBServiceException;
-  return new Exception(failure);
+  return new Exception(isCore ? failure : withOwnerAdvice(failure));
+}
+
+/** Core advises importing the full entry. A caller that has done so has reached another owner's engine. */
+function withOwnerAdvice(failure: ServiceFailure): ServiceFailure {
+  const [missing] = /^snowglobe\/core does not include [^:]+/.exec(failure.message ?? '') ?? [];
+  const advice =
+    "the database's owner uses core, as openKv() does in a page. Open it with 'snowglobe' everywhere, or use another name";
+  return missing ? { ...failure, message: `${missing}: ${advice}` } : failure;
 }
 
 /** Errors that AWS's service framework returns before it dispatches an operation. `Error::type_prefix` is the engine's equivalent. */

@@ -206,6 +206,7 @@ test('each entry connects to a database that the other one serves', async (t) =>
   };
   await connected(full, core, { history: 1, cluster: { throttling: true } });
   const db = await connected(core, full);
+  await assert.rejects(db.executeStatement({ Statement: `SELECT * FROM ${TableName}` }), /PartiQL: .*owner.*openKv/);
   assert.throws(() => db.cluster.describe(), MISSING);
   await assert.rejects(db.cluster.kill(0), MISSING);
   await assert.rejects(db.metrics.describe(), MISSING);
