@@ -11,7 +11,13 @@ interface Stage {
   waiting: number;
   /** The end of the previous stage, while calls wait for it. */
   ready: Promise<void> | undefined;
-  readonly done: Deferred;
+  /** Created on demand, because nothing waits for most stages. */
+  done?: Deferred;
+}
+
+function endOf(stage: Stage): Promise<void> {
+  stage.done ??= deferred();
+  return stage.done.promise;
 }
 
 export class KeyQueue {
@@ -36,7 +42,8 @@ export class KeyQueue {
   async run<Result>(key: string, work: (leave: () => void) => Promise<Result>, kind?: unknown): Promise<Result> {
     let stage = this.#tails.get(key);
     if (!stage || !kind || stage.kind !== kind) {
-      stage = { kind, calls: 0, waiting: 0, ready: this.blocker(key)?.done.promise, done: deferred() };
+      const blocker = this.blocker(key);
+      stage = { kind, calls: 0, waiting: 0, ready: blocker && endOf(blocker) };
       this.#tails.set(key, stage);
     }
     stage.calls++;
@@ -46,7 +53,7 @@ export class KeyQueue {
       hasLeft = true;
       if (--stage.calls > 0) return;
       if (this.#tails.get(key) === stage) this.#tails.delete(key);
-      stage.done.resolve();
+      stage.done?.resolve();
     };
     try {
       if (stage.ready) {
@@ -68,7 +75,7 @@ export class KeyQueue {
       if (prefix !== undefined && !(key.startsWith(prefix) && this.blocker(key))) continue;
       // Later calls must not prolong the stage.
       tail.kind = undefined;
-      ends.push(tail.done.promise);
+      ends.push(endOf(tail));
     }
     return ends;
   }
