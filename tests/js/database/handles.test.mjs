@@ -136,6 +136,16 @@ for (const [name, entry, owner, handle] of [
       assert.deepEqual([await ids(db), attempts], [['kept'], 2]);
     });
 
+    test('opens again after an operator has granted access or freed space', async (t) => {
+      for (const reason of ['denied', 'full']) {
+        let attempts = 0;
+        const upgrade = () => ++attempts === 1 && Promise.reject(new owner.StorageError(reason, reason));
+        const db = handle(t, { version: 1, upgrade });
+        await assert.rejects(db.ready(), { reason });
+        assert.deepEqual(await ids(db), []);
+      }
+    });
+
     test('close() does not open an unused handle', async (t) => {
       const upgrade = t.mock.fn();
       const db = handle(t, { version: 1, upgrade });

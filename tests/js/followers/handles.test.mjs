@@ -231,3 +231,16 @@ describe('handles of one directory', { concurrency: true }, () => {
     assert.equal(await add(follower), 2);
   });
 });
+
+test('a lazy handle with other options opens once the owner has left', async (t) => {
+  for (const changed of [{ credentials: { A: 'new' } }, { encryptionKey: keyOf(1) }]) {
+    const { open, directory } = sharedDirectory(t);
+    const owner = await open();
+    const db = Snowglobe.lazy(optionsOf(directory, changed));
+    for (const call of [add(db), db.ready(), open(changed)].map((call) => call.catch((error) => error)))
+      assert.ok((await call) instanceof TypeError);
+    await owner.close();
+    assert.equal(await add(await db.ready()), 1);
+    await db.close();
+  }
+});

@@ -1,5 +1,6 @@
 // The options on which the handles of a directory must agree.
 import { shown } from '../../base/checks.js';
+import { whileOwnerStays } from '../../base/transient.js';
 import type { Credentials, Settings } from '../../database/options/options.js';
 import { isStorageAdapter } from '../../database/storage/adapter.js';
 import { optionMismatch, sharedOptions } from '../browser/tabs/options.js';
@@ -31,5 +32,5 @@ export function directoryMismatch(own: SharedOptions, owner: SharedOptions): Err
   if (name === undefined) return undefined;
   const difference =
     name === 'credentials' ? 'has other keys here than' : `is ${shown(own[name])} here, and ${shown(owner[name])}`;
-  return new TypeError(`The option ${name} ${difference} in the process that owns this database`);
+  return whileOwnerStays(new TypeError(`The option ${name} ${difference} in the process that owns this database`));
 }

@@ -1,6 +1,7 @@
 import { shown } from '../../../base/checks.js';
 import { isCore } from '../../../base/edition.js';
 import { StorageError } from '../../../base/storage-error.js';
+import { whileOwnerStays } from '../../../base/transient.js';
 import { replicaMismatch } from '../../../database/engine/replica-hooks.js';
 import type { DatabaseOptions, Settings } from '../../../database/options/options.js';
 import type { SharedOptions } from '../../remote/protocol.js';
@@ -41,9 +42,9 @@ export function optionMismatch(own: SharedOptions, leader: SharedOptions): Error
   if (leader['replica'] !== own['replica']) return replicaMismatch(leader['replica'], own['replica']);
   const name = Object.keys(own).find((option) => shown(own[option]) !== shown(leader[option]));
   if (name === undefined) return undefined;
-  return new TypeError(
+  const message =
     name === 'encryptionKey'
       ? 'Another tab has this database open without an encryptionKey. Close that tab, and opening with a key will encrypt the database'
-      : `The option ${name} is ${shown(own[name])} here, and ${shown(leader[name])} in the tab that has this database open`,
-  );
+      : `The option ${name} is ${shown(own[name])} here, and ${shown(leader[name])} in the tab that has this database open`;
+  return whileOwnerStays(new TypeError(message));
 }
