@@ -8,7 +8,7 @@ import type { BackupEngine, BackupJob } from '../database/engine/backup-jobs.js'
 import type { Session } from '../database/engine/session.js';
 import type { Settings } from '../database/options/options.js';
 import { lazyModule } from './lazy-modules.js';
-import { transferHost } from './transfers.js';
+import { failTransfer, transferHost } from './transfers.js';
 
 /** On a single owner or a root. Returns false if the name is taken. */
 export async function restoreTable(session: Session, settings: Settings, request: TableRequest): Promise<boolean> {
@@ -37,7 +37,11 @@ export function runBackups(session: Session, settings: Settings, database: Archi
   const host: OperationHost = {
     ...database,
     describeTable: (name) => describeTable(session, name),
-    runExport: async (job, read) => (await lazyModule('transfers')).runExport(transferHost(session, settings), job, read),
+    runExport: (job, read) =>
+      lazyModule('transfers').then(
+        ({ runExport }) => runExport(transferHost(session, settings), job, read),
+        (error) => failTransfer(session, job.id, error),
+      ),
   };
   const run = async (job: BackupJob) => new (await lazyModule('archive')).ArchiveOperation(session, host).run(job);
   const take = () => (session.isOpen ? session.use((engine) => (engine as BackupEngine).takeBackupJob()) : undefined);

@@ -39,7 +39,8 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
       closeWhenCleared(settings, handle);
       try {
         if (isKeyInDoubt) await closeOlder();
-        if (!isCore && !isPageBuild) resumeRestores(settings, handle);
+        const resuming = !isCore && !isPageBuild && resumeRestores(settings, handle);
+        if (resuming) await resuming;
         if (hasSchema(settings)) await migrate(handle, settings, tables, progress);
         progress?.complete();
       } catch (error) {
@@ -82,25 +83,28 @@ async function hasOtherKey({ handles }: Location, settings: Settings): Promise<b
 }
 
 /** Continues the restores of single tables. @throws StorageError if the restore of the whole database is incomplete */
-function resumeRestores(settings: Settings, { opened: { backend } }: DatabaseHandle): void {
+function resumeRestores(settings: Settings, { opened: { backend } }: DatabaseHandle): Promise<void> | undefined {
   const job = backend.session?.isOpen ? backend.session.use(blockingJob) : undefined;
   if (job !== undefined) {
     const { failure } = backend.session!.use((engine) => jobState(engine, job));
     const state = failure === undefined ? 'is incomplete: repeat the restore to resume it' : `has failed: ${failure.message}`;
     throw new StorageError('damaged', `the restore of the database "${settings.name}" from "${job.from}" ${state}`);
   }
-  if (settings.readOnly) return;
+  if (settings.readOnly) return undefined;
   let known: unknown;
-  const resume = (): void => {
+  const resume = (): Promise<void> | undefined => {
     const { session } = backend;
-    if (session === known || session?.isOpen !== true) return;
+    if (session === known || session?.isOpen !== true) return undefined;
     known = session;
-    if (session.use(storedJobs).length === 0) return;
-    void lazyModule('archive').then(({ restoresOf }) => restoresOf(session, settings).resume());
+    if (session.use(storedJobs).length === 0) return undefined;
+    return lazyModule('archive').then(({ restoresOf }) => restoresOf(session, settings).resume());
   };
-  resume();
+  // An owner with an archive has loaded the script. Otherwise that can fail, and must fail the opening.
+  if (settings.archive === undefined) return resume();
+  void resume();
   // A Durable Object's engine may be evicted and loaded again.
-  if (settings.archive !== undefined && backend.session !== backend) backend.onChange(resume, false);
+  if (backend.session !== backend) backend.onChange(resume, false);
+  return undefined;
 }
 
 /** For a single owner; other backends schedule their own work. */
