@@ -4,6 +4,7 @@ import type { StorageAdapter, StorageOperation } from '../../database/storage/ad
 import { differInCase, isReserved } from '../../database/storage/file-names.js';
 import { applyEach, keysOf, objectName } from '../object-stores/object-store.js';
 import { retryLocked } from './brief-locks.js';
+import { withOwnerOf } from './file-owner.js';
 import {
   abandonFile,
   deleteFile,
@@ -124,7 +125,7 @@ export class ArchiveFolder implements StorageAdapter {
   }
 
   async #host(): Promise<FileSystem> {
-    this.host ??= await realFileSystem();
+    this.host ??= await withOwnerOf(await realFileSystem(), this.root);
     return this.host;
   }
 
@@ -155,7 +156,7 @@ export class ArchiveFolder implements StorageAdapter {
     if (!this.#hasCleaned) await this.#clean(host);
     const [staged, path] = [this.#path(`${STAGING}/${crypto.randomUUID()}`), this.#path(name)];
     try {
-      await inFolderOf(host, staged, () => writeDurably(host, staged, value));
+      await inFolderOf(host, staged, () => writeDurably(host, staged, path, value));
       const result = await inFolderOf(host, path, () =>
         publish(host, staged, path).catch((error) => {
           // Any of its parents may be recreated.

@@ -3,6 +3,7 @@
 import type { Bucket } from '../../database/storage/bucket.js';
 import { isReserved, nameOf, textOf } from '../../database/storage/file-names.js';
 import { TransferFailure } from '../../database/transfers/failure.js';
+import { withOwnerOf } from './file-owner.js';
 import { exists, listFiles, makeFolder, namesIn, openToRead, writeFile } from './folder-files.js';
 import { type FileSystem, ignoreAbsent, ignoreMissing, realFileSystem } from './folder-host.js';
 
@@ -22,7 +23,7 @@ export class FolderBucket implements Bucket {
 
   /** `root` is an absolute path. */
   static async open(root: string, simulated?: FileSystem): Promise<FolderBucket> {
-    return new FolderBucket(simulated ?? (await realFileSystem()), root);
+    return new FolderBucket(simulated ?? (await withOwnerOf(await realFileSystem(), root)), root);
   }
 
   async get(key: string): Promise<AsyncIterable<Uint8Array> | undefined> {
@@ -37,7 +38,7 @@ export class FolderBucket implements Bucket {
       const plain = host.paths.join(folder, part);
       await makeFolder(host, folder);
       // Creating it first decides between concurrent writers of names that differ only in case.
-      await (isFile ? host.files.writeFile(plain, '', { flag: 'wx' }) : host.files.mkdir(plain)).catch(async (error) => {
+      await (isFile ? host.files.writeFile(plain, '', { flag: 'wx' }) : makeFolder(host, plain)).catch(async (error) => {
         if (!(await exists(host, plain))) throw error;
       });
       return (await namesIn(host, folder)).includes(part);

@@ -2,6 +2,7 @@
 // event loop. So on a local file system, those that normally stay in the kernel's caches are synchronous.
 import type { FileHandle } from 'node:fs/promises';
 import { type Access, mayBeLocked, retryLocked } from './brief-locks.js';
+import { giveToOwner, makeOwnedFolder } from './file-owner.js';
 import {
   codeOf,
   type DenoLike,
@@ -161,14 +162,21 @@ export const abandonFile = (host: FileSystem, path: string, error: unknown, guar
 
 /** Writes in place, without a flush. */
 export const writeFile = (host: FileSystem, path: string, bytes: Uint8Array, guard?: Guard): Promise<void> =>
-  change(host, { path, mode: 'write' }, guard, () => host.files.writeFile(path, bytes));
+  change(host, { path, mode: 'write' }, guard, () => host.files.writeFile(path, bytes).finally(() => giveToOwner(host, path)));
 
-/** The content is durable, but the name is not before its folder is flushed. */
-export async function writeDurably(host: FileSystem, path: string, bytes: Uint8Array, guard?: Guard): Promise<void> {
+/** Writes a file that will be renamed to `destination`. The content is durable, but the name is not before its folder is flushed. */
+export async function writeDurably(
+  host: FileSystem,
+  path: string,
+  destination: string,
+  bytes: Uint8Array,
+  guard?: Guard,
+): Promise<void> {
   const { files, writesThrough } = host;
   const { O_CREAT, O_SYNC, O_TRUNC, O_WRONLY } = files.constants;
   await change(host, { path, mode: 'write' }, guard, async () => {
     const file = await openFile(host, path, writesThrough ? O_CREAT | O_SYNC | O_TRUNC | O_WRONLY : 'w');
+    giveToOwner(host, path, destination);
     try {
       await writeTo(file, bytes);
       if (!writesThrough && bytes.length > 0) await file.sync();
@@ -255,7 +263,10 @@ export async function rewriteFile(host: FileSystem, path: string, bytes: Uint8Ar
 export async function makeFolder(host: FileSystem, path: string): Promise<void> {
   const { files, paths } = host;
   try {
-    await retryLocked(host, { path, mode: 'write' }, () => files.mkdir(path, { recursive: true }));
+    await retryLocked(host, { path, mode: 'write' }, () => {
+      if (host.owner !== undefined) makeOwnedFolder(host, path);
+      return files.mkdir(path, { recursive: true });
+    });
   } catch (error) {
     if (codeOf(error) !== 'ENOENT' || paths.dirname(path) === path) throw error;
     await makeFolder(host, paths.dirname(path));

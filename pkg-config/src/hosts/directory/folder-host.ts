@@ -17,7 +17,9 @@ export interface ProcessIdentity {
 /** The part of Deno that is used here. */
 export interface DenoLike {
   readonly version: { readonly deno: string };
-  readonly permissions?: { querySync(permission: { name: 'run' } | { name: 'read'; path: string }): { state: string } };
+  readonly permissions?: {
+    querySync(permission: { name: 'run' } | { name: 'sys'; kind: 'uid' } | { name: 'read'; path: string }): { state: string };
+  };
   open(path: string, options: { read: true; write: true }): Promise<DenoFile>;
 }
 
@@ -41,6 +43,8 @@ export interface FileSystem {
   readonly writesThrough: boolean;
   /** Whether the directory is on a local file system of Linux, where `stat` is never stale. See {@link hostOf}. */
   readonly isLocal?: boolean;
+  /** Set if root uses another user's directory: the user and group of what it creates. */
+  readonly owner?: { readonly uid: number; readonly gid: number };
 }
 
 export interface FolderHost extends FileSystem {

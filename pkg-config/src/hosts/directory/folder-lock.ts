@@ -11,6 +11,7 @@ import { ENTRIES } from '../../database/storage/file-names.js';
 import { hex } from '../../database/storage/keys.js';
 import type { RevocableLock } from '../../database/storage/revocable-lock.js';
 import { mayBeLocked, retryLocked } from './brief-locks.js';
+import { giveToOwner } from './file-owner.js';
 import { deleteFile, openToRead } from './folder-files.js';
 import { type Holder, isLockedBySystem, readLock, whyHeld } from './folder-holder.js';
 import { codeOf, type DenoFile, type DenoLike, type FolderHost, ignoreAbsent, isAbsent, isSameFile } from './folder-host.js';
@@ -157,6 +158,7 @@ export class FolderLock extends LosableLock implements RevocableLock {
       if (codeOf(error) === 'EEXIST') return undefined;
       throw error;
     }
+    giveToOwner(host, path);
     const lock = new FolderLock(host, root, path, claim);
     try {
       await lock.#initialize(fd);

@@ -3,6 +3,7 @@
 // it. Its successor removes that folder before it reads anything, and the file system then rejects the late operations.
 import { ignoreFull } from '../../base/storage-error.js';
 import { mayBeLocked, retryLocked } from './brief-locks.js';
+import { giveToOwner } from './file-owner.js';
 import {
   abandonFile,
   deleteFile,
@@ -158,7 +159,7 @@ export class Staging {
     };
     const writeVia = async (temporary: string, guardWrite?: Guard): Promise<void> => {
       try {
-        await writeDurably(host, temporary, bytes, guardWrite);
+        await writeDurably(host, temporary, path, bytes, guardWrite);
         await inFolderOf(host, path, () => renameFile(host, temporary, path, guardRename), this.#confirm);
       } catch (error) {
         // Otherwise each retry on a full disk would leave another file.
@@ -198,8 +199,10 @@ export class Staging {
     const { files, paths } = this.host;
     const { O_CREAT, O_WRONLY } = files.constants;
     return this.#withTemporary(async () => {
+      const path = paths.join(this.#folder, APPENDING);
       // Truncating it would make ext4 write it to the disk each time.
-      const file = await openToWrite(this.host, paths.join(this.#folder, APPENDING), O_CREAT | O_WRONLY);
+      const file = await openToWrite(this.host, path, O_CREAT | O_WRONLY);
+      giveToOwner(this.host, path);
       await writeTo(file, new TextEncoder().encode(`${keys.join('\n')}\n\n`)).finally(() => file.close());
     });
   }

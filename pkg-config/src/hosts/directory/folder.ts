@@ -10,6 +10,7 @@ import { type DirectAppends, deferredPut, directAppends } from '../../database/s
 import { AppendFile } from './append-file.js';
 import { AppendPace } from './append-pace.js';
 import { mayBeLocked, retryLocked } from './brief-locks.js';
+import { withOwnerOf } from './file-owner.js';
 import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
 import {
   flushFolder,
@@ -94,6 +95,7 @@ export class Folder implements StorageAdapter {
     let host = simulated ?? (await realHost());
     const { paths } = host;
     const root = paths.resolve(directory);
+    if (simulated === undefined) host = await withOwnerOf(host, root);
     if (!claim?.mustExist)
       await makeFolder(host, paths.join(root, ENTRIES)).catch((cause: Error) => {
         const { reason } = storageError(root, cause);
@@ -117,6 +119,11 @@ export class Folder implements StorageAdapter {
   /** Opens the same directory again, once this is closed. */
   reopen(): Promise<Folder> {
     return Folder.open(this.#root, this.#preallocates, this.#simulated);
+  }
+
+  /** For code that inspects the directory's layout. */
+  get location(): { readonly host: FolderHost; readonly root: string } {
+    return { host: this.#host, root: this.#root };
   }
 
   get [revocableLock](): DirectoryLock {

@@ -1,9 +1,12 @@
 // `snowglobe verify` and `snowglobe salvage`: check a database in a directory, and copy what is readable of it.
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type OpenOptions, type SalvageLoss, type SalvageReport, Snowglobe } from 'snowglobe';
+import { withOwnerOf } from '../../hosts/directory/file-owner.js';
+import { makeFolder, writeFile } from '../../hosts/directory/folder-files.js';
+import { realFileSystem } from '../../hosts/directory/folder-host.js';
 import { type DataFlags, dataOptions, defaultName, nameHelp } from './data-directory.js';
 import { keyHelp, readKeys } from './keys.js';
 import { count, UsageError } from './usage.js';
@@ -85,7 +88,7 @@ export async function salvageDatabase(args: string[]): Promise<void> {
   if (!to) throw new UsageError('--to is required');
   if (existsSync(to) && (await readdir(to)).length > 0) throw new Error(`${to} is not empty`);
   const source = await options();
-  await mkdir(to, { recursive: true });
+  await makeFolder(await fileSystemOf(to), to);
   try {
     await report(await Snowglobe.salvage(source, { storage: { directory: to } }), to, 'Copied the database to');
   } catch (error) {
@@ -94,6 +97,8 @@ export async function salvageDatabase(args: string[]): Promise<void> {
     throw error;
   }
 }
+
+const fileSystemOf = async (directory: string) => withOwnerOf(await realFileSystem(), directory);
 
 async function report(
   { losses, damagedJournal: cut, skipped, repaired = [] }: SalvageReport,
@@ -108,7 +113,7 @@ async function report(
   const outdated = losses.filter(({ kind }) => kind === 'outdated').map(line);
   if (outdated.length > PRINTED_ITEMS_MAX) {
     const file = join(directory, 'outdated-items.txt');
-    await writeFile(file, `${outdated.join('\n')}\n`);
+    await writeFile(await fileSystemOf(directory), file, Buffer.from(`${outdated.join('\n')}\n`));
     console.log(`${count(outdated.length)} may be outdated or deleted: see ${file}`);
   } else for (const text of outdated) console.log(text);
   console.log(`${summary} ${directory}${losses.length === 0 && cut === undefined ? '. Nothing was lost' : ''}`);
