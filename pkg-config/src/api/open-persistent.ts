@@ -58,6 +58,7 @@ import { openJointly } from './joint-opening.js';
 import { importFollowers, lazyModule } from './lazy-modules.js';
 import { Location } from './locations.js';
 import { compact, type SalvageReport, verify } from './maintenance.js';
+import { warnOfNeighbours } from './neighbours.js';
 import { inMemory, isInMemory, type OpenDatabase, openInMemory, rejectKey, withSession } from './open.js';
 import { readSnapshot, type SnapshotSource } from './snapshot-reader.js';
 import type { Format, Source } from './source.js';
@@ -166,6 +167,12 @@ export async function openStored(settings: Settings, seed: number | undefined): 
 
 const isEmpty = async (storage: StorageAdapter, settings: Settings): Promise<boolean> =>
   (await survey(formatOf(await engineModule()), withDeadline(storage, settings), settings.name)).liveKeys.length === 0;
+
+/** Regions share their directory on purpose, as do the databases of a `DirectoryStorage`. A damaged neighbour must not fail the opening. */
+async function checkNewName(folder: FolderStorage, settings: Settings): Promise<void> {
+  if (isNamedAsRegion(settings)) return;
+  await warnOfNeighbours(folder, settings.name, (name) => isEmpty(folder, { ...settings, name })).catch(() => {});
+}
 
 /** The parts of this module that `followers.ts` needs. */
 export interface OpeningSteps {
@@ -404,6 +411,7 @@ async function intoStorage(
     adapter = await open();
     storage = withDeadline(adapter, settings);
     const { empty, ...surveyed } = await surveyEmpty(format, storage, settings.name, 'restore');
+    if (!isPageBuild && adapter instanceof FolderStorage) await checkNewName(adapter, settings);
     // Without a lock, another process may be using the same data key.
     if (settings.encryptionKey && storage.isExclusive === true)
       ownsKey = (await getValue(storage, cipherKey(settings.name))) === undefined;
@@ -593,6 +601,7 @@ async function fromStorage(
       throw new StorageError('busy', `another process is deleting the database "${settings.name}"`);
     }
     for (const reason of found.refused) warnOfFallback(settings.name, reason);
+    if (!isPageBuild && found.engine === undefined && adapter instanceof FolderStorage) await checkNewName(adapter, settings);
     const engine = await backfilled(
       found.engine ?? (new module.Engine(options()) as Engine & StoredEngine),
       settings.host.pauses,

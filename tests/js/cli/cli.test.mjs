@@ -124,6 +124,7 @@ describe('the command', () => {
       const server = await startServer('--data', data, ...args);
       assert.deepEqual((await client(server).listTables()).TableNames, tables);
       await server.stop();
+      assert.equal(/"snowglobe".*"shop"/.test(server.complaints()), args.length === 0);
     }
   });
 
