@@ -64,6 +64,8 @@ def _start_server(config: pytest.Config) -> str:
         # session it is spared by Ctrl-C, so that fixtures can still be torn down.
         server = subprocess.Popen(
             [node, launcher, "serve", *options, f"--region={_REGION}", "--console=none"],
+            # Tests sign with any key, also in an environment that has a real server's.
+            env={name: text for name, text in os.environ.items() if name != "SNOWGLOBE_ACCESS_KEY"},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=log,

@@ -259,6 +259,8 @@ test('the keys of --to and of the source are their own; those of the source may 
   const { code, stdout, stderr } = await copy([...args, '--access-key', 'WRITER:writer-secret'], { env });
   assert.deepEqual([code, stdout], [0, 'Shop-global: 0 items copied\n'], stderr);
   assert.doesNotMatch(refused.stderr + stderr, /secret/);
+  const again = await copy(args, { env: { ...env, SNOWGLOBE_ACCESS_KEY: 'WRITER:writer-secret' } });
+  assert.equal(again.code, 0, again.stderr);
   await Promise.all([from.stop(), to.stop()]);
 });
 

@@ -4,6 +4,7 @@ import { backoffMs } from '../../base/backoff.js';
 import { isRecord } from '../../base/checks.js';
 import { excerpt } from '../../base/formats/visible.js';
 import { statusPath } from '../../database/client/status-route.js';
+import { readAccessKeys } from './access-keys.js';
 import { awsDomain, type Identity, isAws, resolveIdentity } from './credentials.js';
 import { signPost } from './signature.js';
 import { UsageError } from './usage.js';
@@ -86,10 +87,13 @@ export class EndpointClient implements Client {
     readonly identity: Identity,
   ) {}
 
-  /** `address` is a URL, or `aws`. `key` is the value of --access-key. @throws UsageError */
-  static async open(option: string, address: string, region?: string, key?: string): Promise<EndpointClient> {
+  /** `address` is a URL, or `aws`. `flag` is the value of --access-key. @throws UsageError */
+  static async open(option: string, address: string, region?: string, flag?: string): Promise<EndpointClient> {
     const url = address === 'aws' ? undefined : urlOf(option, address);
-    const identity = await resolveIdentity(url === undefined || isAws(url.hostname), region, undefined, key);
+    const isOnAws = url === undefined || isAws(url.hostname);
+    // SNOWGLOBE_ACCESS_KEY is never one of AWS's keys, and in `copy` it is the target's.
+    const key = flag === undefined && (isOnAws || option === '--from') ? undefined : readAccessKeys(flag)?.[0];
+    const identity = await resolveIdentity(isOnAws, region, undefined, key);
     return new EndpointClient(url ?? new URL(`https://dynamodb.${identity.region}.${awsDomain(identity.region)}`), identity);
   }
 

@@ -2,6 +2,7 @@
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
 import { accessOf } from '../../database/client/operations.js';
+import { readAccessKeys } from './access-keys.js';
 import { type Client, EndpointClient, endpointFromEnvironment } from './client.js';
 import { CopyState } from './copy-state.js';
 import { isAws } from './credentials.js';
@@ -10,7 +11,7 @@ import { type KeyFlags, keyHelp, keyOptions, readKeys } from './keys.js';
 import { LocalClient } from './local-client.js';
 import { RateLimiter } from './rate-limiter.js';
 import { type CopyOptions, InterruptedError, TableCopy } from './table-copy.js';
-import { accessKey, integer, UsageError } from './usage.js';
+import { integer, UsageError } from './usage.js';
 
 const help = `Usage: snowglobe copy TABLE... --from URL (--data DIR | --to URL | --file FILE) [options]
 
@@ -23,7 +24,7 @@ Rerun the same command to resume an interrupted copy. Table names can contain *,
   --no-compression        write uncompressed data to --data
   --key-file FILE         ${keyHelp}
   --to URL                copy to this endpoint, such as http://127.0.0.1:8000
-  --access-key ID:SECRET  credentials for --to, if it requires them
+  --access-key ID:SECRET  credentials for --to, if it requires them (default $SNOWGLOBE_ACCESS_KEY)
   --file FILE             write a snapshot for Snowglobe.restore()
   --region NAME           source region (default AWS_REGION)
   --limit N               maximum number of items to copy per table
@@ -128,7 +129,7 @@ async function openTarget(source: EndpointClient, destination: Destination): Pro
     });
   }
   validateTarget(source.url, to);
-  const [accessKeyId, secretAccessKey] = accessKey(key ?? 'local:local');
+  const [accessKeyId, secretAccessKey] = readAccessKeys(key)?.[0] ?? ['local', 'local'];
   return EndpointClient.withIdentity('--to', to, {
     region: source.region,
     credentials: async () => ({ accessKeyId, secretAccessKey }),

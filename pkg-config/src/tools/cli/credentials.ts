@@ -2,8 +2,9 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { AccessKey } from './access-keys.js';
 import type { Credentials } from './signature.js';
-import { accessKey, UsageError } from './usage.js';
+import { UsageError } from './usage.js';
 
 export interface Identity {
   readonly region: string;
@@ -20,7 +21,7 @@ export const awsDomain = (region: string): string => (region.startsWith('cn-') ?
 
 /**
  * Local endpoints accept any credentials, so the SDK is consulted for them only if the environment names a profile. If no region is
- * configured, `fallback` gives that of a local endpoint, and the advice for AWS. `key` is an `ID:SECRET` that replaces the environment's.
+ * configured, `fallback` gives that of a local endpoint, and the advice for AWS. `key` replaces the environment's.
  *
  * @throws UsageError if credentials are required and missing
  */
@@ -28,14 +29,17 @@ export async function resolveIdentity(
   isRequired: boolean,
   region: string | undefined,
   fallback = { region: 'local-1', advice: 'use --region, or set AWS_REGION' },
-  key?: string,
+  key?: AccessKey,
 ): Promise<Identity> {
   const missingRegion = (): never => {
     throw new UsageError(`A region is required: ${fallback.advice}`);
   };
   const { env } = process;
-  const [accessKeyId, secretAccessKey, token]: (string | undefined)[] =
-    key === undefined ? [env['AWS_ACCESS_KEY_ID'], env['AWS_SECRET_ACCESS_KEY'], env['AWS_SESSION_TOKEN']] : accessKey(key);
+  const [accessKeyId, secretAccessKey, token]: (string | undefined)[] = key ?? [
+    env['AWS_ACCESS_KEY_ID'],
+    env['AWS_SECRET_ACCESS_KEY'],
+    env['AWS_SESSION_TOKEN'],
+  ];
   const named = region ?? env['AWS_REGION'] ?? env['AWS_DEFAULT_REGION'];
   if (accessKeyId && secretAccessKey) {
     const credentials = { accessKeyId, secretAccessKey, sessionToken: token || undefined };

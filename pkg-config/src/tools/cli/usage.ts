@@ -28,13 +28,6 @@ export function assignment(option: string, text: string): [string, string] {
   return [text.slice(0, sign), text.slice(sign + 1)];
 }
 
-/** Parses `ID:SECRET`. */
-export function accessKey(text: string): [string, string] {
-  const colon = text.indexOf(':');
-  if (colon < 1 || colon === text.length - 1) throw new UsageError('--access-key must be ID:SECRET');
-  return [text.slice(0, colon), text.slice(colon + 1)];
-}
-
 /** Formats a count, such as `1,200 items`. */
 export function count(amount: number, noun = 'item'): string {
   return `${amount.toLocaleString('en')} ${noun}${amount === 1 ? '' : 's'}`;

@@ -6,10 +6,11 @@ import { parseArgs } from 'node:util';
 import type { ArchiveOptions, OpenOptions, RegionNetworkOptions } from 'snowglobe';
 import type { ServedBuckets } from '../../server/buckets.js';
 import type { TableDelays } from '../../server/table-delays.js';
+import { readAccessKeys } from '../access-keys.js';
 import { DAYS_MAX, locationHelp } from '../archive/location.js';
 import { keyHelp, keyOptions } from '../keys.js';
 import { bundledConsole } from '../listener/console-files.js';
-import { accessKey, assignment, integer, UsageError } from '../usage.js';
+import { assignment, integer, UsageError } from '../usage.js';
 import { checkDynaliteOptions, emulatorHelp, emulatorOptions, tableDelaysOf, withEmulatorFlags } from './emulator-flags.js';
 import type { SeparateOptions } from './separate-databases.js';
 
@@ -53,7 +54,7 @@ Serve a database and its console over HTTP.
   --template PATH         create missing tables from a template, such as CloudFormation or serverless.yml (repeatable)
   --parameter NAME=VALUE  set a template parameter (repeatable)
   --buckets DIR           use each subdirectory as an S3 bucket for import and export
-  --access-key ID:SECRET  require requests to be signed with this key (repeatable)
+  --access-key ID:SECRET  require requests to be signed with this key (repeatable; default $SNOWGLOBE_ACCESS_KEY)
   --private               allow only loopback origins; with --access-key, require a key on every route
   --cors ORIGINS          allow only these origins: https://a.example,http://localhost:5173
   --verbose               log each API request
@@ -221,7 +222,8 @@ function parse(args: string[]): Command | 'help' | 'version' {
       const directory = buckets.find(name);
       return directory === undefined ? undefined : { directory };
     };
-  if (values['access-key'] !== undefined) open.credentials = Object.fromEntries(values['access-key'].map(accessKey));
+  const accessKeys = readAccessKeys(values['access-key']);
+  if (accessKeys !== undefined) open.credentials = Object.fromEntries(accessKeys);
   return {
     open,
     directory: values.data,
