@@ -135,3 +135,27 @@ test("--data shows an application's writes as they happen", async (t) => {
   await page.getByRole('gridcell', { name: 'later' }).waitFor();
   await page.close();
 });
+
+test('with --write, a directory is editable only while its application runs', async (t) => {
+  const shared = sharedDirectory(t);
+  const first = await shared.open({ template: NOTES });
+  await first.documentClient().put({ TableName: 'Note', Item: { id: 'a', text: 'first' } });
+  await first.close();
+  const proxy = shared.start([process.execPath, cli, 'console', '--data', shared.directory, '--write']);
+  const page = await browser.context.newPage();
+  await page.goto(/http:\S+/.exec(await proxy.line())[0]);
+  await openTable(page, 'Note');
+  await page.getByRole('gridcell', { name: 'first' }).click();
+  const [drawer, badge] = [page.getByTestId('drawer'), page.getByRole('banner').getByText('read-only')];
+  const save = drawer.getByRole('button', { name: 'Save' });
+  await drawer.getByText('snowglobe serve').waitFor();
+  assert.equal(await save.count(), 0);
+  await badge.click();
+  await saveScreenshots(page, 'proxy-without-owner');
+  const second = await shared.open({ template: NOTES });
+  await save.waitFor();
+  assert.equal(await badge.count(), 0);
+  await second.close();
+  await badge.waitFor();
+  await page.close();
+});

@@ -44,6 +44,8 @@ export interface OpenDatabase {
   changeKey?(key: MasterKey): Promise<void>;
   /** Set while an encrypted database is loaded in this thread. */
   readonly encryption?: EncryptedStorage | undefined;
+  /** Set with `readOnly`, where the engine does not count the journal. */
+  readonly journalBytes?: number;
   /** Set if the host has more to report than the backend. */
   readonly status?: (() => Promise<DatabaseStatus>) | undefined;
   /** Set where the host may cancel a caller of `close()`. Each later caller then closes the database again. */

@@ -74,7 +74,7 @@ async function tryRecover(source: Source): Promise<Recovered | undefined> {
 async function start(module: EngineModule, source: Source, { engine, refused }: Recovered): Promise<OpenDatabase> {
   const { name, seed, clock, host } = source.settings;
   checkVersion(engine, source.settings);
-  source.reads.dropJournal();
+  const journalBytes = source.reads.dropJournal();
   for (const reason of refused) warnOfFallback(name, reason);
   engine.makeReadOnly();
   await backfilled(engine);
@@ -85,6 +85,7 @@ async function start(module: EngineModule, source: Source, { engine, refused }: 
   return {
     backend,
     events,
+    journalBytes,
     encryption: source.encryption,
     changeKey: () => Promise.reject(readOnlyError(name, 'change its key')),
     close: () => backend.close(),

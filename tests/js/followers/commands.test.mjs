@@ -6,7 +6,7 @@ import { describe, test } from 'node:test';
 import { runCommand } from '../../support/command.mjs';
 import { cli } from '../../support/package.mjs';
 import { add, read, TableName } from './counters.mjs';
-import { sharedDirectory, until } from './support.mjs';
+import { needsSignals, sharedDirectory, until } from './support.mjs';
 
 const Key = { id: { S: 'n' } };
 
@@ -34,6 +34,21 @@ describe('commands with --data', { concurrency: 2 }, () => {
     assert.match((await runCommand(['status', '--data', directory])).stderr, /encrypted.*--key-file/s);
   });
 
+  test('status reports an owner that hangs, and the stored journal once it has ended', needsSignals, async (t) => {
+    const { directory, peer } = sharedDirectory(t);
+    const owner = peer();
+    assert.equal(await owner.send('add'), 1);
+    const status = async () => {
+      const { code, stdout } = await runCommand(['status', '--data', directory, '--json']);
+      const { problems, shards } = JSON.parse(stdout);
+      return [code, problems.map((problem) => problem.code), shards[0].storedBytes > 0];
+    };
+    owner.child.kill('SIGSTOP');
+    assert.deepEqual(await status(), [1, ['unreachable'], false]);
+    await owner.kill();
+    assert.deepEqual(await status(), [0, [], true]);
+  });
+
   test('export reads beside an owner without followers, and lists several databases', async (t) => {
     const { open, directory } = sharedDirectory(t);
     await (await open({ name: 'tenants/Acme' })).close();
@@ -52,7 +67,8 @@ describe('commands with --data', { concurrency: 2 }, () => {
       post(url, `DynamoDB_20120810.${operation}`, { TableName, ...input }, { 'x-snowglobe-token': token });
     const shown = async () => (await call('GetItem', { Key })).Item?.n.N;
     const Item = { ...Key, n: { N: '1' }, data: { B: 'AQI=' } };
-    assert.match((await call('PutItem', { Item })).__type, /AccessDeniedException/);
+    assert.match(await proxy.line(), /read-only.*followers.*snowglobe serve/);
+    assert.match(JSON.stringify(await call('PutItem', { Item })), /AccessDeniedException.*snowglobe serve/);
     assert.equal(typeof (await call('DescribeTable')).Table.CreationDateTime, 'number');
     const first = await open();
     await until(async () => (await call('PutItem', { Item })).__type === undefined);

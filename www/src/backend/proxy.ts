@@ -12,6 +12,8 @@ type Target = {
   readonly endpoint: string;
   readonly region: string;
   readonly readOnly: boolean;
+  /** Set if the target is read-only despite --write. That can change at any time. */
+  readonly writeObstacle?: string;
   readonly isDirectory?: boolean;
 };
 
@@ -23,12 +25,12 @@ export class ProxyBackend extends BasicBackend {
   override readonly isReadOnly: boolean;
   readonly #token: string;
 
-  private constructor(token: string, { endpoint, region, readOnly, isDirectory }: Target) {
+  private constructor(token: string, { endpoint, region, readOnly, writeObstacle, isDirectory }: Target) {
     super();
     this.#token = token;
     this.label = endpoint.replace(/^https?:\/\/|\/$/g, '');
     if (!isDirectory) this.endpoint = { url: endpoint, region };
-    this.isReadOnly = readOnly;
+    this.isReadOnly = readOnly && writeObstacle === undefined;
   }
 
   static async connect(token: string): Promise<ProxyBackend> {
@@ -36,6 +38,10 @@ export class ProxyBackend extends BasicBackend {
     // Nobody bills the reads of a directory.
     backend.features = { ...(await probeFeatures(backend)), unmeteredReads: backend.endpoint === undefined };
     return backend;
+  }
+
+  async writeObstacle(): Promise<string | undefined> {
+    return ((await send(this.#token, '/_snowglobe/proxy')) as Target).writeObstacle;
   }
 
   call(operation: string, input: Document, patience?: AbortSignal): Promise<Document> {

@@ -10,10 +10,12 @@ import {
   type Choice as Kind,
   storedKeys,
   unavailable,
+  writeObstacle,
 } from '../state/connection.js';
 import { silence } from '../state/region.js';
 import { route } from '../state/route.js';
 import { readTables } from '../state/tables.js';
+import { supports } from '../state/target.js';
 import './where.css';
 
 /** Says whose region the page shows, and lets one choose the other. */
@@ -28,7 +30,7 @@ export function Where() {
       button={
         <>
           <span data-testid="backend">{shown?.label ?? (kind === undefined ? pending : 'this browser (unavailable)')}</span>
-          {shown?.isReadOnly && <small class="read-only">read-only</small>}
+          {shown !== undefined && !supports('writes') && <small class="read-only">read-only</small>}
           <span class="problem" role="status">
             {shown !== undefined && silence.value !== undefined && 'not responding'}
           </span>
@@ -59,6 +61,8 @@ export function Where() {
 /** Describes the only target of `snowglobe/console` or `snowglobe console`. */
 function Target({ shown, onRefresh }: { readonly shown: Backend | undefined; readonly onRefresh: () => void }) {
   if (shown === undefined) return <p>There is no connection.</p>;
+  const access = shown.isReadOnly ? 'To make changes, restart the console with --write.' : 'Writes are enabled.';
+  if (shown.endpoint === undefined && shown.kind === 'proxy') return <p>{silence.value ?? writeObstacle.value ?? access}</p>;
   if (shown.endpoint === undefined)
     return <p>{silence.value ?? 'The database of this page. Edits change the data of the application.'}</p>;
   const refresh = async () => {
@@ -73,8 +77,7 @@ function Target({ shown, onRefresh }: { readonly shown: Backend | undefined; rea
     <>
       <b class="target-url">{shown.endpoint.url}</b>
       <p>
-        Requests are signed for {shown.endpoint.region}.{' '}
-        {shown.isReadOnly ? 'To make changes, restart the console with --write.' : 'Writes are enabled.'}
+        Requests are signed for {shown.endpoint.region}. {access}
       </p>
       <p>Tables and items are not refreshed automatically, because the endpoint may bill reads.</p>
       <button type="button" onClick={() => void refresh()}>

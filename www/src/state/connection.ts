@@ -23,6 +23,8 @@ export interface Failure {
   readonly retry?: () => Promise<void>;
 }
 export const failure = signal<Failure | undefined>(undefined);
+/** Why the directory of `snowglobe console --write` accepts no writes at present, with the remedy. */
+export const writeObstacle = signal<string | undefined>(undefined);
 /** False if the console was opened for one target. */
 export const hasChoice = signal(false);
 export type Choice = 'endpoint' | 'browser';

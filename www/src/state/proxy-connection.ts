@@ -1,11 +1,12 @@
 // The connection through `snowglobe console`: its token, and the reasons why it can fail.
 import { isRefusal, SIGNATURE_ERRORS } from '../backend/backend.js';
 import { ProxyBackend, ProxyStoppedError } from '../backend/proxy.js';
-import { backend, type Failure, failure } from './connection.js';
+import { backend, type Failure, failure, writeObstacle } from './connection.js';
 import { recall, remember } from './memory.js';
 import { sentenceOf } from './notices.js';
 import { redirect } from './route.js';
 
+const ACCESS_POLL_MS = 1_000;
 const KEY = 'snowglobe-console-token';
 const OPEN_URL = 'Open the complete URL that "snowglobe console" printed. It ends with a token, which changes at every start.';
 
@@ -32,10 +33,12 @@ function takeToken(): boolean {
 async function connect(): Promise<void> {
   const attempt = ++attempts;
   backend.value = undefined;
+  writeObstacle.value = undefined;
   failure.value = token ? undefined : { title: 'This console requires a token', advice: OPEN_URL };
   if (!token) return;
   try {
     const connected = await ProxyBackend.connect(token);
+    if (connected.endpoint === undefined && !connected.isReadOnly) await watchAccess(connected, attempt);
     if (attempt === attempts) backend.value = connected;
   } catch (error) {
     if (attempt !== attempts) return;
@@ -49,6 +52,14 @@ async function connect(): Promise<void> {
       retry: connect,
     };
   }
+}
+
+/** A directory is writable only while its application runs. The other requests report a failure of the proxy. */
+async function watchAccess(target: ProxyBackend, attempt: number): Promise<void> {
+  const obstacle = await target.writeObstacle().catch(() => writeObstacle.value);
+  if (attempt !== attempts) return;
+  writeObstacle.value = obstacle;
+  setTimeout(() => void watchAccess(target, attempt), ACCESS_POLL_MS);
 }
 
 /** Describes an error that every further request would get too. */

@@ -1,6 +1,6 @@
 // What the connected database supports. The console offers nothing else.
 import type { Features } from '../backend/features.js';
-import { backend } from './connection.js';
+import { backend, writeObstacle } from './connection.js';
 import { isEmbedded, isProxied } from './host.js';
 import { mayControl } from './region.js';
 
@@ -15,7 +15,7 @@ export function supports(capability: Capability | undefined): boolean {
   if (target === undefined) return !isEmbedded && !isProxied && capability !== 'faults';
   switch (capability) {
     case 'writes':
-      return !target.isReadOnly;
+      return !target.isReadOnly && writeObstacle.value === undefined;
     case 'faults':
       return mayControl.value;
     case 'samples':

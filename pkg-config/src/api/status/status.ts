@@ -74,7 +74,9 @@ export function openingStatus(status: Promise<DatabaseStatus>, name: string): Pr
 /** The engine is read before the first `await`, because it may be evicted or replaced afterwards. */
 export async function inspect(source: StatusSource, session: Session): Promise<Report> {
   const report = new Report(source.settings.name);
-  const { storedBytes, isStorageFull, memoryLimitBytes, isMemoryFull, isMemoryLow, needsFlush } = session.use(resourcesOf);
+  const resources = session.use(resourcesOf);
+  const { isStorageFull, memoryLimitBytes, isMemoryFull, isMemoryLow, needsFlush } = resources;
+  const storedBytes = resources.storedBytes + (source.opened.journalBytes ?? 0);
   const { jobs = [] } = storageStats(session);
   const usesPreviousKey = source.opened.encryption?.needsPreviousKey === true;
   Object.assign(report.shard, {

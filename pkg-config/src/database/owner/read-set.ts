@@ -12,10 +12,15 @@ const isEqual = (before: Value, now: Value): boolean =>
   before?.length === now?.length && (before === undefined || before.every((byte, at) => byte === now![at]));
 
 /** Appends may overwrite the zeros of a preallocated file, which are removed when it is closed. */
+function usedLength(value: Uint8Array): number {
+  let end = value.length;
+  while (value[end - 1] === 0) end -= 1;
+  return end;
+}
+
 function isExtended(before: Value, now: Value): boolean {
   if (before === undefined || now === undefined) return false;
-  let end = before.length;
-  while (before[end - 1] === 0) end -= 1;
+  const end = usedLength(before);
   return isEqual(before.subarray(0, end), now.subarray(0, end));
 }
 
@@ -69,9 +74,15 @@ export class ReadSet implements StorageReader {
     return true;
   }
 
-  /** Frees what {@link hasSameRoots} does not need. */
-  dropJournal(): void {
-    for (const key of this.#values.keys()) if (key.startsWith(this.#journalPrefix)) this.#values.delete(key);
+  /** Frees what {@link hasSameRoots} does not need, and returns its size in bytes. */
+  dropJournal(): number {
+    let bytes = 0;
+    for (const [key, value] of this.#values) {
+      if (!key.startsWith(this.#journalPrefix)) continue;
+      if (value !== undefined) bytes += usedLength(value);
+      this.#values.delete(key);
+    }
+    return bytes;
   }
 
   async #recorded<Result>(results: Map<string, Result>, key: string, read: () => Promise<Result>): Promise<Result> {

@@ -1,15 +1,18 @@
 // `--data` of the commands that work beside a running application. They follow its owner if it has `followers`, but never take over,
 // because they lack its archive. Otherwise they open the directory themselves.
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import syncFiles, { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import paths, { join } from 'node:path';
 import { type OpenOptions, Snowglobe } from 'snowglobe';
-import { ENTRIES, nameOf, textOf } from '../../database/storage/file-names.js';
+import { unreachable } from '../../api/status/report.js';
+import type { DatabaseStatus } from '../../api/status/types.js';
+import { ENTRIES, nameOf } from '../../database/storage/file-names.js';
+import { COMMIT_FOLDERS, DEFAULT_NAME, databasesIn } from '../../hosts/directory/database-names.js';
+import { askSystem, type Holder, readLock } from '../../hosts/directory/folder-holder.js';
+import { realHost } from '../../hosts/directory/folder-host.js';
+import { announcementOf } from '../../hosts/followers/address.js';
 import { type KeyFlags, keyOptions, readKeys } from './keys.js';
 import { UsageError } from './usage.js';
 
-const DEFAULT_NAME = 'snowglobe';
-/** Every commit changes a file in one of these folders of its database. */
-const COMMIT_FOLDERS = ['journal', 'manifest'];
 const REFRESH_MS = 1_000;
 const ATTEMPTS_MAX = 5;
 
@@ -28,6 +31,8 @@ interface Opened {
   readonly db: Snowglobe;
   /** The state of the files before a read-only opening. */
   readonly files?: string;
+  /** The token of an owner that accepts followers, but did not respond. */
+  readonly silentOwner: string | undefined;
   readonly at: number;
 }
 
@@ -62,6 +67,26 @@ export class DataDirectory {
     return (await this.#current()).files === undefined;
   }
 
+  /** The status if the owner did not respond, and still has the lock. That of the read-only opening would hide the outage. */
+  async outage(): Promise<DatabaseStatus | undefined> {
+    const { silentOwner } = await this.#current();
+    const owner = silentOwner && (await this.#announcedOwner());
+    if (!owner || owner.token !== silentOwner) return undefined;
+    return unreachable(
+      this.name,
+      `The owner of ${this.path}, process ${owner.pid}${owner.host && ` on ${owner.host}`}, does not respond`,
+      'Resume or restart it. If it is in another container or on another machine, run this command there',
+    );
+  }
+
+  /** The holder of the lock, if it accepts followers of this database and is not known to have ended. */
+  async #announcedOwner(): Promise<Holder | undefined> {
+    const [host, path] = [await realHost(), join(this.path, 'LOCK')];
+    const state = await readLock(host, path).catch(() => undefined);
+    if (state?.holder?.followers !== announcementOf(this.name)) return undefined;
+    return (await askSystem(host, path, state.holder, state.ino)) === false ? undefined : state.holder;
+  }
+
   #current(): Promise<Opened> {
     this.#opened ??= this.#open().catch((error) => {
       this.#opened = undefined;
@@ -75,15 +100,18 @@ export class DataDirectory {
     const files = this.#files();
     const asTool = { name, storage: { directory, followers: true }, [Symbol.for('snowglobe.tool')]: true };
     const { encryptionKey } = options;
+    const announced = await this.#announcedOwner();
+    let silentOwner: string | undefined;
     const follower = await Snowglobe.open({ ...asTool, ...(encryptionKey && { encryptionKey }) }).catch((error) => {
+      if (error.reason === 'busy') silentOwner = announced?.token;
       // A user who may only read the directory cannot follow.
-      if (error.reason !== 'busy' && error.reason !== 'denied') throw error;
+      else if (error.reason !== 'denied') throw error;
     });
     const db = follower ?? (await Snowglobe.open({ ...options, name, storage: { directory } }));
     // The requests report both.
     db.on('versionchange', () => {});
     if (follower || options.readOnly) db.on('storage', () => {});
-    return { db, at: performance.now(), ...(!follower && { files }) };
+    return { db, silentOwner, at: performance.now(), ...(!follower && { files }) };
   }
 
   /** Sends a request. With `readOnly`, it reopens the database and retries if the owner has left, or a writer has deleted the state that it had opened. */
@@ -137,19 +165,9 @@ function orEmpty(list: () => string[]): string[] {
   }
 }
 
-/** A name may have slashes, so databases can be nested. */
-function databasesIn(folder: string): string[] {
-  return orEmpty(() => readdirSync(folder)).flatMap((file) => {
-    const [name, path] = [textOf(file), join(folder, file)];
-    if (name === undefined) return [];
-    const isDatabase = COMMIT_FOLDERS.some((kind) => existsSync(join(path, kind)));
-    return isDatabase ? [name] : databasesIn(path).map((rest) => `${name}/${rest}`);
-  });
-}
-
 /** A command that writes prints its choice, because `open()` and `serve` would use another database. */
 export function defaultName(directory: string, writes: boolean): string {
-  const names = databasesIn(join(directory, ENTRIES));
+  const names = databasesIn({ paths, syncFiles }, join(directory, ENTRIES));
   if (names.length === 0 || existsSync(join(directory, ENTRIES, DEFAULT_NAME))) return DEFAULT_NAME;
   if (names.length > 1)
     throw new UsageError(`--name is required, because ${directory} has several databases: ${names.sort().join(', ')}`);

@@ -10,14 +10,14 @@ const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 /** Longer than the server's own checks. */
 const TIMEOUT_MS = 20_000;
 const FILES_ONLY =
-  "This is the status of a read-only opening. It omits the archive and a running application's problems, which need followers or --endpoint.";
+  "This is the status of a read-only opening. It omits the archive and a running application's problems, which need --endpoint, or followers and write permission.";
 
 const help = `snowglobe status: show the health of a server or a directory
 
   snowglobe status [options]
 
   --endpoint URL          the server (default AWS_ENDPOINT_URL, or ${DEFAULT_ENDPOINT})
-  --access-key ID:SECRET  sign with this key (default AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)
+  --access-key ID:SECRET  sign with this key (default $SNOWGLOBE_ACCESS_KEY, or the AWS credentials)
   --region NAME           region used to sign the request (default AWS_REGION)
   --data DIR              instead of an endpoint: the database in this directory
   --name NAME             ${nameHelp}
@@ -45,8 +45,9 @@ export async function showStatus(args: string[]): Promise<void> {
   const status = directory
     ? await directory
         .run(async (db) => {
-          isFilesOnly = !(await directory.isFollower());
-          return db.status();
+          const outage = await directory.outage();
+          isFilesOnly = outage === undefined && !(await directory.isFollower());
+          return outage ?? db.status();
         })
         .finally(() => directory.close())
     : await fetchStatus(await EndpointClient.open('--endpoint', endpoint, values.region, values['access-key']));
@@ -66,7 +67,7 @@ async function fetchStatus(client: EndpointClient): Promise<DatabaseStatus> {
   if (response.ok && Array.isArray(body?.['shards'])) return body as unknown as DatabaseStatus;
   const { name, message } = responseError(text, response.status);
   if (response.status === 401 || /UnrecognizedClient|InvalidSignature/.test(name))
-    throw new Error(`${origin} requires a valid access key: use --access-key ID:SECRET`);
+    throw new Error(`${origin} requires a valid access key: set SNOWGLOBE_ACCESS_KEY or --access-key to ID:SECRET`);
   throw new Error(`${origin} reports no status. Is it a current Snowglobe endpoint? ${message}`);
 }
 

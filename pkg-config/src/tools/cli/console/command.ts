@@ -16,7 +16,7 @@ const help = `snowglobe console: open the console on a directory or any DynamoDB
   snowglobe console --data DIR [options]
 
   --endpoint URL          the endpoint, such as http://127.0.0.1:8787/acme, or 'aws' (default AWS_ENDPOINT_URL)
-  --access-key ID:SECRET  sign with this key (default: the AWS credentials of the environment)
+  --access-key ID:SECRET  sign with this key (default $SNOWGLOBE_ACCESS_KEY, or the AWS credentials)
   --region NAME           region used to sign requests (default AWS_REGION)
   --data DIR              instead of an endpoint: the database in this directory
   --name NAME             ${nameHelp}
@@ -51,8 +51,10 @@ export async function consoleCommand(args: string[]): Promise<void> {
     : new Upstream(await EndpointClient.open('--endpoint', address!, values.region, values['access-key']));
   const proxy = new ConsoleProxy(upstream, await consoleFiles(folder), !values.write);
   const { url } = await startServer({ port }, () => proxy);
-  const access = values.write ? 'with write access' : 'read-only (--write allows changes)';
-  console.log(`Open ${url}/#token=${proxy.token}\nIt shows ${upstream.describe().endpoint}, ${access}.`);
+  const obstacle = await proxy.writeObstacle();
+  const requested = values.write ? 'with write access.' : 'read-only (--write allows changes).';
+  const access = obstacle === undefined ? requested : `read-only. ${obstacle}`;
+  console.log(`Open ${url}/#token=${proxy.token}\nIt shows ${upstream.describe().endpoint}, ${access}`);
   // The proxy has no state to save.
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => process.exit());
 }

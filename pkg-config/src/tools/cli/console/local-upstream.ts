@@ -21,11 +21,20 @@ function errorReply(error: unknown): BodyReply {
   return reply(statusCode, { __type: `com.amazonaws.dynamodb.v20120810#${name}`, message, Item, CancellationReasons });
 }
 
+const NEEDS_OWNER =
+  "Changes need write permission on the directory, and a running application with followers. Without one, use 'snowglobe serve --data DIR --name NAME'.";
+
 export class LocalUpstream implements ProxyTarget {
   constructor(private readonly directory: DataDirectory) {}
 
   describe() {
     return { endpoint: `${this.directory.name} in ${this.directory.path}`, isDirectory: true };
+  }
+
+  async writeObstacle(): Promise<string | undefined> {
+    await this.directory.refresh();
+    await this.#reachable();
+    return (await this.directory.isFollower()) ? undefined : NEEDS_OWNER;
   }
 
   async call(target: string, body: string): Promise<BodyReply> {
@@ -45,7 +54,10 @@ export class LocalUpstream implements ProxyTarget {
   status(): Promise<BodyReply> {
     // If the owner cannot respond to a request, its status says why.
     const database = () => this.#reachable().catch(() => this.directory.database());
-    return this.#respond(async () => (await database()).status());
+    return this.#respond(async () => {
+      const db = await database();
+      return (await this.directory.outage()) ?? db.status();
+    });
   }
 
   #reachable(): Promise<Snowglobe> {

@@ -1,6 +1,7 @@
 // The routes of `snowglobe console`. The proxy holds credentials, so only the page that was opened with its token may use it.
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { bodyBytesMax } from '../../../base/bytes.js';
+import { accessOf } from '../../../database/client/operations.js';
 import { statusPath } from '../../../database/client/status-route.js';
 import { type BodyReply, json, type ServerRequest } from '../../server/messages.js';
 import type { ConsoleFiles } from '../listener/console-files.js';
@@ -23,6 +24,8 @@ const notFound = (): BodyReply => failure(404, 'UnknownOperationException', 'Not
 
 export interface ProxyTarget extends Pick<Upstream, 'call' | 'status'> {
   describe(): { endpoint: string; region?: string; isDirectory?: boolean };
+  /** Why the target accepts no writes at present, with the remedy. */
+  writeObstacle?(): Promise<string | undefined>;
 }
 
 export class ConsoleProxy {
@@ -40,6 +43,11 @@ export class ConsoleProxy {
     return { ...reply, headers: { ...reply.headers, ...RESPONSE_HEADERS } };
   }
 
+  /** Why --write has no effect at present. If the target fails, its requests report that. */
+  async writeObstacle(): Promise<string | undefined> {
+    return this.readOnly ? undefined : this.upstream.writeObstacle?.().catch(() => undefined);
+  }
+
   async #route(request: ServerRequest): Promise<BodyReply> {
     const { method, path, headers } = request;
     const { host = '', origin = `http://${host}` } = headers;
@@ -52,8 +60,14 @@ export class ConsoleProxy {
     switch (`${method} ${path}`) {
       case 'POST /':
         return this.#forward(request);
-      case 'GET /_snowglobe/proxy':
-        return json(200, { ...this.upstream.describe(), readOnly: this.readOnly });
+      case 'GET /_snowglobe/proxy': {
+        const writeObstacle = await this.writeObstacle();
+        return json(200, {
+          ...this.upstream.describe(),
+          readOnly: this.readOnly || writeObstacle !== undefined,
+          writeObstacle,
+        });
+      }
       case `GET ${statusPath}`:
         return (await this.upstream.status()) ?? notFound();
       default:
@@ -77,12 +91,13 @@ export class ConsoleProxy {
     if (target === undefined) return failure(400, 'UnknownOperationException', 'Only DynamoDB operations are forwarded');
     if (body.length > bodyBytesMax) return failure(413, 'RequestEntityTooLarge', 'The request is too large');
     const text = new TextDecoder().decode(body);
-    const allowed = this.readOnly ? readOnlyBody(operation, text) : text;
+    const obstacle = accessOf(operation) === 'read' ? undefined : await this.writeObstacle();
+    const allowed = this.readOnly || obstacle !== undefined ? readOnlyBody(operation, text) : text;
     if (allowed !== undefined) return this.upstream.call(target, allowed);
     return failure(
       400,
       'AccessDeniedException',
-      `The console is read-only. To allow this ${operation}, restart it with --write`,
+      `The console is read-only. ${obstacle ?? `To allow this ${operation}, restart it with --write`}`,
     );
   }
 }

@@ -6,6 +6,7 @@ import { Icon } from '../../../parts/icon.js';
 import { isCommand, keyOf } from '../../../parts/keyboard.js';
 import { Segments } from '../../../parts/segments.js';
 import { type Command, useCommands } from '../../../state/commands.js';
+import { writeObstacle } from '../../../state/connection.js';
 import { undo } from '../../../state/notices.js';
 import { note, route } from '../../../state/route.js';
 import { supports } from '../../../state/target.js';
@@ -38,8 +39,9 @@ function OpenDrawer({ table, address }: { table: TableDescription; address: stri
   const [form, setForm] = useState<Form>('tree');
   const editing = opened?.editing;
   useFocusBack();
+  const isWritable = supports('writes');
   // All of these run before the next key: later ones would move the focus away from whoever types.
-  useCommands(() => (editing === undefined || !supports('writes') ? [] : commandsOf(table, editing)), [editing]);
+  useCommands(() => (editing === undefined || !isWritable ? [] : commandsOf(table, editing)), [editing, isWritable]);
   useLayoutEffect(() => {
     if (address === 'new') box.current?.querySelector<HTMLElement>('.tree textarea, .tree input')?.focus();
   }, [opened]);
@@ -66,8 +68,17 @@ function OpenDrawer({ table, address }: { table: TableDescription; address: stri
       {editing !== undefined && (
         <>
           <Segments label="View" choices={FORMS} chosen={form} onChoose={setForm} />
-          {form === 'tree' ? <Tree editing={editing} /> : <TextView key={form} editing={editing} form={form} />}
-          {supports('writes') && <Foot editing={editing} onSave={() => void saveAndShow(table, editing)} />}
+          {form === 'tree' ? (
+            <Tree editing={editing} />
+          ) : (
+            <TextView key={`${form} ${isWritable}`} editing={editing} form={form} />
+          )}
+          {isWritable && <Foot editing={editing} onSave={() => void saveAndShow(table, editing)} />}
+          {writeObstacle.value !== undefined && (
+            <footer class="drawer-foot">
+              <small>Read-only. {writeObstacle.value}</small>
+            </footer>
+          )}
         </>
       )}
     </aside>
