@@ -80,11 +80,12 @@ async function writeRelaxed({ PLAIN }, ids) {
 
 /** Finalizers release some instances for the next collection. */
 async function countInstances() {
-  for (let round = 0; round < 3; round += 1) {
+  for (let round = 1; ; round += 1) {
+    await scheduler.wait(round);
     gc();
-    await scheduler.wait(1);
+    const alive = [...memories.keys()].filter((number) => memories[number].deref());
+    if (alive.length <= 1 || round === 30) return { created: memories.length, alive };
   }
-  return { created: memories.length, alive: [...memories.keys()].filter((number) => memories[number].deref()) };
 }
 
 export default {

@@ -5,7 +5,8 @@ import { after, before, describe, test } from 'node:test';
 import { crossingOf } from './crossings.mjs';
 import { randomOf } from './random.mjs';
 
-process.env.MINIFLARE_WORKERD_V8_FLAGS = '--expose-gc';
+// A closure that waits for V8's background compiler keeps its wasm instance alive, for seconds on a busy machine.
+process.env.MINIFLARE_WORKERD_V8_FLAGS = '--expose-gc --no-concurrent-recompilation';
 const { bundle, here, json, startWorkerd, worker } = await import('../connect/workers.mjs');
 
 const range = (from, count) => Array.from({ length: count }, (_, at) => from + at);
