@@ -246,7 +246,8 @@ fn check_signed_headers(request: &Signed<'_>, signed_headers: &str) -> Result<()
 
 fn check_scope(scope: &Scope<'_>, service: &'static str, date: &str) -> Result<(), Error> {
     let day = date.get(..8).unwrap_or_default();
-    let fault = if scope.service != service {
+    // aws4fetch derives the service from an AWS host name, and signs an empty one for any other host.
+    let fault = if scope.service != service && !scope.service.is_empty() {
         ScopeFault::Service { expected: service }
     } else if scope.terminator != TERMINATOR {
         ScopeFault::Terminator {

@@ -156,9 +156,9 @@ test("other emulators' data is recognized by name and content", async (t) => {
 });
 
 describe('separate databases', () => {
-  const claiming = (key, region) =>
+  const claiming = (key, region, service = 'dynamodb') =>
     withHeaders(operation('DynamoDB_20120810.ListTables', {}), {
-      authorization: `AWS4-HMAC-SHA256 Credential=${key}/20300101/${region}/dynamodb/aws4_request, SignedHeaders=host, Signature=0`,
+      authorization: `AWS4-HMAC-SHA256 Credential=${key}/20300101/${region}/${service}/aws4_request, SignedHeaders=host, Signature=0`,
     });
 
   test('their directory names are frozen, safe, and distinct on file systems that ignore case', () => {
@@ -188,6 +188,7 @@ describe('separate databases', () => {
         await client(server, ...identity).putItem({ TableName, Item: { id: { S: `${identity}` } } });
       await assert.rejects(tables(server, 'fourth'), { name: 'ValidationException', message: /limit of 3 .*--max-databases/ });
       assert.equal((await send(server.endpoint, claiming('console', ''))).text, '{"TableNames":[]}');
+      assert.equal((await send(server.endpoint, claiming('key', 'localhost', ''))).text, `{"TableNames":["${TableName}"]}`);
       await server.stop('SIGKILL');
     });
     const names = identities.map((identity) => databaseName(...identity));

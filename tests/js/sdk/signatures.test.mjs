@@ -115,6 +115,19 @@ describe('signatures', () => {
     await assert.rejects(new DynamoDB(wrong).listTables({}), { name: 'InvalidSignatureException' });
   });
 
+  test('an empty service name, as aws4fetch signs for a host outside AWS, needs a valid signature', async () => {
+    const streams = { 'x-amz-target': 'DynamoDBStreams_20120810.ListStreams' };
+    for (const headers of [{}, streams]) {
+      const request = signed(endpoint, { service: '', headers });
+      assert.equal((await send(endpoint, request)).status, 200);
+      assert.equal((await db.fetch(endpoint, { method: 'POST', ...request })).status, 200);
+    }
+    const altered = signed(endpoint, { service: 's3' });
+    altered.headers.authorization = altered.headers.authorization.replace('/s3/', '//');
+    for (const request of [signed(endpoint, { service: '', secret: 'other' }), signed(endpoint, { service: 's3' }), altered])
+      assert.equal((await send(endpoint, request)).name, 'InvalidSignatureException');
+  });
+
   test('a wrong secret', async () => {
     await assert.rejects(list({ accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'other' }), (error) => {
       assert.equal(error.name, 'InvalidSignatureException');

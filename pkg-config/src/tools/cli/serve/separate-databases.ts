@@ -30,7 +30,7 @@ interface Owner {
 }
 
 const SUBDIRECTORY = 'databases';
-const SIGNATURE = /Credential=([^/,]+)\/[^/,]*\/([^/,]+)\/(dynamodb|monitoring|application-autoscaling)\//;
+const SIGNATURE = /Credential=([^/,]+)\/[^/,]*\/([^/,]+)\/(dynamodb|monitoring|application-autoscaling)?\//;
 
 export class SeparateDatabases {
   /** The databases that have been opened. */
