@@ -37,6 +37,8 @@ pub(super) struct Buffer {
     limit: u64,
     /// The weight of one journal value against that limit, in bytes.
     value_bytes: u64,
+    /// See [`StorageOptions::buffer_bytes`].
+    small_bytes: u64,
     divisor: u64,
     may_grow: bool,
     is_shared: bool,
@@ -54,6 +56,7 @@ impl Buffer {
             limit: 0,
             value_bytes: JOURNAL_BYTES / SHARED_JOURNAL_VALUES,
             is_shared,
+            small_bytes: options.buffer_bytes / options.journal_divisor,
             divisor: options.journal_divisor,
             may_grow: options.has_timers && !is_shared,
         };
@@ -65,7 +68,7 @@ impl Buffer {
     pub fn resize(&mut self, region: &Region, journal: &Journal) {
         let pager = paging::pager(region.cluster()).filter(|_| self.may_grow);
         let grown = (pager.map_or(0, |pager| pager.cache.capacity() as u64) / CACHE_SHARE)
-            .min(journal.inventory.listed_plain_bytes() / STORED_SHARE)
+            .min((journal.inventory.listed_plain_bytes() / STORED_SHARE).max(self.small_bytes))
             .min(region.executor.memory().limit_bytes() / MEMORY_SHARE)
             .min(GROWN_BYTES_MAX / self.divisor);
         let mut limit = JOURNAL_BYTES.max(JOURNAL_PER_CATALOG * journal.catalogue_bytes as u64);

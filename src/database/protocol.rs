@@ -78,6 +78,8 @@ pub struct StorageOptions {
     pub patience: Patience,
     /// Whether the host's thread also renders a page, so that each step must be short.
     pub is_interactive: bool,
+    /// The size that the write buffer may reach under sustained writes, however little is stored.
+    pub buffer_bytes: u64,
     /// Divides the size at which the journal gets a checkpoint. Simulations use more than 1.
     pub journal_divisor: u64,
 }

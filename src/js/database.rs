@@ -103,6 +103,8 @@ extern "C" {
     fn is_virtual(this: &Attachment) -> Option<bool>;
     #[wasm_bindgen(method, getter = isInteractive)]
     fn is_interactive(this: &Attachment) -> Option<bool>;
+    #[wasm_bindgen(method, getter = bufferBytes)]
+    fn buffer_bytes(this: &Attachment) -> Option<f64>;
     #[wasm_bindgen(method, getter = journalDivisor)]
     fn journal_divisor(this: &Attachment) -> Option<f64>;
 
@@ -162,6 +164,7 @@ impl Engine {
                 Some(false) | None => Patience::Always,
             },
             is_interactive: found.is_interactive() == Some(true),
+            buffer_bytes: found.buffer_bytes().map_or(0, |bytes| bytes as u64),
             journal_divisor: found.journal_divisor().map_or(1, |divisor| divisor as u64),
         });
         Ok(self.database.is_journal_overlong())

@@ -50,6 +50,7 @@ impl Host {
             reserve: None,
             patience: Default::default(),
             is_interactive: false,
+            buffer_bytes: 0,
             journal_divisor: 1,
         });
         let mut host = Host {

@@ -134,6 +134,7 @@ impl Node {
             reserve: self.storage.quota.map(|_| self.storage.reserve),
             patience: self.storage.quota.map_or(Patience::Never, |_| Patience::Always),
             is_interactive: false,
+            buffer_bytes: 0,
             // Some processes find an overdue checkpoint, and meet backpressure.
             journal_divisor: if self.epoch.is_multiple_of(3) { 32 } else { 1 },
         });

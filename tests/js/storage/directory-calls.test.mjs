@@ -115,6 +115,31 @@ test('a database flushes once per commit, also for separate tasks, and its segme
     assert.equal(flushed.filter((path) => path.endsWith('/segment')).length, 1);
   }));
 
+for (const [name, options, puts] of [
+  ['4 MB', {}, 80],
+  ['half of a small cache', { cacheBytes: 2 * 2 ** 20 }, 20],
+  ['1/64 of the memory limit', { memoryLimitBytes: 128 * 2 ** 20 }, 40],
+]) {
+  test(`sustained writes to a small database buffer ${name}, and a pause ends that`, () =>
+    simulate({ appends: 0 }, async ({ storage }) => {
+      const db = await Snowglobe.open({ storage, ...options });
+      await db.createTable(ID_TABLE);
+      let id = 0;
+      const put = () =>
+        db.documentClient().put({ TableName: ID_TABLE.TableName, Item: { id: id++, text: incompressibleString(50_000) } });
+      const runs = async () => (await db.storageStats()).runs;
+      while ((await runs()) === 0) await put();
+      // Writes continue during the checkpoint.
+      assert.ok(puts <= id && id < 2 * puts, `${id} puts`);
+      await db.compact();
+      await repeat(12, put);
+      assert.equal(await runs(), 1);
+      await host.sleep(1_000);
+      assert.equal(await runs(), 2);
+      await db.close();
+    }));
+}
+
 /** Runs a scenario after a put that has committed within its call, as the next 15 may. */
 function simulateLoneWriter(platform, scenario) {
   return simulate({ platform, appends: 0 }, async (context) => {

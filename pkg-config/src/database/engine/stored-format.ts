@@ -28,6 +28,7 @@ export interface StorageOptions {
   readonly reserve?: number;
   readonly isVirtual?: boolean;
   readonly isInteractive?: boolean;
+  readonly bufferBytes?: number;
 }
 
 export type Job =

@@ -53,6 +53,8 @@ const PAUSE_MS = 100;
 const BEHIND_MS = 1_000;
 /** A journal that has outgrown its limit gets a checkpoint after this time. */
 const TRIM_MS = 300;
+/** A checkpoint of a directory flushes several files, so sustained writes may buffer this much even in a small database. */
+const DIRECTORY_BUFFER_BYTES = 4 * 2 ** 20;
 /** The rounds of microtasks in which callers may still join a commit. Those that do not wait for the storage could continue forever. */
 const ROUNDS_MAX = 10;
 const ROUND_MICROTASKS = 4;
@@ -192,6 +194,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       reserve: reservedBytes,
       isVirtual,
       isInteractive: this.#slices !== undefined,
+      bufferBytes: this.#lock === undefined ? 0 : DIRECTORY_BUFFER_BYTES,
     });
     this.#driver = new Driver(engine, this.#loader, this.#log, {
       onEvent: (event, error) => this.#onEvent(event, error),
