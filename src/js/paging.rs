@@ -45,10 +45,21 @@ extern "C" {
     /// The segments of a storage that reads synchronously.
     pub type DirectSource;
 
+    /// See [`Pager::is_local`].
+    #[wasm_bindgen(method, getter = isLocal)]
+    fn is_local(this: &DirectSource) -> bool;
+
     /// It never throws, and never calls the module.
     #[wasm_bindgen(method, js_name = readInto)]
-    fn read_into(this: &DirectSource, checkpoint: f64, epoch: f64, number: f64, offset: u32, target: &mut [u8])
-    -> bool;
+    fn read_into(
+        this: &DirectSource,
+        checkpoint: f64,
+        epoch: f64,
+        number: f64,
+        part_bytes: u32,
+        offset: u32,
+        target: &mut [u8],
+    ) -> bool;
 }
 
 /// The reads of one round. Freeing it ends the round.
@@ -128,14 +139,16 @@ impl Engine {
         self.database.next_round().map(ReadRound::of)
     }
 
-    /// Lets requests read from the first part of a segment without a round.
+    /// Lets requests read from segments without a round.
     #[wasm_bindgen(js_name = setDirectSource)]
     pub fn set_direct_source(&self, source: DirectSource) {
         if let Some(pager) = paging::pager(self.database.region.cluster()) {
-            pager.set_direct_reader(Box::new(move |location, offset, target| {
+            let is_local = source.is_local();
+            let read = move |location: Location, offset: u32, target: &mut [u8]| {
                 let [checkpoint, epoch, number, ..] = figures(location);
-                source.read_into(checkpoint, epoch, number, offset, target)
-            }));
+                source.read_into(checkpoint, epoch, number, location.part_bytes, offset, target)
+            };
+            pager.set_direct_reader(Box::new(read), is_local);
         }
     }
 

@@ -41,6 +41,7 @@ pub struct Pager {
     is_resident: Cell<bool>,
     violation: Cell<Option<&'static str>>,
     direct: OnceCell<DirectReader>,
+    is_local: Cell<bool>,
     /// What the current request may still read directly.
     direct_bytes: Cell<usize>,
     buffers: Cell<[Vec<u8>; 2]>,
@@ -98,6 +99,7 @@ impl Pager {
             is_encrypted: Cell::new(false),
             violation: Cell::new(None),
             direct: OnceCell::new(),
+            is_local: Cell::new(false),
             direct_bytes: Cell::new(0),
             buffers: Cell::default(),
             is_merging: Cell::new(false),
@@ -174,14 +176,21 @@ impl Pager {
         self.stats.get()
     }
 
-    /// Enables direct reads. Only the first call has an effect.
-    pub fn set_direct_reader(&self, reader: DirectReader) {
-        self.direct.get_or_init(|| reader);
+    /// Enables direct reads, and sets [`Pager::is_local`]. Only the first call has an effect.
+    pub fn set_direct_reader(&self, reader: DirectReader, is_local: bool) {
+        if self.direct.set(reader).is_ok() {
+            self.is_local.set(is_local);
+        }
     }
 
-    /// Whether the storage has direct reads, so that a miss costs no round trip.
+    /// Whether a miss is as cheap as the read of a file. A Durable Object has direct reads too, but its host bills each one.
     pub fn is_local(&self) -> bool {
-        self.direct.get().is_some()
+        self.is_local.get()
+    }
+
+    /// Whether the running reader has direct reads, but should make few of them.
+    pub(super) fn has_billed_reads(&self) -> bool {
+        !self.is_local() && self.direct.get().is_some() && self.direct_bytes.get() > 0
     }
 
     /// Whether a row that has missed enters the cache. On local storage, a full one takes it at its second miss, unless its reader is
@@ -202,11 +211,13 @@ impl Pager {
     }
 
     /// Begins or ends a slice of a merge. Its direct reads spread the decompression evenly, whereas a round does megabytes at once.
+    /// But they take more storage calls, so only local storage has them.
     pub(super) fn set_merging(&self, is_merging: bool) {
         // It adds heads to the cache.
         self.cache.begin_round();
         self.is_merging.set(is_merging);
-        self.direct_bytes.set(if is_merging { MERGE_DIRECT_BYTES } else { 0 });
+        let is_direct = is_merging && self.is_local();
+        self.direct_bytes.set(if is_direct { MERGE_DIRECT_BYTES } else { 0 });
     }
 
     /// Tries to load a range at once. Failures and damage are reported by the round that follows.

@@ -2,6 +2,7 @@
 
 use super::block::Block;
 use super::head::{HASH_BYTES, Head, KeyHashes};
+use super::segment::DIRECT_AHEAD_BYTES;
 use super::{Entry, Loaded, Run, Segment, Sums, Unread, read_all};
 use crate::bytes;
 use crate::value::key::{KeyRange, OrderedBytes};
@@ -11,6 +12,8 @@ use std::rc::Rc;
 
 /// The most blocks that a direct read adds to the one that is needed.
 const DIRECT_AHEAD_BLOCKS: usize = 7;
+/// A run that needs a second read probably has most of the scan's rows, so each block that it supplies adds so many shares.
+const SHARE_GROWTH: usize = 4;
 
 /// An iterator over the merged entries of runs, including tombstones.
 #[derive(Debug)]
@@ -58,6 +61,8 @@ struct Cursor {
     requested: usize,
     /// The number of blocks so far. Direct reads grow with it.
     taken: usize,
+    /// Its share of [`Scan::ahead_bytes`], which a billed direct read loads at once.
+    share_bytes: usize,
     /// Holds the blocks of the last one.
     ahead: Option<Loaded>,
     /// Whether its first entry was returned last.
@@ -87,7 +92,11 @@ impl Scan {
         if runs.iter().any(|(run, _)| run.bounds.is_some()) {
             self.deferred = defer(&mut runs, self.is_forward).unwrap_or_default();
         }
-        let cursors = (runs.into_iter().enumerate()).map(|(age, (run, range))| Cursor::new(run, age, range));
+        let share_bytes = (self.ahead_bytes / runs.len().max(1)).min(DIRECT_AHEAD_BYTES as usize);
+        let cursors = (runs.into_iter().enumerate()).map(|(age, (run, range))| Cursor {
+            share_bytes,
+            ..Cursor::new(run, age, range)
+        });
         (self.unsorted, self.cursors) = (cursors.len(), cursors.map(Box::new).collect());
     }
 
@@ -374,6 +383,24 @@ pub(super) fn after_tombstones(run: &Run, range: &KeyRange, is_forward: bool) ->
     Ok(exact.or(rest))
 }
 
+/// The number of missing blocks that follow the missing block `at` within `range`, as far as a read of about `bytes` reaches.
+#[inline(never)]
+fn missing_after(head: &Head, mut at: usize, range: &KeyRange, bytes: usize, is_forward: bool) -> usize {
+    let (mut count, mut total) = (0_usize, 0);
+    while let Some(handle) = head.blocks.get(at)
+        && handle.block.borrow().strong_count() == 0
+        && total + handle.plain_bytes <= DIRECT_AHEAD_BYTES
+        && head.last(handle) >= range.from.as_bytes()
+    {
+        (count, total) = (count + 1, total + handle.plain_bytes);
+        if total as usize >= bytes || is_forward && !has_room_after(head.last(handle), range.to.as_ref()) {
+            break;
+        }
+        at = if is_forward { at + 1 } else { at.wrapping_sub(1) };
+    }
+    count.saturating_sub(1)
+}
+
 /// Whether a key at or above `last` can be below `to`, apart from `last` itself.
 fn has_room_after(last: &[u8], to: Option<&OrderedBytes>) -> bool {
     to.is_none_or(|to| bytes::compare(last, to.as_bytes()).is_lt() && to.as_bytes().strip_prefix(last) != Some(&[0]))
@@ -397,6 +424,7 @@ impl Cursor {
             blocks: VecDeque::new(),
             requested: 0,
             taken: 0,
+            share_bytes: 0,
             ahead: None,
             is_consumed: false,
         }
@@ -483,7 +511,13 @@ impl Cursor {
     /// Moves the keys of the next block from `range` to `blocks`.
     fn take_block(&mut self, is_forward: bool) -> Result<(), Unread> {
         let (mut taken, mut ahead, more) = (None, None, self.taken.div_ceil(4).min(DIRECT_AHEAD_BLOCKS));
+        let bytes = self.share_bytes.saturating_mul(1 + SHARE_GROWTH * self.taken);
         self.pass_block(is_forward, &mut |segment, head, at, range| {
+            let more = if segment.pager.has_billed_reads() {
+                missing_after(head, at, range, bytes, is_forward)
+            } else {
+                more
+            };
             ahead = segment.read_ahead_directly(head, at, more, is_forward);
             let block = segment.block(head, at)?;
             segment.note_read(head, at, &block);

@@ -15,7 +15,7 @@ use std::rc::{Rc, Weak};
 /// A segment up to this share of the target size is read whole, which saves the round trip between its head and its blocks.
 const SMALL_SHARE: usize = 32;
 /// Larger blocks are not worth reading on speculation.
-const DIRECT_AHEAD_BYTES: u32 = 64 * 1024;
+pub(super) const DIRECT_AHEAD_BYTES: u32 = 64 * 1024;
 /// No compressed segment expands further. It is part of the storage format.
 const EXPANDED_BYTES_MAX: u32 = 32 << 20;
 

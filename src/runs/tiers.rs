@@ -163,7 +163,7 @@ impl Runs {
                 continue;
             }
             let (at, is_batch) = (head.position(key), segment.pager.has_requests());
-            if unread.is_none() && caches() {
+            if unread.is_none() && segment.pager.is_local() && caches() {
                 let mut found = None;
                 segment.find_directly(&head, at, key, &mut |value| found = Some(read(value)));
                 if found.is_some() {

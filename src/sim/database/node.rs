@@ -116,7 +116,11 @@ impl Node {
     }
 
     fn attach(&mut self, batch: u64) {
-        self.pager().iter().for_each(|pager| self.storage.disk.attach(pager));
+        // Processes alternate between the settings of a directory and those of a Durable Object.
+        let is_local = self.epoch.is_multiple_of(2);
+        self.pager()
+            .iter()
+            .for_each(|pager| self.storage.disk.attach(pager, is_local));
         (self.epoch, self.process, self.is_failing) = (self.epoch + 1, Process::default(), false);
         self.database.attach(StorageOptions {
             ownership: self.ownership,
@@ -134,7 +138,7 @@ impl Node {
             reserve: self.storage.quota.map(|_| self.storage.reserve),
             patience: self.storage.quota.map_or(Patience::Never, |_| Patience::Always),
             is_interactive: false,
-            buffer_bytes: 0,
+            buffer_bytes: if is_local { 4 << 20 } else { 0 },
             // Some processes find an overdue checkpoint, and meet backpressure.
             journal_divisor: if self.epoch.is_multiple_of(3) { 32 } else { 1 },
         });

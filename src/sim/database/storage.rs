@@ -51,14 +51,17 @@ impl Disk {
     }
 
     /// Serves every other segment by direct reads, so that requests mix them with rounds.
-    pub fn attach(&self, pager: &Pager) {
+    pub fn attach(&self, pager: &Pager, is_local: bool) {
         let disk = self.clone();
-        pager.set_direct_reader(Box::new(move |location, offset, target| {
-            let segments = disk.0.borrow();
-            let bytes = segments.get(&location.name).filter(|_| location.name.number % 2 == 1);
-            let bytes = bytes.and_then(|bytes| bytes.get(offset as usize..offset as usize + target.len()));
-            bytes.map(|bytes| target.copy_from_slice(bytes)).is_some()
-        }));
+        pager.set_direct_reader(
+            Box::new(move |location, offset, target| {
+                let segments = disk.0.borrow();
+                let bytes = segments.get(&location.name).filter(|_| location.name.number % 2 == 1);
+                let bytes = bytes.and_then(|bytes| bytes.get(offset as usize..offset as usize + target.len()));
+                bytes.map(|bytes| target.copy_from_slice(bytes)).is_some()
+            }),
+            is_local,
+        );
     }
 
     /// Performs the reads of a round.

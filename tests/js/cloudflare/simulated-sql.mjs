@@ -21,6 +21,9 @@ function select(values, id, key) {
   return value === undefined ? [] : [{ value: new Uint8Array(value).buffer }];
 }
 
+const selectRange = (values, start, length, id, key) =>
+  select(values, id, key).map(({ value }) => ({ value: value.slice(start - 1, start - 1 + length) }));
+
 function upsert(values, id, key, value) {
   const [name, prefix] = [rowKey(id, key), rowKey(id, '')];
   for (const other of values.keys()) if (other.startsWith(prefix) && other !== name) return false;
@@ -33,6 +36,7 @@ const STATEMENTS = [
   ['CREATE TABLE IF NOT EXISTS', 'put', (values) => Boolean(values.set(TABLE_KEY, new Uint8Array(0)))],
   ['SELECT key', 'list', (values, from, to) => rowsOf(values).filter(({ id }) => from <= id && id < to)],
   ['SELECT value', 'get', select],
+  ['SELECT substr', 'get', selectRange],
   ['DELETE', 'delete', (values, id, key) => values.delete(rowKey(id, key))],
   ['INSERT', 'put', upsert],
 ];
@@ -44,6 +48,6 @@ export function execute(query, bindings, call) {
     if (!values.has(TABLE_KEY) && !start.startsWith('CREATE')) throw new Error('no such table: snowglobe_values: SQLITE_ERROR');
     return run(values, ...bindings);
   };
-  const result = call(name, work, bindings[2]);
+  const result = call(name, work, name === 'put' ? bindings[2] : undefined);
   return { toArray: () => (Array.isArray(result) ? result : []), rowsWritten: Number(result === true) };
 }

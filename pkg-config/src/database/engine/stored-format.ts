@@ -4,8 +4,10 @@ import type { ReadRound } from './loader.js';
 
 /** Reads segments within a call of the engine. */
 export interface DirectSource {
-  /** Fills `target` from the first part of a segment, or returns false. It must not throw. */
-  readInto(checkpoint: number, epoch: number, number: number, offset: number, target: Uint8Array): boolean;
+  /** False if the host bills each read. The engine then makes fewer and longer ones. */
+  readonly isLocal: boolean;
+  /** Fills `target` from a segment, or returns false. It must not throw. */
+  readInto(checkpoint: number, epoch: number, number: number, partBytes: number, offset: number, target: Uint8Array): boolean;
 }
 
 /** The checkpoint, writer epoch and number that name a segment, its length, and the length of its parts or 0. */

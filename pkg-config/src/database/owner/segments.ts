@@ -139,17 +139,28 @@ export class Segments implements SegmentSource {
     const { storage, database } = this;
     if (!isDirect(storage)) return undefined;
     const read = storage[readInto].bind(storage);
+    const isLocal = !storage.hasBilledReads;
     // Formatting and hashing a key would take a fifth of each read.
-    const recent = new Array<{ checkpoint: number; epoch: number; number: number; key: string } | undefined>(RECENT_KEYS);
+    const recent: ({ checkpoint: number; epoch: number; number: number; key: string } | undefined)[] = [];
     return {
-      readInto: (checkpoint, epoch, number, offset, target) => {
+      isLocal,
+      readInto: (checkpoint, epoch, number, partBytes, offset, target) => {
+        // Only a round records the end of an outage.
+        if (this.#isClosed || (!isLocal && this.health?.readError !== undefined)) return false;
         let slot = recent[number % RECENT_KEYS];
         if (slot?.number !== number || slot.epoch !== epoch || slot.checkpoint !== checkpoint) {
           slot = { checkpoint, epoch, number, key: segmentKey(database, checkpoint, epoch, number) };
           recent[number % RECENT_KEYS] = slot;
         }
         try {
-          return !this.#isClosed && read(slot.key, offset, target);
+          if (partBytes === 0) return read(slot.key, offset, target);
+          for (let at = 0; at < target.length; ) {
+            const start = (offset + at) % partBytes;
+            const piece = target.subarray(at, at + partBytes - start);
+            if (!read(partKey(slot.key, Math.floor((offset + at) / partBytes)), start, piece)) return false;
+            at += piece.length;
+          }
+          return true;
         } catch {
           return false;
         }

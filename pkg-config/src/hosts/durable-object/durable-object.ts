@@ -71,6 +71,17 @@ export function peek(storage: DurableObjectStorage, key: string): Uint8Array | u
   }
 }
 
+/** Like {@link peek}, for part of a value. It does not bypass a `get()` that the application has replaced. */
+export const peekRange = (
+  storage: DurableObjectStorage,
+  key: string,
+  offset: number,
+  length: number,
+): Uint8Array | undefined =>
+  storage.get === DurableObjectStorage.prototype.get
+    ? valueTableOf(hostStorageOf(storage)).getRange(key, offset, length)
+    : undefined;
+
 /** Whether {@link putNow} has the effect of `storage.put()`. Inside a transaction, a write that has returned can still be rolled back. */
 export function canPutNow(storage: DurableObjectStorage, removals: Removals | undefined): boolean {
   const host = hostStorageOf(storage);

@@ -8,6 +8,7 @@ import { StorageError } from '../../base/storage-error.js';
 import type { Settings } from '../../database/options/options.js';
 import { release } from '../../database/owner/sharing.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
+import { type DirectStorage, readInto } from '../../database/storage/direct-read.js';
 import { GrowingValue } from '../../database/storage/growing-value.js';
 import { allSegmentsPrefix, archiveKey, cipherKey, journalPrefix } from '../../database/storage/keys.js';
 import { ReadDeadline } from '../../database/storage/read-deadline.js';
@@ -20,6 +21,7 @@ import {
   hostStorageOf,
   listWithValues,
   peek,
+  peekRange,
   putNow,
   type Removals,
   watchedRemovals,
@@ -50,10 +52,11 @@ const witnessOf = (key: string, value: Uint8Array): Witness => ({
 const matches = ({ offset, bytes }: Witness, value: Uint8Array | undefined): boolean =>
   value !== undefined && bytes.every((byte, at) => value[offset + at] === byte);
 
-export class GuardedStorage implements StorageAdapter {
+export class GuardedStorage implements StorageAdapter, DirectStorage {
   readonly maxValueBytes: number;
   readonly maxAppendedBytes: number;
   readonly isExclusive = true;
+  readonly hasBilledReads = true;
   readonly writes: WriteDeadline;
   /** While it is set, listings of the journal start after this key. */
   journalAfter: string | undefined;
@@ -144,6 +147,14 @@ export class GuardedStorage implements StorageAdapter {
     if (this.#slice !== undefined) this.#slice.bytes += value?.length ?? 0;
     if (value !== undefined && key === cipherKey(this.database)) this.#noteFound(key, value);
     return value;
+  }
+
+  [readInto](key: string, offset: number, target: Uint8Array): boolean {
+    const bytes = this.lease.isRevoked ? undefined : peekRange(this.storage, key, offset, target.length);
+    if (bytes?.length !== target.length) return false;
+    target.set(bytes);
+    this.#pauses.calls += 1;
+    return true;
   }
 
   async list(prefix: string): Promise<string[]> {

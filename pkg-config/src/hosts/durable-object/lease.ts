@@ -5,7 +5,7 @@ import { isCore } from '../../base/edition.js';
 import { isTrap } from '../../base/errors.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
-import type { StoredEngine } from '../../database/engine/stored-format.js';
+import type { DirectSource, StoredEngine } from '../../database/engine/stored-format.js';
 
 /** An object in wasm memory, as wasm-bindgen generates it. */
 export interface Handle {
@@ -59,6 +59,8 @@ export class Lease {
   objectId: string | undefined;
   /** Calls into wasm that are on the stack. */
   depth = 0;
+  /** Set only while its owner calls the engine, because it refers to that owner. */
+  directSource: DirectSource | undefined;
   /** Storage operations in flight. */
   operations = 0;
   readBytes = 0;
@@ -141,7 +143,7 @@ export class Lease {
     this.wasSaved = this.#isSaved;
     if (this.terms.isEvictable) this.summary = this.#inspect(summarize) ?? this.summary;
     this.isRevoked = true;
-    this.#engine = undefined;
+    this.#engine = this.directSource = undefined;
     this.handles.clear();
     this.releaseInstance?.();
     if (this.#hasTrapped || this.terms.module.termination?.isInterrupted) return;

@@ -3,6 +3,7 @@
 
 import { isTrap } from '../../base/errors.js';
 import type { EngineModule } from '../../database/engine/engine.js';
+import type { DirectSource } from '../../database/engine/stored-format.js';
 import type { Handle, Lease } from './lease.js';
 import { registry } from './registry.js';
 
@@ -21,11 +22,13 @@ interface Leased {
   readonly [HANDLE]: Handle & Record<PropertyKey, unknown>;
   readonly [LEASE]: Lease;
   readonly [REVOKED]: () => Error;
+  [SOURCE]?: DirectSource;
 }
 
 const HANDLE = Symbol();
 const LEASE = Symbol();
 const REVOKED = Symbol();
+const SOURCE = Symbol();
 
 /** The object behind a leased one. Unlike that, it has no reference to the lease's owner. */
 export const unleased = <T extends object>(leased: T): T => (leased as unknown as Leased)[HANDLE] as T;
@@ -55,13 +58,27 @@ function leasedMethod(name: PropertyKey): Method {
       if (CLEANUP.has(name)) return undefined;
       throw error;
     }
+    const outer = lease.directSource;
+    lease.directSource = this[SOURCE];
     try {
       const result = enter(lease, () => (handle[name] as Method)(...args), atMs);
       return isHandle(result) && !FORKS.has(name) ? track(result, lease, revoked) : result;
     } finally {
+      lease.directSource = outer;
       if (handle.__wbg_ptr === 0) lease.handles.delete(handle);
     }
   };
+}
+
+/** Wasm memory must not keep an object alive. So the engine gets a stand-in, which works only during its owner's calls. */
+function setDirectSource(this: Leased, source: DirectSource): void {
+  const lease = this[LEASE];
+  const standIn: DirectSource = {
+    isLocal: source.isLocal,
+    readInto: (...read) => lease.directSource?.readInto(...read) === true,
+  };
+  this[SOURCE] = source;
+  leasedMethod('setDirectSource').call(this, standIn);
 }
 
 /** By the prototype of each class. They inherit from it, because wasm-bindgen checks the class of an argument. */
@@ -77,6 +94,7 @@ function leasedPrototype(prototype: object): object {
     }
     members[name] = descriptor?.value ? { value: leasedMethod(name), writable: true } : { get };
   }
+  if ('setDirectSource' in members) members['setDirectSource'] = { value: setDirectSource };
   return Object.create(prototype, members);
 }
 

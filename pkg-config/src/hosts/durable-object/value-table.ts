@@ -27,6 +27,7 @@ export const STORE = "the Durable Object's storage";
 
 const CREATE = 'CREATE TABLE IF NOT EXISTS snowglobe_values (id INTEGER PRIMARY KEY, key TEXT NOT NULL, value BLOB NOT NULL)';
 const GET = 'SELECT value FROM snowglobe_values WHERE id = ? AND key = ?';
+const GET_RANGE = 'SELECT substr(value, ?, ?) AS value FROM snowglobe_values WHERE id = ? AND key = ?';
 const PUT =
   'INSERT INTO snowglobe_values VALUES (?, ?, ?) ON CONFLICT (id) DO UPDATE SET value = excluded.value WHERE key = excluded.key';
 const DELETE = 'DELETE FROM snowglobe_values WHERE id = ? AND key = ?';
@@ -158,6 +159,16 @@ export class ValueTable {
     if (result === undefined && this.#readMarker(database)) throw missingTable(database);
     const row = result?.rows[0];
     return row && new Uint8Array(row.value);
+  }
+
+  /** Reads part of a value from either table. Of a row, only that part is copied to JavaScript. */
+  getRange(key: string, offset: number, length: number): Uint8Array | undefined {
+    if (this.#mayHold(databaseOf(key))) {
+      const row = this.#execute<{ value: ArrayBuffer }>(GET_RANGE, offset + 1, length, idOf(key), key)?.rows[0];
+      if (row !== undefined) return new Uint8Array(row.value);
+    }
+    const value = this.sqlite?.kv.get(key);
+    return value instanceof Uint8Array ? value.subarray(offset, offset + length) : undefined;
   }
 
   /** For a value that was not found. It may have been migrated through a wrapper of this `ctx.storage`, which has a cache of its own. */
