@@ -31,6 +31,26 @@ test('pushes and pulls that exceed a body limit are halved', async (t) => {
   assert.deepEqual([(await site.ids()).length, new Set(await states(client))], [302, new Set(['loaded'])]);
 });
 
+test('a write is stuck only if its retry fails too', async (t) => {
+  const site = await startSite(t);
+  const client = await openClient(t, site);
+  let [failures, wasStuck] = [0, false];
+  client.db.on('sync', ({ stuckWrite }) => (wasStuck ||= stuckWrite !== undefined));
+  client.network.intercept = refusing((text) => JSON.parse(text).push && failures-- > 0);
+  for (const count of [1, 2]) {
+    for (const _ of range(count)) await client.add('n');
+    failures = count;
+    await client.sync.now();
+  }
+  assert.deepEqual([wasStuck, await site.items()], [false, [task('n', { n: 3 })]]);
+  await client.add('n');
+  failures = 3;
+  for (const left of [1, 0]) {
+    await assert.rejects(client.sync.now());
+    assert.deepEqual([failures, (await client.sync.status()).stuckWrite.error.name], [left, 'ServiceUnavailable']);
+  }
+});
+
 for (const [cause, options, intercept] of [
   ['a firewall', {}, refusing((text) => text.includes('<script>'))],
   ['a transport that throws', {}, (text, deliver) => (text.includes('<script>') ? offline() : deliver(text))],

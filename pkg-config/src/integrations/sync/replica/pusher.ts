@@ -52,6 +52,8 @@ export class Pusher {
   #ignoresLosses = false;
   /** The last accepted write that is pending. */
   #accepted: Write | undefined;
+  /** The id of the last write that has failed in a message of its own. */
+  #suspect: string | undefined;
 
   constructor(
     private readonly store: ReplicaStore,
@@ -155,8 +157,11 @@ export class Pusher {
     if (!open.has(first)) {
       this.failures.delete(first);
       if (!open.has(last)) this.lostResponse ??= error;
-    } else if (sent.length === 1) this.failures.add(first, error);
-    else this.#bytesMax = sent.reduce((sum, [id]) => sum + outbox.writes.bytesOf(id), 0) / 2;
+    } else if (sent.length === 1) {
+      // One failure may be transient, so the write is resent before it counts as stuck.
+      if (this.#suspect === first || this.failures.has(first)) this.failures.add(first, error);
+      this.#suspect = first;
+    } else this.#bytesMax = sent.reduce((sum, [id]) => sum + outbox.writes.bytesOf(id), 0) / 2;
   }
 
   /** The receipts to request: for the writes that may have been sent, and to confirm the accepted ones. */
