@@ -232,7 +232,8 @@ function defineTests(browser) {
     const [owner, follower] = [await openTab(site, { auto: false }), await openTab(site)];
     await owner.evaluate(increment, 'a');
     site.intercept = unavailable;
-    await assert.rejects(follower.evaluate(signOut), { name: 'UnsavedWritesException' });
+    const names = await follower.evaluate(() => db.sync.signOut().catch(({ name, cause }) => [name, cause?.name]));
+    assert.deepEqual(names, ['UnsavedWritesException', 'ServiceUnavailable']);
     // The push of the first attempt cannot have this write.
     site.intercept = async (response, handle) => {
       site.intercept = undefined;

@@ -1,14 +1,21 @@
 // Errors as plain values, for messages between tabs, threads and Durable Objects. Releases exchange them, so fields can only be added.
+// They include causes, so they are only for the application's own code, never for a network client.
 import { withCause } from './cause.js';
 import { DynamoDBServiceException, type ErrorMetadata, type ServiceFailure, serviceException } from './errors.js';
 import { type FailureCode, withFailureCode } from './failure-code.js';
 import { StorageError, type StorageErrorReason } from './storage-error.js';
 
-interface ErrorSummary {
+/** A chain of causes may be cyclic. */
+export const CAUSES_MAX = 4;
+
+export interface ErrorSummary {
   readonly name: string;
   readonly message: string;
   /** Set for a StorageError. */
   readonly reason?: StorageErrorReason;
+  /** Such as `ENOSPC`. */
+  readonly code?: string;
+  readonly cause?: ErrorSummary | undefined;
 }
 
 /** An error of DynamoDB's API. */
@@ -19,9 +26,23 @@ export interface Failure extends Omit<ServiceFailure, 'metadata'> {
 
 export type SerializedError = Failure | ErrorSummary;
 
-export function summaryOf(error: unknown): ErrorSummary {
-  const { name = 'Error', message = String(error) } = (error ?? {}) as Partial<Error>;
-  return { name: String(name), message: String(message), ...(error instanceof StorageError && { reason: error.reason }) };
+export function summaryOf(error: unknown, causesMax = CAUSES_MAX): ErrorSummary {
+  const { name = 'Error', message = error, code, cause } = Object(error);
+  return {
+    name: stringOf(name),
+    message: stringOf(message),
+    ...(error instanceof StorageError ? { reason: error.reason } : typeof code === 'string' && { code }),
+    ...(cause !== undefined && causesMax > 0 && { cause: summaryOf(cause, causesMax - 1) }),
+  };
+}
+
+/** A cause may be any value, such as an object without a prototype. */
+function stringOf(value: unknown): string {
+  try {
+    return String(value);
+  } catch {
+    return '';
+  }
 }
 
 /** Serializes the error of a request. One that is not of DynamoDB's API becomes the cause of an `InternalServerError`. */
@@ -50,8 +71,9 @@ export function deserializeError(error: SerializedError, metadata: (status: numb
   return error.cause ? withCause(exception, errorOf(error.cause)) : exception;
 }
 
-export function errorOf({ name, message, reason }: ErrorSummary): Error {
-  if (reason !== undefined) return new StorageError(reason, message);
+export function errorOf({ name, message, reason, code, cause }: ErrorSummary): Error {
+  const options = cause && { cause: errorOf(cause) };
+  if (reason !== undefined) return new StorageError(reason, message, options);
   const Class = [TypeError, RangeError].find((known) => known.name === name);
-  return Class === undefined ? Object.assign(new Error(message), { name }) : new Class(message);
+  return Object.assign(new (Class ?? Error)(message, options), !Class && { name }, code && { code });
 }

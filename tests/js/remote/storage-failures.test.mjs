@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
-import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { MemoryStorage, Snowglobe, StorageError } from 'snowglobe';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 
 const { TableName } = ID_TABLE;
@@ -19,10 +19,8 @@ async function open(t, options) {
   await db.createTable(TABLE);
   await put(db, 1);
   /** Fails the storage's writes. Returns a function that ends the outage. */
-  const fail = () => {
-    const mocks = ['put', 'batch'].map((method) =>
-      t.mock.method(storage, method, () => Promise.reject(new Error('disk full'))),
-    );
+  const fail = (error = new Error('disk full')) => {
+    const mocks = ['put', 'batch'].map((method) => t.mock.method(storage, method, () => Promise.reject(error)));
     return () => {
       for (const { mock } of mocks) mock.restore();
       return db.flush();
@@ -60,6 +58,23 @@ function subscribe(db, name, afterBatch = () => {}) {
 
 for (const [kind, clientOf] of Object.entries({ local: (_, db) => db, connected: connect })) {
   describe(`a ${kind} database`, () => {
+    test('requests, methods and events keep a chain of causes, even a cyclic or unprintable one', async (t) => {
+      for (const isCyclic of [false, true]) {
+        const { db, fail } = await open(t);
+        const client = await clientOf(t, db);
+        const event = new Promise((resolve) => client.on('storage', resolve));
+        const cause = Object.assign(new RangeError('bad sector'), { code: 'EIO' });
+        cause.cause = isCyclic ? cause : Object.create(null);
+        fail(new StorageError('failed', 'the disk has failed', { cause }));
+        const errors = [await put(client, 2).catch(({ cause }) => cause), await client.flush().catch((error) => error)];
+        for (const { reason, cause } of [...errors, (await event).error])
+          assert.deepEqual(
+            [reason, cause instanceof RangeError, cause?.message, cause?.code],
+            ['failed', true, 'bad sector', 'EIO'],
+          );
+      }
+    });
+
     test("an error has the storage's error as its cause", async (t) => {
       const { db, fail } = await open(t);
       const client = await clientOf(t, db);

@@ -5,7 +5,7 @@ import { responseWindow } from '../../base/codec/host-buffers.js';
 import { hasEngine } from '../../base/edition.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
-import { deserializeError } from '../../base/serialized-error.js';
+import { deserializeError, errorOf } from '../../base/serialized-error.js';
 import { StorageError } from '../../base/storage-error.js';
 import type { EncodedRequest, EncodedResponse, StorageState } from '../../database/engine/backend.js';
 import { RemoteResult } from '../../database/engine/control.js';
@@ -37,8 +37,9 @@ function responseOf(value: unknown): EncodedResponse {
   return { window: responseWindow(value as Uint8Array), address: 0, length: value.byteLength };
 }
 
-function storageEventOf({ message, ...event }: NonNullable<Status['storage']>): StorageEvent {
-  return { ...event, ...(message !== undefined && { error: new StorageError(event.reason ?? 'failed', message) }) };
+function storageEventOf({ message, cause, ...event }: NonNullable<Status['storage']>): StorageEvent {
+  if (message === undefined) return event;
+  return { ...event, error: new StorageError(event.reason ?? 'failed', message, cause && { cause: errorOf(cause) }) };
 }
 
 /** Returns an error if the arguments cannot be sent. The message may be posted much later, where nothing could catch it. */

@@ -8,23 +8,22 @@ import {
   ModuleLoadError,
   SnapshotError,
 } from '../../base/errors.js';
-import { deserializeError, type Failure, failureOf, summaryOf } from '../../base/serialized-error.js';
+import { CAUSES_MAX, deserializeError, type Failure, failureOf, summaryOf } from '../../base/serialized-error.js';
 import { StorageError } from '../../base/storage-error.js';
 
 export type OpeningError =
   | Failure
   | { readonly name: string; readonly message: string; readonly fields: object; readonly cause?: OpeningError };
 
-/** A chain of causes may be cyclic. */
-const CAUSES_MAX = 3;
-
 export function encodeOpeningError(error: unknown, depth = 0): OpeningError {
   if (error instanceof DynamoDBServiceException) return failureOf(error);
   const { cause, stack, ...own } = isRecord(error) ? error : ({} as Record<string, unknown>);
   // Other values may not be cloneable.
   const fields = Object.entries({ ...own, stack }).filter(([, value]) => /^(string|number|boolean)/.test(typeof value));
+  const { name, message } = summaryOf(error);
   return {
-    ...summaryOf(error),
+    name,
+    message,
     fields: Object.fromEntries(fields),
     ...(cause !== undefined && depth < CAUSES_MAX && { cause: encodeOpeningError(cause, depth + 1) }),
   };

@@ -2,7 +2,7 @@
 //
 // Releases must recognize each other, so `who`, `opening`, `welcome`, `leave`, `bye` and the field `to` never change incompatibly.
 import { isRecord } from '../../base/checks.js';
-import type { SerializedError } from '../../base/serialized-error.js';
+import type { ErrorSummary, SerializedError } from '../../base/serialized-error.js';
 import type { StorageErrorReason } from '../../base/storage-error.js';
 import type { ClusterDescription } from '../../base/types/cluster.js';
 import type { Feed } from '../../base/types/feed.js';
@@ -81,7 +81,7 @@ export interface Status {
   readonly network?: ClusterNetwork;
   readonly view?: ClusterView;
   /** The latest storage event. A welcome has it only while the storage fails. */
-  readonly storage?: Omit<StorageEvent, 'error'> & { readonly message?: string };
+  readonly storage?: Omit<StorageEvent, 'error'> & Partial<Pick<ErrorSummary, 'message' | 'cause'>>;
   /** Sent whole, in each welcome and after each change. Owners up to release 0.3.0 send only `storage`. */
   readonly faults?: Faults;
 }

@@ -72,9 +72,9 @@ type Message<Kind> = Extract<ClientMessage, { kind: Kind }>;
 /** After any change, the cluster's description is resent within this time. */
 const DESCRIBE_MS = 100;
 
-function storageFailureOf(error: unknown): Pick<NonNullable<Status['storage']>, 'reason' | 'message'> {
-  const { reason = 'failed', message } = summaryOf(error);
-  return { reason, message };
+function storageFailureOf(error: unknown): Pick<NonNullable<Status['storage']>, 'reason' | 'message' | 'cause'> {
+  const { reason = 'failed', message, cause } = summaryOf(error);
+  return { reason, message, ...(cause && { cause }) };
 }
 
 export class DatabaseServer {
@@ -147,7 +147,8 @@ export class DatabaseServer {
     this.#sendStatus();
     const unwatch = backend.onChange(() => this.#changed());
     const unlisten = events.listen(({ state, reason, error }) => {
-      const storage = { state, ...(reason && { reason }), ...(error && { message: error.message }) };
+      const { cause } = summaryOf(error);
+      const storage = { state, ...(reason && { reason }), ...(error && { message: error.message }), ...(cause && { cause }) };
       // The engine may be in the middle of a call.
       hostMicrotask(() => this.#sendStatus(() => ({ storage })));
     });
