@@ -13,7 +13,11 @@ const isData = (key) => !key.startsWith('\0');
 
 const hasClaim = (entries) => [...entries.keys()].some((key) => key.startsWith('\0owner/') && key.endsWith('-0'));
 
-const keysIn = (entries, [from, to]) => [...entries.keys()].filter((key) => key >= from && key <= to).sort();
+const keysIn = (entries, [from, to], count) =>
+  [...entries.keys()]
+    .filter((key) => key >= from && key <= to)
+    .sort()
+    .slice(0, count);
 
 const bytesOf = (entries) => [...entries].reduce((sum, [key, value]) => sum + key.length + value.byteLength, 0);
 
@@ -258,7 +262,9 @@ class FakeTransaction {
           for (const key of typeof keys === 'string' ? [keys] : keysIn(entries, keys)) entries.delete(key);
         }),
       get: (key) => this.#ask((entries) => structuredClone(entries.get(key))),
-      getAllKeys: (range) => this.#ask((entries) => keysIn(entries, range), range[0]),
+      getAll: (range, count) =>
+        this.#ask((entries) => keysIn(entries, range, count).map((key) => structuredClone(entries.get(key)))),
+      getAllKeys: (range, count) => this.#ask((entries) => keysIn(entries, range, count), range[0]),
     };
   }
 

@@ -69,3 +69,30 @@ test('a stored segment leaves no request in doubt, but a journal value does', as
   await run(() => storage.put('shop/journal/00000001-000000000001-0001', Uint8Array.of(1)));
   assert.equal(storage.ownership.storedNothingAfter(writes), false);
 });
+
+for (const [abortRule, bytes, count, windows] of [
+  ['any', 100, 125, 1],
+  ['any', 60 * 1024, 200, 3],
+  ['last', 100, 125, 2],
+  ['last', 1024 * 1024, 24, 3],
+]) {
+  test(`abort rule ${abortRule}: an opening reads ${count} journal values of ${bytes} bytes in ${windows} transactions`, async () => {
+    const browser = Object.assign(browserOf(1), { abortRule });
+    const tab = browser.tab('tab');
+    const run = (work) => browser.until(tab.run(work));
+    const store = await run(() => IndexedDbStorage.open('shop', { release() {} }));
+    const entries = browser.databases.get('snowglobe:shop');
+    const checkpointed = 10;
+    for (let at = 0; at < checkpointed + count; at += 1)
+      entries.set(`shop/journal/${1000 + at}`, new Uint8Array(bytes).fill(at));
+    const keys = await run(() => store.list('shop/journal/'));
+    let transactions = 0;
+    browser.onTransaction = () => (transactions += 1);
+    for (const key of keys.slice(checkpointed, -1)) assert.deepEqual(await run(() => store.get(key)), entries.get(key));
+    assert.equal(transactions, windows);
+    // Recovery may fall back to an older checkpoint.
+    for (const key of [keys[0], keys[checkpointed]]) assert.deepEqual(await run(() => store.get(key)), entries.get(key));
+    await run(() => store.delete(keys.at(-1)));
+    assert.equal(await run(() => store.get(keys.at(-1))), undefined);
+  });
+}

@@ -1,7 +1,7 @@
 import { ignoreFull, StorageError } from '../../base/storage-error.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { GROWING_BYTES_MAX, GrowingValue } from '../../database/storage/growing-value.js';
-import { journalValue, segmentName } from '../../database/storage/keys.js';
+import { journalPrefix, journalValue, segmentName } from '../../database/storage/keys.js';
 import type { Ownership } from '../../database/storage/ownership.js';
 import type { JournalStorage } from '../../database/storage/values.js';
 import { type HeldLock, holdLock, hostLocks } from '../remote/web-lock.js';
@@ -18,6 +18,7 @@ import {
 } from './indexeddb-connection.js';
 import { Fence } from './indexeddb-fence.js';
 import { createInstance, INSTANCE_KEY, readInstance } from './indexeddb-instance.js';
+import { JournalReadAhead } from './indexeddb-journal.js';
 import type { SiteData } from './site-data.js';
 
 /** A page that reloads gives up its lock a moment after the new page asks for it. */
@@ -42,6 +43,8 @@ export class IndexedDbStorage implements JournalStorage {
   readonly #growing = new GrowingValue();
   readonly #connection: IndexedDbConnection;
   readonly #fence: Fence;
+  /** Set from a listing of the journal until the first write. */
+  #readAhead: JournalReadAhead | undefined;
 
   private constructor(connection: IndexedDbConnection, fence: Fence, lock: HeldLock | undefined) {
     this.#connection = connection;
@@ -141,7 +144,8 @@ export class IndexedDbStorage implements JournalStorage {
   }
 
   get(key: string): Promise<Uint8Array | undefined> {
-    return this.#fence.read((entries) => entries.get(key));
+    const read = () => this.#fence.read((entries) => entries.get(key));
+    return this.#readAhead?.take(key)?.then((value) => value ?? read()) ?? read();
   }
 
   put(key: string, value: Uint8Array): Promise<void> {
@@ -149,6 +153,7 @@ export class IndexedDbStorage implements JournalStorage {
   }
 
   async append(key: string, bytes: Uint8Array): Promise<void> {
+    this.#readAhead = undefined;
     const value = this.#growing.grow(key, bytes);
     try {
       if (value !== undefined) await this.#fence.write([{ key, value }], 'put');
@@ -178,11 +183,16 @@ export class IndexedDbStorage implements JournalStorage {
     return this.batch([{ key }]);
   }
 
-  list(prefix: string): Promise<string[]> {
-    return this.#fence.read((entries) => keysOf(entries, prefix, prefix || FIRST_CHARACTER));
+  async list(prefix: string): Promise<string[]> {
+    const fence = this.#fence;
+    const keys = await fence.read((entries) => keysOf(entries, prefix, prefix || FIRST_CHARACTER));
+    if (fence.writes === 0 && prefix === journalPrefix(this.#connection.name))
+      this.#readAhead = new JournalReadAhead(fence, keys);
+    return keys;
   }
 
   async batch(operations: readonly StorageOperation[]): Promise<void> {
+    this.#readAhead = undefined;
     for (const { key } of operations) this.#growing.forget(key);
     const [fence, { name }] = [this.#fence, this.#connection];
     const isSegment = operations.every(({ key }) => segmentName(name, key));
