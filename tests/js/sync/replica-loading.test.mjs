@@ -204,6 +204,48 @@ test('a large partition is revoked and unsubscribed in one step', async (t) => {
   assert.deepEqual(updates, [0, 300, 0, 300, 0]);
 });
 
+test('a load of 20 MB writes at most 9 times its data, and a reload rewrites no unchanged item', async (t) => {
+  const options = { template: [TASKS], hasStream: false };
+  const site = await siteWith(t, 2000, options);
+  const storage = new QuotaStorage();
+  const client = await openClient(t, site, { storage, partitions: BOTH });
+  async function assertAmplification(max) {
+    let bytes = 0;
+    storage.onChange = (operations) => (bytes += operations.reduce((sum, { value }) => sum + (value?.length ?? 0), 0));
+    await client.sync.now();
+    assert.ok(bytes <= max * 20e6, `${bytes / 20e6} times the data`);
+    assert.deepEqual(await client.items(), await site.items());
+  }
+  await assertAmplification(9);
+  await site.put('new', { list: 'big' });
+  await site.put('7', { list: 'big', tag: 'changed' });
+  await site.doc.delete({ TableName, Key: { list: 'big', id: '1500' } });
+  client.network.site = await startSite(t, { ...options, db: site.db, epoch: 'next' });
+  await assertAmplification(5);
+});
+
+test('a crash or a full storage late in a reload leaves all items, and no pages', async (t) => {
+  const options = { template: [TASKS], hasStream: false };
+  const [before, after] = [await siteWith(t, 150, options), await siteWith(t, 600, { ...options, tag: 'new' })];
+  const storage = new QuotaStorage(12 * MB);
+  const client = await openClient(t, before, { storage, partitions: BOTH });
+  await client.sync.now();
+  let crashed;
+  storage.batch = (operations) =>
+    QuotaStorage.prototype.batch.call(storage, operations).catch((error) => {
+      crashed = storage.copy();
+      throw error;
+    });
+  client.network.site = after;
+  await client.sync.now();
+  assert.ok(crashed, 'the quota was reached');
+  for (const { db, items, put } of [client, quiet(await openClient(t, after, { storage: crashed, partitions: [] }))]) {
+    assert.deepEqual(await items(), await after.items());
+    await assert.rejects(db.describeTable({ TableName: 'snowglobe.sync.pages' }), { name: 'ResourceNotFoundException' });
+    await put('local');
+  }
+});
+
 test('a partition that fills most of the storage loads, and reloads', async (t) => {
   const template = [TASKS];
   const client = quiet(
@@ -211,7 +253,13 @@ test('a partition that fills most of the storage loads, and reloads', async (t) 
   );
   await client.sync.now();
   client.network.site = await siteWith(t, 1290, { template, tag: 'new' });
+  const views = new Set();
+  onPull(client, async () => {
+    const { state } = await statusOf(client);
+    views.add(state === 'loaded' ? summary(await client.items()) : state);
+  });
   await client.sync.now();
+  assert.deepEqual([...views], ['1300 old', 'loading'], 'only a loading partition is replaced page by page');
   assert.deepEqual([summary(await client.items()), await statusOf(client)], ['1290 new', { ...BOTH[0], state: 'loaded' }]);
 });
 

@@ -35,7 +35,7 @@ const PATCHES = [
     replace: 'modelSwitches.setStepRows = (count) => (STEP_ROWS_MAX = count); export let STEP_ROWS_MAX',
   },
   {
-    file: 'integrations/sync/replica/installer.js',
+    file: 'integrations/sync/replica/steps.js',
     find: 'const step = await',
     replace: 'modelSwitches.world.onInstallationStep(store.db); $&',
   },

@@ -66,7 +66,7 @@ export class Capture {
   admit(json: Uint8Array): (() => void) | undefined {
     const [operation, input, ...oldItems]: Request = JSON.parse(decoder.decode(json));
     if (operation === 'UpdateTimeToLive') throw invalid('A replica has no TTL: enable it on the server');
-    if (input.TableName === PAGES_TABLE && oldItems.length + this.outbox.activeDownloads.length === 0) return undefined;
+    if (input.TableName === PAGES_TABLE && oldItems.length === 0 && !this.outbox.needsPages) return undefined;
     // If only pending writes prevented it, an upgrade that passes its tests would lock out the users who have some.
     if (operation === 'DeleteTable') throw invalid('A replica cannot delete a table: unsubscribe from its partitions instead');
     if (oldItems.length === 0) return undefined;

@@ -1,11 +1,11 @@
 // Makes pulled pages visible in one step: with one commit if they are few, and otherwise with many, behind a gate.
-import { itemId } from '../keys.js';
-import { isOutOfSpace, MESSAGE_BYTES_MAX, syncError, type WireItem } from '../protocol.js';
+import { isOutOfSpace, MESSAGE_BYTES_MAX, type WireItem } from '../protocol.js';
 import { Gate } from './gate.js';
 import type { Download, Subscription } from './outbox.js';
 import { continues, emptied, isDamage, PAGES_TABLE, Pages, type Pulled } from './pages.js';
 import { acceptedIn, type Change, rebase } from './rebase.js';
-import { type ReplicaStore, type Row, STEP_ROWS_MAX } from './store.js';
+import { deletionsOf, Steps } from './steps.js';
+import { type Commit, type ReplicaStore, type Row, STEP_ROWS_MAX } from './store.js';
 import { companionsOf } from './ties.js';
 
 /** An idle replica stores the time of its last pull only this often. */
@@ -151,7 +151,7 @@ export class Installer {
     if (download && !isReset) return undefined;
     const local = isReset ? await this.store.keysOf(base) : undefined;
     if (local?.hasMore) return undefined;
-    const rows = new Map([...this.#deletions(base, local?.keys ?? []), ...pages.rows]);
+    const rows = new Map([...deletionsOf(base, local?.keys ?? []), ...pages.rows]);
     let weight = 0;
     for (const { item } of rows.values()) weight += item ? 1 : DELETION_WEIGHT;
     const bytes = pages.bytes + (local?.keys.length ? local.bytes : 0);
@@ -159,10 +159,6 @@ export class Installer {
     budget.rows -= weight;
     budget.bytes -= bytes;
     return rows;
-  }
-
-  #deletions({ TableName: table, names }: Subscription, keys: readonly WireItem[]): [string, Row][] {
-    return keys.map((key) => [itemId(table, names, key), { table, key, item: null }]);
   }
 
   /** From here on, the partition's items are no state of the server. So it has no cursor, which also makes an earlier release reload it. */
@@ -177,14 +173,18 @@ export class Installer {
   async #complete(changes: Map<string, Change>, fields: Partial<Subscription>, time?: number): Promise<void> {
     const { store } = this;
     const { outbox } = store;
-    for (const [id, { cursor }] of this.#installing) {
-      await this.#runSteps(id);
+    const installing = this.#installing;
+    for (const [id, { cursor }] of installing) {
+      await new Steps(store, this.pages, id).run();
       if (!changes.has(id)) changes.set(id, { fields: { cursor, download: undefined, ...fields } });
     }
-    await store.commitRows(() => {
+    // The rebase and the waiting writes may need the space of the pages.
+    if (installing.length > 0) await this.pages.dropIfUnused();
+    const prepare = (): Commit => {
       const commit = rebase(store, changes);
       return { ...commit, apply: () => [commit.apply(), time && outbox.times.set('pull', time)] };
-    });
+    };
+    await this.pages.withSpace(() => store.commitRows(prepare));
     this.#reveal();
   }
 
@@ -216,7 +216,7 @@ export class Installer {
     });
     await this.pages.collectGarbage();
     try {
-      for (const [id] of abandoned) await this.#runSteps(id);
+      for (const [id] of abandoned) await new Steps(store, this.pages, id).runInPlace();
     } catch (error) {
       if (!isOutOfSpace(error) && !isDamage(error)) throw error;
     }
@@ -244,55 +244,7 @@ export class Installer {
       if (!hasMore && count < download.items) return false;
     }
     await store.commit(() => this.#begin(id, {}));
-    await this.#runSteps(id);
+    await new Steps(store, this.pages, id).runInPlace();
     return true;
-  }
-
-  /** Each commit stores its progress. The server's version of an item that a pending write uses goes to its image. */
-  async #runSteps(id: string): Promise<void> {
-    const { store } = this;
-    const { outbox } = store;
-    const { images, downloads } = outbox;
-    const subscription = outbox.subscriptions.get(id)!;
-    const { TableName: table, names } = subscription;
-    let download = outbox.downloadOf(subscription)!;
-    const advance = (fields: Partial<Download>): void => {
-      download = { ...download, ...fields };
-      downloads.set(download.id, download);
-    };
-    // Ids are JSON arrays, so that of an item continues that of its partition.
-    const ownImages = () => [...images.keys()].filter((item) => item === id || item.startsWith(`${id.slice(0, -1)},`));
-    for (let after: WireItem | undefined; download.isReset && !download.isEmptied; ) {
-      const { keys, hasMore } = await store.keysOf(subscription, after);
-      after = keys.at(-1);
-      await store.commitRows(() => ({
-        rows: this.#deletions(subscription, keys).flatMap(([item, row]) => (images.has(item) ? [] : row)),
-        apply() {
-          if (hasMore) return;
-          for (const item of ownImages()) images.set(item, null);
-          advance({ isEmptied: true });
-        },
-      }));
-    }
-    while (download.first < download.end) {
-      const step = await this.pages.nextStep(download);
-      if (!step)
-        throw Object.assign(syncError('StorageError', 'A stored page of a pull is lost'), { cause: { reason: 'damaged' } });
-      await store.commitRows(() => {
-        const diverted: [string, WireItem | null][] = [];
-        const isVisible = ({ PutRequest, DeleteRequest }: Record<string, Record<string, WireItem> | undefined>): boolean => {
-          const item = itemId(table, names, PutRequest?.Item ?? DeleteRequest!.Key!);
-          return !(images.has(item) && diverted.push([item, PutRequest?.Item ?? null]));
-        };
-        const { requests, deletions } = step;
-        const visible =
-          ownImages().length > 0 ? JSON.stringify(JSON.parse(`[${requests}]`).filter(isVisible)).slice(1, -1) : requests;
-        const apply = (): void => {
-          for (const [item, image] of diverted) images.set(item, image);
-          advance({ first: download.first + deletions.length });
-        };
-        return { rows: deletions, requests: [table, visible], apply };
-      });
-    }
   }
 }

@@ -28,7 +28,7 @@ export interface Download {
   readonly cursor: Subscription['cursor'];
   /** Whether the pages are the whole partition. */
   readonly isReset: boolean;
-  /** Its parts in the table of pages. */
+  /** Its parts that are not installed yet. Earlier ones may still be in the table of pages. */
   readonly first: number;
   readonly end: number;
   /** The items and deletions so far, and their bytes as JSON. */
@@ -121,6 +121,11 @@ export class Outbox {
       const download = this.downloadOf(subscription);
       return download ? [[id, download]] : [];
     });
+  }
+
+  /** Whether a download has parts that are not installed yet. */
+  get needsPages(): boolean {
+    return this.activeDownloads.some(([, { first, end }]) => first < end);
   }
 
   /** Stores a subscription if these fields change it. */

@@ -1,5 +1,6 @@
 // Stores the pages of long pulls in a table of the replica, which exists only while there are any. See docs/internals/sync.md.
 import { randomId } from '../keys.js';
+import { isOutOfSpace, syncError } from '../protocol.js';
 import type { Download, Subscription } from './outbox.js';
 import { type ReplicaStore, type Row, STEP_ROWS_MAX } from './store.js';
 
@@ -42,13 +43,37 @@ export const continues = ({ base }: Pulled, subscription: Subscription | undefin
 
 const partKey = (id: string, number: number) => ({ download: { S: id }, part: { N: String(number) } });
 
+function lostPage(): Error {
+  const error = () => syncError('StorageError', 'A stored page of a pull is lost');
+  return Object.assign(error(), { cause: Object.assign(error(), { reason: 'damaged' }) });
+}
+
+/** One commit of an installation. */
+export interface Step {
+  /** The JSON of its write requests, without brackets. */
+  requests: string;
+  /** Those of its parts. */
+  readonly deletions: Row[];
+}
+
 export class Pages {
   constructor(private readonly store: ReplicaStore) {
     store.outbox.keyNames.set(PAGES_TABLE, ['download', 'part']);
   }
 
   /** Moves pages to the partition's download. */
-  async append(partition: string, pulled: Pulled): Promise<void> {
+  append(partition: string, pulled: Pulled): Promise<void> {
+    return this.withSpace(() => this.#append(partition, pulled));
+  }
+
+  /** Retries a change that does not fit, if there are pages to free. */
+  withSpace(change: () => Promise<void>): Promise<void> {
+    return change().catch(async (error) =>
+      isOutOfSpace(error) && (await this.collectGarbage()) ? change() : Promise.reject(error),
+    );
+  }
+
+  async #append(partition: string, pulled: Pulled): Promise<void> {
     const { store } = this;
     const { outbox } = store;
     const { base, cursor, isReset } = pulled;
@@ -115,41 +140,73 @@ export class Pages {
     });
   }
 
-  /** The requests of a download's next step, and the deletions of its parts. Undefined if a part is lost, as it can be in a salvage. */
-  async nextStep({ id, first }: Download): Promise<{ requests: string; deletions: Row[] } | undefined> {
-    const step = { requests: '', deletions: [] as Row[] };
+  /** The step of a download that starts at the part `first`. @throws StorageError if a part is lost, as it can be in a salvage */
+  async stepAt(id: string, first: number): Promise<Step> {
+    const step: Step = { requests: '', deletions: [] };
     for (;;) {
       const key = partKey(id, first + step.deletions.length);
       const found = await this.store.db
         .getItem({ TableName: PAGES_TABLE, Key: key, ConsistentRead: true })
         .catch(ignoreMissing);
-      if (!found?.Item) return undefined;
+      if (!found?.Item) throw lostPage();
       step.requests += found.Item.text!.S;
       step.deletions.push({ table: PAGES_TABLE, key, item: null });
       if (found.Item.isLast!.BOOL) return step;
     }
   }
 
-  /** Frees the downloads that no subscription names. With the last one, it deletes the table, which frees its space without a merge. */
-  async collectGarbage(): Promise<void> {
+  /** Deletes the table if no download needs it, which frees its space without a merge. Returns whether it is gone. */
+  async dropIfUnused(): Promise<boolean> {
+    const { db, outbox } = this.store;
+    if (outbox.needsPages) return false;
+    await db.deleteTable({ TableName: PAGES_TABLE }).catch(ignoreMissing);
+    return true;
+  }
+
+  /** Frees the downloads that no subscription names, and the installed parts of the others. Returns whether there were any. */
+  async collectGarbage(): Promise<boolean> {
     const { store } = this;
     const { downloads, activeDownloads } = store.outbox;
-    if (downloads.size === activeDownloads.length) return;
-    const isUnused = activeDownloads.length === 0;
-    if (isUnused) await store.db.deleteTable({ TableName: PAGES_TABLE }).catch(ignoreMissing);
-    for (let download of [...downloads.values()]) {
-      const { id, end } = download;
-      if (activeDownloads.some(([, active]) => active.id === id)) continue;
-      while (!isUnused && download.first < end) {
-        const { first } = download;
-        const length = Math.min(end - first, GARBAGE_PARTS_MAX);
-        const rows = Array.from({ length }, (_, at) => ({ table: PAGES_TABLE, key: partKey(id, first + at), item: null }));
-        download = { ...download, first: first + length };
-        // If its pages are damaged, they stay until the table is deleted.
-        if (!(await store.commit(() => downloads.set(id, download), rows).then(() => true, isTolerable))) return;
+    const isDropped = downloads.size > activeDownloads.length && (await this.dropIfUnused());
+    let hasFreed = false;
+    for (const { id, first, end } of [...downloads.values()]) {
+      const isActive = activeDownloads.some(([, active]) => active.id === id);
+      try {
+        if (!isDropped && (await this.#deleteParts(id, isActive ? first : end))) hasFreed = true;
+      } catch (error) {
+        // Damaged pages stay until the table is deleted.
+        if (isDamage(error)) continue;
+        throw error;
       }
+      if (isActive) continue;
       await store.commit(() => downloads.delete(id));
+      hasFreed = true;
     }
+    return hasFreed;
+  }
+
+  /** Deletes the parts before `end`. Returns whether there were any. */
+  async #deleteParts(id: string, end: number): Promise<boolean> {
+    const { store } = this;
+    let next = 0;
+    while (next < end) {
+      const found = await store.db
+        .query({
+          TableName: PAGES_TABLE,
+          ConsistentRead: true,
+          Limit: GARBAGE_PARTS_MAX,
+          KeyConditionExpression: 'download = :id AND part BETWEEN :next AND :last',
+          ProjectionExpression: 'part',
+          ExpressionAttributeValues: { ':id': { S: id }, ':next': { N: `${next}` }, ':last': { N: `${end - 1}` } },
+        })
+        .catch(ignoreMissing);
+      if (!found?.Count) break;
+      const numbers = found.Items!.map(({ part }) => Number(part!.N));
+      const rows = numbers.map((number) => ({ table: PAGES_TABLE, key: partKey(id, number), item: null }));
+      await store.commit(() => {}, rows);
+      next = numbers.at(-1)! + 1;
+    }
+    return next > 0;
   }
 }
 
@@ -158,8 +215,3 @@ function ignoreMissing(error: Error): undefined {
 }
 
 export const isDamage = (error: unknown): boolean => Object(error).cause?.reason === 'damaged';
-
-function isTolerable(error: Error): false {
-  if (!isDamage(error)) ignoreMissing(error);
-  return false;
-}
