@@ -52,6 +52,21 @@ test('the Lambda recipe applies its rules and delivers direct writes', async (t)
   assert.deepEqual(await client.ids(), ['direct', 'titled']);
 });
 
+test('the page leaves instead of reloading when another tab signs out', async (t) => {
+  const fake =
+    'export const calls = [], handlers = {}, location = { reload: () => calls.push("reload"), replace: (url) => calls.push(url) };' +
+    'const openReplica = () => ({ on: (name, handler) => (handlers[name] = handler), sync: { subscribe() {}, status() {} }, documentClient() {} })';
+  const { openTasks, handlers, calls } = await importRecipe(
+    t,
+    'page.mjs',
+    "import { openReplica } from 'snowglobe/sync'",
+    fake,
+  );
+  await openTasks('ada', () => {});
+  for (const newVersion of [2, null]) handlers.versionchange({ oldVersion: 1, newVersion });
+  assert.deepEqual(calls, ['reload', '/signed-out']);
+});
+
 test('the page synchronizes through the Node route, and pushes before it signs out', async (t) => {
   const site = await startSite(t);
   const { serveSync } = await importRecipe(t, 'route.mjs');
