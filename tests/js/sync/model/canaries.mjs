@@ -14,7 +14,7 @@ const canary = (guarantee, seed, file, find, replace, features) => ({
 export const CANARIES = {
   'a commit is conditional on the receipt': canary(
     1,
-    0,
+    2,
     'server/records',
     "stored.through ? 'seq = :stored' : 'attribute_not_exists(seq)'",
     "($&) + (CANARY ? ' OR attribute_exists(seq)' : '')",
@@ -22,7 +22,7 @@ export const CANARIES = {
   ),
   'a receipt repeats its rejections': canary(
     1,
-    1,
+    0,
     'server/records',
     'JSON.parse(rejected)',
     'CANARY ? [] : $&',
@@ -30,7 +30,7 @@ export const CANARIES = {
   ),
   'each opening has a new writer': canary(
     1,
-    0,
+    1,
     'replica/capture',
     '#writer = randomId()',
     "#writer = CANARY ? 'writer' : randomId()",
@@ -54,7 +54,7 @@ export const CANARIES = {
   'signing out stops writes': canary(1, 18, 'replica/capture', "this.outbox.times.has('signOut')", '!CANARY && $&', 'signOuts'),
   'a transformed write keeps its conditions': canary(
     1,
-    0,
+    1,
     'server/transform',
     'withCondition(target.input, check.input)',
     "CANARY && target.kind !== 'Delete' ? target.input : $&",
@@ -103,14 +103,14 @@ export const CANARIES = {
   ),
   'a rebase replays a transaction whole': canary(
     2,
-    3,
+    0,
     'replica/rebase',
     'if (results.every(Boolean))',
     'if (CANARY) replayed.forEach((at, index) => results[index] ??= rows.get(targets[at].id)); $&',
   ),
   'a rebase is one commit': canary(
     2,
-    6,
+    0,
     'replica/installer',
     'const finish =',
     'if (CANARY) await store.commit(() => {}, [...changes.values()].flatMap(({ rows }) => [...(rows?.values() ?? [])])); $&',
@@ -142,7 +142,7 @@ export const CANARIES = {
   ),
   'an accepted write is not replayed on a pulled partition': canary(
     2,
-    5,
+    22,
     'replica/rebase',
     '!isReflected(write, targets[at])',
     '(CANARY ? targets.some((one) => !isReflected(write, one)) : $&)',
@@ -172,11 +172,11 @@ export const CANARIES = {
     '(CANARY ? [] : $&)',
     'partitionFaults,crashes',
   ),
-  'the server rejects dependants': canary(3, 0, 'server/push', 'this.#tainted.has(id)', '!CANARY && $&', 'validate'),
-  'the replica rejects dependants': canary(3, 0, 'replica/outbox', 'tainted.has(target.id)', '!CANARY && $&', 'validate'),
+  'the server rejects dependants': canary(3, 10, 'server/push', 'this.#tainted.has(id)', '!CANARY && $&', 'validate'),
+  'the replica rejects dependants': canary(3, 1, 'replica/outbox', 'tainted.has(target.id)', '!CANARY && $&', 'validate'),
   'a rejected condition check has no dependants': canary(
     3,
-    10,
+    25,
     'server/push',
     'const { id } of write.written',
     'const { id } of CANARY ? write.used : write.written',
@@ -192,7 +192,7 @@ export const CANARIES = {
   ),
   'the replica accepts only verdicts': canary(
     4,
-    6,
+    3,
     'replica/pusher',
     'VERDICTS.includes(name)',
     '(CANARY || $&)',
@@ -210,7 +210,7 @@ export const CANARIES = {
   'a write needs write access': canary(5, 1, 'server/rules', 'written.includes(key)', '!CANARY && $&', 'revocations'),
   'a condition check needs read access': canary(
     5,
-    10,
+    4,
     'server/rules',
     ': access[at])',
     ': CANARY || access[at])',
@@ -234,14 +234,14 @@ export const CANARIES = {
   ),
   'a batch ends before a write whose rule has read an earlier one': canary(
     5,
-    34,
+    20,
     'server/push',
     'changed.has(id)',
     '!CANARY && $&',
     'docRules',
   ),
   'a refused push is halved': canary(PROGRESS, 1, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
-  'a refused pull is halved': canary(PROGRESS, 12, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
+  'a refused pull is halved': canary(PROGRESS, 51, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
   'a partition without ties does not wait': canary(
     PROGRESS,
     0,
