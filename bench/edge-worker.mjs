@@ -98,6 +98,7 @@ function stubSubject(newStub, count) {
     get: () => newStub().get(next.key()),
     put: () => newStub().put(next.item()),
     'batch write 25': () => newStub().putAll(next.batch()),
+    '25 puts': () => newStub().putAll(next.batch()),
     'transaction 10': () => newStub().putAll(next.batch().slice(0, 10)),
   };
 }
@@ -111,7 +112,7 @@ function documentSubject(newClient, count) {
   };
 }
 
-/** Every subject takes a new stub for each call. With `connectsPerCall`, it also starts from the object's name each time. */
+/** Every subject takes a new stub for each RPC. With `connectsPerCall`, it also starts from the object's name each time. */
 function newSubject(env, { className, name, count, connectsPerCall }) {
   const namespace = env[className];
   const cached = (create) => {
@@ -120,7 +121,9 @@ function newSubject(env, { className, name, count, connectsPerCall }) {
   };
   const id = cached(() => namespace.idFromName(name));
   const client = cached(() => connect(namespace, name).documentClient());
-  return /Kv|Sql/.test(className) ? stubSubject(() => namespace.get(id()), count) : documentSubject(client, count);
+  const operations = /Kv|Sql/.test(className) ? stubSubject(() => namespace.get(id()), count) : documentSubject(client, count);
+  const tenTimes = (call) => () => Promise.all(Array.from({ length: 10 }, call));
+  return { ...operations, '10 gets': tenTimes(operations.get), '10 puts': tenTimes(operations.put) };
 }
 
 const subjects = new Map();

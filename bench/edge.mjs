@@ -10,7 +10,7 @@ import { scaled } from './sizes.mjs';
 const MB = 2 ** 20;
 const BATCH = 'batch write 25';
 const TRANSACTION = 'transaction 10';
-const BURST = { get: 250, put: 100, [BATCH]: 15 };
+const BURST = { get: 250, put: 100, [BATCH]: 15, '10 gets': 30, '10 puts': 20, '25 puts': 15 };
 /** Calls that write about 2 MB of items: several checkpoints, with the deletions that follow them. */
 const LONG_RUN = { get: 100, put: 4_800, [BATCH]: 220, [TRANSACTION]: 520 };
 const LARGE = 50_000;
@@ -82,6 +82,22 @@ async function calls(start, plan) {
   printComparison('CPU time over RPC', await compare(start, subjects, ['get', 'put'], plan), ['get', 'put'], 'storage.kv', {
     get: { subject: 'snowglobe', limit: 1.6 },
     put: { subject: 'snowglobe', limit: 2 },
+  });
+}
+
+/** `storage.kv` takes an RPC for each of ten calls, and one for all 25 puts. */
+export async function measureConcurrentCalls(plan) {
+  if (obstacle() !== undefined) return console.log(`\nDurable Objects: skipped, because ${obstacle()}`);
+  const subjects = {
+    'storage.kv': { className: 'KvOrders' },
+    snowglobe: { className: 'Orders' },
+    ...baselineSubject(plan.baseline, 'Orders'),
+  };
+  const operations = ['10 gets', '10 puts', '25 puts'];
+  const results = await withWorkerd((start) => compare(start, subjects, operations, plan));
+  printComparison('CPU time of concurrent calls', results, operations, 'storage.kv', {
+    '10 gets': { subject: 'snowglobe', limit: 0.8 },
+    '10 puts': { subject: 'snowglobe', limit: 0.7 },
   });
 }
 

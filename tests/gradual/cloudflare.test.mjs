@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { appending } from '../runtimes/connect/tables.mjs';
 import { ALL, attribute, key } from '../support/definitions.mjs';
 import { ID_TABLE } from '../support/storage.mjs';
 import { ORDERS, range } from './releases.mjs';
@@ -128,6 +129,21 @@ for (const [first, second] of ORDERS) {
       assert.ok(await shop.call(0, 'isEmpty'));
     });
 
+    test('executes concurrent calls once and in order, behind a wrapper of the RPC method', async (t) => {
+      const shop = await startShop(t, { releases: [first], template: ID_TABLE });
+      for (const [id, dropsHint] of [false, true].entries()) {
+        await shop.configure({ dropsHint });
+        const { results, rpcs } = await shop.together('new', [
+          ...range(130).map((n) => ['update', appending(TableName, id, n)]),
+          ['transactWrite', { TransactItems: [{ Update: appending(TableName, id, 130) }] }],
+          ['delete', { TableName, Key: { id }, ConditionExpression: 'attribute_not_exists(id)' }],
+          ['get', { TableName, Key: { id } }],
+        ]);
+        assert.deepEqual([results.at(-2), results.at(-1).Item.seen], ['ConditionalCheckFailedException', range(131)]);
+        assert.equal(rpcs, first === 'new' ? 4 : 4 + results.length);
+      }
+    });
+
     test(`is spread by ${second}, and served by ${first} again`, async (t) => {
       const shop = await startShop(t, { releases: [first, second], template: INDEXED });
       await write(shop, 0);
@@ -174,6 +190,17 @@ for (const [first, second] of ORDERS) {
       await shop.deployAll('new');
       await write(shop, 1);
       for (const table of [TableName, 'Other']) await assertItems(shop, 1, table);
+      await assertHealthy(shop);
+    });
+
+    test('executes the concurrent calls of both clients once', async (t) => {
+      const shop = await spreadShop(t, releases, PLAIN);
+      for (const [n, client] of ['new', 'old', 'new', 'new'].entries()) {
+        await shop.configure({ dropsHint: n === 3 });
+        const calls = IDS.map((id) => ['update', { ...appending(TableName, id, n), ReturnValues: 'ALL_NEW' }]);
+        for (const { Attributes } of (await shop.together(client, calls)).results)
+          assert.deepEqual(Attributes.seen, range(n + 1));
+      }
       await assertHealthy(shop);
     });
 

@@ -57,6 +57,7 @@ export async function startShop(t, config) {
     call: (object, method) => send('call', object, method),
     db: (client, method, input) => send('db', client, method, input),
     doc: (client, method, input) => send('doc', client, method, input),
+    together: (client, calls) => send('together', client, calls),
     async deploy(object, release) {
       await send('deploy', object, release);
       assert.equal(await send('call', object, 'release'), release);

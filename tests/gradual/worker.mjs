@@ -7,11 +7,12 @@ import * as oldRelease from 'old-release';
 
 const RELEASES = { old: oldRelease, new: newRelease };
 
-/** `template`, `spread`, `storageLayout`, the `options` of each release, and `releases`: that of the root, and those that further objects get in turn. */
+/** `template`, `spread`, `storageLayout`, `dropsHint`, the `options` of each release, and `releases`: that of the root, and those that further objects get in turn. */
 const config = {};
 /** The release of each object by its id, in the order of their creation. */
 const assigned = new Map();
 const changes = [];
+let rpcs = 0;
 const logged = [];
 console.error = console.warn = (...parts) => logged.push(parts.join(' '));
 
@@ -27,6 +28,12 @@ function classOf(release) {
 
     onStream({ Records }) {
       for (const { dynamodb } of Records) changes.push([Number(dynamodb.Keys.id.N), Number(dynamodb.NewImage?.version.N)]);
+    }
+
+    async snowglobe(frame, hint) {
+      rpcs += 1;
+      const response = await (config.dropsHint ? super.snowglobe(frame.slice()) : super.snowglobe(frame.slice(), hint));
+      return response.slice();
     }
 
     release() {
@@ -84,6 +91,12 @@ function methodsOf(namespace) {
     state: () => ({ releases: [...assigned.values()], changes, logged }),
     call: (object, method) => stub(object)[method](),
     db: (release, method, input) => connect(release)[method](input),
+    /** Makes the calls in one turn. */
+    async together(release, calls) {
+      const [doc, before] = [connect(release).documentClient(), rpcs];
+      const results = await Promise.all(calls.map(([method, input]) => doc[method](input).catch(({ name }) => name)));
+      return { results, rpcs: rpcs - before };
+    },
     doc: (release, method, input) => connect(release).documentClient()[method](input),
   };
 }

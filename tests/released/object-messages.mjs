@@ -9,7 +9,7 @@ import { loadFixture } from './spread.mjs';
 import { toBase64, writeJson } from './values.mjs';
 
 /** Returns the first call during `play` whose request or response contains `text`. */
-async function record(shop, text, play) {
+export async function record(shop, text, play) {
   const get = shop.get.bind(shop);
   let call;
   shop.get = (id) => ({

@@ -24,7 +24,9 @@ const get = (url) => json(workerd.dispatchFetch(`http://${url}`));
 before(async () => {
   const modules = await bundle({ entryPoints: [here('../workerd/first-use.mjs')] });
   const bindings = { kvNamespaces: ['KV'], d1Databases: ['D1'], r2Buckets: ['R2'], serviceBindings: { SERVICE: 'main' } };
-  const workers = [worker(modules, [...ALARMS, 'LiveMethod', 'LiveField'], { name: 'main', ...bindings })];
+  const workers = [
+    worker(modules, [...ALARMS, 'LiveMethod', 'LiveField', 'Statics', 'UsedStatics'], { name: 'main', ...bindings }),
+  ];
   const durableObjects = { STORE: { className: 'Plain', scriptName: 'main', useSQLite: true } };
   for (const [name, [imports, result]] of Object.entries(CLIENTS)) {
     const contents = `${imports} export default { fetch: async (_, env) => Response.json(${result}) };`;
@@ -68,6 +70,13 @@ test('only a real override of alarm() causes a warning, with or without a wrappe
   const warned = [];
   for (const name of ALARMS) if (/overrides alarm/.test(await get(`main/warnings/${name.toUpperCase()}`))) warned.push(name);
   assert.deepEqual(warned, ['Method', 'TracedMethod', 'Field', 'TracedField']);
+});
+
+test('a static member without effect causes one warning', async () => {
+  const ignored = async (name) =>
+    (await get(`main/warnings/${name}`)).map((text) => /static (\w+) of \w+ is ignored/.exec(text)?.[1]);
+  assert.deepEqual(await ignored('STATICS'), ['options', 'region', 'version']);
+  for (const name of ['STATICS', 'USEDSTATICS']) assert.deepEqual(await ignored(name), []);
 });
 
 test('acceptLive() of a spread class tells a wrapper of fetch() from a field', async () => {

@@ -9,9 +9,11 @@ import {
   type DestroyOptions,
   isOrWraps,
   kvTable,
+  MISCONFIGURED,
   nameHandler,
   ObjectHost,
   type ObjectOptions,
+  OPTION_NAMES,
   rootIdOf,
   type SpreadOptions,
   type StorageLayout,
@@ -32,6 +34,21 @@ type IdOf<Context> = Context extends { readonly id: infer Id } ? Id : unknown;
 
 const checkedClasses = new WeakSet<object>();
 
+const HOOKS = ['options', 'syncOptions', 'onStream', 'onAlarm'] as const;
+
+/** The names of static members without effect, and their remedies. A class that defines a method may read its own statics there. */
+function* ignoredStatics(object: SnowglobeObject): Generator<[string, string]> {
+  const isStatic = (name: string): boolean => Reflect.get(object.constructor, name) !== undefined;
+  const lacks = (name: (typeof HOOKS)[number]): boolean => object[name] === SnowglobeObject.prototype[name];
+  for (const name of HOOKS) if (isStatic(name) && lacks(name)) yield [name, `Define an instance method ${name}() instead`];
+  for (const name of OPTION_NAMES) {
+    if (name in SnowglobeObject || name === 'template' || !isStatic(name)) continue;
+    if (/^(?:version|upgrade)$/.test(name)) yield [name, 'To change the schema, edit static template'];
+    else if (/^(?:storage|durability|readOnly)$/.test(name)) yield [name, 'A SnowglobeObject has no such option'];
+    else if (lacks('options')) yield [name, 'Return it from an instance method options()'];
+  }
+}
+
 /** These mistakes would otherwise have no symptom but a missing table, or items that never expire. */
 function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 'spread' | 'storageLayout', unknown>): void {
   const { constructor: Class } = object;
@@ -41,11 +58,18 @@ function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 's
     if (value !== undefined || !Object.hasOwn(object, name)) continue;
     console.warn(`snowglobe: the ${name} of ${Class.name} is ignored, because it is not static`);
   }
+  for (const [name, remedy] of ignoredStatics(object)) {
+    console.warn(`snowglobe: static ${name} of ${Class.name} is ignored. ${remedy}`);
+  }
   const { alarm: method } = Object.getPrototypeOf(object) as SnowglobeObject;
   const alarm = isOrWraps(object.alarm, method) ? method : object.alarm;
   if (!isOrWraps(alarm, SnowglobeObject.prototype.alarm) && !String(alarm).includes('super.alarm')) {
     console.warn(`snowglobe: ${Class.name} overrides alarm(), which stops TTL and stream retries. Use onAlarm()`);
   }
+}
+
+function rethrowAsMisconfigured(error: unknown): never {
+  throw error instanceof TypeError ? new TypeError(MISCONFIGURED + error.message, { cause: error }) : error;
 }
 
 const defineOwn = (object: object, name: string, value: unknown) =>
@@ -129,7 +153,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
         storageLayout,
         env,
         initialised,
-      });
+      }).catch(rethrowAsMisconfigured);
     });
     watchCriticalSections(state, started);
     // This queues behind a `blockConcurrencyWhile()` in the subclass's constructor. If the start fails, the host resets the object.
@@ -229,9 +253,9 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return this.#host.destroy(options);
   }
 
-  /** The RPC method that `connect()` calls. */
+  /** The RPC method that `connect()` calls. Its frames are opaque, and one can carry several requests: an override must return the result unchanged. */
   snowglobe(frame: Uint8Array, hint?: string): Promise<Uint8Array> {
-    return this.#host.execute(frame, hint);
+    return this.#host.execute(frame, hint) as Promise<Uint8Array>;
   }
 
   /** Runs the database's background work and {@link onAlarm}. Do not override it. */

@@ -1,9 +1,11 @@
-// The frozen calls of tests/released/object-messages.mjs.
+// The frozen calls of tests/released/object-messages.mjs and object-batches.mjs.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { OUTCOMES, play } from '../../released/object-batches.mjs';
 import { loadFixture } from '../../released/spread.mjs';
 import { fromBase64, readJson, toBase64 } from '../../released/values.mjs';
+import { load } from '../support/compiled.mjs';
 import { isSql, rowsOf } from './simulated-sql.mjs';
 import { Shop, TableName } from './spread-support.mjs';
 
@@ -43,3 +45,22 @@ for (const [failureCode, response] of Object.entries(failures)) {
     await assert.rejects(shop.wait(shop.doc.put({ TableName, Item: { id: 1 } })), { name: 'ServiceUnavailable', failureCode });
   });
 }
+
+const batches = readJson('object-batches');
+
+test('an object executes the batches of a released client', async () => {
+  const { splitResponses } = await load('integrations/cloudflare/batch-frames.js');
+  const { parseResponse } = await load('integrations/cloudflare/protocol.js');
+  const outcomesOf = (frame) => splitResponses(frame).map((response) => parseResponse(response).name ?? toBase64(response));
+  for (const call of [batches.executed, batches.followsLarge])
+    assert.deepEqual(
+      outcomesOf(await replay(new Shop({ splitBytes: undefined }), call)),
+      outcomesOf(fromBase64(call.response)),
+    );
+});
+
+test('a client sends the released batch, and reads its responses from a released spread database', async () => {
+  const [shop, requests, script] = [new Shop({}), [], [batches.moved, batches.executed]];
+  shop.get = () => ({ snowglobe: async (frame) => fromBase64(script[requests.push(toBase64(frame)) - 1].response) });
+  assert.deepEqual([await play(shop), requests[0], requests.length], [OUTCOMES, batches.moved.request, 2]);
+});

@@ -63,11 +63,13 @@ export class SimulatedNamespace {
     return object;
   }
 
+  /** Only the calls of one stub arrive in order. */
   get(id) {
+    const stub = { inTransit: [] };
     const snowglobe = async (frame, hint) => {
       const caller = running.getStore();
       const depth = (caller?.depth ?? FIRST_DEPTH) + 1;
-      const call = () => this.#deliver(caller?.object, this.object(`${id}`), depth, frame.slice(), hint);
+      const call = () => this.#deliver(stub, caller?.object, this.object(`${id}`), depth, frame.slice(), hint);
       if (caller === undefined) return call();
       await caller.outputGate();
       return caller.busy(call).finally(() => caller.isAlive || never());
@@ -75,12 +77,15 @@ export class SimulatedNamespace {
     return { snowglobe };
   }
 
-  async #deliver(caller, callee, depth, frame, hint) {
+  async #deliver({ inTransit }, caller, callee, depth, frame, hint) {
     const call = [String.fromCharCode(...frame.subarray(2, 2 + frame[1])).split(' ')[0], callee, caller];
     const fault = depth > this.limits.depth ? 'too deep' : this.fault(...call);
     if (fault === 'hang') return never();
     // Unlike a timer, a request in flight outlives its sender.
-    await new Promise((resolve) => setTimer(resolve, this.latencyMs(...call)));
+    await new Promise((resolve) => {
+      inTransit.push(resolve);
+      setTimer(() => inTransit.shift()(), this.latencyMs(...call));
+    });
     if (fault === 'too deep') {
       caller.exceeded.push('depth');
       throw new Error(LIMIT_ERRORS.depth);

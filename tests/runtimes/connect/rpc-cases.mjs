@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import * as sdk from '@aws-sdk/client-dynamodb';
 import * as snowglobe from 'snowglobe';
 import { connect } from 'snowglobe/cloudflare';
+import { openKv } from 'snowglobe/kv';
 import { FRAMES_V1 } from '../../js/cloudflare/frames-v1.mjs';
 import { generator, randomItem } from '../../js/support/random.mjs';
 import { incompressibleBytes } from '../../support/incompressible.mjs';
@@ -236,6 +237,45 @@ test('lost responses: other writes fail, and are not repeated', async () => {
     [500, { __type: 'com.amazonaws.dynamodb.v20120810#InternalServerError', message: 'Internal server error' }],
   );
   assert.equal((await read('a')).n, 3);
+});
+
+const times = (length, call) => Promise.all(Array.from({ length }, (_, n) => call(n)));
+
+test('the concurrent calls of each client share an RPC', async () => {
+  const { connection, doc, stub } = open();
+  const [client, kv] = [new sdk.DynamoDB(connection.clientConfig()), openKv(env.STORE)];
+  for (const [object, call] of [
+    [stub(), () => doc.update(Update)],
+    [stub(), (n) => client.putItem({ TableName, Item: { id: { S: `${n}` } } })],
+    [env.STORE.getByName('snowglobe'), (n) => kv.set(`${n}`, n)],
+    [env.STORE.getByName('snowglobe'), async (n) => assert.equal(await kv.get(`${n}`), n)],
+  ]) {
+    await call(0);
+    await object.loseResponses(0);
+    await times(25, call);
+    assert.equal(await object.executed(), 1);
+  }
+});
+
+test('a thousand concurrent gets of a 400 KB item succeed', async () => {
+  const { doc, read } = open();
+  await doc.put({ TableName, Item: { id: 'a', data: new Uint8Array(400_000) } });
+  await times(1_000, async () => assert.equal((await read('a')).data.length, 400_000));
+});
+
+test('responses that exceed an RPC message arrive', async () => {
+  const { connection, doc } = open();
+  // JSON has six bytes for each character.
+  const text = '\x01'.repeat(200_000);
+  await doc.put({ TableName, Item: { id: 'a', text } });
+  const client = new sdk.DynamoDB({ ...connection.clientConfig(), maxAttempts: 1 });
+  await times(32, async () => assert.ok((await client.getItem({ TableName, Key: { id: { S: 'a' } } })).Item.text.S === text));
+});
+
+test('invalid options() of a class are reported without doubt about the request', async () => {
+  const { doc } = open(env.MISCONFIGURED);
+  for (const write of [() => doc.update(Update), () => doc.transactWrite({ TransactItems: [{ Update }] })])
+    await assert.rejects(write(), { name: 'InternalServerError', message: /^Invalid SnowglobeObject configuration: .*regoin/ });
 });
 
 test('the object understands version 1 of the frames', async () => {

@@ -1,7 +1,7 @@
 // The objects that rpc-cases.mjs calls from another Worker.
 
 import { DurableObject } from 'cloudflare:workers';
-import { SnowglobeObject } from 'snowglobe/cloudflare';
+import { KvObject, SnowglobeObject } from 'snowglobe/cloudflare';
 import { keyed } from './tables.mjs';
 
 /** By object id, how many more responses are lost, and how many requests have been executed. They outlast a reset. */
@@ -63,6 +63,16 @@ export class Small extends Shop {
   async compact() {
     await this.db.compact();
   }
+}
+
+export class Misconfigured extends Shop {
+  options() {
+    return { regoin: 'x' };
+  }
+}
+
+export class Store extends Shop {
+  static template = KvObject.template;
 }
 
 export class Other extends DurableObject {}

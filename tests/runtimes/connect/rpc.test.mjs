@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { bundle, here, json, nodeTest, report, startWorkerd, worker } from './workers.mjs';
 
-const CLASSES = ['Shop', 'Guarded', 'Small', 'Other'];
+const CLASSES = ['Shop', 'Guarded', 'Small', 'Misconfigured', 'Store', 'Other'];
 const MUTATIONS = Number(process.env.MUTATIONS ?? 200);
 
 let objects;
@@ -49,6 +49,17 @@ test('one connection serves successive and concurrent incoming requests', async 
   const ids = Array.from({ length: 30 }, (_, n) => `${n}`);
   for (const id of ['first', 'second']) assert.equal(await json(get(`/shared?${id}`)), id);
   assert.deepEqual(await Promise.all(ids.map((id) => json(get(`/shared?${id}`)))), ids);
+});
+
+test('each request that shares a connection has one stub, and keeps its order although stubs are delayed differently', async () => {
+  for (const result of await Promise.all([...'abcd'].map((id) => json(get(`/appends?${id}`)))))
+    assert.deepEqual(result, [[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], 4]);
+});
+
+test('a request neither sends nor awaits the calls of one that has ended or was terminated', async () => {
+  await json(get('/abandon?ended'));
+  await assert.rejects(json(get('/abandon?terminated')), /process\.exit/);
+  assert.deepEqual(await json(get('/seen?terminated')), [[], []]);
 });
 
 test('the calling Worker instantiates no wasm until it opens a database of its own', async () => {

@@ -28,7 +28,9 @@ export const observed = (Base) =>
     snowglobe(frame, hint) {
       const isOpaque = frame[1] > 0 && frame[2] === SHARDS_FRAME[2];
       if (!isOpaque || !isHousekeeping(frame)) rpcs[isOpaque ? 'peer' : 'client'] += 1;
-      if (!isOpaque && frame[0] === 1) rpcs.root += 1;
+      // The first call of a batch follows its flags and a length.
+      const version = frame[0] === 3 ? frame[7 + frame[1]] : frame[0];
+      if (!isOpaque && version === 1) rpcs.root += 1;
       if (network.intercept === undefined) return super.snowglobe(frame, hint);
       return network.intercept(this, () => super.snowglobe(frame, hint));
     }

@@ -84,10 +84,11 @@ test('status() has the figures of every object, and onRequest the units of a req
 
 test('a client of the previous release, which sends no hint, reaches every shard through the root', async () => {
   const get = (id) => ({ snowglobe: (frame) => env.SPREAD.get(id.root).snowglobe(frame) });
-  const old = connect({ idFromName: (name) => ({ root: env.SPREAD.idFromName(name) }), get }, name).documentClient();
+  // It sends no batches either, so each call has its own connection.
+  const old = () => connect({ idFromName: (name) => ({ root: env.SPREAD.idFromName(name) }), get }, name).documentClient();
   const ids = [...'abcdefgh'];
   const { client, root, peer } = await rpcsOf(() =>
-    Promise.all(ids.map((id) => old.put({ TableName: 'KeysS', Item: { id } }))),
+    Promise.all(ids.map((id) => old().put({ TableName: 'KeysS', Item: { id } }))),
   );
   assert.ok(client === 8 && root === 8 && peer > 0);
   for (const id of ids) assert.deepEqual((await open().documentClient().get({ TableName: 'KeysS', Key: { id } })).Item, { id });

@@ -6,6 +6,14 @@ export const keyed = (TableName) => ({
   KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
 });
 
+/** The update that appends `n` to the list `seen` of an item. */
+export const appending = (TableName, id, n) => ({
+  TableName,
+  Key: { id },
+  UpdateExpression: 'SET seen = list_append(if_not_exists(seen, :none), :n)',
+  ExpressionAttributeValues: { ':none': [], ':n': [n] },
+});
+
 const keys = (hash, range) => [
   { AttributeName: hash, KeyType: 'HASH' },
   { AttributeName: range, KeyType: 'RANGE' },

@@ -53,6 +53,20 @@ export const LiveField = traced(
   },
 );
 
+export class Statics extends KvObject {
+  static options = { region: 'eu-west-1' };
+  static version = 2;
+  static region = 'eu-west-1';
+}
+
+export class UsedStatics extends KvObject {
+  static options = { compression: false };
+  static region = 'eu-west-1';
+  options() {
+    return { ...UsedStatics.options, region: UsedStatics.region };
+  }
+}
+
 const errorOf = (work) =>
   Promise.resolve()
     .then(work)

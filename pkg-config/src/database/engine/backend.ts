@@ -58,6 +58,8 @@ export interface ResponseReader<Result> {
   unconfirmed?(result: Result, error: DynamoDBServiceException): Result;
   /** Set if the response shows no data, and does not wait for the storage. */
   readonly skipsStorage?: boolean;
+  /** Set if other requests may follow in this turn, so that a write waits for group commit. */
+  readonly isBatched?: boolean;
   /** Whether a result is the error for stored data that cannot be read. */
   isUnreadable?(result: Result): boolean;
   /** Receives the consumed capacity units of a result or an error, or NaN. Only {@link Backend.execute} of a local engine calls it. */

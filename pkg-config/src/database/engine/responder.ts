@@ -72,7 +72,11 @@ export class Responder {
     const mayHaveWritten = isWrite && error === undefined && reader.isRejection?.(result) !== true;
     const isUnreadable = error === undefined ? reader.isUnreadable?.(result) : session.loader && session.engine.isUnreadable();
     const isOnlyRequest =
-      !isPageBuild && resumedOrder === undefined && this.#heldResponses.size === 0 && !session.hasWaitingRequests;
+      !isPageBuild &&
+      (isCore || !reader.isBatched) &&
+      resumedOrder === undefined &&
+      this.#heldResponses.size === 0 &&
+      !session.hasWaitingRequests;
     const stored =
       reader.skipsStorage || (isUnreadable && this.#isReadOutage)
         ? undefined

@@ -285,7 +285,7 @@ export interface ReplicaSettings {
   onOpen(): void;
 }
 
-const OPTION_NAMES = [
+export const OPTION_NAMES = [
   'name',
   'storage',
   'durability',

@@ -2,7 +2,7 @@
 import { withCause } from '../../base/cause.js';
 import { isRecord } from '../../base/checks.js';
 import { BUFFER_BYTES_KEPT, RequestBuffer, responseWindow } from '../../base/codec/host-buffers.js';
-import type { ErrorMetadata } from '../../base/errors.js';
+import { AbortError, type ErrorMetadata } from '../../base/errors.js';
 import { failureCodeOf } from '../../base/failure-code.js';
 import { delay } from '../../base/host-timers.js';
 import { responseMetadata } from '../../base/metadata.js';
@@ -12,18 +12,49 @@ import { accessOf } from '../../database/client/operations.js';
 import type { RequestChannel, ResponseReader } from '../../database/engine/backend.js';
 import { Pending } from '../../database/engine/pending.js';
 import { isTooDeep } from './call-depth.js';
+import { type Call, MOVED, Outbox } from './outbox.js';
 import { isAmbiguous, settles, TRANSACTIONS, unknownOutcome } from './outcome.js';
-import { bodyStart, isGone, parseResponse, REQUEST_BYTES_MAX, requestFrame, splitUnits, TOO_LARGE } from './protocol.js';
+import {
+  bodyStart,
+  isGone,
+  MISCONFIGURED,
+  parseResponse,
+  REQUEST_BYTES_MAX,
+  requestFrame,
+  splitUnits,
+  TOO_LARGE,
+} from './protocol.js';
 import { RequestTrace } from './request-event.js';
+import { RequestScopes } from './request-scopes.js';
 import { FlatView, operationOf } from './request-view.js';
 import { type Router, UNMAPPED_ROOT } from './router.js';
 import { ROOT, requestingUnits, type Target } from './shard-map.js';
 
 /** The upper bounds of the random waits before each retry. */
 const RETRY_MS = [50, 200, 800];
+/** How often a call returns with a newer map, before the shards have to forward it. */
+const MOVES_MAX = 4;
 
 /** Why a request may be executed twice: it changes nothing, or it has a `ClientRequestToken`. */
 type Idempotence = 'read' | { readonly token: unknown } | 'none';
+
+/** A call through all its attempts. */
+interface RoundTrip extends Call {
+  readonly idempotence: Idempotence;
+  readonly trace: RequestTrace | undefined;
+  isCancelled: boolean;
+  isUnrouted: boolean;
+}
+
+const roundTripOf = (operation: string, frame: Uint8Array, idempotence: Idempotence, trace?: RequestTrace): RoundTrip => ({
+  operation,
+  frame,
+  idempotence,
+  trace,
+  isRead: idempotence === 'read',
+  isCancelled: false,
+  isUnrouted: false,
+});
 
 function isRead(operation: string, request: unknown): boolean {
   const access = accessOf(operation);
@@ -47,6 +78,8 @@ interface FailedAttempt {
   /** Set if the RPC itself has failed. */
   readonly cause?: unknown;
   readonly isTransient: boolean;
+  /** Set if the request was not executed, although the status does not tell. */
+  readonly isRejected?: boolean;
 }
 
 /** Explains the failure of an RPC to the object of that name. @throws TypeError if it is not a `SnowglobeObject` */
@@ -54,6 +87,10 @@ function rpcFailure(cause: unknown, object: string, isRead: boolean): FailedAtte
   const { message = String(cause), overloaded, durableObjectReset } = Object(cause) as RpcError;
   if (/does not (?:implement the method|support RPC)/.test(message)) {
     throw new TypeError('The class of this Durable Object must extend SnowglobeObject', { cause });
+  }
+  if (message.includes(MISCONFIGURED)) {
+    const failure = { name: 'InternalServerError', status: 500, message: message.slice(message.indexOf(MISCONFIGURED)) };
+    return { failure, cause, isTransient: false, isRejected: true };
   }
   const failed = (name: string, status: number, problem: string): FailedAttempt => ({
     failure: { name, status, message: `The Durable Object "${object}" ${problem}: ${message}` },
@@ -79,6 +116,7 @@ export class ObjectChannel implements RequestChannel {
   readonly window = area.buffer.window;
   readonly #router: Router;
   readonly #onRequest: RequestEventHandler | undefined;
+  readonly #outboxes = new RequestScopes<Outbox>();
   #seed: number | undefined;
   #sequence = 0;
   /** That of the request in the area. */
@@ -148,7 +186,7 @@ export class ObjectChannel implements RequestChannel {
 
   /** Sends an opaque operation that changes nothing, and returns the bytes of its response. */
   inquire(operation: string, body: Uint8Array = new Uint8Array(0)): Promise<Uint8Array> {
-    return this.#roundTrip(operation, requestFrame(operation, body), 'read', () => false);
+    return this.#roundTrip(roundTripOf(operation, requestFrame(operation, body), 'read'));
   }
 
   subscribe(): never {
@@ -160,12 +198,12 @@ export class ObjectChannel implements RequestChannel {
     if (area.limit > BUFFER_BYTES_KEPT) this.requestBuffer(0);
     if (frame === undefined || frame.length > REQUEST_BYTES_MAX) throw this.#error(TOO_LARGE);
     const pending = new Pending<Result>();
-    let isCancelled = false;
-    pending.onCancel = () => {
-      isCancelled = true;
-    };
     const trace = this.#onRequest && new RequestTrace(this.#onRequest, operation, frame, this.#router.nameOf(UNMAPPED_ROOT));
-    const response = this.#roundTrip(operation, frame, idempotence, () => isCancelled, trace);
+    const call = roundTripOf(operation, frame, idempotence, trace);
+    pending.onCancel = () => {
+      call.isCancelled = true;
+    };
+    const response = this.#roundTrip(call);
     // The event precedes the result, because a Worker may end with that.
     if (trace !== undefined)
       response.then(
@@ -179,20 +217,20 @@ export class ObjectChannel implements RequestChannel {
     return pending;
   }
 
-  async #roundTrip(
-    operation: string,
-    frame: Uint8Array,
-    idempotence: Idempotence,
-    isCancelled: () => boolean,
-    trace?: RequestTrace,
-  ): Promise<Uint8Array> {
+  async #roundTrip(call: RoundTrip): Promise<Uint8Array> {
+    const { operation, frame, idempotence } = call;
     const router = this.#router;
     let isMapStale = false;
     let isInDoubt = false;
-    for (let retries = 0; ; ) {
+    for (let retries = 0, moves = 0; ; ) {
       const target = isMapStale ? UNMAPPED_ROOT : router.target(operation, frame);
-      const result = await this.#attempt(target, operation, frame, idempotence === 'read', trace);
+      call.isUnrouted = isMapStale || moves >= MOVES_MAX;
+      const result = await this.#attempt(target, call);
       if (result instanceof Uint8Array) return result;
+      if (result === MOVED) {
+        moves += 1;
+        continue;
+      }
       const { failure, cause } = result;
       if (target.shard !== ROOT && isGone(failure)) {
         router.forget();
@@ -201,34 +239,32 @@ export class ObjectChannel implements RequestChannel {
       }
       // The lost attempt of a transaction may still be running.
       const isTransient = result.isTransient || (isInDoubt && failure.name === 'TransactionInProgressException');
-      isInDoubt ||= isAmbiguous(failure);
+      isInDoubt ||= isAmbiguous(failure) && !result.isRejected;
       const mayRetry = isTransient && (idempotence !== 'none' || this.#isDivertedRead(operation, frame, target));
-      const waitMs = mayRetry && !isCancelled() ? RETRY_MS[retries++] : undefined;
+      const waitMs = mayRetry && !call.isCancelled ? RETRY_MS[retries++] : undefined;
       if (waitMs !== undefined) await delay(Math.random() * waitMs);
-      if (waitMs !== undefined && !isCancelled()) continue;
+      if (waitMs !== undefined && !call.isCancelled) continue;
       const error = this.#error(failure, cause);
       if (typeof idempotence === 'string' || !isInDoubt || settles(failure, router.isSpread)) throw error;
       throw this.#error(unknownOutcome(failure, idempotence.token), error.cause ?? error);
     }
   }
 
-  async #attempt(
-    target: Target,
-    operation: string,
-    frame: Uint8Array,
-    isRead: boolean,
-    trace: RequestTrace | undefined,
-  ): Promise<Uint8Array | FailedAttempt> {
+  async #attempt(target: Target, call: RoundTrip): Promise<Uint8Array | FailedAttempt | typeof MOVED> {
+    const { operation, frame, isRead, trace } = call;
     const router = this.#router;
-    const send = router.sender(target, trace && requestingUnits(target.hint));
+    const outbox = this.#outboxes.find() ?? this.#outboxes.enter(new Outbox(router, this.#outboxes));
+    const sent = outbox.send(call, target, trace === undefined ? target.hint : requestingUnits(target.hint));
     if (trace !== undefined) [trace.shard, trace.units] = [router.nameOf(target), undefined];
     let response: unknown;
     try {
-      response = await send(frame);
+      response = await sent;
     } catch (cause) {
+      if (call.isCancelled && cause instanceof AbortError) throw cause;
       router.noteCall(target, false);
       return rpcFailure(cause, router.nameOf(target), isRead);
     }
+    if (response === MOVED) return MOVED;
     let unrouted = router.learn(response);
     if (trace !== undefined) {
       // The map was stale, so the object may have forwarded the request.

@@ -17,18 +17,31 @@ import type { StoredDatabase } from '../../database/owner/local-database.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import type { StreamHandler, SubscribeOptions } from '../../database/streams/streams.js';
 import { DurableObjectStorage } from '../../hosts/durable-object/durable-object.js';
+import { SMALL_REQUEST_BYTES } from '../../hosts/durable-object/in-flight.js';
 import type { ObjectDatabase } from '../../hosts/durable-object/object-database.js';
 import { valueTableOf } from '../../hosts/durable-object/value-table.js';
 import { APPLICATION_KEY, SharedAlarm } from './alarm.js';
 import { AlarmWaker } from './alarm-waker.js';
 import { type DestroyOptions, ObjectArchive } from './archive/object-archive.js';
+import { batchResponse, isBatch, parseBatch } from './batch-frames.js';
 import { checkLayout } from './layout.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { LongLoad } from './long-load.js';
 import { Maintenance } from './maintenance.js';
 import { ObjectSync, type SyncOptions } from './object-sync.js';
 import type { ObjectId, ObjectState } from './platform.js';
-import { failureFrame, goneFrame, isOpaque, parseRequest, READY, STORED_BYTES, successFrame, withUnits } from './protocol.js';
+import {
+  failureFrame,
+  goneFrame,
+  isOpaque,
+  malformed,
+  type ParsedRequest,
+  parseRequest,
+  READY,
+  STORED_BYTES,
+  successFrame,
+  withUnits,
+} from './protocol.js';
 import { RequestQueue } from './request-queue.js';
 import { isOutage, isServerError, Schema } from './schema.js';
 import type { ServiceHost } from './service.js';
@@ -84,6 +97,8 @@ const SYNC_STREAM = { name: 'snowglobe:sync', startingPosition: 'TRIM_HORIZON', 
 const frames: ResponseReader<Uint8Array> = {
   read: ({ window, address, length }) => successFrame(window.current().subarray(address, address + length)),
 };
+
+const batchedFrames: ResponseReader<Uint8Array> = { ...frames, isBatched: true };
 
 const NOT_SPREAD = { name: 'UnknownOperationException', status: 400, message: 'The class of this object has no static spread' };
 
@@ -406,15 +421,44 @@ export class ObjectHost {
   }
 
   /** Executes the frame of an RPC request. It never rejects. */
-  async execute(frame: unknown, hint?: unknown): Promise<Uint8Array> {
+  execute(frame: unknown, hint?: unknown): Promise<Uint8Array | ReadableStream> {
+    if (isBatch(frame)) return this.#executeBatch(frame, hint);
     const request = parseRequest(frame, this.#parseHint(hint));
-    if ('status' in request) return failureFrame(request);
+    if ('status' in request) return Promise.resolve(failureFrame(request));
+    return this.#execute(request, frames, requestsUnits(hint), false, true);
+  }
+
+  /** All calls start in this turn, so they keep their order and share a commit. */
+  async #executeBatch(frame: Uint8Array, hintText: unknown): Promise<Uint8Array | ReadableStream> {
+    const [batch, hint, hasUnits] = [parseBatch(frame), this.#parseHint(hintText), requestsUnits(hintText)];
+    if (batch === undefined) return failureFrame(malformed('RPC request'));
+    // Forwarded calls would lose their order, take an RPC each, and all wait for the slowest shard.
+    if (hint !== undefined && this.spread?.isMisrouted(hint)) return this.spread.withRouting(goneFrame(), hint);
+    let { followsLarge } = batch;
+    const responses = batch.frames.map((call, at) => {
+      const request = parseRequest(call, hint);
+      if ('status' in request) return failureFrame(request);
+      if (isOpaque(request.operation)) return failureFrame(malformed('RPC request'));
+      followsLarge ||= request.bytes.length > SMALL_REQUEST_BYTES;
+      return this.#execute(request, batchedFrames, hasUnits, followsLarge, at === 0);
+    });
+    return batchResponse(await Promise.all(responses));
+  }
+
+  /** @param isFirst whether it is the first call of its RPC, whose response carries the routing */
+  async #execute(
+    request: ParsedRequest,
+    plain: ResponseReader<Uint8Array>,
+    hasUnits: boolean,
+    followsLarge: boolean,
+    isFirst: boolean,
+  ): Promise<Uint8Array> {
     const { spread } = this;
     // A client's request starts a new chain of calls too, and sooner than the alarm.
-    if (!isOpaque(request.operation)) this.alarm.resume();
+    if (isFirst && !isOpaque(request.operation)) this.alarm.resume();
     let response: Uint8Array;
     let units = Number.NaN;
-    const reader = requestsUnits(hint) ? { ...frames, onUnits: (consumed: number) => (units = consumed) } : frames;
+    const reader = hasUnits ? { ...plain, onUnits: (consumed: number) => (units = consumed) } : plain;
     try {
       if (this.#mayBeEmpty) await this.#checkEmpty();
       if (request.hint !== undefined && request.hint.shard !== ROOT) {
@@ -422,8 +466,9 @@ export class ObjectHost {
         if (isAddressee !== true && !(await isAddressee)) return goneFrame();
       }
       const { operation, bytes } = request;
+      if (isFirst && !isOpaque(operation)) spread?.callWitness();
       const execute = () => this.instance.database.backend.execute(request, reader).promise();
-      if (!isOpaque(operation)) response = await this.#queue.request(bytes.length, execute);
+      if (!isOpaque(operation)) response = await this.#queue.request(bytes.length, execute, followsLarge);
       else if (operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));
       else if (operation === STORED_BYTES)
         response = successFrame(encodeJson(await storedBytesOf(this.#ctx.storage, this.instance)));
@@ -435,7 +480,7 @@ export class ObjectHost {
       response = failureFrame(failureOf(error));
     }
     if (!Number.isNaN(units)) response = withUnits(response, units);
-    return spread === undefined ? response : spread.withRouting(response, request.hint);
+    return spread === undefined || !isFirst ? response : spread.withRouting(response, request.hint);
   }
 
   /** A check must not create a database that was destroyed. */

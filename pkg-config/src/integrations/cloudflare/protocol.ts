@@ -10,6 +10,7 @@
 // - A release accepts the previous version, and the first byte of a request and the layout of an error never change.
 // - The hint is an argument of its own, which earlier releases ignore. Only a request with a hint gets the routing.
 // - A request for any shard but the root has version 2, which an object that would ignore the hint rejects.
+// - Version 3 is a batch: see batch-frames.ts.
 import { bodyBytesMax } from '../../base/bytes.js';
 import { isRecord } from '../../base/checks.js';
 import { fromBase64, toBase64 } from '../../base/codec/base64-json.js';
@@ -17,10 +18,10 @@ import type { Failure } from '../../base/serialized-error.js';
 import type { EncodedRequest } from '../../database/engine/backend.js';
 import { type Hint, parseRouting, ROOT, type Routing } from './shard-map.js';
 
-const VERSION = 1;
+export const VERSION = 1;
 const SHARD_VERSION = 2;
-const HEADER_BYTES = 2;
-const Outcome = { Success: 0, Failure: 1, Routed: 2, Metered: 3 } as const;
+export const HEADER_BYTES = 2;
+export const Outcome = { Success: 0, Failure: 1, Routed: 2, Metered: 3, Batch: 4 } as const;
 const ROUTED_HEADER_BYTES = HEADER_BYTES + 4;
 const METERED_HEADER_BYTES = HEADER_BYTES + 8;
 
@@ -56,13 +57,16 @@ export const TOO_LARGE: Failure = {
   message: 'The request exceeds the limit of 16 MB',
 };
 
+/** Marks the error of a constructor, of which RPC keeps only the message. The object has executed nothing. */
+export const MISCONFIGURED = 'Invalid SnowglobeObject configuration: ';
+
 export const GONE: Failure = {
   name: 'ShardUnavailableException',
   status: 503,
   message: 'The object is not a shard of this database',
 };
 
-const malformed = (what: string): Failure => ({
+export const malformed = (what: string): Failure => ({
   name: 'SerializationException',
   status: 400,
   message: `Malformed ${what}. Call a SnowglobeObject through connect() of snowglobe/cloudflare`,

@@ -46,9 +46,9 @@ export class RequestQueue {
 
   constructor(private readonly pauses = new ObjectPauses()) {}
 
-  /** Executes a client's request, now or in its turn. Small ones overtake the queue. */
-  request(bytes: number, execute: Execution): Promise<Uint8Array> {
-    if (bytes <= SMALL_REQUEST_BYTES) return execute();
+  /** Executes a client's request, now or in its turn. Small ones overtake the queue, unless they follow a large one of their sender. */
+  request(bytes: number, execute: Execution, followsLarge = false): Promise<Uint8Array> {
+    if (bytes <= SMALL_REQUEST_BYTES && !(followsLarge && this.#waiters.length > 0)) return execute();
     if (this.#waiters.length === 0 && this.#mayRun(bytes)) return this.#run(bytes, execute);
     if (!hasRoomFor(this.#waiting, bytes)) return Promise.resolve(failureFrame(OVERLOADED));
     requestMeter.add(this.#waiting, bytes);

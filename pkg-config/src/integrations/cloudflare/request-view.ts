@@ -105,6 +105,11 @@ export class FlatView implements RequestView {
     return start === undefined ? undefined : textAt(this.#bytes, start);
   }
 
+  /** The number of members or elements. */
+  size(): number | undefined {
+    return isCollection(this.#tag) ? varint(this.#bytes, this.#at + COLLECTION_HEADER_BYTES) : undefined;
+  }
+
   element(position: number): FlatView | undefined {
     if (this.#tag !== Tag.L) return undefined;
     const end = valueEnd(this.#bytes, this.#at);

@@ -1,13 +1,15 @@
 // Chooses the object for each request of a connection, and keeps the maps that responses bring.
 import { targetOf } from './first-key.js';
 import { ObjectIds, type ObjectNamespace } from './object-ids.js';
-import { addressFrame, bodyStart, splitRouting } from './protocol.js';
+import { bodyStart, splitRouting } from './protocol.js';
 import { FlatView } from './request-view.js';
 import { NO_MAP, ROOT, ShardMap, type Target } from './shard-map.js';
 
 interface ObjectStub {
   snowglobe(frame: Uint8Array, hint: string): Promise<unknown>;
 }
+
+export type Sender = (frame: Uint8Array, hint?: string) => Promise<unknown>;
 
 /** In routes and tables, which take a few hundred bytes each. */
 const CACHE_SIZE_MAX = 20_000;
@@ -90,13 +92,10 @@ export class Router {
     return map === undefined ? UNMAPPED_ROOT : targetOf(map, operation, new FlatView(frame, bodyStart(frame)));
   }
 
-  /** A stub stays broken after an error, and belongs to the incoming request that created it. So each call takes a new one. */
-  sender(target: Target, hint = target.hint): (frame: Uint8Array) => Promise<unknown> {
+  /** Takes a new stub, which belongs to the running request. */
+  sender(target: Target): Sender {
     const stub = this.#namespace.get(this.#ids.idOf(target), this.#stubOptions) as ObjectStub;
-    return (frame) => {
-      addressFrame(frame, target.shard);
-      return stub.snowglobe(frame, hint);
-    };
+    return (frame, hint = target.hint) => stub.snowglobe(frame, hint);
   }
 
   /** The name of a target's object, as `shards()` reports it. */

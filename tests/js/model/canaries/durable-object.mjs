@@ -5,7 +5,7 @@ export default {
     file: 'integrations/cloudflare/stream-trigger.js',
     find: 'this.#alarm.require(Date.now() + RECOVERY_MS);',
     replace: 'if (!CANARY) $&',
-    seed: 17,
+    seed: 5,
   },
   'an alarm run sets the alarm for the next expiry': {
     file: 'integrations/cloudflare/maintenance.js',
@@ -39,7 +39,7 @@ export default {
     find: "isRead(operation, request) ? 'read' : 'none'",
     replace: "CANARY ? 'read' : $&",
     with: ['lostMessages'],
-    seed: 3,
+    seed: 0,
   },
   'the alarm wakes a job that is due': {
     file: 'integrations/cloudflare/alarm-waker.js',

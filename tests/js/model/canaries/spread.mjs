@@ -13,6 +13,6 @@ export default {
     find: 'this.#handover?.mayChildrenStart() ?? true',
     replace: 'CANARY || ($&)',
     with: ['slowHandlers'],
-    seed: 2,
+    seed: 0,
   },
 };

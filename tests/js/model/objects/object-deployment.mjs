@@ -6,7 +6,7 @@ import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
 import { host } from '../host.mjs';
 import { Ledger } from '../ledger.mjs';
-import { STEPS, traffic } from '../steps.mjs';
+import { clientOf, STEPS, traffic } from '../steps.mjs';
 import { ApplicationAlarm, StreamHandler } from './application.mjs';
 import { evictIdleEngines, freeAllEngines } from './engines.mjs';
 import { Faults } from './faults.mjs';
@@ -19,6 +19,19 @@ const BACKGROUND_MS_MAX = 3 * HOUR_MS;
 
 /** A later alarm is for housekeeping, such as trimming a stream after a day. */
 const hasAlarm = ({ disk }) => disk.alarm?.time < host.now + BACKGROUND_MS_MAX;
+
+/** The calls of one turn and one connection, which share an RPC for each shard. */
+function batchedCalls(world) {
+  const { pick, below } = world.random;
+  const [instance, tables] = [world.pickInstance(), world.tables.filter(({ name }) => name !== 'Blobs')];
+  for (let count = 2 + below(9); count > 0; count -= 1) {
+    const [client, method] = [
+      clientOf(world, instance, pick(tables)),
+      pick(['put', 'putIfAbsent', 'update', 'delete', 'get', 'get']),
+    ];
+    if (client?.isConnected) world.spawn(() => client[method]());
+  }
+}
 
 export class ObjectDeployment extends Deployment {
   static capabilities = [...capabilitiesOf('spread', { untested: ['encryption', 'clockChanges'] }), 'onStream'];
@@ -45,6 +58,7 @@ export class ObjectDeployment extends Deployment {
   #encryptionKey = this.world.has.encryptionKey && this.world.newKey();
 
   steps = {
+    batchedCalls: { weight: 4, run: batchedCalls },
     crashAtStorageCall: { weight: 4, needs: 'resets', run: () => this.faults.add(this.faults.reset()) },
     resets: { weight: 3, needs: 'resets', run: () => this.faults.addForAWhile(this.faults.resets()) },
     fatalOutage: { ...STEPS.fatalOutage, run: (world) => this.#fatalOutage(world) },

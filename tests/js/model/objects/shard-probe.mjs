@@ -36,6 +36,10 @@ export class ShardProbe {
       await this.#world.deployment.quiesce();
     }
     for (const id of this.#keys.values()) await this.#read(id);
+    // A shard can also begin a split when these requests wake it.
+    if (this.#world.deployment.namespace.stored.length === this.#keys.size) return;
+    await this.#world.deployment.quiesce();
+    await this.write();
   }
 
   async #read(id) {

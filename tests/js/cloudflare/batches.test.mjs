@@ -1,0 +1,202 @@
+// The calls of one turn share an RPC, on simulated objects. tests/runtimes/connect has the cases that need workerd.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { load } from '../support/compiled.mjs';
+import { PLAIN, range, Shop, TableName } from './spread-support.mjs';
+
+const { batchRequest, isBatch, parseBatch, splitResponses } = await load('integrations/cloudflare/batch-frames.js');
+const { parseResponse, requestFrame } = await load('integrations/cloudflare/protocol.js');
+
+const template = { ...PLAIN, StreamSpecification: undefined };
+let connections = 0;
+
+/** A connection without a map. `rpcs` has the number of calls in each RPC. `wrap` gets the frame, and the function that delivers it. */
+function open({ shop = new Shop({ template, splitBytes: undefined }), wrap = (frame, send) => send(frame), onRequest } = {}) {
+  const [rpcs, stubs, number] = [[], [], ++connections];
+  const binding = {
+    idFromName: (name) => ({ name, toString: () => `${name} of connection ${number}` }),
+    get({ name }) {
+      const stub = shop.get(name);
+      stubs.push(stub);
+      return {
+        snowglobe(frame, hint) {
+          rpcs.push(isBatch(frame) ? parseBatch(frame).frames.length : 1);
+          return wrap(frame, (sent) => stub.snowglobe(sent, hint));
+        },
+      };
+    },
+  };
+  const db = shop.build.connect(binding, 'shop', { onRequest });
+  const doc = db.documentClient();
+  const all = (calls) => shop.wait(Promise.all(calls));
+  return {
+    shop,
+    db,
+    doc,
+    rpcs,
+    stubs,
+    all,
+    outcomes: (calls) =>
+      all(
+        calls.map((call) =>
+          call.then(
+            () => 'ok',
+            ({ name }) => name,
+          ),
+        ),
+      ),
+    put: (id, more, options) => doc.put({ TableName, Item: { id }, ...more }, options),
+    get: async (id) => (await doc.get({ TableName, Key: { id }, ConsistentRead: true })).Item,
+  };
+}
+
+const appending = (n, padding = '', id = 0) => ({
+  TableName,
+  Key: { id },
+  UpdateExpression: 'SET seen = list_append(if_not_exists(seen, :none), :n), padding = :padding',
+  ExpressionAttributeValues: { ':none': [], ':n': [n], ':padding': padding },
+});
+
+/** The wrapper of the changelog, which responds as an earlier release does. */
+const rejectingBatches = (frame, send) => send(isBatch(frame) ? new Uint8Array(2) : frame);
+
+test('the writes of a turn take one RPC and one commit, also after lone writes', async () => {
+  const { shop, rpcs, all, put } = open();
+  for (const id of [0, 1]) await all([put(id)]);
+  let commits = 0;
+  shop.storageFault = (name) => {
+    if (name === 'put') commits += 1;
+  };
+  await all(range(2, 27).map((id) => put(id)));
+  assert.deepEqual([rpcs, commits], [[1, 1, 25], 1]);
+  await shop.deploy({});
+  assert.equal((await shop.items()).length, 27);
+});
+
+test('each call has its own result, error, signal and event', async () => {
+  const events = [];
+  const { shop, rpcs, outcomes, put, get } = open({ onRequest: (event) => events.push(event) });
+  const [early, late] = [new AbortController(), new AbortController()];
+  const calls = [
+    get(1),
+    put(1),
+    put(1, { ConditionExpression: 'attribute_not_exists(id)' }),
+    put(2, {}, { abortSignal: early.signal }),
+    put(3, {}, { abortSignal: late.signal }),
+    get(1),
+  ];
+  early.abort();
+  shop.fault = () => late.abort();
+  assert.deepEqual(await outcomes(calls), ['ok', 'ok', 'ConditionalCheckFailedException', 'AbortError', 'AbortError', 'ok']);
+  assert.deepEqual([await calls[0], await calls[5], rpcs], [undefined, { id: 1 }, [5]]);
+  assert.deepEqual(await shop.items(), [{ id: 1 }, { id: 3 }]);
+  assert.deepEqual(events.map(({ operation, error, units }) => `${operation} ${error ?? units}`).sort(), [
+    'GetItem 1',
+    'GetItem 1',
+    'PutItem 1',
+    'PutItem 1',
+    'PutItem AbortError',
+    'PutItem ConditionalCheckFailedException',
+  ]);
+});
+
+test('after a lost response, only the reads are repeated, on a new stub', async () => {
+  const { shop, doc, rpcs, stubs, outcomes, get } = open();
+  const faults = ['hang', 'lose response'];
+  shop.fault = () => faults.shift();
+  doc.transactGet({ TransactItems: [] });
+  const calls = [doc.update(appending(0)), get(0)];
+  assert.deepEqual(await outcomes(calls), ['InternalServerError', 'ok']);
+  assert.deepEqual([(await calls[1]).seen, rpcs, stubs.length], [[0], [1, 2, 1], 2]);
+});
+
+test('a batch is bounded by its calls, its bytes and its possible response', async () => {
+  const { doc, rpcs, all, put, get } = open();
+  const sizesOf = (count, call) => all(range(0, count).map(call)).then(() => rpcs.splice(0));
+  const Keys = range(0, 15).map((id) => ({ id }));
+  assert.deepEqual(await sizesOf(130, (id) => put(id)), [128, 2]);
+  assert.deepEqual(await sizesOf(34, get), [32, 2]);
+  assert.deepEqual(await sizesOf(34, (id) => put(id, { ReturnValues: 'ALL_OLD' })), [32, 2]);
+  assert.deepEqual(await sizesOf(12, () => doc.scan({ TableName })), [10, 2]);
+  assert.deepEqual(await sizesOf(3, () => doc.batchGet({ RequestItems: { [TableName]: { Keys } } })), [2, 1]);
+  assert.deepEqual(await sizesOf(7, (n) => doc.update(appending(n, 'x'.repeat(200_000)))), [5, 2]);
+});
+
+test('calls that can wait travel alone, and delay no other', async () => {
+  const { shop, db, doc, rpcs, all, put } = open();
+  shop.fault = (operation) => (operation === 'PutItem' ? undefined : 'hang');
+  const earlier = [put(0), put(1)];
+  db.updateTable({ TableName });
+  doc.transactWrite({ TransactItems: [{ Update: appending(0) }] });
+  doc.query({ TableName, IndexName: 'New' });
+  await all([...earlier, put(2), put(3)]);
+  assert.deepEqual(rpcs, [2, 1, 1, 1, 2]);
+});
+
+for (const [object, wrap] of [['a current object'], ['an object that rejects batches', rejectingBatches]]) {
+  test(`${object} gets calls in order across turns, split batches and lone calls, whatever the latency`, async () => {
+    const { shop, doc, stubs, all, get } = open({ wrap });
+    let latencyMs = 500;
+    shop.latencyMs = () => latencyMs--;
+    const calls = [];
+    for (const n of range(0, 150)) {
+      calls.push(n === 145 ? doc.transactWrite({ TransactItems: [{ Update: appending(n) }] }) : doc.update(appending(n)));
+      if (n < 10) await undefined;
+    }
+    const [{ seen }] = await all([get(0), ...calls]);
+    assert.deepEqual([seen, stubs.length], [range(0, 150), 1]);
+  });
+}
+
+test('a small call does not overtake large ones of its connection', async () => {
+  const { shop, doc, all, get } = open();
+  Object.assign(shop.root, { hasSqlite: false, latency: () => 50 });
+  const calls = range(0, 18).map((n) => doc.update(appending(n, 'x'.repeat([390_000, 10_000, 0][n % 3]))));
+  calls.push(doc.update(appending(18, 'x'.repeat(390_000))));
+  const [{ seen }] = await all([get(0), ...calls]);
+  assert.deepEqual(seen, range(0, 19));
+});
+
+test('a spread database gets one RPC for each shard, and forwards nothing for a client without a map', async () => {
+  const shop = new Shop({ template });
+  const ids = range(0, 30);
+  await shop.put(ids);
+  const { length } = await shop.settledShards();
+  await shop.deploy({ splitBytes: 2 ** 30 });
+  const { doc, rpcs, all, get } = open({ shop });
+  await all(range(0, 3).flatMap((n) => ids.map((id) => doc.update(appending(n, '', id)))));
+  assert.deepEqual([length > 1, rpcs[0], rpcs.splice(0).length], [true, 90, 1 + length]);
+  for (const { seen } of await all(ids.map(get))) assert.deepEqual(seen, [0, 1, 2]);
+  assert.equal(rpcs.length, length);
+  await shop.inside(shop.root, (host) => host.destroy());
+  assert.deepEqual(new Set(await all(ids.map(get))), new Set([undefined]));
+});
+
+test('a wrapper that admits only reads sees a batch with a write as that write', async () => {
+  const isGet = (frame) => String.fromCharCode(...frame.subarray(2, 2 + frame[1])) === 'GetItem';
+  const { shop, outcomes, put, get } = open({
+    wrap: async (frame, send) => (isGet(frame) ? send(frame) : assert.fail('denied')),
+  });
+  assert.deepEqual(await outcomes([get(0), put(0), get(1)]), ['ok', 'InternalServerError', 'ok']);
+  assert.deepEqual(await shop.items(), []);
+});
+
+test('a truncated response fails each call, and repeats none', async () => {
+  const { rpcs, outcomes, put } = open({ wrap: async (frame, send) => (await send(frame)).slice(0, -1) });
+  assert.deepEqual([await outcomes([put(0), put(1)]), rpcs], [['SerializationException', 'SerializationException'], [2]]);
+});
+
+test('an object rejects truncated, overlong and nested batches, and opaque calls in them', async () => {
+  const { shop } = open();
+  const call = requestFrame('#ready', new Uint8Array(0));
+  const batchOf = (frames) => batchRequest({ frames, followsLarge: false }, call);
+  const send = (frame) => shop.wait(shop.get('shop').snowglobe(frame, ''));
+  const whole = batchOf([call]);
+  for (const frame of [...range(1, whole.length).map((end) => whole.slice(0, end)), batchOf(Array(129).fill(call))])
+    assert.equal(parseResponse(await send(frame)).name, 'SerializationException');
+  assert.deepEqual(
+    splitResponses(await send(batchOf([call, whole]))).map((frame) => parseResponse(frame).name),
+    ['SerializationException', 'ProtocolVersionException'],
+  );
+});
