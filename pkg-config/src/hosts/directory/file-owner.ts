@@ -34,7 +34,8 @@ export function giveToOwner({ owner, paths, syncFiles }: FileSystem, path: strin
     if (isLink || created.uid !== 0 || syncFiles.statSync(folder).uid !== owner.uid) return;
     syncFiles.lchownSync(path, owner.uid, owner.gid);
     try {
-      syncFiles.accessSync(path, syncFiles.constants.W_OK);
+      // Deno only compares the mode, and ignores root's privileges.
+      if (!('Deno' in globalThis)) syncFiles.accessSync(path, syncFiles.constants.W_OK);
     } catch {
       // In a container without CAP_DAC_OVERRIDE, root has locked itself out.
       syncFiles.lchownSync(path, 0, created.gid);
