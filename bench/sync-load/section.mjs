@@ -1,6 +1,7 @@
 // Large loads of a replica. This process is the server, so its CPU time and memory do not count.
 
 import { fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -9,9 +10,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Snowglobe } from 'snowglobe';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
+import { runInChromium } from '../chromium.mjs';
 import { longestTasksOf, STORAGE_TITLES } from '../long-tasks.mjs';
 import { duration, printTable, printTarget, ratio } from '../report.mjs';
-import { TableName, template } from './table.mjs';
+import { FIRST_ID, TableName, template } from './table.mjs';
 
 const SMALL = 20_000;
 const LARGE = 200_000;
@@ -20,6 +22,9 @@ const MEMORY_LIMIT_BYTES = 96_000_000;
 const GROWTH_MAX = 1.5;
 const REPEATED_BYTES_MAX = 2_000_000;
 const TASK_MS_MAX = 100;
+const ITEM_BYTES = 1000;
+/** Bytes written for each byte of data. */
+const AMPLIFICATION_MAX = { load: 9, reload: 12 };
 
 const WORDS = Array.from({ length: 20_000 }, (_, at) => ((at * at) % 4_999).toString(36)).join(' ');
 const items = (count) => `${count.toLocaleString('en')} items`;
@@ -31,11 +36,13 @@ async function startSite(counts) {
   const doc = db.documentClient();
   for (const count of counts)
     for (let n = 0; n < count; n++) {
-      const Item = { list: `${count}`, id: `${1_000_000 + n}`, body: WORDS.substr((n * 997) % 60_000, 977) };
+      const Item = { list: `${count}`, id: `${FIRST_ID + n}`, body: WORDS.substr((n * 997) % 60_000, 977) };
       await doc.put({ TableName, Item });
     }
-  const sync = createSyncServer({ db, template, authorize: () => 'read' });
+  const withNewEpoch = () => createSyncServer({ db, template, authorize: () => 'write', epoch: randomUUID() });
+  let sync = withNewEpoch();
   const http = createServer(async (request, response) => {
+    if (request.url === '/new-epoch') sync = withNewEpoch();
     const body = request.method === 'POST' ? await sync.handle(await text(request), { id: 'ada' }) : '';
     site.bytes += Buffer.byteLength(body);
     response.writeHead(200, { 'access-control-allow-origin': '*', 'access-control-allow-headers': '*' });
@@ -109,11 +116,26 @@ async function inChromium({ url }) {
   printTarget(Math.max(...longest) <= TASK_MS_MAX, `longest task: target ${TASK_MS_MAX} ms`);
 }
 
-export async function measureSyncLoad({ isQuick, subjects = ['directory', 'chromium'] }) {
+async function withWrites({ url }) {
+  const rounds = await runInChromium('sync-load/waits-page.mjs', { count: IN_PAGE, url, storage: 'indexeddb' });
+  if (rounds === undefined) return;
+  printTable('Writing while a page loads', [
+    [`${items(IN_PAGE)} of 1 KB`, 'First load', 'Reload'],
+    ['Longest wait of a write', ...rounds.map(({ waitMs }) => duration(1000 * waitMs))],
+    ['Written to IndexedDB', ...rounds.map(({ bytes }) => megabytes(bytes))],
+  ]);
+  for (const [at, [name, max]] of Object.entries(AMPLIFICATION_MAX).entries()) {
+    const factor = rounds[at].bytes / (IN_PAGE * ITEM_BYTES);
+    printTarget(factor <= max, `a ${name} writes ${ratio(factor)} its data, target ${max}×`);
+  }
+}
+
+export async function measureSyncLoad({ isQuick, subjects = ['directory', 'chromium', 'writes'] }) {
   const large = isQuick ? 2 * SMALL : LARGE;
   for (const [subject, counts, measure] of [
     ['directory', [SMALL, large], inDirectory],
     ['chromium', [IN_PAGE], inChromium],
+    ['writes', [IN_PAGE], withWrites],
   ]) {
     if (!subjects.includes(subject)) continue;
     const site = await startSite(counts);

@@ -1,6 +1,7 @@
 // The table of the large loads. Each partition is named after its number of items.
 
 export const TableName = 'Tasks';
+export const FIRST_ID = 1_000_000;
 export const template = [
   {
     TableName,
@@ -13,8 +14,10 @@ export const template = [
   },
 ];
 
+export const subscribe = (db, count) => db.sync.subscribe({ TableName, Key: { list: `${count}` } });
+
 export async function load(db, count) {
-  await db.sync.subscribe({ TableName, Key: { list: `${count}` } });
+  await subscribe(db, count);
   await db.sync.now();
 }
 
