@@ -1,6 +1,7 @@
 // The packed `snowglobe/core` on every host, and tabs that mix it with the full entry.
 
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -31,7 +32,7 @@ describe('snowglobe/core', () => {
     Bun: [binary('bun'), 'run'],
     Deno: [binary('deno'), 'run', '--no-prompt', '--node-modules-dir=manual', ...permissions],
   })) {
-    test(`${name} reopens a database in a directory`, async () => {
+    test(`${name} reopens a database in a directory, and prints the hint of an uncaught error`, async () => {
       const life = `await life(core, { directory: './${name}' })`;
       await writeFile(
         join(packed.project, 'core.mjs'),
@@ -39,6 +40,10 @@ describe('snowglobe/core', () => {
       );
       const env = { ...process.env, NODE_OPTIONS: '', DENO_DIR: join(packed.project, '.deno'), DENO_NO_UPDATE_CHECK: '1' };
       assert.deepEqual(await result(command, [...args, 'core.mjs'], packed.project, env), LIVES);
+
+      await writeFile(join(packed.project, 'mistake.mjs'), `${IMPORTS}await core.Snowglobe.lazy().scan({ TableName: 'abc' });`);
+      const { stderr } = spawnSync(command, [...args, 'mistake.mjs'], { cwd: packed.project, env, encoding: 'utf8' });
+      assert.match(stderr, /hint.*abc.*has no tables/i);
     });
   }
 
@@ -84,6 +89,20 @@ inEachBrowser('snowglobe/core without a bundler', (browser) => {
     assert.ifError(await whole.evaluate(open, FULL, NOTES));
     await whole.evaluate(put, 'a');
     await small.waitFor(() => globalThis.count === 1);
+    const mistakes = async (entry, other) => {
+      const [{ Snowglobe }, { DynamoDBServiceException }] = [await import(entry), await import(other)];
+      const error = await (async function application() {
+        await db.documentClient().get({ TableName: 'Notes', Key: { id: 1 } });
+      })().catch((thrown) => thrown);
+      const directory = await Snowglobe.open({ storage: { directory: 'data' } }).catch(String);
+      return { stack: error.stack, isInstance: error instanceof DynamoDBServiceException, directory };
+    };
+    for (const seen of [await small.evaluate(mistakes, CORE, FULL), await whole.evaluate(mistakes, FULL, CORE)]) {
+      assert.ok(seen.isInstance);
+      assert.match(seen.stack, /Hint: The table "Notes" has the partition key "id"/);
+      if (/chromium/i.test(browser.name)) assert.match(seen.stack, /application/);
+      assert.match(seen.directory, /use storage: 'indexeddb' or 'opfs'/);
+    }
     const backUp = () => db.createBackup({ TableName: 'Notes', BackupName: 'first' }).then(() => 'done', String);
     assert.match(await whole.evaluate(backUp), MISSING.message);
 

@@ -2,7 +2,7 @@
 // IndexedDB are not listed: their tabs have a protocol of their own.
 import { channelListener } from '../base/channel-listener.js';
 import { isPageBuild } from '../base/edition.js';
-import { nodeModule } from '../base/node-modules.js';
+import { isNode, nodeModule, rejectDirectory } from '../base/node-modules.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { Backend } from '../database/engine/backend.js';
 import type { Settings } from '../database/options/options.js';
@@ -62,7 +62,11 @@ export class Location {
     let [owner, place]: [object, string] = [(storage === 'opfs' && globalThis.navigator?.storage) || HOST, 'opfs'];
     if (isStorageAdapter(storage))
       owner = !isPageBuild && storage instanceof DurableObjectStorage ? hostStorageOf(storage) : storage;
-    else if (typeof storage === 'object') place = (await nodeModule('node:path')).resolve(storage.directory);
+    else if (typeof storage === 'object') {
+      // With `nodejs_compat`, a Worker has the modules, but its files end with the request.
+      if (isPageBuild || isWorkerd || !(isNode() || 'Deno' in globalThis)) rejectDirectory();
+      place = (await nodeModule('node:path').catch(rejectDirectory)).resolve(storage.directory);
+    }
     const key = JSON.stringify([place, name]);
     const known = locations.get(owner) ?? new Map<string, Location>();
     const channelName = storage === 'opfs' ? opfsName(name) : undefined;

@@ -76,6 +76,7 @@ import {
   isInMemory,
   type OpenDatabase,
   openDatabase,
+  warnOfMissingStorage,
   withSession,
 } from './open.js';
 import { Regions } from './regions.js';
@@ -225,6 +226,7 @@ export class Snowglobe {
    */
   static async open(options?: OpenOptions): Promise<Snowglobe> {
     const settings = settingsOf(options, true);
+    warnOfMissingStorage(settings, options);
     const open = async (used = settings) => new Snowglobe(await openDatabase(used, options?.seed), settings);
     if (isInMemory(settings) && !hasSchema(settings)) return open();
     const migrated = () => Snowglobe.migrated(settings, open, false);
@@ -287,6 +289,7 @@ export class Snowglobe {
       opener.register(settings, database.handle);
       return memberOf(database);
     });
+    warnOfMissingStorage(settingsOf(options), options);
     return new Regions(joined);
   }
 

@@ -6,6 +6,7 @@
 // Timestamps that callers supply (a TTL, the date of a signature) refer to their clock.
 
 import { hostIdle } from './host-timers.js';
+import { isSettling } from './settle-order.js';
 import { WeakTimer } from './weak-timer.js';
 
 /** A virtual clock with its start time: a Date or epoch milliseconds. */
@@ -261,7 +262,11 @@ class TimerClock implements Clock {
 }
 
 /** Two turns of the microtask queue, so that the caller of a request that just completed can send its next one first. */
-const twoTurns = (): Promise<void> => Promise.resolve().then(() => undefined);
+function twoTurns(): Promise<void> {
+  const turns = Promise.resolve().then(() => undefined);
+  // They count from when its promise is settled.
+  return isSettling() ? turns.then(() => undefined) : turns;
+}
 
 class VirtualClock implements Clock {
   readonly callersUntilSeconds: number;

@@ -1,4 +1,5 @@
 // Apart from errors.ts, so that `snowglobe/kv/client` does not bundle AWS's exceptions.
+import { brand } from './error-brand.js';
 
 /** The database is closed. */
 export class DatabaseClosedError extends Error {
@@ -7,5 +8,9 @@ export class DatabaseClosedError extends Error {
 
   constructor() {
     super('The database is closed: open it again');
+  }
+
+  static {
+    brand(DatabaseClosedError, 'DatabaseClosedError');
   }
 }

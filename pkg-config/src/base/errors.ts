@@ -2,6 +2,7 @@
 // SDK's shape id, so the SDK's own classes recognise these errors too. They also have the fields of SDK v2 errors, such as
 // `code`, `statusCode` and `retryable`.
 import { isCore, isPageBuild } from './edition.js';
+import { brand } from './error-brand.js';
 import { TerminatedError } from './terminated-error.js';
 import type { AttributeValue, CancellationReason, ThrottlingReason } from './types/api.js';
 import type { ErrorMetadata } from './types/document.js';
@@ -42,9 +43,21 @@ export class DynamoDBServiceException extends Error {
   readonly requestId: string;
   readonly time: Date;
   readonly retryable: boolean;
+  /** The remedy, if the error is a common mistake. AWS has no such field, and its wording may change. */
+  declare hint?: string;
 
   constructor(failure: ServiceFailure) {
-    super(failure.message ?? 'UnknownError');
+    const message = failure.message ?? 'UnknownError';
+    const { stackTraceLimit } = Error;
+    // Internal: a client will capture the stack, which is a third of the cost of a failed condition. `Error` may be frozen.
+    const { isTracedLater } = failure as { isTracedLater?: boolean };
+    const skipsStack =
+      isTracedLater && stackTraceLimit > 0 && 'captureStackTrace' in Error && Reflect.set(Error, 'stackTraceLimit', 0);
+    try {
+      super(message);
+    } finally {
+      if (skipsStack) Error.stackTraceLimit = stackTraceLimit;
+    }
     const isServer = failure.status >= 500;
     const isThrottling = throttling.has(failure.name);
     // Both are enumerable, as in the AWS SDK, so that they appear when the error is logged as JSON.
@@ -64,6 +77,10 @@ export class DynamoDBServiceException extends Error {
     this.retryable = isServer || isThrottling;
     Object.assign(this, failure.members);
     Object.defineProperty(this, '$response', { value: { statusCode: failure.status, headers: {} } });
+  }
+
+  static {
+    brand(DynamoDBServiceException, 'DynamoDBServiceException');
   }
 }
 
@@ -198,9 +215,9 @@ export class RequestLimitExceeded extends DynamoDBServiceException {
 
 type Classes = Record<string, typeof DynamoDBServiceException>;
 
-/** Derives each class's shape id from its name. A static initializer in each class would be compiled on every import. */
+/** Derives each class's shape id and brand from its name. A static initializer in each class would be compiled on every import. */
 function withShapeIds(classes: Classes): Classes {
-  for (const name in classes) Object.assign(classes[name]!, { shapeId: `com.amazonaws.dynamodb#${name}` });
+  for (const name in classes) brand(Object.assign(classes[name]!, { shapeId: `com.amazonaws.dynamodb#${name}` }), name);
   return classes;
 }
 
@@ -291,6 +308,10 @@ export class EngineFailedError extends Error {
       { cause },
     );
   }
+
+  static {
+    brand(EngineFailedError, 'EngineFailedError');
+  }
 }
 
 /** The wasm module or a worker's script could not be found, downloaded or compiled. The next attempt to open a database retries loading it. */
@@ -300,6 +321,10 @@ export class ModuleLoadError extends Error {
 
   constructor(message: string, cause?: unknown) {
     super(message, { cause });
+  }
+
+  static {
+    brand(ModuleLoadError, 'ModuleLoadError');
   }
 }
 
@@ -314,6 +339,10 @@ export class SnapshotError extends Error {
     super(message, { cause });
     this.isNewer = isNewer;
   }
+
+  static {
+    brand(SnapshotError, 'SnapshotError');
+  }
 }
 
 /** The caller aborted the request. */
@@ -323,6 +352,10 @@ export class AbortError extends Error {
 
   constructor(reason?: unknown) {
     super('Request aborted', { cause: reason });
+  }
+
+  static {
+    brand(AbortError, 'AbortError');
   }
 }
 

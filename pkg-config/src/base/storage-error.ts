@@ -1,4 +1,5 @@
 // The error of a storage that cannot be opened or used.
+import { brand } from './error-brand.js';
 
 /**
  * Why a storage could not be opened or used:
@@ -23,6 +24,10 @@ export class StorageError extends Error {
   constructor(reason: StorageErrorReason, message: string, options?: { cause?: unknown }) {
     super(message, options);
     this.reason = reason;
+  }
+
+  static {
+    brand(StorageError, 'StorageError');
   }
 }
 

@@ -180,7 +180,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return this.#host.instance.db;
   }
 
-  /** A document client for the database. */
+  /** A document client for the database. For typed tables, use `this.db.documentClient<Tables>()`. */
   get doc(): DocumentClient {
     return this.#host.instance.doc;
   }

@@ -98,7 +98,8 @@ async function output(name, code) {
   await writeFile(join(place, 'example.mjs'), `import '../before.mjs';\n${script}`);
   // Without the variable by which this test's runner would have the output in its own form.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  const { stdout } = await run(process.execPath, ['example.mjs'], { cwd: place, env, timeout: 120_000 });
+  const { stdout, stderr } = await run(process.execPath, ['example.mjs'], { cwd: place, env, timeout: 120_000 });
+  assert.doesNotMatch(stderr, /^snowglobe: (\S+ ignores |.* but no storage)/m);
   const lines = stdout.trimEnd().split('\n');
   return lines.slice(lines.indexOf('READY') + 1);
 }

@@ -55,6 +55,9 @@ describe('live queries over HTTP', () => {
       { name: 'ResourceNotFoundException', message: 'Requested resource not found' },
     ]);
     assert.equal((await heard.next()).done, true);
+    // In the server, this error has a hint.
+    const [, rejection] = (await events(await ask(endpoint, { TableName: 'Fruit' })).next()).value;
+    assert.deepEqual(rejection, { name: 'ResourceNotFoundException', message: 'Requested resource not found' });
   });
 
   test('what is no query is refused, and so are pages of other sites', async (t) => {

@@ -1,5 +1,13 @@
 // Checked by `tsc` alone, never run: table types that are inferred from a template.
-import { type Attributes, paginatedBatchGet, paginateQuery, paginateScan, Snowglobe } from 'snowglobe';
+import {
+  type Attributes,
+  type DynamoRequest,
+  paginatedBatchGet,
+  paginateQuery,
+  paginateScan,
+  type QueryOutput,
+  Snowglobe,
+} from 'snowglobe';
 import type { ObjectConnection } from 'snowglobe/cloudflare/client';
 import { connect } from 'snowglobe/connect';
 import { useItem, useQuery } from 'snowglobe/react';
@@ -141,3 +149,26 @@ const connected = connect(new MessageChannel().port1).documentClient<Tables>();
 useItem(connected, { TableName: 'Note', Key }).Item satisfies Note | undefined;
 // @ts-expect-error through a port
 connected.query({ TableName: 'Note', IndexName: 'nope' });
+
+export async function narrowedResults(database: Snowglobe, Select: 'COUNT' | undefined): Promise<Uint8Array[]> {
+  await database.createTable(file);
+  await database.createTable(template[1], {});
+  // @ts-expect-error an unknown field
+  await database.createTable({ ...file, Billing: 'PAY_PER_REQUEST' });
+  const input: Parameters<Snowglobe['createTable']>[0] = { TableName: 'File', KeySchema: [] };
+  input.KeySchema?.pop();
+  const { createTable } = database;
+  database.createTable = (mutable: typeof input) => createTable(mutable);
+
+  const client = database.documentClient<TablesOf<typeof file>>();
+  const TableName = 'File';
+  const { Items } = await client.query({ TableName, Select: 'ALL_ATTRIBUTES' });
+  for await (const page of paginateScan({ client }, { TableName })) Items.push(...page.Items);
+  // @ts-expect-error a count has no items
+  (await client.scan({ TableName, Select })).Items.pop();
+  // @ts-expect-error nor have its pages
+  for await (const page of paginateQuery({ client }, { TableName, Select: 'COUNT' })) page.Items.pop();
+  const request: DynamoRequest<QueryOutput<(typeof Items)[number]>> = client.scan({ TableName });
+  await request;
+  return Items.map(({ hash }) => hash);
+}

@@ -247,6 +247,7 @@ describe('live queries', { concurrency: true }, () => {
     for (const [{ errors, connections }, name, message] of [...cases, [deleted, 'ResourceNotFoundException', /not found/]]) {
       assert.deepEqual([errors.map((error) => error.name), connections.length], [[name], 1]);
       assert.match(errors[0].message, message);
+      assert.doesNotMatch(connections[0].join(), /hint|The table/i);
     }
   });
 

@@ -381,3 +381,19 @@ test('a full memory rejects writes, and loses nothing', async () => {
   await doc.put({ TableName, Item: { id: 'more' } });
   assert.equal(await count(doc), 3);
 });
+
+test('a mistake has its caller and its hint in the stack, which is what a Worker logs', async () => {
+  const { name, connection } = open();
+  const events = [];
+  const doc = connect(env.SHOP, name, { onRequest: ({ operation }) => events.push(operation) }).documentClient();
+  async function application() {
+    await doc.get({ TableName, Key: { id: 1 } });
+  }
+  const { hint, stack } = await rejection(application());
+  assert.match(hint, /"Orders" has the partition key "id" \(string, S\)/);
+  assert.match(stack, /schema\nHint: The table.*at async application/s);
+  assert.deepEqual(events, ['GetItem']);
+  const response = await connection.fetch(...http('Scan', { TableName: 'Missing' }));
+  assert.deepEqual(Object.keys(await response.json()), ['__type', 'message']);
+  await assert.rejects(snowglobe.Snowglobe.delete({ storage: { directory: 'data' } }), /directory: use a Durable Object/);
+});

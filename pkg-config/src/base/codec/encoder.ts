@@ -1,6 +1,7 @@
 // Writes requests with plain JavaScript values as flat bytes. It follows the AWS document client's rules about which values may
 // be stored, with its error messages. It also takes values that the AWS client gets wrong: binaries other than Uint8Array, maps
 // at the top, version 2 sets. If it throws half-way, nothing was sent.
+import { warnOnce } from '../warn-once.js';
 import { type BlobLike, binaryBytes, isBlob } from './binary.js';
 import { DocumentSet } from './document-set.js';
 import { Tag } from './layout.js';
@@ -14,6 +15,12 @@ const undefinedText = 'Pass options.removeUndefinedValues=true to remove undefin
 const emptySetText = 'Pass a non-empty set, or options.convertEmptyValues=true.';
 const setMembersText = 'Only Number Set (NS), Binary Set (BS) or String Set (SS) are allowed.';
 const objectPrototype = Object.prototype;
+
+/** For these classes, the option that the AWS client's message advises loses the value. */
+const CLASS_HINTS = new Map([
+  ['Date', 'Convert a Date with toISOString() or getTime(). convertClassInstanceToMap stores it as {}.'],
+  ['Promise', 'Use await for the value of a Promise. convertClassInstanceToMap stores it as {}.'],
+]);
 
 /** Writes a request whose attribute values are native values. */
 export class DocumentEncoder extends FlatWriter {
@@ -261,8 +268,12 @@ export class DocumentEncoder extends FlatWriter {
     else if (number !== undefined) this.numberFromText(number);
     else if (name === 'String') this.stringValue(String(value));
     else if (isDocumentSet(value)) this.documentSet(value);
-    else if (this.convertClassInstanceToMap) this.mapValue(value as Record<string, unknown>);
-    else throw unsupported(value);
+    else {
+      const hint = CLASS_HINTS.get(name);
+      if (!this.convertClassInstanceToMap) throw Object.assign(unsupported(value), hint && { hint });
+      if (hint !== undefined) warnOnce(hint);
+      this.mapValue(value as Record<string, unknown>);
+    }
   }
 
   private numberFromText(text: string): void {

@@ -1,6 +1,8 @@
 // Makes one call: encodes the request into the backend's request area, and decodes the response where it lies. On a local database in memory,
 // all of that happens before the caller gets the promise, unless the call waits for simulated latency or for the bytes of a Blob.
 
+import { rejectWithCaller, withCaller, withFramesOf } from '../../base/caller-stack.js';
+import { isRecord } from '../../base/checks.js';
 import { Decoder } from '../../base/codec/decoder.js';
 import type { DocumentEncoder } from '../../base/codec/encoder.js';
 import { HalfPairError } from '../../base/codec/half-pairs.js';
@@ -9,8 +11,10 @@ import { requestShape } from '../../base/codec/request-shapes.js';
 import type { Shape } from '../../base/codec/shapes.js';
 import { AbortError, DynamoDBServiceException, type ErrorMetadata, serviceException } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
+import { isSettling, settleLater } from '../../base/settle-order.js';
 import type { EncodedResponse, RequestChannel } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
+import { warnOfIgnoredFields } from './ignored-fields.js';
 import type { Observer } from './observer.js';
 import { DynamoRequest, deferred } from './request.js';
 
@@ -36,7 +40,12 @@ export interface CallOptions {
   readonly abortSignal?: AbortSignalLike | undefined;
 }
 
+/** Only a client's first requests are checked for ignored fields, so that a busy one pays nothing. */
+const CHECKED_REQUESTS = 100;
+
 export class Caller {
+  private checksLeft = CHECKED_REQUESTS;
+
   constructor(
     private readonly backend: RequestChannel,
     private readonly encoder: DocumentEncoder,
@@ -50,13 +59,18 @@ export class Caller {
   }
 
   /** Makes a call. Whatever goes wrong comes out of the promise. */
-  call<Output>(operation: Operation, request: unknown): DynamoRequest<Output> {
+  call<Output>(operation: Operation, request: unknown, signal?: AbortSignalLike): DynamoRequest<Output> {
     const backend = this.backend;
+    if (signal?.aborted) return DynamoRequest.failed(withCaller(new AbortError(signal.reason), this.call));
     if (backend.busy) return this.later(operation, request);
     try {
       backend.check();
       if (operation.number === undefined) throw unknownOperation(operation, backend.metadata(400));
       backend.busy = true;
+      if (this.checksLeft > 0 || operation.name === 'CreateTable') {
+        this.checksLeft -= 1;
+        if (isRecord(request)) warnOfIgnoredFields(backend, operation.name, request);
+      }
       const prepared = backend.prepare === undefined ? request : backend.prepare(operation.name, request);
       const length = this.encoder.encode(prepared, operation.shape);
       if (length === 0) {
@@ -67,10 +81,10 @@ export class Caller {
         | Output
         | Pending<Output>;
       backend.busy = false;
-      return result instanceof Pending ? this.pending(operation, result) : DynamoRequest.done(result);
+      return result instanceof Pending ? this.pending(operation, result, signal) : DynamoRequest.done(result);
     } catch (error) {
       backend.busy = false;
-      return DynamoRequest.failed(this.explained(operation, error));
+      return DynamoRequest.failed(withCaller(this.explained(operation, error), this.call));
     }
   }
 
@@ -95,32 +109,20 @@ export class Caller {
     return isUnknown ? unknownOperation(operation, error.$metadata) : error;
   }
 
-  /** The same, to be given up when `signal` says so. */
-  callWith<Output>(operation: Operation, request: unknown, signal: AbortSignalLike | undefined): DynamoRequest<Output> {
-    if (signal === undefined) return this.call(operation, request);
-    if (signal.aborted) return DynamoRequest.failed(new AbortError(signal.reason));
-    const made = this.call<Output>(operation, request);
-    if (made.cancel !== undefined) {
-      // Returns nothing: a rejected promise from a listener counts as an error of its own in Node.
-      onAbort(signal, made, () => {
-        made.abort(signal.reason);
-      });
-    }
-    return made;
-  }
-
   /**
    * Follows the query that a request is for: `take` gets what is new, and `fail` the error that ends it. Returns what ends it before.
    * Whatever goes wrong comes to `fail`.
    */
   follow<News>(operation: Operation, request: unknown, take: (news: News) => void, fail: (error: Error) => void): () => void {
     const { backend } = this;
+    // Nothing awaits a live query, so its caller is known only now.
+    const origin = new Error();
     let isEnded = false;
     let close = (): void => {};
     const give = (error: unknown): void => {
       if (isEnded) return;
       isEnded = true;
-      fail(error as Error);
+      fail(withFramesOf(error, origin) as Error);
     };
     const read = (response: EncodedResponse): (() => void) => {
       const update = this.decode(response, {}) as News;
@@ -162,18 +164,32 @@ export class Caller {
     };
   }
 
-  private pending<Output>(operation: Operation, pending: Pending<Output>): DynamoRequest<Output> {
-    const { request, resolve, reject } = deferred<Output>();
-    request.cancel = (reason) => pending.cancel(reason);
-    pending.listen(resolve, (error) => reject(this.explained(operation, error)));
-    return request;
+  private pending<Output>(operation: Operation, pending: Pending<Output>, signal?: AbortSignalLike): DynamoRequest<Output> {
+    const made = deferred<Output>();
+    made.request.cancel = (reason) => pending.cancel(reason);
+    // A second handler on the request would hide its caller from the stack.
+    const forget = signal && listenForAbort(signal, () => pending.cancel(new AbortError(signal.reason)));
+    pending.listen(
+      (output) => {
+        forget?.();
+        if (isSettling()) void settleLater(made.resolve, output);
+        else made.resolve(output);
+      },
+      (error) => {
+        forget?.();
+        rejectWithCaller(made, this.explained(operation, error));
+      },
+    );
+    return made.request;
   }
 
   /** A caller's code (a getter in an item, a `wrapNumbers` function) made a call while another one was being written or read. */
   private later<Output>(operation: Operation, request: unknown): DynamoRequest<Output> {
-    const { request: made, resolve, reject } = deferred<Output>();
-    whenFree(this.backend, () => this.call<Output>(operation, request).then(resolve, reject));
-    return made;
+    const made = deferred<Output>();
+    whenFree(this.backend, () =>
+      this.call<Output>(operation, request).then(made.resolve, (error) => rejectWithCaller(made, error)),
+    );
+    return made.request;
   }
 
   private afterBlobs<Output>(operation: Operation, request: unknown): DynamoRequest<Output> {
@@ -211,11 +227,16 @@ function refusedText({ message }: HalfPairError, metadata: ErrorMetadata): Dynam
 
 /** Calls `abort` once when the signal fires before `settled` does. */
 export function onAbort(signal: AbortSignalLike, settled: Promise<unknown>, abort: () => void): void {
-  if (typeof signal.addEventListener === 'function') {
-    signal.addEventListener('abort', abort);
-    const forget = (): void => signal.removeEventListener?.('abort', abort);
-    settled.then(forget, forget);
-  } else {
+  const forget = listenForAbort(signal, abort);
+  if (forget !== undefined) settled.then(forget, forget);
+}
+
+/** Returns the function that removes the listener, unless the signal is a legacy one. */
+function listenForAbort(signal: AbortSignalLike, abort: () => void): (() => void) | undefined {
+  if (typeof signal.addEventListener !== 'function') {
     signal.onabort = abort;
+    return undefined;
   }
+  signal.addEventListener('abort', abort);
+  return () => signal.removeEventListener?.('abort', abort);
 }

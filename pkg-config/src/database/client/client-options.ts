@@ -1,6 +1,8 @@
 // The options of a document client: their types, and clear errors for options that would have no effect.
+
 import { isRecord } from '../../base/checks.js';
 import type { MarshallOptions, UnmarshallOptions } from '../../base/codec/options.js';
+import { warnOnce } from '../../base/warn-once.js';
 
 /** Options of a document client. Both the AWS SDK v3 and v2 forms are accepted. */
 export interface DocumentClientOptions {
@@ -45,6 +47,8 @@ export function checkClientOptions(options: DocumentClientOptions): void {
   for (const name of Object.keys(others)) {
     if (Object.hasOwn(marshallNames, name)) throw new TypeError(`${name} belongs in marshallOptions`);
     if (Object.hasOwn(unmarshallNames, name)) throw new TypeError(`${name} belongs in unmarshallOptions`);
+    if (/marshal|^translateConfig$/i.test(name))
+      warnOnce(`documentClient() ignores ${name}: use marshallOptions or unmarshallOptions`);
   }
   if (params !== undefined && !isRecord(params)) throw new TypeError(`params is ${shown(params)}; it must be an object`);
   if (instanceOf !== undefined && !isRecord((instanceOf as { prototype?: unknown } | null)?.prototype)) {

@@ -63,7 +63,11 @@ type Unbound<Input, Bound extends string> = [Bound] extends [never]
   ? Input
   : Omit<Input, Bound> & Partial<Pick<Input, Bound & keyof Input>>;
 
-/** @typeParam Bound the names in the option `params` */
+/**
+ * A client without table types. The type of `db.documentClient<Tables>()` is `TypedDocumentClient<Tables>`.
+ *
+ * @typeParam Bound the names in the option `params`
+ */
 export class DocumentClient<Bound extends string = never> {
   /** The client's configuration, in the shape of the AWS client's, for libraries that read it. */
   readonly config: ClientConfig & {
@@ -268,11 +272,12 @@ export class DocumentClient<Bound extends string = never> {
     if (rest.length === 0 && this.middlewareStack.isEmpty) return caller.call(operation, input);
     const options = typeof rest[0] === 'object' ? rest[0] : undefined;
     if (this.middlewareStack.isEmpty) {
-      return withCallback(caller.callWith(operation, input, options?.abortSignal), callbackOf(rest));
+      return withCallback(caller.call(operation, input, options?.abortSignal), callbackOf(rest));
     }
     const { request, resolve, reject } = deferred<Output>();
-    const last = (changed: unknown): Promise<unknown> => caller.callWith(operation, changed, options?.abortSignal);
-    this.middlewareStack.run(`${operation.name}Command`, input, last).then((output) => resolve(output as Output), reject);
+    const last = (changed: unknown): Promise<unknown> => caller.call(operation, changed, options?.abortSignal);
+    // A stack trace follows `resolve` to the caller, but not a function around it.
+    this.middlewareStack.run(`${operation.name}Command`, input, last).then(resolve as (output: unknown) => void, reject);
     return withCallback(request, callbackOf(rest));
   }
 }

@@ -92,10 +92,18 @@ export const accessOf = (name: string): Access => (Object.hasOwn(ACCESS, name) ?
 
 type Output<Name extends keyof AllOperations> = AllOperations[Name]['output'] & WithMetadata;
 
-interface Method<Input, Answer> {
-  (input: Input, callback?: Callback<Answer>): DynamoRequest<Answer>;
-  (input: Input, options: CallOptions | undefined, callback?: Callback<Answer>): DynamoRequest<Answer>;
-}
+/** An input may be a constant, such as the result of `defineTemplate()`. */
+type DeepReadonly<Value> = Value extends Uint8Array | Date
+  ? Value
+  : { readonly [Field in keyof Value]: DeepReadonly<Value[Field]> };
+
+// Declared as a method, whose parameters are bivariant, so that a function of the mutable input can replace it.
+type Method<Input, Answer> = {
+  method(input: Input | DeepReadonly<Input>, callback?: Callback<Answer>): DynamoRequest<Answer>;
+  method(input: DeepReadonly<Input>, options: CallOptions | undefined, callback?: Callback<Answer>): DynamoRequest<Answer>;
+  // `Parameters` takes the last overload.
+  method(input: Input, options: CallOptions | undefined, callback?: Callback<Answer>): DynamoRequest<Answer>;
+}['method'];
 
 /** Operations all of whose members may be left out may be called without an input. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a parameter of type void is one that may be left out.
@@ -119,7 +127,7 @@ export function defineOperations<Target>(prototype: Target, callerOf: (target: T
         const caller = callerOf(this);
         const options = typeof rest[0] === 'object' ? rest[0] : undefined;
         const callback = typeof rest[0] === 'function' ? rest[0] : rest[1];
-        const request = caller.callWith<unknown>(caller.operation(name), input, options?.abortSignal);
+        const request = caller.call<unknown>(caller.operation(name), input, options?.abortSignal);
         return callback === undefined ? request : request.send(callback);
       },
       writable: true,

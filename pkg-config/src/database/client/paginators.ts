@@ -10,7 +10,15 @@ import type {
   ScanOutput,
   WithMetadata,
 } from '../../base/types/document.js';
-import type { IndexOf, ItemOf, Named, TypedBatchGetInput, TypedBatchGetOutput } from './typed-client.js';
+import type {
+  IndexOf,
+  ItemOf,
+  ItemPage,
+  Named,
+  SelectingItems,
+  TypedBatchGetInput,
+  TypedBatchGetOutput,
+} from './typed-client.js';
 
 /** The settings of a paginator. */
 // biome-ignore lint/suspicious/noExplicitAny: a configuration that is written apart from its call fits all of them.
@@ -32,12 +40,17 @@ export interface PageCommand<Input> {
   input: Input;
 }
 
+function checkClient(config: { client: unknown }): void {
+  if (!config?.client) throw new TypeError('A paginator expects { client } as its first argument');
+}
+
 async function* paginate<Input extends object, Output>(
   ask: (input: Input) => PromiseLike<Output>,
   config: PaginationConfiguration<unknown, Input>,
   input: Input,
   tokens: { input: keyof Input; output: keyof Output },
 ): AsyncGenerator<Output, undefined> {
+  checkClient(config);
   const limited: Input = config.pageSize === undefined ? input : { Limit: config.pageSize, ...input };
   let token: unknown = config.startingToken ?? input[tokens.input];
   for (;;) {
@@ -67,6 +80,11 @@ interface ListsTables {
   listTables(input: api.ListTablesInput): PromiseLike<api.ListTablesOutput & WithMetadata>;
 }
 
+/** Returns the pages of a query. With a typed client, each one has `Items`. */
+export function paginateQuery<Item = Attributes, Tables = unknown, Name extends keyof Tables = keyof Tables>(
+  config: PaginationConfiguration<Queries | Typed<Tables>, QueryInput>,
+  input: PageInput<SelectingItems<QueryInput>, Tables, Name>,
+): AsyncGenerator<IfTyped<Tables, ItemPage<ItemOf<Tables, Name>>, QueryOutput<Item>>, undefined>;
 /** Returns the pages of a query. */
 export function paginateQuery<Item = Attributes, Tables = unknown, Name extends keyof Tables = keyof Tables>(
   config: PaginationConfiguration<Queries | Typed<Tables>, QueryInput>,
@@ -80,6 +98,11 @@ export function paginateQuery<Item>(
   return paginate(ask, config, input, { input: 'ExclusiveStartKey', output: 'LastEvaluatedKey' });
 }
 
+/** Returns the pages of a scan. With a typed client, each one has `Items`. */
+export function paginateScan<Item = Attributes, Tables = unknown, Name extends keyof Tables = keyof Tables>(
+  config: PaginationConfiguration<Scans | Typed<Tables>, ScanInput>,
+  input: PageInput<SelectingItems<ScanInput>, Tables, Name>,
+): AsyncGenerator<IfTyped<Tables, ItemPage<ItemOf<Tables, Name>>, ScanOutput<Item>>, undefined>;
 /** Returns the pages of a scan. */
 export function paginateScan<Item = Attributes, Tables = unknown, Name extends keyof Tables = keyof Tables>(
   config: PaginationConfiguration<Scans | Typed<Tables>, ScanInput>,
@@ -106,6 +129,7 @@ export async function* paginatedBatchGet<Item>(
   config: { client: unknown },
   input: BatchGetInput,
 ): AsyncGenerator<BatchGetOutput<Item>, undefined> {
+  checkClient(config);
   let left: BatchGetInput['RequestItems'] = input.RequestItems;
   while (left !== undefined && Object.keys(left).length > 0) {
     const answer: BatchGetOutput<Item> = await (config.client as BatchGets).batchGet<Item>({ ...input, RequestItems: left });

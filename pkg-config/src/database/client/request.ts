@@ -8,7 +8,10 @@ import { RequestResponse } from './response.js';
 export type Callback<Output> = (error: Error | null, data?: Output) => void;
 
 /** What asks for the page after one; undefined where paging has ended. */
-export type NextPage<Output> = (page: Output) => (() => DynamoRequest<Output>) | undefined;
+export type NextPage<Output> = {
+  // A method's parameter is bivariant, so a request is assignable to one with a wider output.
+  method(page: Output): (() => DynamoRequest<Output>) | undefined;
+}['method'];
 
 /** A response with the `$response` object of AWS SDK v2. */
 export type WithResponse<Output> = Output & { readonly $response: RequestResponse<Output> };

@@ -68,10 +68,22 @@ type KeyMethod<Input, Tables> = <Name extends keyof Tables>(
   input: WithKey<Input, Tables, Name>,
   ...rest: Rest<types.UpdateOutput<ItemOf<Tables, Name>>>
 ) => DynamoRequest<types.UpdateOutput<ItemOf<Tables, Name>>>;
-type PageMethod<Input, Tables> = <Name extends keyof Tables>(
-  input: Named<Input, Name, IndexOf<Tables, Name>>,
-  ...rest: Rest<types.QueryOutput<ItemOf<Tables, Name>>>
-) => DynamoRequest<types.QueryOutput<ItemOf<Tables, Name>>>;
+
+/** A Query or Scan request whose `Select` cannot be `'COUNT'`. */
+export type SelectingItems<Input> = Narrowed<Input, { Select?: Exclude<types.QueryInput['Select'], 'COUNT'> }>;
+/** Its response. */
+export type ItemPage<Item> = Narrowed<types.QueryOutput<Item>, { Items: Item[] }>;
+
+interface PageMethod<Input, Tables> {
+  <Name extends keyof Tables>(
+    input: Named<SelectingItems<Input>, Name, IndexOf<Tables, Name>>,
+    ...rest: Rest<ItemPage<ItemOf<Tables, Name>>>
+  ): DynamoRequest<ItemPage<ItemOf<Tables, Name>>>;
+  <Name extends keyof Tables>(
+    input: Named<Input, Name, IndexOf<Tables, Name>>,
+    ...rest: Rest<types.QueryOutput<ItemOf<Tables, Name>>>
+  ): DynamoRequest<types.QueryOutput<ItemOf<Tables, Name>>>;
+}
 
 interface TypedMethods<Tables> {
   get<Name extends keyof Tables>(

@@ -6,6 +6,7 @@ import type { DynamoDBServiceException } from '../../base/errors.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import type { RequestId, ResponseReader } from './backend.js';
 import { Register, Status } from './engine.js';
+import { addHint, mistakeOf } from './hints.js';
 import { Pending } from './pending.js';
 import type { Session } from './session.js';
 import { SupersededError } from './superseded-error.js';
@@ -64,6 +65,11 @@ export class Responder {
     if (status === Status.Pending) return this.#respondLater(execution, isWrite, order);
     if (!isCore) reader.onUnits?.(session.engine.consumedUnits());
     const error = status === Status.Failed ? session.readError() : undefined;
+    if (error !== undefined && mistakeOf(error) !== undefined) {
+      // The area no longer holds a request that has waited.
+      if (resumedOrder === undefined) execution.bytes ??= session.copyRequest(execution.length);
+      addHint(error, session, execution.bytes);
+    }
     const result = (error ?? reader.read(session)) as Result;
     // With a storage, the result outlives the next call, so it is a copy.
     const isCopied = session.persistence !== undefined && session.rejection === undefined;

@@ -238,7 +238,7 @@ export class Session extends Backend implements EncodedResponse {
       status: number;
       failureCode?: FailureCode;
     };
-    const failure = { name, status, metadata: this.metadata(status), members };
+    const failure = { name, status, metadata: this.metadata(status), members, isTracedLater: status === 400 };
     const error = withFailureCode(serviceException(message === undefined ? failure : { ...failure, message }), failureCode);
     if (failureCodeOf(error) === 'storageFull') return withCause(error, new StorageError('full', error.message));
     const isUnreadable = status === 500 && this.loader !== undefined && this.engine.isUnreadable();

@@ -9,6 +9,7 @@ import { hostMicrotask } from '../../base/host-timers.js';
 import { nextSlice } from '../../base/time-slice.js';
 import type { EncodedRequest, Subscriber } from './backend.js';
 import { type LargeUpdate, Status } from './engine.js';
+import { addHint } from './hints.js';
 import type { Session } from './session.js';
 
 /** A live query has no page limit. In a browser, a larger update is encoded, posted and decoded in parts, which wait for time slices. */
@@ -109,6 +110,7 @@ export class Subscribers {
       return;
     }
     const failure = session.readError();
+    addHint(failure, session, request);
     const stored = session.whenStored('state');
     if (stored === undefined) throw failure;
     this.#hold(query, stored, () => this.#fail(query, failure));

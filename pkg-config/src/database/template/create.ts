@@ -40,9 +40,8 @@ export async function createTable(target: Target, definition: TableDefinition): 
   const created = (await call('CreateTable', definition.create).catch(async (cause: Error) => {
     // Another instance has just created it.
     if (cause.name === 'ResourceInUseException' && (await definitionAt(call, TableName)) !== undefined) return undefined;
-    throw new Error(`The table ${TableName} cannot be created: ${findNonInteger(definition.create) ?? cause.message}`, {
-      cause,
-    });
+    const message = `The table ${TableName} cannot be created: ${findNonInteger(definition.create) ?? cause.message}`;
+    throw Object.assign(new Error(message, { cause }), 'hint' in cause && { hint: cause.hint });
   })) as Document | undefined;
   if (created === undefined) return createTable(target, definition);
   const { TableDescription } = created;

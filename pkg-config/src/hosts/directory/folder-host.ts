@@ -1,5 +1,5 @@
 // The host interface of a database directory: the file system and the identity of processes. Tests supply a simulated one.
-import { nodeModule } from '../../base/node-modules.js';
+import { nodeModule, rejectDirectory } from '../../base/node-modules.js';
 
 /** Identifies a thread in a lock file. */
 export interface ProcessIdentity {
@@ -61,7 +61,7 @@ export async function realFileSystem(): Promise<FileSystem> {
     nodeModule('node:fs/promises'),
     nodeModule('node:fs'),
     nodeModule('node:path'),
-  ]);
+  ]).catch(rejectDirectory);
   const isConfined = (process as { permission?: object }).permission !== undefined;
   const writesThrough = isConfined || (!('Deno' in globalThis || 'Bun' in globalThis) && process.platform === 'linux');
   return { files, syncFiles, paths, isWindows: process.platform === 'win32', isConfined, writesThrough };
@@ -70,7 +70,7 @@ export async function realFileSystem(): Promise<FileSystem> {
 export async function realHost(): Promise<FolderHost> {
   const [fileSystem, { isMainThread, threadId }, host] = await Promise.all([
     realFileSystem(),
-    nodeModule('node:worker_threads'),
+    nodeModule('node:worker_threads').catch(rejectDirectory),
     nodeModule('node:os')
       .then((os) => os.hostname())
       .catch(() => ''),

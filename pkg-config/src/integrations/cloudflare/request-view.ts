@@ -1,7 +1,17 @@
 // Reads single members of a request, in the flat layout or in JSON, so that routing costs the same for any size of item.
 import { isRecord } from '../../base/checks.js';
+import {
+  COLLECTION_HEADER_BYTES,
+  isCollection,
+  isMap,
+  isTextAt,
+  textAt,
+  textEnd,
+  valueEnd,
+  varint,
+  varintEnd,
+} from '../../base/codec/flat-reader.js';
 import { Tag } from '../../base/codec/layout.js';
-import { shortText } from '../../base/codec/short-text.js';
 import { JSON_BYTES_MAX } from '../../base/request-event.js';
 import { type KeyValue, numberBytes } from './partition-hash.js';
 
@@ -17,58 +27,6 @@ export interface RequestView extends KeyValue {
 }
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-
-/** A collection starts with its tag and the length of the rest. */
-const COLLECTION_HEADER_BYTES = 5;
-
-const isText = (tag: number | undefined): boolean => tag === Tag.S || tag === Tag.N || tag === Tag.B || tag === Tag.Time;
-const isMap = (tag: number | undefined): boolean => tag === Tag.M || tag === Tag.Attributes;
-const isCollection = (tag: number | undefined): boolean =>
-  isMap(tag) || tag === Tag.L || tag === Tag.Ss || tag === Tag.Ns || tag === Tag.Bs;
-
-/** The position after the varint at `at`. */
-function varintEnd(bytes: Uint8Array, at: number): number {
-  let end = at + 1;
-  while (bytes[end - 1]! >= 0x80) end += 1;
-  return end;
-}
-
-function varint(bytes: Uint8Array, at: number): number {
-  let value = 0;
-  for (let next = varintEnd(bytes, at) - 1; next >= at; next -= 1) value = (value << 7) | (bytes[next]! & 0x7f);
-  return value >>> 0;
-}
-
-const textEnd = (bytes: Uint8Array, at: number): number => varintEnd(bytes, at) + varint(bytes, at);
-
-function textAt(bytes: Uint8Array, at: number): string {
-  const start = varintEnd(bytes, at);
-  const length = varint(bytes, at);
-  return shortText(bytes, start, length) ?? decoder.decode(bytes.subarray(start, start + length));
-}
-
-/** Compares ASCII without decoding it. */
-function isTextAt(bytes: Uint8Array, at: number, text: string): boolean {
-  const start = varintEnd(bytes, at);
-  for (let n = 0; n < text.length; n += 1) {
-    const code = text.charCodeAt(n);
-    if (code >= 0x80) return textAt(bytes, at) === text;
-    if (code !== bytes[start + n]) return false;
-  }
-  return varint(bytes, at) === text.length;
-}
-
-function valueEnd(bytes: Uint8Array, at: number): number {
-  const tag = bytes[at];
-  if (tag === Tag.Attribute) return valueEnd(bytes, at + 1);
-  if (!isCollection(tag)) return isText(tag) ? textEnd(bytes, at + 1) : at + 1;
-  return (
-    at +
-    COLLECTION_HEADER_BYTES +
-    ((bytes[at + 1]! | (bytes[at + 2]! << 8) | (bytes[at + 3]! << 16) | (bytes[at + 4]! << 24)) >>> 0)
-  );
-}
 
 /** The package's encoders have written the bytes, so they are not checked. Lengths are unsigned, so that any bytes end a search. */
 export class FlatView implements RequestView {

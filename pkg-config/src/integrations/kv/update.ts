@@ -1,4 +1,5 @@
 // `update()`: a read and a conditional write, which are retried after a conflict.
+import { brand } from '../../base/error-brand.js';
 import { hasMethod } from './connection.js';
 import { expiryAfter, type ItemKey, liveEntry, valueAttribute } from './items.js';
 import { read, write } from './requests.js';
@@ -12,6 +13,10 @@ const BACKOFF_MS_MAX = 480;
 /** Every attempt of an `update()` conflicted with another write. It stored nothing. */
 export class KvConflictError extends Error {
   override readonly name = 'KvConflictError';
+
+  static {
+    brand(KvConflictError, 'KvConflictError');
+  }
 }
 
 export function update<Value>(

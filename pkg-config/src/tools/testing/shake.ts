@@ -2,7 +2,9 @@
 //
 // Runs without faults come first: they must pass and repeat their requests. The engine reports which events were possible for each request.
 // Each of these is then tried alone, and some in combination. Application state cannot be copied, so every run starts from the beginning.
+
 import { type Regions, Snowglobe } from 'snowglobe';
+import { brand } from '../../base/error-brand.js';
 import { areEquivalent, differenceOf, hasSetup, isTimed, vanishedRequest, withOneTimeTables } from './baseline.js';
 import { adviceOn, hasHappened, printable, requestsOf, saidBy, sentenceOf } from './cause.js';
 import { databasesOf, isRegions, type Subject } from './injector.js';
@@ -34,6 +36,10 @@ export class ShakeError extends Error {
   toJSON(): object {
     const { name, message, stack, seed, plan, cause } = this;
     return { name, message, stack, seed, plan, ...('cause' in this && { cause: printable(cause) }) };
+  }
+
+  static {
+    brand(ShakeError, 'ShakeError');
   }
 }
 

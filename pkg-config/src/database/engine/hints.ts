@@ -1,0 +1,134 @@
+// The remedies of common mistakes. They are added where the engine is, which knows the schema, and reach remote clients as a field of the
+// error. The engine writes HTTP responses itself, so those never have one.
+import { Tag } from '../../base/codec/layout.js';
+import type { DynamoDBServiceException, TransactionCanceledException } from '../../base/errors.js';
+import { type PrimaryKey, primaryKeyOf } from './key-lookup.js';
+import { type Target, targetsOf } from './request-targets.js';
+import type { Session } from './session.js';
+
+type Remedy = (session: Session, request: Uint8Array, name: string) => string | undefined;
+
+const TYPES = { S: 'string', N: 'number', B: 'binary' };
+
+const noTable = (session: Session, table: string): string =>
+  session.engine.hasHadTables()
+    ? `The table "${table}" does not exist, or is not ACTIVE. Names are case-sensitive, and listTables() returns them.`
+    : `The table "${table}" does not exist: this database has no tables. Define them in its template, or check its name and storage.`;
+
+const missingTable: Remedy = (session, request) => {
+  const tables = new Set(Array.from(targetsOf(request), ({ table }) => table));
+  const missing = [...tables].find((table) => primaryKeyOf(session, table) === undefined);
+  return missing && noTable(session, missing);
+};
+
+function describeKey(table: string, key: PrimaryKey): string {
+  const parts = [...key].map(([name, type], at) => `the ${at ? 'sort' : 'partition'} key "${name}" (${TYPES[type]}, ${type})`);
+  return `The table "${table}" has ${parts.join(' and ')}.`;
+}
+
+function mismatchOf({ tags, isItem }: Target, key: PrimaryKey): string | undefined {
+  if (tags === undefined || key.size === 0) return undefined;
+  for (const [name, type] of key) {
+    const tag = tags.get(name);
+    if (tag === undefined) return `"${name}" is missing or undefined.`;
+    if (tag === Tag.M) return `"${name}" is an object: a document client takes plain values, not DynamoDB JSON.`;
+    if (tag !== Tag[type]) return `"${name}" has another type in the request.`;
+  }
+  return isItem || tags.size === key.size ? undefined : 'A Key must have no other attributes.';
+}
+
+const wrongKey: Remedy = (session, request) => {
+  const keys = new Map<string, PrimaryKey>();
+  for (const target of targetsOf(request)) {
+    const key = keys.get(target.table) ?? primaryKeyOf(session, target.table) ?? new Map();
+    keys.set(target.table, key);
+    const mismatch = mismatchOf(target, key);
+    if (mismatch !== undefined) return `${describeKey(target.table, key)} ${mismatch}`;
+  }
+  // A database in memory does not keep a transaction while it waits for simulated latency.
+  return 'A key has exactly the key attributes of its table, with the types that describeTable() returns.';
+};
+
+/** Describes the key before the advice, if the request has one table and no index. */
+const withKey =
+  (advice: string): Remedy =>
+  (session, request) => {
+    const [target, other] = targetsOf(request);
+    const key = target && !target.isIndex && !other ? primaryKeyOf(session, target.table) : undefined;
+    return key?.size ? `${describeKey(target!.table, key)} ${advice}` : advice;
+  };
+
+/** The first match applies. Its group is the `name` of a remedy. */
+const remedies = (): [RegExp, string | Remedy][] => [
+  [/^Requested resource not found: Table: (\S+) not found$/, (session, _, name) => noTable(session, name)],
+  [/^Requested resource not found$/, missingTable],
+  [/provided starting key is invalid/, 'Pass the whole LastEvaluatedKey of the previous page as ExclusiveStartKey.'],
+  [/key element does not match|Missing the key|Type mismatch for key/, wrongKey],
+  [/null at 'key'|mandatory equality on all key/, withKey('The request must have the whole key.')],
+  [
+    /missed key schema element|key condition not supported|Either the KeyConditions or/,
+    withKey(
+      'KeyConditionExpression must compare the partition key with =, and may restrict the sort key. For other attributes, use IndexName, FilterExpression or scan().',
+    ),
+  ],
+  [/parameter type does not match schema/, withKey('Each value of a key condition must have the type of its attribute.')],
+  [/not have the specified index/, 'Index names are case-sensitive, and describeTable() returns them.'],
+  [/Index Key .* Actual: NULL/, 'To leave an item out of an index, omit or REMOVE the attribute instead of storing null.'],
+  [/This attribute is part of the key/, 'Omit it from the update. To change a key, delete the item and put a new one.'],
+  [
+    /reserved keyword: (\w+)$/,
+    (_session, _, name) => `Write #${name} in the expression, and pass ExpressionAttributeNames: { '#${name}': '${name}' }.`,
+  ],
+  [
+    /Expression: Syntax error; token: "['"\d-]/,
+    'An expression has no literals. Write a value as :value with ExpressionAttributeValues, and an unusual name as #name with ExpressionAttributeNames.',
+  ],
+  [/Values contains invalid key: Syntax/, "Each name in ExpressionAttributeValues starts with a colon, as in ':id'."],
+  [
+    /value used in expression is not defined|ExpressionAttributeValues must not be empty/,
+    'Each :value needs an entry in ExpressionAttributeValues. An entry that is undefined counts as missing. Without values, omit the field.',
+  ],
+  [
+    /refers to an attribute that does not exist/,
+    'Give it a default, as in SET n = if_not_exists(n, :zero) + :one, or use ADD.',
+  ],
+  [/^Unexpected token received from parser$/, 'A request is one object, such as { TableName, Key }.'],
+  [
+    /^NUMBER_VALUE cannot be converted to String$/,
+    "In DynamoDB JSON, a number is a string: { N: '1' }. For plain values, use documentClient().",
+  ],
+  [/document path provided in the update/, 'The parent of a nested attribute must exist. SET the map or list itself first.'],
+  [
+    /^Unexpected value type in payload|Supplied AttributeValue is empty|^Unrecognized collection type .*\.AttributeValue$/,
+    "The methods of a database take DynamoDB JSON, such as { S: 'text' }. For plain values, use documentClient().",
+  ],
+  [
+    /must both be specified when BillingMode|No provisioned throughput specified/,
+    "Add BillingMode: 'PAY_PER_REQUEST', or set ProvisionedThroughput.",
+  ],
+  [
+    /AttributeDefinitions are not used|Number of attributes in KeySchema does not/,
+    'AttributeDefinitions lists exactly the key attributes of the table and its indexes. Other attributes need no definition.',
+  ],
+];
+
+/** The message of a mistake. Undefined for the errors that correct programs meet, such as a failed condition. */
+export function mistakeOf({ name, message, CancellationReasons }: TransactionCanceledException): string | undefined {
+  if (name === 'ValidationException' || name === 'ResourceNotFoundException' || name === 'SerializationException')
+    return message;
+  return CancellationReasons?.find(({ Code }) => Code === 'ValidationError')?.Message;
+}
+
+/** It may overwrite the request area and the registers, so `request` must be a copy. */
+export function addHint(error: DynamoDBServiceException, session: Session, request: Uint8Array = new Uint8Array()): void {
+  const mistake = mistakeOf(error) ?? '';
+  const [pattern, remedy] = remedies().find(([known]) => known.test(mistake)) ?? [];
+  try {
+    if (typeof remedy === 'function') session.check();
+    const hint = typeof remedy === 'function' ? remedy(session, request, pattern!.exec(mistake)![1]!) : remedy;
+    if (hint !== undefined) error.hint = hint;
+  } catch (failure) {
+    // A database that is closing or out of memory reports the error without a hint.
+    if (session.hasFailed) throw failure;
+  }
+}

@@ -1,0 +1,322 @@
+// What a beginner sees after a mistake: the stack, the class, the hint and the warnings.
+// biome-ignore-all lint/performance/noDynamicNamespaceImportAccess: a test checks every export.
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { describe, test } from 'node:test';
+import * as sdk from '@aws-sdk/client-dynamodb';
+import { build } from 'esbuild';
+import * as full from 'snowglobe';
+import * as light from 'snowglobe/connect';
+import * as core from 'snowglobe/core';
+import { openReplica } from 'snowglobe/sync';
+import { createSyncServer, syncTable } from 'snowglobe/sync/server';
+import { sharedDirectory } from '../followers/support.mjs';
+
+const { Snowglobe, MemoryStorage } = full;
+const TableName = 'Order';
+const attribute = (AttributeName, AttributeType) => ({ AttributeName, AttributeType });
+const keySchema = (...names) => names.map((AttributeName, at) => ({ AttributeName, KeyType: at ? 'RANGE' : 'HASH' }));
+const template = {
+  TableName,
+  BillingMode: 'PAY_PER_REQUEST',
+  AttributeDefinitions: [attribute('customer', 'S'), attribute('placed', 'N'), attribute('state', 'S')],
+  KeySchema: keySchema('customer', 'placed'),
+  GlobalSecondaryIndexes: [{ IndexName: 'ByState', KeySchema: keySchema('state'), Projection: { ProjectionType: 'ALL' } }],
+  StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' },
+};
+const Key = { customer: 'secret', placed: 1 };
+const WRONG_KEY = { TableName, Key: { customer: 'secret' } };
+const MISSING = { TableName: 'Orders' };
+const FAILING = { TableName, Item: Key, ConditionExpression: 'attribute_exists(absent)' };
+const KEY_HINT = /"Order" has the partition key "customer" \(string, S\) and the sort key "placed" \(number, N\)/;
+const LATENCY = { clock: 'virtual', seed: 1, cluster: { network: { latencyMs: [1, 1] } } };
+
+function closing(t, db) {
+  t.after(() => db.close());
+  return db;
+}
+const open = async (t, options, entry = full) => closing(t, await entry.Snowglobe.open({ template, ...options }));
+
+function warningsOf(t) {
+  const warnings = [];
+  t.mock.method(console, 'warn', (message) => warnings.push(message));
+  return warnings;
+}
+
+/** Returns the error of a request. Its stack must name this function. */
+async function application(request) {
+  try {
+    await request();
+  } catch (error) {
+    assert.match(error.stack, /at (async )?application /);
+    return error;
+  }
+  assert.fail(`succeeded: ${request}`);
+}
+
+const DEPLOYMENTS = {
+  'open()': open,
+  'lazy()': (t) => closing(t, Snowglobe.lazy({ template, onRequest() {} })),
+  'core with a storage': (t) => open(t, { storage: new core.MemoryStorage() }, core),
+  'simulated latency': (t) => open(t, LATENCY),
+  async 'a follower'(t) {
+    const directory = sharedDirectory(t);
+    await directory.open({ template });
+    return directory.open({ template });
+  },
+  async 'a port'(t) {
+    const { port1, port2 } = new MessageChannel();
+    const db = closing(t, light.connect(port2));
+    (await open(t)).serve(port1);
+    t.after(() => port1.close());
+    return db;
+  },
+};
+
+for (const [name, deploy] of Object.entries(DEPLOYMENTS)) {
+  test(`errors of ${name} have their caller, class and hint`, async (t) => {
+    const warnings = warningsOf(t);
+    const db = await deploy(t);
+    const doc = db.documentClient();
+    const send = (Command, input) => doc.send(new Command(input));
+    const cases = [
+      [() => doc.scan(MISSING), /"Orders" does not exist/],
+      [() => light.paginateScan({ client: doc }, MISSING).next(), /"Orders"/],
+      [() => doc.batchGet({ RequestItems: { Order: { Keys: [Key] }, Orders: { Keys: [Key] } } }), /"Orders"/],
+      [() => doc.get(WRONG_KEY), KEY_HINT],
+      [() => doc.get({ TableName, Key: { ...Key, placed: undefined } }), /"placed" is missing or undefined/],
+      [() => doc.delete({ TableName, Key: { ...Key, placed: 'secret' } }), /"placed" has another type/],
+      [() => doc.get({ TableName, Key: { ...Key, secret: 1 } }), /no other attributes/],
+      [() => doc.batchWrite({ RequestItems: { Order: [{ PutRequest: { Item: { a: 1 } } }] } }), KEY_HINT],
+      [
+        () => doc.transactWrite({ TransactItems: [{ Put: { TableName, Item: Key } }, { Delete: WRONG_KEY }] }),
+        name === 'simulated latency' ? /describeTable/ : KEY_HINT,
+      ],
+      [() => doc.put({ TableName, Item: { ...Key, a: [[[{ at: new Date() }]]] } }), /toISOString\(\)/],
+      [() => doc.update({ TableName, Key, UpdateExpression: 'REMOVE url' }), /ExpressionAttributeNames: \{ '#url': 'url' \}/],
+      [() => doc.get(TableName), /one object/],
+      [() => send(sdk.PutItemCommand, { TableName, Item: { a: { N: 1 } } }), /a number is a string/],
+      [() => send(sdk.DescribeTableCommand, MISSING), /"Orders"/],
+      [() => db.putItem({ TableName, Item: Key }), /documentClient\(\)/],
+      [() => db.createTable({ ...template, TableName: 'Other', BillingMode: undefined }), /PAY_PER_REQUEST/],
+    ];
+    if (!name.startsWith('core'))
+      cases.push([() => doc.executeStatement({ Statement: "SELECT * FROM Orders WHERE a = 'secret'" }), /"Orders"/]);
+    for (const [request, expected] of cases) {
+      const { hint } = { ...(await application(request)) };
+      assert.match(String(hint), expected);
+      assert.doesNotMatch(hint, /secret/);
+    }
+
+    const wrapped = db.documentClient();
+    wrapped.middlewareStack.add((next) => async (args) => await next(args));
+    for (const request of [
+      () => doc.put(FAILING),
+      () => doc.put(FAILING).promise(),
+      () => doc.put(FAILING, { abortSignal: new AbortController().signal }),
+      () => doc.put({ ...FAILING, Item: { ...Key, file: new Blob(['a']) } }),
+      () => wrapped.put(FAILING),
+    ]) {
+      const error = await application(request);
+      for (const entry of [full, core, light, sdk]) assert.ok(error instanceof entry.ConditionalCheckFailedException);
+      assert.ok(!('hint' in error));
+    }
+
+    const live = await application(() => new Promise((_, reject) => doc.live(WRONG_KEY, assert.fail, reject)));
+    assert.match(live.hint, KEY_HINT);
+    const body = JSON.stringify(MISSING);
+    const headers = { 'x-amz-target': 'DynamoDB_20120810.Scan', 'content-type': 'application/x-amz-json-1.0' };
+    assert.deepEqual(await (await db.fetch('http://localhost/', { method: 'POST', headers, body })).json(), {
+      __type: 'com.amazonaws.dynamodb.v20120810#ResourceNotFoundException',
+      message: 'Requested resource not found',
+    });
+    assert.deepEqual([warnings, Error.stackTraceLimit], [[], 10]);
+  });
+}
+
+test('the error of an opening keeps its origin, and its stack does not grow with each request', async () => {
+  const migrate = async (db) => void (await db.scan(MISSING));
+  const db = Snowglobe.lazy({ version: 1, upgrade: migrate });
+  const stacks = [];
+  while (stacks.length < 4) stacks.push((await application(() => db.listTables())).stack);
+  assert.match(stacks[3], /at migrate /);
+  assert.equal(stacks[3], stacks[2]);
+  await assert.rejects(db.listTables(), { hint: /has no tables/ });
+});
+
+test('failures and successes settle in order, and before a virtual clock advances', async (t) => {
+  const doc = closing(t, Snowglobe.lazy({ template })).documentClient();
+  const order = [];
+  const requests = [doc.put(FAILING), doc.get({ TableName, Key }), doc.get(WRONG_KEY), doc.get({ TableName, Key })];
+  await Promise.all(requests.map((request, at) => request.finally(() => order.push(at)).catch(() => {})));
+  assert.deepEqual(order, [0, 1, 2, 3]);
+
+  const db = await open(t, LATENCY);
+  const now = () => db.cluster.describe().now;
+  const later = db.documentClient().transactWrite({ TransactItems: [{ Put: { TableName, Item: { ...Key, placed: 2 } } }] });
+  const failed = db.documentClient().put(FAILING).catch(now);
+  assert.equal(await failed.then(now), await failed);
+  await later;
+});
+
+test('looking up a key is not a request', async (t) => {
+  const traceOf = async (input) => {
+    const events = [];
+    const db = await open(t, { ...LATENCY, onRequest: ({ operation }) => events.push(operation) });
+    const doc = db.documentClient();
+    db.metrics.requests();
+    const fault = db.faults.next({ operation: 'PutItem', throttled: true });
+    const { hint, requestId } = await application(() => doc.get(input));
+    const { Items, $metadata } = await doc.scan({ TableName });
+    const logged = JSON.stringify(db.metrics.requests()).match(/"operation":"\w+"/g);
+    assert.equal(logged.length, 2);
+    return [hint, requestId, $metadata.requestId, Items, events, logged, fault.strikes, db.cluster.describe()];
+  };
+  const [[hint, ...hinted], [none, ...plain]] = [await traceOf(WRONG_KEY), await traceOf({ Key })];
+  assert.match(hint, KEY_HINT);
+  assert.deepEqual([none, hinted], [undefined, plain]);
+});
+
+test('a read-only database names a binary key of any name', async (t) => {
+  const [name, storage] = ['é in the item', new MemoryStorage()];
+  const file = {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    AttributeDefinitions: [attribute(name, 'B')],
+    KeySchema: keySchema(name),
+  };
+  await (await Snowglobe.open({ storage, template: file })).close();
+  const db = closing(t, await Snowglobe.open({ storage, readOnly: true }));
+  await assert.rejects(db.documentClient().get(WRONG_KEY), { hint: /partition key "é in the item" \(binary, B\)\./ });
+});
+
+test('a replica has hints, and sync messages have none', async (t) => {
+  const db = await open(t, { template: [template, syncTable] });
+  const server = createSyncServer({ db, template: [template], authorize: () => 'write' });
+  const messages = [];
+  const send = async (text) => {
+    const response = await server.handle(text, { id: 'ann' });
+    messages.push(text, response);
+    return response;
+  };
+  const replica = closing(t, await openReplica({ template: [template], user: 'ann', transport: { send }, auto: false }));
+  const doc = replica.documentClient();
+  await replica.sync.subscribe(WRONG_KEY);
+  await doc.put({ TableName, Item: { ...Key, a: 1 } });
+  await replica.sync.now();
+  await assert.rejects(doc.get(WRONG_KEY), { hint: KEY_HINT });
+  const Update = { TableName, Key, UpdateExpression: 'SET b = a' };
+  await db.documentClient().put({ TableName, Item: Key });
+  await assert.rejects(db.documentClient().transactWrite({ TransactItems: [{ Update }] }), { hint: /Give it a default/ });
+  await doc.update(Update);
+  await replica.sync.now();
+  assert.match(JSON.stringify(messages), /attribute that does not exist/);
+  assert.doesNotMatch(JSON.stringify(messages), /"hint|Give it a default/);
+});
+
+test('an uncaught error prints its hint and its line', () => {
+  const input = "import { Snowglobe } from 'snowglobe'\nawait Snowglobe.lazy().documentClient().scan({ TableName: 'abc' })";
+  const { stderr } = spawnSync(process.execPath, ['--input-type=module'], {
+    input,
+    cwd: import.meta.dirname,
+    encoding: 'utf8',
+  });
+  assert.match(stderr, /\[eval1\]:2:.*hint: 'The table "abc" does not exist/s);
+});
+
+test('each error class matches its copies, and nothing else', async () => {
+  const stdin = { contents: "export * from 'snowglobe/connect'", resolveDir: import.meta.dirname };
+  const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false, tsconfigRaw: {} });
+  const minified = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
+  const names = Object.keys(full).filter((name) => full[name].prototype instanceof Error);
+  assert.ok(names.length > 40);
+  for (const name of names) {
+    const error = Object.create(core[name].prototype);
+    const expected = names.filter((other) => Object.prototype.isPrototypeOf.call(core[other].prototype, error));
+    for (const entry of [full, minified])
+      assert.deepEqual(
+        names.filter((other) => error instanceof entry[other]),
+        expected,
+      );
+    class Own extends full[name] {}
+    const own = Object.create(Own.prototype);
+    assert.deepEqual([error instanceof Own, own instanceof Own, own instanceof core[name]], [false, true, true]);
+    const strangers = [null, undefined, name, Object.assign(new Error(), { name }), sdk[name] && new sdk[name]({})];
+    for (const stranger of strangers) assert.ok(!(stranger instanceof full[name]));
+  }
+});
+
+describe('ignored settings', () => {
+  test('a name without a storage is reported once', async (t) => {
+    const warnings = warningsOf(t);
+    for (const options of [{}, { name: 'a', storage: 'memory' }, { name: 'b', storage: 'auto' }]) await open(t, options);
+    for (const name of ['shop', 'shop']) await open(t, { name });
+    await closing(t, Snowglobe.lazy({ durability: 'strict' })).ready();
+    assert.equal(warnings.length, 2);
+    assert.match(warnings[0], /"shop" has a name but no storage.*\{ directory \}/);
+  });
+
+  test('the fields of a template in createTable() are reported once for each database', async (t) => {
+    const warnings = warningsOf(t);
+    const table = {
+      ...template,
+      TimeToLiveSpecification: { AttributeName: 'expires', Enabled: true },
+      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+    };
+    const databases = [await open(t, { template: table }), await open(t)];
+    assert.deepEqual(warnings, []);
+    for (const db of databases) for (const TableName of ['One', 'Two']) await db.createTable({ ...table, TableName });
+    assert.equal(warnings.length, 4);
+    assert.match(warnings[0], /TimeToLiveSpecification.*updateTimeToLive/);
+  });
+
+  test('a Date that is stored as an empty map is reported', async (t) => {
+    const warnings = warningsOf(t);
+    const doc = (await open(t)).documentClient({ marshallOptions: { convertClassInstanceToMap: true } });
+    await doc.put({ TableName, Item: { ...Key, dates: [new Date(), new Date()], other: new (class Point {})() } });
+    assert.match(warnings.join('\n'), /^.*toISOString.*$/);
+  });
+});
+
+test("a beginner's mistakes each get one remedy", async (t) => {
+  const warnings = warningsOf(t);
+  const db = await open(t);
+  const doc = db.documentClient();
+  const query = (KeyConditionExpression, ExpressionAttributeValues, IndexName) =>
+    doc.query({ TableName, KeyConditionExpression, ExpressionAttributeValues, IndexName });
+  const update = (UpdateExpression, ExpressionAttributeValues) =>
+    doc.update({ TableName, Key, UpdateExpression, ExpressionAttributeValues });
+  const AttributeDefinitions = [...template.AttributeDefinitions, attribute('note', 'S')];
+  const rejected = [
+    [() => doc.get({ TableName, Key: { customer: { S: 'a' }, placed: { N: '1' } } }), /takes plain values/],
+    [() => query('email = :a', { ':a': 'a' }), /use IndexName/],
+    [() => query('customer = :a', { ':a': 'a' }, 'byState'), /case-sensitive/],
+    [() => query('begins_with(customer, :a)', { ':a': 'a' }), /partition key with =/],
+    [() => query('customer = :a AND placed > :a', { ':a': '2020' }), KEY_HINT],
+    [() => query("customer = 'ann'"), /no literals/],
+    [() => query('customer = :a', { a: 'a' }), /colon/],
+    [() => update('SET note = :a, paid = :b', { ':a': undefined, ':b': true }), /undefined counts as missing/],
+    [() => update('SET visits = visits + :a', { ':a': 1 }), /if_not_exists/],
+    [() => update('SET address.city = :a', { ':a': 'a' }), /parent/],
+    [() => update('SET placed = :a', { ':a': 2 }), /put a new one/],
+    [() => doc.query({ TableName, Key }), KEY_HINT],
+    [() => db.createTable({ ...template, TableName: 'Other', AttributeDefinitions }), /need no definition/],
+    [() => doc.put({ TableName, Item: { ...Key, state: null } }), /omit or REMOVE/],
+    [() => doc.put({ TableName, Item: { ...Key, total: Promise.resolve(1) } }), /await/],
+  ];
+  for (const [mistake, hint] of rejected) await assert.rejects(mistake, { hint });
+  await assert.rejects(full.paginateScan(doc, { TableName }).next(), /expects \{ client \}/);
+  await doc.scan({ TableName, ScanIndexForward: true, LastEvaluatedKey: undefined, Key });
+  assert.deepEqual(warnings, []);
+  const accepted = [
+    [() => doc.put({ TableName, Item: Key, conditionExpression: 'a = b' }), /write ConditionExpression/],
+    [() => doc.update({ TableName, Key, Item: { paid: true } }), /use UpdateExpression/],
+    [() => doc.scan({ TableName, ScanIndexForward: false }), /only query\(\) is ordered/],
+    [() => db.documentClient({ region: 'local', marshalOptions: {} }), /use marshallOptions/],
+  ];
+  for (const [mistake, remedy] of accepted) {
+    await Promise.all([mistake(), mistake()]);
+    assert.match(warnings.pop(), remedy);
+    assert.deepEqual(warnings, []);
+  }
+});
