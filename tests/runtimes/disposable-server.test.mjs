@@ -6,6 +6,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
 import { AwsClient } from 'aws4fetch';
@@ -129,6 +130,8 @@ test('the server of the Compose example survives twenty losses of its directory'
     await checkBooks(db.documentClient());
     await db.flushArchive();
     assert.deepEqual((await db.status()).problems, []);
+    // Closing would limit the time of retention.
+    while (day > 0 && (await copies()) > 3) await sleep(500, undefined, { signal: t.signal });
     await db.close();
     await rm(directory, { recursive: true });
   }

@@ -10,6 +10,7 @@ import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { Snowglobe } from 'snowglobe';
 import { checkTakeover } from '../support/directory-owner.mjs';
 import { filesOf, page } from '../support/manual.mjs';
 import { packedProject } from '../support/packed.mjs';
@@ -34,6 +35,7 @@ describe('the packed package', () => {
     packed = await packedProject();
     const program = (body) => `import * as snowglobe from 'snowglobe';\nimport { life, smoke } from './smoke.mjs';\n${body}\n`;
     const show = (value) => `console.log('RESULT ' + JSON.stringify(await ${value}));`;
+    await copyFile(new URL('exiting.mjs', import.meta.url), join(packed.project, 'exiting.mjs'));
     await writeFile(join(packed.project, 'run.mjs'), program(show('smoke(snowglobe)')));
     await writeFile(
       join(packed.project, 'life.mjs'),
@@ -174,6 +176,27 @@ describe('the packed package', () => {
   for (const [name, { stored }] of Object.entries(programs).slice(1)) {
     test(`${name}: a folder passes the tests for storages`, async () => {
       assert.deepEqual(await result(...stored, 'own.mjs', 'folder', `./own-${name}`), []);
+    });
+  }
+
+  for (const [name, { stored }] of Object.entries(programs)) {
+    const [command, ...args] = stored;
+    const warningsOf = async (mode) =>
+      (await run(command, [...args, 'exiting.mjs', `${name}-${mode}`, mode], { cwd: packed.project, env: environment() }))
+        .stderr;
+
+    test(`${name}: an exit without close() uploads the last writes`, async () => {
+      for (const mode of name === 'Node' ? ['followers', 'relaxed'] : ['strict']) {
+        assert.doesNotMatch(await warningsOf(mode), /snowglobe:/);
+        const db = await Snowglobe.restore({ archive: { directory: join(packed.project, `${name}-${mode}`, 'archive') } });
+        assert.equal((await db.scan({ TableName: 'Things' }).finally(() => db.close())).Count, 2);
+      }
+    });
+
+    test(`${name}: an exit that cannot upload them warns`, async () => {
+      const causes = { exit: 'await db.close', ...(name === 'Node' && { down: 'offline', hanging: 'did not finish' }) };
+      for (const [mode, cause] of Object.entries(causes))
+        assert.match(await warningsOf(mode), new RegExp(`exits before the last writes .* are archived .*${cause}`));
     });
   }
 

@@ -403,3 +403,13 @@ test('Snowglobe.delete() lets the archive expire, and the next database has its 
   await site.write();
   await assertRestorable(site, [first]);
 });
+
+test('close() warns if it cannot upload the last writes, and leaves no exit listener', async (t) => {
+  const listeners = process.listenerCount('beforeExit');
+  const site = await new Site(t).open();
+  await site.write();
+  site.bucket.before = down;
+  await site.db.close();
+  assert.match(site.logged.at(-1), /before the last writes .* are archived .*the bucket is down/);
+  assert.ok(process.listenerCount('beforeExit') <= listeners);
+});

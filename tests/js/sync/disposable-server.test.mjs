@@ -43,6 +43,19 @@ async function syncWith(client, site) {
   };
 }
 
+test('a cancelled rollout is no rival, although it has invalidated its cursors', async (t) => {
+  const { bucket, site, client } = await setUp(t);
+  await site.db.flushArchive();
+  const cancelled = await start(t, bucket);
+  await logStream(cancelled);
+  await cancelled.close();
+  await client.put('second');
+  await client.sync.now();
+  await logStream(site);
+  await site.close();
+  assert.deepEqual(await syncWith(client, await start(t, bucket)), { ids: ['first', 'second'], hasReloaded: false });
+});
+
 test('clean restarts reload nothing', async (t) => {
   let { bucket, site, client } = await setUp(t);
   for (let round = 0; round < 2; round += 1) {

@@ -134,26 +134,36 @@ async function prepare(
   if (state === undefined || (job !== undefined && !isContinuation(job))) return;
   // A database in a full storage must still open. The next opening tries again.
   if (!session.use(isRestoring)) return revokeCleanClose(session).catch((error) => reporter.notRevoked(error));
-  if (job !== undefined || !hasTables()) {
-    const found = lookup ?? (await lookUp(settings));
-    if (found.point === undefined) {
-      if (!isNew) throw sourceGone(settings.name);
-      session.change(setServerState);
-      return reporter.created(found.ids);
-    }
-    const restores = new Restores(session, { ...settings, openBucket });
-    reporter.restoring(found.point);
-    const report = (progress: number): void => reporter.advance(progress);
-    await inTurn(async () => runJob(session, restores, await restores.continueFrom(found.point), report));
+  const found = job !== undefined || !hasTables() ? (lookup ?? (await lookUp(settings))) : undefined;
+  if (found !== undefined && found.point === undefined) {
+    if (!isNew) throw sourceGone(settings.name);
+    session.change(setServerState);
+    return reporter.created(found.ids);
   }
-  if (session.use(serverState) === 'restoring') await invalidateCursors(session);
-  // Later writes are restorable only once the restored rows are.
-  await withRetries(() => shipper.flush()).catch((error) => {
-    throw withContext(`the restored database "${settings.name}" cannot be archived`, error);
+  await shipper.whileStarting(async () => {
+    if (found === undefined) await reloadReplicas(session);
+    else await shipper.whileRestoring(() => restore(session, settings, reporter, found.point));
+    // Later writes are restorable only once the restored rows are.
+    await withRetries(() => shipper.flush()).catch((error) => {
+      throw withContext(`the restored database "${settings.name}" cannot be archived`, error);
+    });
+    session.change(setServerState);
+    await session.flush();
   });
-  session.change(setServerState);
-  await session.flush();
   reporter.restored();
+}
+
+async function restore(session: Session, settings: Settings, reporter: RestoreReporter, point: RestorePoint): Promise<void> {
+  const restores = new Restores(session, { ...settings, openBucket });
+  reporter.restoring(point);
+  const report = (progress: number): void => reporter.advance(progress);
+  await inTurn(async () => runJob(session, restores, await restores.continueFrom(point), report));
+  await reloadReplicas(session);
+}
+
+async function reloadReplicas(session: Session): Promise<void> {
+  if (session.use(serverState) === 'restoring') await invalidateCursors(session);
+  await session.flush();
 }
 
 const sourceGone = (name: string): StorageError =>

@@ -6,20 +6,12 @@ import type { Backlog } from './backlog.js';
 import { mapConcurrently } from './bucket.js';
 import { floorOf } from './cut.js';
 import { archiveConflict, ignoreDamage } from './errors.js';
-import {
-  ERASING,
-  type History,
-  historiesOf,
-  listArchives,
-  preserve,
-  readHistories,
-  revive,
-  rivalsOf,
-  SHARDS_MAX,
-} from './histories.js';
+import { ERASING, type History, historiesOf, listArchives, preserve, readHistories, revive, SHARDS_MAX } from './histories.js';
 import { logKey, lostKey, markerKeys, PAGE_LOGS } from './layout.js';
 import type { OriginWriter } from './origin-writer.js';
 import type { Primary } from './primary.js';
+import { RECENT_MAX, recordOverlap } from './recent-histories.js';
+import { isBehind, liveBeside, rivalsOf } from './rivals.js';
 import { hasKey } from './shard-writer.js';
 import { DAY_MS, isForeign, type ShippingState, type Verdict } from './shipping-state.js';
 import { latestTime, lostBackups, OPEN, succeeds, surveyLog } from './survey.js';
@@ -35,6 +27,9 @@ const HEADS_MAX = 64;
 /** A server that still runs this long after another has continued from it is not about to stop. */
 const HANDOVER_MS = 600_000;
 
+/** `recent` is a quick check that reads no more incarnations than the start of a disposable server. */
+export type CheckScope = 'thorough' | 'quick' | 'recent';
+
 /** One check. It runs beside uploads, and judges what was uploaded before it began. */
 export class Auditor {
   readonly #state: ShippingState;
@@ -49,7 +44,7 @@ export class Auditor {
     private readonly backlog: Backlog,
     private readonly origin: OriginWriter,
     private readonly archive: Archive,
-    private readonly isThorough: boolean,
+    private readonly scope: CheckScope,
   ) {
     const { state, shipped } = backlog;
     this.#state = state;
@@ -93,7 +88,7 @@ export class Auditor {
 
   /** Whether to leave a large part to the daily check. */
   #skips(isLarge: boolean): boolean {
-    const skips = isLarge && !this.isThorough;
+    const skips = isLarge && this.scope !== 'thorough';
     if (skips) this.#isComplete = false;
     return skips;
   }
@@ -106,9 +101,11 @@ export class Auditor {
       const all = await readHistories(bucket, [...ids, id], { keys, shardsMax: SHARDS_MAX });
       return [all.pop()!, ...all];
     };
-    if (!this.#skips(others.length > QUICK_MAX && this.#previous?.rivals.length === 0)) return read(others);
-    const recent = await read(others.slice(-QUICK_MAX));
-    return rivalsOf(recent[0]!, recent).length === 0 ? recent : read(others);
+    const count = this.scope === 'recent' ? RECENT_MAX : QUICK_MAX;
+    if (!this.#skips(others.length > count && !this.#previous?.rivals.length)) return read(others);
+    const recent = await read(others.slice(-count));
+    const own = recent[0]!;
+    return own.ending === undefined && (await rivalsOf(own, recent)).length === 0 ? recent : read(others);
   }
 
   async #checkHistory(own: History, others: readonly History[]): Promise<string[]> {
@@ -118,11 +115,15 @@ export class Auditor {
     const isLegacy = origin === undefined ? !isNew : origin.kind === 'legacy';
     const isEnded = (other: History): boolean =>
       (!own.isComplete || own.origin === undefined) &&
-      origin?.predecessors.some(({ incarnation }) => incarnation === other.incarnation) === true;
-    const rivals = rivalsOf({ isLegacy }, others).filter((other) => !isEnded(other));
+      (origin?.predecessors.some(({ incarnation }) => incarnation === other.incarnation) === true ||
+        (other.isUnchanged && origin?.covers?.includes(other.incarnation) === true));
+    const live = liveBeside({ isLegacy }, others).filter((other) => !isEnded(other));
+    const all = [own, ...others];
+    const rivals = await rivalsOf(own, all, live);
+    await recordOverlap([own, ...rivals], all);
+    const isAlone = live.every((other) => !rivals.includes(other) && isBehind(other, own));
     // This database exists, so only a copy was destroyed. But it must not undo the choice of another history.
-    if (own.ending?.kind === 'destroyed' || (rivals.length === 0 && (own.ending !== undefined || isHidden(own, others))))
-      await revive(own);
+    if (own.ending?.kind === 'destroyed' || (isAlone && (own.ending !== undefined || isHidden(own, others)))) await revive(own);
     else if (own.ending?.kind === 'continued' && this.primary.date > own.ending.time + HANDOVER_MS)
       await preserve(own, own.ending.time);
     const names = rivals.slice(-QUICK_MAX).map(({ incarnation }) => incarnation);

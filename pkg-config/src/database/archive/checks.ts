@@ -3,6 +3,7 @@
 import type { ArchiveVerdict } from '../engine/shipping.js';
 import { type Job, NEVER } from '../jobs/job.js';
 import { messageOf } from '../owner/driver.js';
+import type { CheckScope } from './auditor.js';
 import type { Backlog } from './backlog.js';
 import { createdAt } from './layout.js';
 import type { Primary } from './primary.js';
@@ -15,13 +16,15 @@ const HOUR_MS = 3_600_000;
 const RENEWAL_MS = 12 * HOUR_MS;
 /** The interval after a failure, and while there is another history. */
 const RETRY_MS = 5 * 60_000;
+/** From the start of a disposable server to its first thorough check. */
+const POSTPONED_MS = 60_000;
 
 /** A date in the future has preceded a correction of the clock. */
 const ageOf = (date = Number.NEGATIVE_INFINITY): number => (date > Date.now() + SKEW_MS ? NEVER : Date.now() - date);
 
 interface CheckHost {
   isActive(): boolean;
-  audit(isThorough: boolean): Promise<Verdict>;
+  audit(scope: CheckScope): Promise<Verdict>;
   /** Follows each check. It may have found work for uploads. */
   onChecked(): void;
 }
@@ -31,6 +34,10 @@ export class Checks {
   /** False in a Durable Object, which must not wake for a check, and loads too often to check each time. */
   readonly #hasTimer: boolean;
   #isRequested = false;
+  /** When a postponed thorough check is due, on the waker's clock. */
+  #thoroughAt: number | undefined;
+  /** The last log value that a check has covered. */
+  #checkedLog: number | undefined;
 
   constructor(
     private readonly primary: Primary,
@@ -51,11 +58,42 @@ export class Checks {
     this.job.update();
   }
 
+  /** Runs the start of a disposable server. No check is scheduled during it, and none is thorough until a while after it. */
+  async postpone(start: () => Promise<void>): Promise<void> {
+    this.#thoroughAt = NEVER;
+    await start();
+    this.#thoroughAt = this.#now + POSTPONED_MS;
+    this.job.update();
+  }
+
+  get isPostponed(): boolean {
+    return this.#thoroughAt !== undefined;
+  }
+
+  /** Makes a postponed check due. */
+  expedite(): void {
+    if (this.isPostponed && this.#thoroughAt !== NEVER) this.#thoroughAt = this.#now;
+  }
+
+  /** Makes a check due if an upload has followed the last one. */
+  coverUploads(): void {
+    this.#isRequested ||= this.#checkedLog !== this.backlog.state.progress?.log;
+  }
+
+  get #now(): number {
+    return this.primary.database.persistence.jobs.waker.now();
+  }
+
+  get #thoroughWaitMs(): number {
+    return this.#thoroughAt === undefined ? NEVER : this.#thoroughAt - this.#now;
+  }
+
   get #waitMs(): number {
     const { progress, verdict, isOutdated, lastCheck } = this.backlog.state;
-    if (!this.host.isActive() || progress === undefined) return NEVER;
+    if (!this.host.isActive() || progress === undefined || this.#thoroughAt === NEVER) return NEVER;
     if (this.#isRequested || (isOutdated && lastCheck?.error === undefined)) return 0;
     if (!this.#hasTimer) return NEVER;
+    if (this.isPostponed) return this.#thoroughWaitMs;
     return this.#isTroubled ? RETRY_MS - ageOf(lastCheck?.time) : DAY_MS - HOUR_MS - ageOf(verdict?.time);
   }
 
@@ -91,16 +129,22 @@ export class Checks {
   async refresh(): Promise<void> {
     const hasFailed = this.backlog.state.lastCheck?.error !== undefined;
     await this.job.running?.catch(() => {});
-    if (this.host.isActive() && (this.#isRequested || hasFailed || this.#isOlderThan(DAY_MS)))
+    this.expedite();
+    if (this.host.isActive() && (this.#isRequested || this.isPostponed || hasFailed || this.#isOlderThan(DAY_MS)))
       await this.job.run().catch(() => {});
   }
 
   async #step(): Promise<void> {
     const { backlog } = this;
+    if (this.#thoroughWaitMs <= 0) {
+      this.#thoroughAt = undefined;
+      backlog.outdate();
+    }
     const { state, outdatings } = backlog;
+    this.#checkedLog = state.progress?.log;
     this.#isRequested = false;
     try {
-      state.verdict = await this.host.audit(this.#isOlderThan(RENEWAL_MS));
+      state.verdict = await this.host.audit(this.isPostponed ? 'recent' : this.#isOlderThan(RENEWAL_MS) ? 'thorough' : 'quick');
       state.lastCheck = { time: Date.now() };
       if (outdatings === backlog.outdatings) state.isOutdated = undefined;
     } catch (error) {

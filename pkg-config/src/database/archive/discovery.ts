@@ -8,10 +8,12 @@ import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import type { Choice } from './cut.js';
 import { ambiguousSource, ignoreDamage, isoTime, leftoverNotice, noArchive } from './errors.js';
 import { timeAt } from './headers.js';
-import { asPredecessor, type History, historiesOf, isLegacyAncestor, rivalsOf, SHARDS_MAX } from './histories.js';
+import { asPredecessor, type History, historiesOf, isLegacyAncestor, listArchives, SHARDS_MAX } from './histories.js';
 import { createdAt, logKey } from './layout.js';
 import type { Lineage, Predecessor } from './lineage.js';
 import { findNamed } from './names.js';
+import { historiesForStart } from './recent-histories.js';
+import { contains, isBehind, liveBeside, withoutSuperseded } from './rivals.js';
 import type { Cut } from './types.js';
 import { ArchiveValue } from './value.js';
 
@@ -138,7 +140,7 @@ async function findSource(bucket: ArchiveBucket, source: string, { from = source
 export async function findRestorePoint(bucket: ArchiveBucket, source: string, query: RestoreQuery = {}): Promise<RestorePoint> {
   const { from = source, at = LATEST, incarnation } = query;
   const { histories, namesakes, mayNeedKey } = await findSource(bucket, source, query);
-  const eligible = histories.filter(
+  const eligible = (incarnation === undefined ? await withoutSuperseded(histories) : histories).filter(
     (history) => history.incarnation === (incarnation ?? history.incarnation) && !history.isErasing,
   );
   const [chosen, cut] = (await choosePoint(eligible, query)) ?? [];
@@ -157,8 +159,12 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
   // The default is a guess, and must not silence the alarm about a lost history.
   const isRejected = (other: History): boolean => incarnation !== undefined || createdAt(other.incarnation) > at;
   const predecessors = [asPredecessor(chosen, true), ...endedWith(chosen, histories, isRejected)];
-  const point = pointOf('restored', chosen, cut, predecessors);
-  return { ...point, lineage: { ...point.lineage, parentExtent: await chosen.extent() } };
+  return pointOf('restored', chosen, cut, predecessors, {
+    parentExtent: await chosen.extent(),
+    // Any other restore is an operator's choice, which later writes to its source must not override.
+    ...(at === LATEST && incarnation === undefined && startOf(chosen, cut)),
+    ...coveredBy(chosen, histories, histories),
+  });
 }
 
 /** A wrong choice looks like success. */
@@ -172,7 +178,9 @@ function warnOfOthers(from: string, chosen: History, all: readonly History[]): v
   const heirs = chosen.descendants;
   const isRelated = (other: History): boolean =>
     (other.ending !== undefined && other.descendants.has(chosen)) || (chosen.ending !== undefined && heirs.has(other));
-  const others = all.filter((other) => other !== chosen && other.hasItems && !isRelated(other));
+  const others = all.filter(
+    (other) => other !== chosen && other.hasItems && !isRelated(other) && !contains(chosen, other, all),
+  );
   if (others.length === 0) return;
   console.warn(
     `snowglobe: the archive of "${from}" has unrelated incarnations. Restoring ${chosen.incarnation}, and not ` +
@@ -192,11 +200,30 @@ const pointOf = (
   { archive }: History,
   cut: Cut,
   predecessors: readonly Predecessor[],
+  rest: Pick<Lineage, 'parentExtent' | 'start' | 'covers'>,
 ): RestorePoint => ({
   archive,
   cut,
-  lineage: { kind, parent: { ...archive.id, time: cut.time }, predecessors },
+  lineage: { kind, parent: { ...archive.id, time: cut.time }, predecessors, ...rest },
 });
+
+function startOf({ incarnation, isUnchanged, last, origin }: History, { positions }: Cut): Pick<Lineage, 'start'> {
+  if (positions.length > 1) return {};
+  const { log } = positions[0]!;
+  return { start: isUnchanged && log === last!.log ? origin!.start! : { incarnation, log } };
+}
+
+/** `read` may be only the recent ones of `listed`. */
+function coveredBy(
+  chosen: History,
+  read: readonly History[],
+  listed: readonly { incarnation: string }[],
+): Pick<Lineage, 'covers'> {
+  const found = liveBeside(chosen, read).filter((other) => contains(chosen, other, read));
+  const known = new Set([...(chosen.origin?.covers ?? []), ...found.map(({ incarnation }) => incarnation)]);
+  const covers = listed.map(({ incarnation }) => incarnation).filter((incarnation) => known.has(incarnation));
+  return covers.length > 0 ? { covers } : {};
+}
 
 /** Whether an incarnation without items may be an accidental empty start. One that was chosen, or continues a later one, is not. */
 function mayHide({ incarnation, origin, notes }: History, leftovers: readonly History[]): boolean {
@@ -214,15 +241,19 @@ export async function findContinuation(
   source: string,
   keys: readonly MasterKey[],
 ): Promise<RestorePoint | undefined> {
-  const all = await historiesOf(bucket, source, { keys });
+  const ids = await listArchives(bucket, source);
+  const all = await historiesForStart(bucket, ids, keys);
   const live = all.filter(({ ending }) => ending === undefined);
-  const filled = live.filter(({ hasItems }) => hasItems);
+  const candidates = (await withoutSuperseded(all)).filter(({ ending }) => ending === undefined);
+  const filled = candidates.filter(({ hasItems }) => hasItems);
   const leftovers = all.filter(({ hasItems, isLeftover }) => hasItems && isLeftover);
-  const heads = filled.length > 0 ? filled : live.filter((history) => history.isComplete && !mayHide(history, leftovers));
+  const heads = filled.length > 0 ? filled : candidates.filter((history) => history.isComplete && !mayHide(history, leftovers));
   const kept = all.filter(({ hasItems, ending }) => hasItems && ending?.kind !== 'destroyed');
   const isDestroyed = all.some(({ ending }) => ending?.kind === 'destroyed') && kept.length === 0;
-  if (heads.length === 0 ? kept.length > 0 : rivalsOf(heads[0]!, heads).length > 0) {
-    const list = (heads.length === 0 ? kept : heads).map(describe).join(', ');
+  // A cancelled rollout must not take the place of a database that has ended since.
+  const lacksHead = heads.length === 0 || (filled.length === 1 && all.some((other) => isBehind(filled[0]!, other)));
+  if (lacksHead ? kept.length > 0 : liveBeside(heads[0]!, heads).length > 0) {
+    const list = (lacksHead ? kept : heads).map(describe).join(', ');
     const advice = "Select one with 'snowglobe archive choose', or erase one with 'snowglobe archive remove'";
     const cause = heads.length === 0 && leftovers.length > 0 ? 'it or a copy of it was deleted, and ' : '';
     throw new StorageError(
@@ -243,7 +274,10 @@ export async function findContinuation(
     const later = Object.fromEntries(restored.filter(([shard, log]) => log > (extent[shard] ?? -1)));
     return { ...asPredecessor(history, true), kind: 'continued', extent: { ...extent, ...later } };
   });
-  return pointOf('continued', chosen, cut, [...continued, ...endedWith(chosen, filled, () => false)]);
+  return pointOf('continued', chosen, cut, [...continued, ...endedWith(chosen, filled, () => false)], {
+    ...startOf(chosen, cut),
+    ...coveredBy(chosen, all, ids),
+  });
 }
 
 async function checkKeys(archive: Archive, { positions }: Cut): Promise<void> {

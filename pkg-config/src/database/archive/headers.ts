@@ -44,6 +44,8 @@ export interface LogHeader {
   readonly steps?: readonly ClockStep[];
   /** Likewise, the steps that were noticed before these batches: `from` the previous batch `to` the first reading. */
   readonly corrections?: readonly ClockStep[];
+  /** Set while no batch has changed an item or the schema since a restore created the database. */
+  readonly isUnchanged?: true;
   /** The retention period. */
   readonly days: number;
   /** On the host's clock. The other times are on the database's, which may be virtual. */
@@ -84,9 +86,13 @@ interface NewLog {
   readonly changes: readonly Change[];
   readonly days: number;
   readonly gap?: Gap | undefined;
+  readonly isUnchanged?: boolean | undefined;
 }
 
-export function nextHeader(previous: LogHeader | undefined, { log, chain, first, changes, days, gap }: NewLog): LogHeader {
+export function nextHeader(
+  previous: LogHeader | undefined,
+  { log, chain, first, changes, days, gap, isUnchanged }: NewLog,
+): LogHeader {
   // A base describes the whole state.
   const before = previous?.chain === chain ? previous : undefined;
   const needed = new Map(before?.needs.map(([, shard, revision]) => [shard, revision]));
@@ -132,6 +138,7 @@ export function nextHeader(previous: LogHeader | undefined, { log, chain, first,
     followsGap: gap !== undefined,
     ...(steps.length > 0 && { steps }),
     ...(corrections.length > 0 && { corrections }),
+    ...(isUnchanged && { isUnchanged }),
     uploadedAt: Date.now(),
   };
 }

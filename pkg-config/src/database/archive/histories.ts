@@ -8,6 +8,7 @@ import { isRestoringAt } from './headers.js';
 import { createdAt, DATABASES, databasesPrefix, indexPrefix, isIncarnation, unescaped } from './layout.js';
 import { type Ending, type Extent, hasGrown, type Origin, type Predecessor } from './lineage.js';
 import { Notes } from './notes.js';
+import { succeeds } from './survey.js';
 import type { Point, Timeline } from './timeline.js';
 import { type ArchiveId, ROOT_SHARD } from './types.js';
 
@@ -41,6 +42,7 @@ export class History {
   hadDeletedHeir = false;
   readonly #timelines = new Map<number, Timeline>();
   #shards: number[] | undefined;
+  #isIntact: Promise<boolean> | undefined;
 
   private constructor(
     readonly archive: Archive,
@@ -49,6 +51,8 @@ export class History {
     root: Timeline,
     /** The end of the root's readable log. */
     readonly last: Point | undefined,
+    /** It exceeds that of `last` if the end of the log is lost. */
+    private readonly lastLog: number,
   ) {
     this.#timelines.set(ROOT_SHARD, root);
   }
@@ -56,9 +60,10 @@ export class History {
   static async read(archive: Archive): Promise<History> {
     const root = archive.timeline(ROOT_SHARD);
     // An origin is uploaded before the commits that it describes, so it is read after them.
-    const last = await root.lastReadable(0, await root.lastLog());
+    const lastLog = await root.lastLog();
+    const last = await root.lastReadable(0, lastLog);
     const notes = await Notes.list(archive.bucket, archive.id);
-    return new History(archive, notes, (await notes.read('origin'))?.header, root, last);
+    return new History(archive, notes, (await notes.read('origin'))?.header, root, last, lastLog);
   }
 
   get incarnation(): string {
@@ -103,6 +108,23 @@ export class History {
     return this.last !== undefined && isRestoringAt(this.last.header, this.last.group);
   }
 
+  /** Whether it has only the items and the schema that it was restored with. One that was chosen or has diverged does not count. */
+  get isUnchanged(): boolean {
+    const { last, notes, origin } = this;
+    if (origin?.start === undefined || last?.log !== this.lastLog || !this.isComplete) return false;
+    return last.header.isUnchanged === true && notes.lastNumber('live') < 0 && notes.lastNumber('diverged') < 0;
+  }
+
+  covers({ incarnation }: History): boolean {
+    return this.origin?.covers?.includes(incarnation) === true;
+  }
+
+  /** Whether the bucket had all values of its latest state at the first call. */
+  isIntact(): Promise<boolean> {
+    this.#isIntact ??= hasLatestState(this.archive);
+    return this.#isIntact;
+  }
+
   /** It includes itself. */
   get descendants(): Set<History> {
     const all = new Set<History>([this]);
@@ -125,6 +147,11 @@ export class History {
     const ends = await mapConcurrently(shards, async (shard) => [shard, await this.timeline(shard).lastLog()] as const);
     return { ...Object.fromEntries(ends), live: this.notes.lastNumber('live') };
   }
+}
+
+export async function hasLatestState(archive: Archive): Promise<boolean> {
+  const cut = (await archive.choose().catch(ignoreDamage))?.cut;
+  return cut !== undefined && succeeds(archive.checkWithKeys(cut));
 }
 
 interface ReadOptions {
@@ -199,10 +226,6 @@ async function destructionOf(history: History, shardsMax: number | undefined): P
   if (time !== ERASING && (history.uploadedAt > time || history.notes.lastNumber('live') >= 0)) return undefined;
   return { kind: 'destroyed', time, extent: await history.extent(shardsMax) };
 }
-
-/** The other live histories with items. Those of earlier releases count as one. */
-export const rivalsOf = (own: Pick<History, 'isLegacy'>, all: readonly History[]): History[] =>
-  all.filter((other) => other !== own && other.ending === undefined && other.hasItems && !(own.isLegacy && other.isLegacy));
 
 /** Without origins, an incarnation counts as an ancestor if its uploads had ended before the other began. */
 export const isLegacyAncestor = (history: History, heir: string): boolean =>

@@ -34,6 +34,12 @@ export interface Predecessor {
   readonly extent?: Extent;
 }
 
+/** The data of an incarnation at the end of a log value. */
+export interface StartingState {
+  readonly incarnation: string;
+  readonly log: number;
+}
+
 export interface Lineage {
   /** `legacy` is an incarnation of a release that recorded no origins. */
   readonly kind: 'new' | 'legacy' | 'forked' | 'restored' | 'continued';
@@ -42,6 +48,10 @@ export interface Lineage {
   /** That of the parent at the restore. If it grows before the cut-over, the parent has a life of its own, and is no ancestor. */
   readonly parentExtent?: Extent;
   readonly predecessors: readonly Predecessor[];
+  /** Set by a restore of the latest state of a single shard. An unchanged parent passes on its own. */
+  readonly start?: StartingState;
+  /** The unchanged incarnations whose starting states it contains. This outlasts the ancestors that prove it. */
+  readonly covers?: readonly string[];
 }
 
 /** A lineage in the bucket. */

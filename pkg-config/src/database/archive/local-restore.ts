@@ -6,6 +6,7 @@ import type { Session } from '../engine/session.js';
 import { type ArchiveOptions, archiveOf } from '../options/options.js';
 import { isStorageAdapter } from '../storage/adapter.js';
 import { type Job, locate, type RestoreSettings, Restores, withRetries } from './restores.js';
+import type { Shipper } from './shipper.js';
 
 /** The progress of a restore from an archive. */
 export interface RestoreProgress {
@@ -51,8 +52,12 @@ export async function prepareRestore(
   });
   return async (session) => {
     const restores = new Restores(session, settings);
-    const job = restores.jobFor(request) ?? (await restores.restoreDatabase(request, found));
-    await runJob(session, restores, job, (progress) => onProgress?.({ from: job.from, at: job.at, progress }));
+    const restore = async (): Promise<void> => {
+      const job = restores.jobFor(request) ?? (await restores.restoreDatabase(request, found));
+      await runJob(session, restores, job, (progress) => onProgress?.({ from: job.from, at: job.at, progress }));
+    };
+    const shipper = session.persistence?.shipper as Shipper | undefined;
+    await (shipper?.storedBatch === 0 ? shipper.whileRestoring(restore) : restore());
   };
 }
 

@@ -19,6 +19,8 @@ interface Headers {
   readonly live: object;
   /** A database has stopped its uploads, because the log has another's commits. `copies` counts those that were not deleted since. */
   readonly diverged: { readonly extent: Extent; readonly days: number; readonly copies?: number };
+  /** A much older incarnation may be in use, so a start has to read all of them. */
+  readonly overlap: object;
   /** Its body is the name. */
   readonly name: { readonly slot: string };
 }

@@ -12,6 +12,9 @@ import { recordName } from './names.js';
 import { Notes } from './notes.js';
 import type { Primary } from './primary.js';
 import { isRestoring } from './server-state.js';
+import { DAY_MS } from './shipping-state.js';
+
+const dayOf = (incarnation: string): number => Math.floor(createdAt(incarnation) / DAY_MS);
 
 export class OriginWriter {
   /** Uploads and checks both record. */
@@ -51,16 +54,17 @@ export class OriginWriter {
     if (origin === state.origin) return;
     state.origin = origin;
     state.restoreJob = restored?.job ?? state.restoreJob;
-    // A disposable server may never be a day old.
-    if (origin.kind === 'continued') state.pruneAt = 0;
+    // A disposable server may never be a day old, so the first start of each day prunes.
+    if (origin.kind === 'continued' && dayOf(origin.parent!.incarnation) !== dayOf(state.incarnation)) state.pruneAt = 0;
     await backlog.save();
   }
 
   async #derive({ bucket, id }: Archive, known: Origin | undefined, restored: RestoredLineage | undefined): Promise<Origin> {
     const ids = (await listArchives(bucket, id.source)).filter(({ incarnation }) => incarnation !== id.incarnation);
-    const others = await readHistories(bucket, ids);
-    const { fork } = this.backlog.state;
-    const lineage = restored && (known || !fork) ? restored : this.#lineage(id.incarnation, others);
+    const given = restored && (known || !this.backlog.state.fork) ? restored : this.#newLineage;
+    const needed = ids.filter(({ incarnation }) => given?.predecessors.some((one) => one.incarnation === incarnation) ?? true);
+    const others = await readHistories(bucket, needed);
+    const lineage = given ?? this.#lineage(id.incarnation, others);
     const predecessors = await mapConcurrently(lineage.predecessors, async (predecessor) => {
       const history = others.find(({ incarnation }) => incarnation === predecessor.incarnation);
       if (history === undefined) return [];
@@ -76,6 +80,8 @@ export class OriginWriter {
     return {
       kind: lineage.kind,
       ...(lineage.parent && { parent: lineage.parent }),
+      ...(lineage.start && { start: lineage.start }),
+      ...(lineage.covers && { covers: lineage.covers }),
       predecessors: [...(known?.predecessors ?? []), ...predecessors.flat()],
       time: Math.max(createdAt(id.incarnation), restored?.time ?? 0),
       // Until its restore has finished, the empty start of a disposable server must not pass for a database.
@@ -83,15 +89,20 @@ export class OriginWriter {
     };
   }
 
-  #lineage(own: string, others: readonly History[]): Lineage {
+  /** Undefined unless the database has begun empty. */
+  get #newLineage(): Lineage | undefined {
     const { fork, isNew } = this.backlog.state;
+    // An earlier release may have restored it without the option.
+    return isNew && !fork && !this.primary.use(restoredTables)?.length ? { kind: 'new', predecessors: [] } : undefined;
+  }
+
+  #lineage(own: string, others: readonly History[]): Lineage {
+    const { fork } = this.backlog.state;
     if (fork !== undefined) {
       const isParent = ({ incarnation }: History): boolean => incarnation === fork.incarnation;
       const replaced = others.filter((other) => other.ending === undefined || isParent(other));
       return { kind: 'forked', parent: fork, predecessors: replaced.map((other) => asPredecessor(other, isParent(other))) };
     }
-    // An earlier release may have restored it without the option.
-    if (isNew && !this.primary.use(restoredTables)?.length) return { kind: 'new', predecessors: [] };
     const ancestors = others.filter((other) => isLegacyAncestor(other, own));
     return { kind: 'legacy', predecessors: ancestors.map((other) => asPredecessor(other, true)) };
   }

@@ -5,7 +5,7 @@ import type { Archive } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import { ignoreDamage } from './errors.js';
 import { timeAt } from './headers.js';
-import { ERASING, type History, historiesOf, recordEnding } from './histories.js';
+import { ERASING, type History, hasLatestState, historiesOf, recordEnding } from './histories.js';
 import {
   archivePrefix,
   type BaseName,
@@ -21,6 +21,7 @@ import {
   slotKey,
 } from './layout.js';
 import { Notes } from './notes.js';
+import { isBehind } from './rivals.js';
 import { succeeds } from './survey.js';
 import { pageOf, type Timeline } from './timeline.js';
 import { type Cut, isAtOrBefore, type Position } from './types.js';
@@ -182,9 +183,8 @@ async function* expiredBackups(archive: Archive, start: number, now: number): As
 
 /** If all that followed it was deleted, or lost by the bucket, it is the latest copy. */
 async function hasIntactHeir(history: History): Promise<boolean> {
-  for (const { archive, isDestroyed } of [...history.descendants].slice(1).reverse()) {
-    const cut = isDestroyed ? undefined : (await archive.choose().catch(ignoreDamage))?.cut;
-    if (cut !== undefined && (await succeeds(archive.checkWithKeys(cut)))) return true;
+  for (const heir of [...history.descendants].slice(1).reverse()) {
+    if (!heir.isDestroyed && !isBehind(heir, history) && (await hasLatestState(heir.archive))) return true;
   }
   return false;
 }

@@ -83,9 +83,10 @@ export class ShardWriter {
    * Archives the batches after `progress`, once {@link check} has returned true. If an earlier attempt has stored fewer or more of them, or
    * has started a chain at the checkpoint `root`, `progress` continues from that.
    */
-  async appendLog(body: Uint8Array, changes: readonly Change[], root?: PendingBase): Promise<void> {
+  async appendLog(body: Uint8Array, changes: readonly Change[], root?: PendingBase, isUnchanged = false): Promise<void> {
     const [log, first] = [this.progress!.log + 1, this.progress!.group + 1];
-    const header = nextHeader(this.#header, { log, first, changes, chain: this.#header!.chain, days: this.options.days });
+    const { days } = this.options;
+    const header = nextHeader(this.#header, { log, first, changes, chain: this.#header!.chain, days, isUnchanged });
     const other = await this.#create(logKey(this.id, log), header, body);
     if (other !== undefined) {
       const { chain } = other.header;
@@ -125,9 +126,10 @@ export class ShardWriter {
    * Continues from a base, after {@link check}. It records a gap unless the base adds at most one batch to the log. `lostSince` is the
    * time of the first batch that was not archived, if that is known. The clock may have been ahead then, and `setBackTo` a date since.
    */
-  async startChain(base: NewBase, lostSince = 0, setBackTo = Number.POSITIVE_INFINITY): Promise<void> {
+  async startChain(base: NewBase, lostSince = 0, setBackTo = Number.POSITIVE_INFINITY, isUnchanged = false): Promise<void> {
     const { bucket, id } = this;
     const { group, change } = base;
+    const { days } = this.options;
     let [previous, log] = [this.#header, (this.progress?.log ?? -1) + 1];
     if (previous === undefined && this.progress !== undefined) log = Math.max(log, await new Timeline(bucket, id).lastLog());
     for (; ; log += 1) {
@@ -135,7 +137,7 @@ export class ShardWriter {
       const since = lostSince > change.time ? 0 : lostSince;
       const from = previous && lastGroup(previous) + 1 < group ? Math.max(timeAt(previous) + 1, since) : undefined;
       const gap = from === undefined ? undefined : { from: Math.min(from, setBackTo, change.time), to: change.time };
-      const header = nextHeader(previous, { log, chain, first: group, changes: [change], gap, days: this.options.days });
+      const header = nextHeader(previous, { log, chain, first: group, changes: [change], gap, days, isUnchanged });
       // After a crash, `progress` may be behind uploads whose journal is gone.
       let other = await ArchiveValue.find<LogHeader>(bucket, logKey(id, log)).catch(ignoreDamage);
       if (other === undefined) {

@@ -3,6 +3,7 @@
 import { timeUntil } from '../../base/clock.js';
 import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
+import { watchExit } from '../../base/process-exit.js';
 import { Queue } from '../../base/queue.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
 import type { ArchiveVerdict, FlushOptions, ShippingStatus } from '../engine/shipping.js';
@@ -17,7 +18,7 @@ import type { StorageAdapter } from '../storage/adapter.js';
 import type { MasterKey } from '../storage/encryption/wrapped-key.js';
 import { archiveKey } from '../storage/keys.js';
 import { Archive } from './archive.js';
-import { Auditor, recordDivergence } from './auditor.js';
+import { Auditor, type CheckScope, recordDivergence } from './auditor.js';
 import { Backlog } from './backlog.js';
 import type { ArchiveBucket, BucketOpener } from './bucket.js';
 import { Checks } from './checks.js';
@@ -25,6 +26,7 @@ import { addReading, readingAfter } from './clock-readings.js';
 import { isArchiveConflict } from './errors.js';
 import { checkFullCopy } from './full-copy.js';
 import { OVERLAP_MS } from './headers.js';
+import { CLOSE_MS, LastUpload } from './last-upload.js';
 import { nextIncarnation } from './layout.js';
 import { OriginWriter } from './origin-writer.js';
 import { LOG_BYTES, Primary } from './primary.js';
@@ -39,8 +41,6 @@ const RETRY_MS = { first: 1_000, max: 60_000 };
 const UPLOAD: JobKind = { name: 'upload', backoff: RETRY_MS, isUrgent: true, isStored: true };
 /** A full bucket stops the uploads until it has run. */
 const RETENTION: JobKind = { name: 'retention', isUrgent: true };
-/** How long closing waits for the bucket. */
-const CLOSE_MS = 5_000;
 const REPAIRS_MAX = 4;
 const PRUNE_DELETES = 1_000;
 
@@ -55,6 +55,9 @@ export class Shipper implements LogObserver {
   readonly #upload: Job;
   readonly #retention: Job;
   readonly #waker: Waker;
+  /** Undefined in a Durable Object, which has no exit. */
+  #lastUpload: LastUpload | undefined;
+  #unwatchExit: (() => void) | undefined;
   #id: ShardId | undefined;
   /** The last batch whose write has begun. */
   #sent = 0;
@@ -81,14 +84,14 @@ export class Shipper implements LogObserver {
     this.#uploader = new Uploader(primary, backlog, this.#bucket, this.#options.days, this.#origin);
     this.#checks = new Checks(primary, backlog, {
       isActive: () => this.#isActive,
-      audit: (isThorough) => this.#audit(isThorough),
+      audit: (scope) => this.#audit(scope),
       onChecked: () => this.#upload.update(),
     });
     const { jobs } = primary.database.persistence;
     this.#waker = jobs.waker;
     this.#upload = jobs.add(UPLOAD, { waitMs: () => this.#waitMs, step: () => this.#attempt() });
     this.#retention = jobs.add(RETENTION, {
-      waitMs: () => (this.#isActive && this.#mayPrune ? 0 : NEVER),
+      waitMs: () => (this.#isPruneDue ? 0 : NEVER),
       step: () => this.#prune(),
     });
   }
@@ -136,6 +139,27 @@ export class Shipper implements LogObserver {
     if (failure !== undefined) this.#upload.fail(failure, failure.count, continues ? failure.retryAt - Date.now() : 0);
     this.#upload.update();
     this.#checks.start();
+    if (continues || this.primary.hasCostlyListing) return;
+    const isRelaxed = this.settings.durability !== 'strict';
+    this.#lastUpload = new LastUpload(this.primary, backlog, this.#bucket, () => this.#drain(), isRelaxed);
+    this.#unwatchExit = watchExit(this.#lastUpload);
+  }
+
+  /** Runs the restore that creates the database. Only later commits count as its own changes. */
+  async whileRestoring(restore: () => Promise<void>): Promise<void> {
+    this.#uploader.restoredBatch = NEVER;
+    await restore().finally(() => (this.#uploader.restoredBatch = this.backlog.stored));
+  }
+
+  /** Runs the start of a disposable server. The work that grows with its earlier incarnations follows in the background. */
+  whileStarting(start: () => Promise<void>): Promise<void> {
+    return this.#checks.postpone(async () => {
+      await start();
+      // Otherwise an exit without writes would warn of the start's last commit. A failure is retried in the background.
+      this.#flushes += 1;
+      await this.#ship(this.backlog.stored).catch(() => {});
+      this.#flushes -= 1;
+    });
   }
 
   /** The last commit batch in the database's own storage. */
@@ -149,6 +173,11 @@ export class Shipper implements LogObserver {
 
   get #isActive(): boolean {
     return this.#isStarted && this.#ended === undefined && this.backlog.state.conflict === undefined;
+  }
+
+  /** Retention reads all incarnations, so it is postponed with the thorough check, unless a failed upload may need its space. */
+  get #isPruneDue(): boolean {
+    return this.#isActive && this.#mayPrune && (!this.#checks.isPostponed || this.backlog.state.failure !== undefined);
   }
 
   get #hasWork(): boolean {
@@ -253,13 +282,13 @@ export class Shipper implements LogObserver {
     }
   }
 
-  async #audit(isThorough: boolean): Promise<Verdict> {
+  async #audit(scope: CheckScope): Promise<Verdict> {
     const { backlog, primary } = this;
     const id = await this.identity();
     const archive = new Archive(this.#bucket, id, this.#keys);
     try {
       if (id.shard === ROOT_SHARD && backlog.stored > 0 && this.#origin.isPending) await this.#origin.record(archive);
-      const verdict = await new Auditor(primary, backlog, this.#origin, archive, isThorough).run(id.shard);
+      const verdict = await new Auditor(primary, backlog, this.#origin, archive, scope).run(id.shard);
       if (backlog.state.progress !== undefined) this.#allowPruning();
       return verdict;
     } catch (error) {
@@ -433,15 +462,25 @@ export class Shipper implements LogObserver {
   }
 
   /** Uploads what it can. The next opening uploads the rest. */
-  close(): Promise<void> {
-    return this.#endAfter(async () => {
-      if (!this.backlog.isEmpty || this.#sent > 0) await this.#ship(this.backlog.stored);
-      do {
-        while (this.#waitMs <= 0) await this.#nextStep();
-        await this.#checks.job.runIfDue();
-      } while (this.#waitMs <= 0);
-      while (this.#retention.waitMs <= 0) await this.#retention.run();
-    });
+  async close(): Promise<void> {
+    const wasOpen = this.#ended === undefined;
+    await this.#endAfter(() => this.#drain());
+    if (wasOpen) this.#lastUpload?.onClosed();
+  }
+
+  async #drain(): Promise<void> {
+    if (!this.backlog.isEmpty || this.#sent > 0) await this.#ship(this.backlog.stored);
+    if (this.#options.restoreIfEmpty) {
+      await this.#checks.job.running?.catch(() => {});
+      // Later servers may have started meanwhile, and the next one must not overlook these uploads.
+      this.#checks.coverUploads();
+      if (this.#mayPrune) this.#checks.expedite();
+    }
+    do {
+      while (this.#waitMs <= 0) await this.#nextStep();
+      await this.#checks.job.runIfDue();
+    } while (this.#waitMs <= 0);
+    while (this.#retention.waitMs <= 0) await this.#retention.run();
   }
 
   async stop(): Promise<void> {
@@ -470,6 +509,7 @@ export class Shipper implements LogObserver {
 
   #abort(reason: Error): void {
     this.#ended ??= reason;
+    this.#unwatchExit?.();
     this.#bucket.close(reason);
     this.primary.cancel(reason);
     this.#upload.close();

@@ -8,6 +8,7 @@ import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import { checksumOf } from './checksum.js';
 import { readingAfter, setBackTo } from './clock-readings.js';
 import { floorOf } from './cut.js';
+import { changesDataAfter } from './data-changes.js';
 import { archiveConflict } from './errors.js';
 import { isRestoringAt, lastGroup, timeAt } from './headers.js';
 import { logKey } from './layout.js';
@@ -29,6 +30,8 @@ const STEP_SEGMENTS = 4;
 export class Uploader {
   /** Whether the last base was given up, because the database's own storage is damaged. */
   hasFoundDamage = false;
+  /** The last batch of the restore that has created the database in this opening. */
+  restoredBatch = -1;
   #writer: ShardWriter | undefined;
   /** When the writer last read the header that the next log continues. */
   #resumedAt = Number.NaN;
@@ -134,7 +137,9 @@ export class Uploader {
     const log = await primary.readLog(shipped + 1, (state.chains[0]?.group ?? stored + 1) - 1);
     if (log === undefined) return backlog.skip(shipped + 1);
     const changes = log.changes.map((change, at) => ({ ...change, reading: readingAfter(state, shipped + at) }));
-    await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes, backlog.root));
+    const wasUnchanged = shipped <= this.restoredBatch || writer.header!.isUnchanged;
+    const isUnchanged = wasUnchanged && !changesDataAfter(log.body.subarray(primary.headerBytes), this.restoredBatch);
+    await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes, backlog.root, isUnchanged));
     if (writer.progress!.group >= stored) backlog.advance(writer.progress!, bytes, readAt);
     else backlog.advance(writer.progress!, log.body.length);
     state.base!.logBytes += Math.max(log.body.length, LOG_WEIGHT_MIN);
@@ -176,7 +181,8 @@ export class Uploader {
       }
       return backlog.restart(Math.max(pending.group, 1), 'a checkpoint was deleted or damaged before its upload');
     }
-    await this.#attempt(base.group, writer.startChain(base, state.firstTime, setBackTo(state, base.group)));
+    const isUnchanged = base.group <= this.restoredBatch;
+    await this.#attempt(base.group, writer.startChain(base, state.firstTime, setBackTo(state, base.group), isUnchanged));
     backlog.advance(writer.progress!, 0);
     state.base = { group: base.group, time: this.primary.now, logBytes: 0 };
     state.isLost = undefined;

@@ -88,7 +88,10 @@ export interface ArchiveOptions {
   days?: number;
   /** How many milliseconds after a write its upload starts; default 10,000. */
   intervalMs?: number;
-  /** Restores the latest state at the opening, if the directory has no database of this name. */
+  /**
+   * Restores the latest state at the opening, if the directory has no database of this name. It is a preview: overlapping deployments
+   * need a shared store.
+   */
   restoreIfEmpty?: boolean;
 }
 

@@ -8,9 +8,10 @@ const canary = (failsWith, file, find, replace, more) => ({
   ...more,
 });
 
-const intact = { without: ['removals', 'copies', 'faults', 'encryption'] };
-const copies = { with: ['copies'], without: ['removals', 'faults', 'encryption'] };
-const removals = { with: ['removals'], without: ['copies', 'faults', 'encryption'] };
+const intact = { without: ['removals', 'copies', 'faults', 'encryption', 'rollouts'] };
+const copies = { with: ['copies'], without: ['removals', 'faults', 'encryption', 'rollouts'] };
+const removals = { with: ['removals'], without: ['copies', 'faults', 'encryption', 'rollouts'] };
+const rollouts = { with: ['rollouts'], without: ['removals', 'copies', 'faults', 'encryption'] };
 
 export const CANARIES = {
   directory: {
@@ -44,14 +45,28 @@ export const CANARIES = {
     'a destroyed heir is no copy of a continued history': canary(
       'retention',
       'retention',
-      'const cut = isDestroyed',
-      '$& && !CANARY',
-      { ...intact, seed: 2 },
+      '!heir.isDestroyed',
+      '($& || CANARY)',
+      { ...intact, seed: 7 },
     ),
     'another live history is critical': canary('conflict', 'auditor', '!isEnded(other)', '$& && !CANARY', {
       ...intact,
       seed: 0,
     }),
+    'a successor with a change is a rival': canary(
+      'conflict',
+      'histories',
+      'last.header.isUnchanged === true',
+      '($& || CANARY)',
+      { ...rollouts, seed: 8 },
+    ),
+    'a start finds an old server that has written': canary(
+      'restorable',
+      'recent-histories',
+      "notes.lastNumber('overlap') < 0));",
+      'CANARY || $&',
+      { ...rollouts, seed: 4 },
+    ),
     'a restore names an unrelated history': canary('conflict', 'discovery', 'others.length === 0', '$& || CANARY', {
       ...intact,
       seed: 0,

@@ -1,5 +1,6 @@
 // What the operator knows about one incarnation, from its own actions alone.
 
+import { isDeepStrictEqual } from 'node:util';
 import { DAY_MS, STEP_MS } from './world.mjs';
 
 export class History {
@@ -24,6 +25,10 @@ export class History {
   heirs = [];
   /** The number of its heirs when it was last live. */
   #outlivedHeirs = 0;
+  /** The history from which it was restored or forked. */
+  parent;
+  /** Set once another history may have been live beside it. */
+  hasOverlapped = false;
   isFork = false;
   /** Whether `restoreIfEmpty` has begun it. */
   isContinuation = false;
@@ -45,6 +50,24 @@ export class History {
     return this.states.at(-1).items;
   }
 
+  /** Whether it has only what it was restored with. */
+  get isUnchanged() {
+    return this.parent !== undefined && !this.isFork && this.states.length <= 1 && this.backups.length === 0;
+  }
+
+  get mayBeBehind() {
+    return this.isUnchanged && (this.hasOverlapped || this.parent.mayBeBehind);
+  }
+
+  /** Whether nothing is lost if it is continued instead of another. */
+  maySupersede(other) {
+    return other.isUnchanged && this.#hasHad(other.items);
+  }
+
+  #hasHad(items) {
+    return this.states.some((state) => isDeepStrictEqual(state.items, items)) || Boolean(this.parent?.#hasHad(items));
+  }
+
   get windowStart() {
     return Date.now() - this.days * DAY_MS;
   }
@@ -60,7 +83,9 @@ export class History {
 
   /** Whether retention must erase it in the end. An explicit restore need not stand in for a deleted continuation. */
   get mustExpire() {
-    return Number.isFinite(this.#expiryStart(this.heirs.filter(({ isContinuation }) => isContinuation)));
+    return Number.isFinite(
+      this.#expiryStart(this.heirs.filter(({ isContinuation, mayBeBehind }) => isContinuation && !mayBeBehind)),
+    );
   }
 
   /** It includes itself. */

@@ -50,6 +50,7 @@ const isRunning = (world, history) => world.sites.some((site) => site.history ==
 function beginHistory(world, server, parent) {
   const history = new History(world.deployment, server.days);
   history.home = server;
+  if (history.isDirectory) history.parent = parent;
   if (parent?.id === history.id) parent.heirs.push(history);
   world.histories.push(history);
   world.current = undefined;
@@ -169,20 +170,25 @@ const STARTS = {
     when: (world) =>
       world.deployment.isDirectory && world.histories.every(({ isDamaged, mayBeLive }) => !isDamaged && !mayBeLive),
     async run(world) {
-      const [server, began] = [newServer(world), Date.now()];
+      const [server, began, logged] = [newServer(world), Date.now(), world.trace.length];
       const live = world.histories.filter(({ fate }) => fate === 'live');
       const error = await world.withFaults(server, () => server.start({ restoreIfEmpty: true })).catch((cause) => cause);
-      if (live.length > 1) return check(error?.reason === 'taken', `conflict: an ambiguous history gives ${error}`);
+      if (error?.reason === 'taken' && (live.length > 1 || live[0]?.mayBeBehind)) return;
+      const heads = live.filter((one) => live.every((other) => other === one || one.maySupersede(other)));
+      check(live.length === 0 || heads.length > 0, `conflict: an ambiguous history gives ${error}`);
+      const head =
+        heads.find(({ incarnation }) => world.warningsSince(logged).includes(`from the incarnation ${incarnation}`)) ??
+        heads[0];
       const hasReplaced = world.histories.some(({ fate }) => fate === 'replaced' || fate === 'continued');
       if (live.length === 0 && hasReplaced && error?.reason === 'taken') return;
       const leftover = live.length === 0 && world.histories.find(({ isLeftover }) => isLeftover);
       check(!leftover, `conflict: restoreIfEmpty gives ${error ?? 'a database'} beside the leftover ${leftover?.incarnation}`);
       const items = error ?? (await itemsOf(server.db));
-      checkItems({ items, error }, [live[0] ?? { items: {} }], 'restorable: restoreIfEmpty');
+      checkItems({ items, error }, [head ?? { items: {} }], 'restorable: restoreIfEmpty');
       // An upload that has met the fault is reported until its retry.
       if (live.length === 0) return host.sleep(60_000).then(() => fill(world, server));
-      live[0].end('continued', began);
-      addSite(world, server, items, live[0]).history.isContinuation = true;
+      head.end('continued', began);
+      addSite(world, server, items, head).history.isContinuation = true;
     },
   },
 };
@@ -270,6 +276,44 @@ const SITE_STEPS = {
       await rehearsal.server.db.flushArchive();
       await observe(world, rehearsal);
       await SITE_STEPS.destroy.run(world, rehearsal);
+    },
+  },
+  /** Servers start beside an idle one, and stop without a write. Five of them hide it from a start that reads only the newest. */
+  cancelRollout: {
+    weight: 15,
+    when: (world) =>
+      world.has.rollouts &&
+      SITE_STEPS.rehearse.when(world) &&
+      !world.current.isShared &&
+      world.histories.every((one) => one === world.current || one.fate !== 'live'),
+    async run(world, site) {
+      const succeed = async (parent) => {
+        const [server, began] = [newServer(world), Date.now()];
+        await server.start({ restoreIfEmpty: true }).catch((error) => check(false, `false alarm: a start gives ${error}`));
+        checkItems({ items: await itemsOf(server.db) }, [parent], 'restorable: a start after a cancelled rollout');
+        parent.end('continued', began);
+        const next = addSite(world, server, parent.items, parent);
+        Object.assign(next.history, { isContinuation: true, hasOverlapped: true });
+        if (world.chance(0.3)) await server.start();
+        await observe(world, next);
+        await host.sleep(2_000);
+        return next;
+      };
+      if (site.history.mayBeBehind) await write(world, site);
+      await site.server.db.flushArchive();
+      await observe(world, site);
+      for (let [left, last] = [world.random.pick([1, 1, 5]), site]; left > 0; left -= 1) {
+        last = await succeed(last.history);
+        if (world.chance(0.5)) await last.server.db.close();
+        removeSite(world, last);
+      }
+      await write(world, site);
+      await flush(world, site);
+      await observe(world, site);
+      check(site.status.state !== 'critical', 'false alarm: a cancelled rollout is a rival');
+      if (world.chance(0.3)) return;
+      removeSite(world, site);
+      await succeed(site.history);
     },
   },
   fork: {

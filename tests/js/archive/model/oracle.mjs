@@ -43,8 +43,16 @@ export async function audit(world, { flushes = true, isThorough = false } = {}) 
     await checkBackups(world, site);
   }
   const undisputed = world.sites.filter(({ status }) => status.state !== 'critical');
-  check(new Set(undisputed.map(({ history }) => history)).size <= 1, 'conflict: neither of two databases is critical');
-  if (world.sites.length > 0) world.current = undisputed[0]?.history;
+  const [first, second = first] = undisputed.map(({ history }) => history);
+  check(
+    first === second || first.maySupersede(second) || second.maySupersede(first),
+    'conflict: neither of two databases is critical',
+  );
+  const live = world.historiesOf().filter(({ fate, mayBeLive }) => fate === 'live' || mayBeLive);
+  for (const history of live) history.hasOverlapped ||= live.length > 1;
+  // Of two with the same items, a restore may read either.
+  const hasTwin = first && live.some((other) => other !== first && isDeepStrictEqual(other.items, first.items));
+  if (world.sites.length > 0) world.current = first === second && first?.fate === 'live' && !hasTwin ? first : undefined;
   if (isThorough || world.histories.length > 1) await checkDefault(world);
   for (const history of sample(world.histories.filter(({ isKept }) => isKept))) {
     for (const at of sample([undefined, ...history.times])) {
@@ -82,7 +90,12 @@ export async function observe(world, site) {
     history.isDamaged = true;
   if (site.isStopped) return;
   check(continues || history.isDamaged, 'conflict: a database that has diverged from its archive is not stopped');
-  if (history.states.at(-1) !== states.at(-1) || !hasProblem(site.status, 'archiveConflict')) history.revive();
+  // An unchanged successor raises no alarm, but it still ends its source.
+  const mayHaveSuccessor = world
+    .historiesOf()
+    .some((other) => other !== history && other.isUnchanged && (other.fate === 'live' || other.mayBeLive));
+  if (history.states.at(-1) !== states.at(-1) || !(hasProblem(site.status, 'archiveConflict') || mayHaveSuccessor))
+    history.revive();
   history.states = states;
 }
 
@@ -97,7 +110,7 @@ export function checkProblems(world, own, status) {
     previousKey: world.keys?.length > 1,
   };
   for (const { code, message } of status.problems) check(causes[code], `false alarm: ${code}: ${message}`);
-  const rival = others.find(({ fate, isKept }) => fate === 'live' && isKept);
+  const rival = others.find((other) => other.fate === 'live' && other.isKept && !own.maySupersede(other));
   check(!rival || status.state === 'critical', `conflict: the status is not critical beside ${rival?.incarnation}`);
 }
 
@@ -173,7 +186,10 @@ async function checkDefault(world) {
   const restored = await world.rehearse({ from: world.deployment.id });
   if (current && (current.isKept || sites.length > 0)) checkItems(restored, [current], 'restorable: the default restore');
   if (restored.error) return;
-  for (const { incarnation, items } of all.filter(({ fate, isKept }) => fate === 'live' && isKept)) {
+  const isRead = (history) =>
+    isDeepStrictEqual(history.items, restored.items) || restored.warnings.includes(history.incarnation);
+  const isSuperseded = (history) => all.some((other) => isRead(other) && other.maySupersede(history));
+  for (const { incarnation, items } of all.filter((one) => one.fate === 'live' && one.isKept && !isSuperseded(one))) {
     const isNamed = restored.warnings.includes(incarnation);
     check(isNamed || isDeepStrictEqual(items, restored.items), `conflict: a restore silently passes over ${incarnation}`);
   }

@@ -43,6 +43,7 @@ export class World {
     this.random = generator(Math.imul(seed + 1, 0x9e3779b1));
     this.has = {
       ...Object.fromEntries(Object.entries(FEATURES).map(([name, share]) => [name, this.chance(share)])),
+      rollouts: seed % 2 === 1,
       ...forced,
     };
     this.config = { has: this.has, journalDivisor: this.has.checkpoints ? 256 : 1 };

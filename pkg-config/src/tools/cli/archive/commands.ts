@@ -8,6 +8,7 @@ import { leftoverNotice } from '../../../database/archive/errors.js';
 import { chooseHistory, type History, listArchives, readHistories } from '../../../database/archive/histories.js';
 import { findNamed } from '../../../database/archive/names.js';
 import { prune, removeHistory } from '../../../database/archive/retention.js';
+import { withoutSuperseded } from '../../../database/archive/rivals.js';
 import type { ArchiveId } from '../../../database/archive/types.js';
 import { verifyArchive } from '../../../database/archive/verification.js';
 import { keyHelp, keyOptions, readKeys } from '../keys.js';
@@ -108,7 +109,7 @@ async function changeHistory(
       console.log(`  replaced ${other.incarnation}. Stop its database: an upload makes it live again`);
     return;
   }
-  const live = all.filter(({ ending, hasItems }) => ending === undefined && hasItems);
+  const live = (await withoutSuperseded(all)).filter(({ ending, hasItems }) => ending === undefined && hasItems);
   if (!force && live.length === 1 && live[0] === history)
     throw new Error(`${titleOf(id)} is the only live history of its database. Pass --force to erase it`);
   console.log(`${titleOf(id)}: deleted ${count((await removeHistory(history, all)).deleted, 'value')}`);

@@ -2,10 +2,11 @@
 
 import { type ArchiveBucket, mapConcurrently } from '../../../database/archive/bucket.js';
 import { ignoreDamage, isoTime } from '../../../database/archive/errors.js';
-import { type History, readHistories, rivalsOf, SHARDS_MAX } from '../../../database/archive/histories.js';
+import { type History, readHistories, SHARDS_MAX } from '../../../database/archive/histories.js';
 import { dataKeyKey, logKey } from '../../../database/archive/layout.js';
 import { hasGrown } from '../../../database/archive/lineage.js';
 import { readName } from '../../../database/archive/names.js';
+import { rivalsOf, withoutSuperseded } from '../../../database/archive/rivals.js';
 import { endOf, lostBackups, OPEN, surveyLog } from '../../../database/archive/survey.js';
 import type { ArchiveId, Cut } from '../../../database/archive/types.js';
 import { ArchiveValue } from '../../../database/archive/value.js';
@@ -23,7 +24,8 @@ export async function listRows(
   keys: readonly MasterKey[] | undefined,
 ): Promise<Row[]> {
   const all = await readHistories(bucket, ids, { keys });
-  return mapConcurrently(all, (history) => rowOf(history, all));
+  const needed = await withoutSuperseded(all);
+  return mapConcurrently(all, (history) => rowOf(history, all, !needed.includes(history)));
 }
 
 async function surveyShard(history: History, shard: number, start: Cut | undefined) {
@@ -40,7 +42,7 @@ async function surveyShard(history: History, shard: number, start: Cut | undefin
 async function conflictsOf(history: History, all: readonly History[]): Promise<string[]> {
   if (history.ending !== undefined) return [];
   // An empty incarnation is a sign of a loss only if it is the newest.
-  const rivals = history.hasItems || (history === all.at(-1) && history.isComplete) ? rivalsOf(history, all) : [];
+  const rivals = history.hasItems || (history === all.at(-1) && history.isComplete) ? await rivalsOf(history, all) : [];
   const diverged = (await history.notes.read('diverged'))?.header;
   const isStopped = diverged !== undefined && !hasGrown(await history.extent(SHARDS_MAX), diverged.extent);
   return [
@@ -49,7 +51,7 @@ async function conflictsOf(history: History, all: readonly History[]): Promise<s
   ];
 }
 
-async function rowOf(history: History, all: readonly History[]) {
+async function rowOf(history: History, all: readonly History[], isSuperseded: boolean) {
   const { archive, notes, origin, ending } = history;
   const [start, shards, backups] = [await archive.windowStart(), await history.shards(), await archive.backupNames()];
   const window = await archive.window((shard) => history.timeline(shard)).catch(ignoreDamage);
@@ -57,7 +59,7 @@ async function rowOf(history: History, all: readonly History[]) {
   const losses = surveys.flatMap((survey) => survey.losses);
   const lost = await lostBackups(archive, backups, ({ shard }) => history.timeline(shard), true);
   const isBroken = losses.some(({ to }) => to === OPEN) && !history.isErasing;
-  const critical = [...(isBroken ? [UNRESTORABLE] : []), ...(await conflictsOf(history, all))];
+  const critical = [...(isBroken ? [UNRESTORABLE] : []), ...(isSuperseded ? [] : await conflictsOf(history, all))];
   const gaps = [...(window?.gaps ?? []), ...losses].sort((a, b) => a.from - b.from);
   const warnings = [
     ...((window === undefined || !history.isComplete) && !isBroken && !ending ? ['the first upload is incomplete'] : []),
@@ -70,6 +72,7 @@ async function rowOf(history: History, all: readonly History[]) {
     name: await readName(archive, notes),
     incarnation: history.incarnation,
     state: ending?.kind ?? 'live',
+    ...(isSuperseded && { superseded: true }),
     origin: origin?.kind ?? 'legacy',
     parent: origin?.parent?.incarnation,
     verdict: critical.length > 0 ? 'critical' : warnings.length > 0 ? 'warning' : 'ok',
@@ -95,6 +98,7 @@ export function rowLines(row: Row): string[] {
     row.destroyed !== undefined && `destroyed at ${row.destroyed}`,
     row.name !== undefined && `name: ${row.name === null ? 'encrypted (pass --key-file)' : quoted(row.name)}`,
     `state: ${row.state}${row.parent === undefined ? '' : `; ${row.origin} from ${row.parent}`}`,
+    row.superseded && 'unchanged since its restore, and superseded by another live incarnation',
     row.lastUpload !== undefined && `last upload: ${row.lastUpload}`,
     `verdict: ${[row.verdict, ...row.problems].join('; ')}`,
   ];

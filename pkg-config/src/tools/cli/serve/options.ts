@@ -33,6 +33,7 @@ Serve a database and its console over HTTP.
                           delay before a write is uploaded (default 10000)
   --archive-restart       upload a new archive, and make it the database's history
   --restore-if-empty      restore from --archive first if --data has no database
+                          (a preview: overlapping deployments need a shared store)
   --no-archive            do not warn that --data had an archive
   --read-timeout-ms N     deadline of a storage read or write (default 30000)
   --memory                keep the database in memory (the default without --data)

@@ -1,0 +1,43 @@
+// Lets a disposable server start from the newest incarnations alone. See "Bounded starts" in docs/internals/archive.md.
+
+import type { MasterKey } from '../storage/encryption/wrapped-key.js';
+import type { ArchiveBucket } from './bucket.js';
+import { type History, readHistories } from './histories.js';
+import type { ArchiveId } from './types.js';
+
+/** Writers and readers of the note `overlap` must agree on it. */
+export const RECENT_MAX = 4;
+
+/** Whether the start of the newest one has accounted for all earlier incarnations, and nothing has contradicted it since. */
+function isSettled(recent: readonly History[]): boolean {
+  const newest = recent.at(-1)!;
+  const { origin, ending, isComplete } = newest;
+  return (
+    origin?.kind === 'continued' &&
+    origin.start !== undefined &&
+    ending === undefined &&
+    isComplete &&
+    recent.some(({ incarnation }) => incarnation === origin.parent?.incarnation) &&
+    recent.every((other) => other === newest || other.ending?.kind === 'continued' || newest.covers(other)) &&
+    recent.every(({ notes }) => notes.lastNumber('overlap') < 0)
+  );
+}
+
+/** The histories that decide a start: the recent ones if they are settled, and otherwise all. */
+export async function historiesForStart(
+  bucket: ArchiveBucket,
+  ids: readonly ArchiveId[],
+  keys: readonly MasterKey[],
+): Promise<History[]> {
+  const recent = await readHistories(bucket, ids.slice(-RECENT_MAX), { keys });
+  return recent.length === ids.length || isSettled(recent) ? recent : readHistories(bucket, ids, { keys });
+}
+
+/** Makes the next start read all histories, if it would otherwise miss one of `active`. `known` includes the newest ones. */
+export async function recordOverlap(active: readonly History[], known: readonly History[]): Promise<void> {
+  const recent = known.toSorted((a, b) => (a.incarnation < b.incarnation ? -1 : 1)).slice(-RECENT_MAX);
+  if (active.every((history) => recent.includes(history))) return;
+  // Each gets the note, so that it outlasts the removal of one.
+  for (const { origin, isErasing, notes } of recent)
+    if (origin?.kind === 'continued' && !isErasing && notes.lastNumber('overlap') < 0) await notes.add('overlap', {});
+}
