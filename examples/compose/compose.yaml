@@ -1,6 +1,6 @@
 # `docker compose up --wait` serves DynamoDB's API and the console at http://127.0.0.1:8000.
 # Other services of this file reach it at http://dynamodb:8000.
-# disposable.yaml replaces the volume with a bucket, by --restore-if-empty.
+# disposable.yaml replaces the volume with a bucket, by --restore-if-empty. That is a preview, and overlapping deployments need a shared store.
 services:
   dynamodb:
     build: ../..

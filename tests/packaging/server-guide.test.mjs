@@ -36,6 +36,31 @@ async function checkPageAndRoute(app, program) {
   assert.deepEqual(await shown(restarted), ['Hello', 'World']);
 }
 
+/** Returns the second server, which has started on an empty directory. */
+async function checkShutdown(app, program, more) {
+  const variables = { DATA_DIR: join(app.root, 'disposable'), ARCHIVE_DIR: join(app.root, 'archive') };
+  const server = await app.serve(program, { ...variables, ...more });
+  // The page's handle is the owner, and the route's may be a follower.
+  await shown(server);
+  const acknowledged = [];
+  for (let n = 0; n < 30; n += 1) acknowledged.push(await add(server, `note ${n}`));
+  const racing = add(server, 'racing').then(
+    (text) => acknowledged.push(text),
+    () => {},
+  );
+  assert.deepEqual(await server.kill('SIGTERM'), [0, null], server.output());
+  await racing;
+  assert.doesNotMatch(server.output(), /before the last writes/);
+  await rm(variables.DATA_DIR, { recursive: true });
+
+  const restarted = await app.serve(program, variables);
+  assert.deepEqual(
+    (await shown(restarted)).filter((text) => acknowledged.includes(text)),
+    acknowledged.sort(),
+  );
+  return restarted;
+}
+
 /** Kills `victim` while both servers write, and returns the acknowledged texts. */
 async function writeAndKill(victim, survivor, round) {
   const acknowledged = [];
@@ -66,6 +91,13 @@ describe('Next.js', NEEDS_LTS, () => {
   after(() => app?.remove());
 
   test('a page and a route share the directory', () => checkPageAndRoute(app, SERVER));
+
+  test('SIGTERM archives every note, or warns if Next.js handles the signal itself', async () => {
+    const unprepared = await checkShutdown(app, SERVER, { NEXT_MANUAL_SIG_HANDLE: 'true' });
+    await add(unprepared, 'last');
+    await unprepared.kill('SIGTERM');
+    assert.match(unprepared.output(), /before the last writes/);
+  });
 
   test('two processes count in one key-value store', async () => {
     const servers = await Promise.all([app.serve(SERVER), app.serve(SERVER)]);
@@ -105,11 +137,12 @@ describe('Next.js', NEEDS_LTS, () => {
   });
 });
 
-test('SvelteKit: a page and a route share the directory', NEEDS_LTS, async (t) => {
+test('SvelteKit: a page and a route share the directory, and SIGTERM archives every note', NEEDS_LTS, async (t) => {
   const html = '<html><head>%sveltekit.head%</head><body><div>%sveltekit.body%</div></body></html>';
   const app = await serverProject('SvelteKit', { 'src/app.html': html });
   t.after(app.remove);
   await app.shell('npx vite build');
   await app.deploy('build', 'package.json', 'node_modules/snowglobe');
   await checkPageAndRoute(app, 'build');
+  await checkShutdown(app, 'build');
 });

@@ -22,10 +22,14 @@ async function freePort() {
   return port;
 }
 
+/** With `ARCHIVE_DIR`, the same build is a disposable server that uploads only at its shutdown. */
+const ARCHIVE = `archive: process.env.ARCHIVE_DIR && { storage: { directory: process.env.ARCHIVE_DIR }, restoreIfEmpty: true, intervalMs: 3_600_000 }`;
+
 /** The files of a section, with the shared module at the path that it names. */
 function sectionFiles(heading) {
   const section = guide.split(/^## /m).find((text) => text.startsWith(heading));
-  return { ...filesOf(section), [/module as `(.+?)`/.exec(section)[1]]: filesOf(guide)['db.js'] };
+  const module = filesOf(guide)['db.js'].replace('Snowglobe.lazy({', `Snowglobe.lazy({ ${ARCHIVE},`);
+  return { ...filesOf(section), [/module as `(.+?)`/.exec(section)[1]]: module };
 }
 
 /** `root` contains the project, the deployed files and the data. */
@@ -61,8 +65,8 @@ export async function serverProject(heading, otherFiles) {
   function start(args, ready, variables) {
     const child = spawn(nodeLts, args, { cwd: root, env: { ...env, ...variables } });
     const closed = once(child, 'close');
-    const kill = () => {
-      child.kill('SIGKILL');
+    const kill = (signal = 'SIGKILL') => {
+      child.kill(signal);
       return closed;
     };
     kills.push(kill);
@@ -79,11 +83,11 @@ export async function serverProject(heading, otherFiles) {
     });
   }
 
-  async function serve(program) {
-    const variables = { HOST: '127.0.0.1', HOSTNAME: '127.0.0.1', PORT: await freePort() };
+  async function serve(program, more) {
+    const variables = { HOST: '127.0.0.1', HOSTNAME: '127.0.0.1', PORT: await freePort(), ...more };
     return start([join('deployed', program)], /(http:\/\/127\.0\.0\.1:\d+)\s/, variables).catch((error) => {
       // Another test has taken the port.
-      if (error.message.includes('EADDRINUSE')) return serve(program);
+      if (error.message.includes('EADDRINUSE')) return serve(program, more);
       throw error;
     });
   }
