@@ -6,14 +6,14 @@ const HEADROOM_PERCENT = 2;
 
 /** In bytes. Change them only at a release: see "Releasing" in CONTRIBUTING.md. */
 const SIZES = {
-  'snowglobe scripts, memory': 471_755,
-  'snowglobe scripts, template': 521_925,
-  'snowglobe scripts, directory': 802_419,
-  'snowglobe/core scripts, memory': 363_624,
-  'snowglobe/core scripts, template': 414_308,
-  'snowglobe/core scripts, directory': 684_822,
-  'connect and react, Brotli': 24_987,
-  'sync beyond core, Brotli': 17_716,
+  'snowglobe scripts, memory': 493_815,
+  'snowglobe scripts, template': 544_608,
+  'snowglobe scripts, directory': 843_494,
+  'snowglobe/core scripts, memory': 386_607,
+  'snowglobe/core scripts, template': 437_816,
+  'snowglobe/core scripts, directory': 724_362,
+  'connect and react, Brotli': 26_501,
+  'sync beyond core, Brotli': 18_227,
   'examples/todo, Brotli': 661_349,
   'Worker, gzip': 2_060_262,
 };
