@@ -26,6 +26,7 @@ before(async () => {
   const bindings = { kvNamespaces: ['KV'], d1Databases: ['D1'], r2Buckets: ['R2'], serviceBindings: { SERVICE: 'main' } };
   const workers = [
     worker(modules, [...ALARMS, 'LiveMethod', 'LiveField', 'Statics', 'UsedStatics'], { name: 'main', ...bindings }),
+    worker(modules, [], { name: 'node', compatibilityFlags: ['nodejs_compat'], routes: ['node/*'] }),
   ];
   const durableObjects = { STORE: { className: 'Plain', scriptName: 'main', useSQLite: true } };
   for (const [name, [imports, result]] of Object.entries(CLIENTS)) {
@@ -45,6 +46,11 @@ for (const name of Object.keys(CLIENTS)) {
     assert.deepEqual([others, await get(`${name}/`)], [[], 1]);
   });
 }
+
+test("a directory is rejected, or warned of where it is temporary, and both name this host's storages", async () => {
+  assert.match((await get('main/directory')).join('|'), /^TypeError: .*directory: use a Durable Object[^|]*$/);
+  assert.match((await get('node/directory')).join('|'), /^undefined\|.*ends with its request.*use a Durable Object[^|]*$/);
+});
 
 test('the entries of one Worker share their classes', async () => {
   assert.deepEqual(await get('main/classes/PLAIN'), [true, true, true]);

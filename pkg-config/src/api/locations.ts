@@ -2,7 +2,8 @@
 // IndexedDB are not listed: their tabs have a protocol of their own.
 import { channelListener } from '../base/channel-listener.js';
 import { isPageBuild } from '../base/edition.js';
-import { isNode, nodeModule, rejectDirectory } from '../base/node-modules.js';
+import { hostStorages, isNode, nodeModule, rejectDirectory } from '../base/node-modules.js';
+import { warnOnce } from '../base/warn-once.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { Backend } from '../database/engine/backend.js';
 import type { Settings } from '../database/options/options.js';
@@ -63,9 +64,10 @@ export class Location {
     if (isStorageAdapter(storage))
       owner = !isPageBuild && storage instanceof DurableObjectStorage ? hostStorageOf(storage) : storage;
     else if (typeof storage === 'object') {
-      // With `nodejs_compat`, a Worker has the modules, but its files end with the request.
-      if (isPageBuild || isWorkerd || !(isNode() || 'Deno' in globalThis)) rejectDirectory();
+      if (isPageBuild || !(isNode() || isWorkerd || 'Deno' in globalThis)) rejectDirectory();
       place = (await nodeModule('node:path').catch(rejectDirectory)).resolve(storage.directory);
+      // With `nodejs_compat`, a Worker has a temporary file system.
+      if (isWorkerd) warnOnce(`a directory in a Worker ends with its request. To keep data, use ${hostStorages()}`);
     }
     const key = JSON.stringify([place, name]);
     const known = locations.get(owner) ?? new Map<string, Location>();

@@ -395,5 +395,4 @@ test('a mistake has its caller and its hint in the stack, which is what a Worker
   assert.deepEqual(events, ['GetItem']);
   const response = await connection.fetch(...http('Scan', { TableName: 'Missing' }));
   assert.deepEqual(Object.keys(await response.json()), ['__type', 'message']);
-  await assert.rejects(snowglobe.Snowglobe.delete({ storage: { directory: 'data' } }), /directory: use a Durable Object/);
 });

@@ -1,6 +1,6 @@
 // The Worker of cloudflare-first-use.test.mjs. The path names a case.
 
-import { ConditionalCheckFailedException, DatabaseClosedError, DocumentClient } from 'snowglobe';
+import { ConditionalCheckFailedException, DatabaseClosedError, DocumentClient, Snowglobe } from 'snowglobe';
 import { KvObject } from 'snowglobe/cloudflare';
 import { connect } from 'snowglobe/cloudflare/client';
 import { kvTable, openKv } from 'snowglobe/kv';
@@ -76,6 +76,11 @@ const cases = {
   async warnings(binding) {
     await openKv(binding).get('a');
     return warnings.splice(0);
+  },
+
+  async directory() {
+    const use = async () => (await Snowglobe.open({ storage: { directory: '/tmp/data' } })).close();
+    return [String(await errorOf(use)), ...warnings.splice(0)];
   },
 
   live: (binding) =>
