@@ -43,7 +43,7 @@ const resolved = Promise.resolve();
 
 const isLarge = ({ call }: Attempt): boolean => call.frame.length - bodyStart(call.frame) > SMALL_REQUEST_BYTES;
 
-/** Whether the runtime has refused to use another request's stub. That happens only if a scope's witness stops working. */
+/** Whether the runtime has refused to use another request's stub. That happens only if a scope's probe stops working. */
 const isForeignStub = (error: unknown): boolean =>
   error instanceof Error && !('remote' in error) && error.message.startsWith('Cannot perform I/O on behalf of a different');
 

@@ -1,31 +1,22 @@
 // Tells the incoming requests apart that share a connection. A stub belongs to the request that created it, and a request can be cancelled or
 // terminated without notice. So each has its own state, on which no other depends.
 import { elapsedMs } from '../../base/host-timers.js';
+import { requestProbe } from '../../base/request-probe.js';
 
 /** Ruling out a scope costs an exception, about 30 µs. A request whose scope was dropped gets a new one. */
 const SUSPENDED_MAX = 32;
 /** By then, the calls of a request have arrived, or it was cancelled. */
 const SUSPENDED_MS_MAX = 30_000;
 
-interface Witness {
-  readonly readyState: number;
-}
-
-const { WebSocketPair } = globalThis as { WebSocketPair?: new () => [Witness] };
-
 export abstract class RequestScope {
-  /** The runtime has no request id, and a stub fails only once it is called. A socket is a cheap I/O object whose getters throw in other requests. */
-  readonly #witness = WebSocketPair && new WebSocketPair()[0];
+  /** A stub cannot serve for this, because it fails only once it is called. */
+  readonly #probe = requestProbe();
 
   /** Whether later calls have to be ordered after its calls. */
   abstract get isBusy(): boolean;
 
   get isCurrent(): boolean {
-    try {
-      return this.#witness?.readyState !== null;
-    } catch {
-      return false;
-    }
+    return this.#probe?.() ?? true;
   }
 }
 

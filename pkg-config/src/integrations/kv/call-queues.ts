@@ -1,4 +1,5 @@
 // Chooses the queue of a call. workerd can end a request at any statement, so there a queue has only the calls of one request.
+import { requestProbe } from '../../base/request-probe.js';
 import { isWorkerd } from '../../base/workerd.js';
 import { KeyQueue } from './key-queue.js';
 
@@ -13,26 +14,6 @@ const ABANDONED_MS = 60_000;
 /** Probing another request costs an exception. This bounds the cost of a call on a hot key. */
 const PROBES_MAX = 32;
 
-/**
- * Returns a test for whether the running request is still this one. workerd exposes no identity of a request, but rejects the use of
- * another's I/O objects. All events of a Durable Object count as one request.
- */
-function requestProbe(): () => boolean {
-  let socket: WebSocket | undefined;
-  try {
-    socket = new (Object(globalThis).WebSocketPair)()[0];
-  } catch {
-    // The global scope has no I/O objects.
-  }
-  return () => {
-    try {
-      return socket?.readyState !== undefined;
-    } catch {
-      return false;
-    }
-  };
-}
-
 function requestQueues(): CallQueues {
   let requests: { queue: KeyQueue; isCurrent(): boolean; usedAt: number }[] = [];
   return {
@@ -41,7 +22,7 @@ function requestQueues(): CallQueues {
       const candidates = requests.filter(({ queue }) => queue.blocker(key)).slice(-PROBES_MAX);
       // If the key has no earlier call, any queue of the request will do.
       const known = [...candidates.reverse(), requests.at(-1)].find((request) => request?.isCurrent());
-      const own = known ?? { queue: new KeyQueue(), isCurrent: requestProbe(), usedAt: now };
+      const own = known ?? { queue: new KeyQueue(), isCurrent: requestProbe() ?? (() => false), usedAt: now };
       own.usedAt = now;
       const others = requests.filter((other) => other !== own && !other.queue.isIdle && now - other.usedAt < ABANDONED_MS);
       requests = [...others, own];
