@@ -87,10 +87,14 @@ fuzz_target!(|data: &[u8]| {
         let _ = runs.read_tier(Decoder(&[&tier, fields].concat()), &mut pool);
     }
     let stored = segment.clone();
-    pager.set_direct_reader(Box::new(move |_, offset, target| {
-        let bytes = stored.get(offset as usize..offset as usize + target.len());
-        bytes.map(|bytes| target.copy_from_slice(bytes)).is_some()
-    }));
+    let is_local = stored.len().is_multiple_of(2);
+    pager.set_direct_reader(
+        Box::new(move |_, offset, target| {
+            let bytes = stored.get(offset as usize..offset as usize + target.len());
+            bytes.map(|bytes| target.copy_from_slice(bytes)).is_some()
+        }),
+        is_local,
+    );
     pager.begin_request();
     load(&pager, &segment, || runs.get(last, || true, |_| ()));
     pager.end_request();
