@@ -19,3 +19,22 @@ export function filesOf(text) {
 
 /** The section under a page's first subheading. */
 export const firstSection = (text) => text.split(/^## /m)[1];
+
+/** The pieces of code of a page: `{ heading, language, code }`, those under one heading and in one language joined. */
+export function examples(text) {
+  const found = new Map();
+  let heading = '';
+  for (const [, title, language, code] of text.matchAll(/^#+ (.+)$|^```(\w+)\n([\s\S]*?)^```$/gm)) {
+    if (title !== undefined) heading = title;
+    else {
+      const key = `${heading}\n${language}`;
+      found.set(key, { heading, language, code: (found.get(key)?.code ?? '') + code });
+    }
+  }
+  return [...found.values()];
+}
+
+/** What the comments behind the calls of `console.log` say that these print. */
+export function announced(code) {
+  return [...code.matchAll(/console\.log\(.*\)+ {3}\/\/ (.+)$/gm)].map(([, text]) => text);
+}

@@ -1,6 +1,6 @@
 // The examples of the README and of the pages under docs/, run as they stand there. What an example prints must be what its comments say:
 // `console.log(Item.rating)   // 8.1`. The pieces of code under one heading are one program. One that opens no database has those that the
-// README's program makes: `db`, `doc` and the table `Movie`.
+// README's program makes: `db`, `doc` and the table `Movie`. A program can import a TypeScript block of its page by its file name.
 
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -11,6 +11,7 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { transform } from 'esbuild';
+import { announced, examples, filesOf } from '../../support/manual.mjs';
 import { cli } from '../../support/package.mjs';
 
 const run = promisify(execFile);
@@ -43,33 +44,24 @@ const SPECIAL = {
   'docs/hosts.md: Bundlers': { last: 'console.log((await db.listTables()).TableNames);', prints: ["[ 'Movie' ]"] },
 };
 
-/** The pieces of code of a page: `{ heading, language, code }`, those under one heading and in one language joined. */
-function examples(text) {
-  const found = new Map();
-  let heading = '';
-  for (const [, title, language, code] of text.matchAll(/^#+ (.+)$|^```(\w+)\n([\s\S]*?)^```$/gm)) {
-    if (title !== undefined) heading = title;
-    else {
-      const key = `${heading}\n${language}`;
-      found.set(key, { heading, language, code: (found.get(key)?.code ?? '') + code });
-    }
-  }
-  return [...found.values()];
-}
-
-/** What the comments behind the calls of `console.log` say that these print. */
-function announced(code) {
-  return [...code.matchAll(/console\.log\(.*\)+ {3}\/\/ (.+)$/gm)].map(([, text]) => text);
-}
-
 async function pages() {
   const files = await readdir(join(root, 'docs'), { recursive: true });
   const documents = files.filter((file) => file.endsWith('.md')).map((file) => `docs/${file.replaceAll('\\', '/')}`);
   return Promise.all([README, ...documents.sort()].map(async (page) => [page, await readFile(join(root, page), 'utf8')]));
 }
 
+const LOCAL_IMPORT = /from '\.\/([\w-]+\.ts)'/g;
+
+/** The named blocks of a page that a program imports, as `[file, code]`. */
+const importsOf = (code, text) => [...code.matchAll(LOCAL_IMPORT)].map(([, file]) => [file, filesOf(text)[file]]);
+
+async function compile(source) {
+  const options = { loader: 'ts', format: 'esm', target: 'es2022' };
+  return (await transform(source.replaceAll(LOCAL_IMPORT, "from './$1.mjs'"), options)).code;
+}
+
 const all = (await pages()).flatMap(([page, text]) =>
-  examples(text).map((example) => ({ ...example, page, name: `${page}: ${example.heading}` })),
+  examples(text).map((example) => ({ ...example, page, text, name: `${page}: ${example.heading}` })),
 );
 const programs = all.filter(({ language }) => language === 'js' || language === 'ts');
 const commands = all
@@ -91,11 +83,11 @@ before(async () => {
 after(() => rm(folder, { recursive: true, force: true }));
 
 /** Runs a program in a folder of its own, and returns the lines that it prints. */
-async function output(name, code) {
+async function output(name, code, imports) {
   const place = join(folder, name.replaceAll(/\W+/g, '-'));
   await mkdir(place);
-  const { code: script } = await transform(code, { loader: 'ts', format: 'esm', target: 'es2022' });
-  await writeFile(join(place, 'example.mjs'), `import '../before.mjs';\n${script}`);
+  for (const [file, source] of imports) await writeFile(join(place, `${file}.mjs`), await compile(source));
+  await writeFile(join(place, 'example.mjs'), `import '../before.mjs';\n${await compile(code)}`);
   // Without the variable by which this test's runner would have the output in its own form.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const { stdout, stderr } = await run(process.execPath, ['example.mjs'], { cwd: place, env, timeout: 120_000 });
@@ -105,10 +97,10 @@ async function output(name, code) {
 }
 
 describe('examples', { concurrency: 2 }, () => {
-  for (const { name, code } of programs) {
+  for (const { name, code, text } of programs) {
     test(name, async () => {
       const { last = '', prints = announced(code), stops } = SPECIAL[name] ?? {};
-      const printed = output(name, code + last);
+      const printed = output(name, code + last, importsOf(code, text));
       if (stops !== undefined) await assert.rejects(printed, stops);
       else if (prints instanceof RegExp) assert.match((await printed).join('\n'), prints);
       else assert.deepEqual([await printed, prints.length > 0], [prints, true]);
@@ -126,13 +118,16 @@ test('examples in TypeScript have the types that they say', async () => {
   const typed = programs.filter(({ language }) => language === 'ts');
   assert.ok(typed.length > 0);
   const files = await Promise.all(
-    typed.map(async ({ code }, at) => {
-      await writeFile(join(folder, `example-${at}.ts`), `${code}\nexport {};\n`);
-      return `example-${at}.ts`;
+    typed.map(async ({ code, text }, at) => {
+      const place = join(folder, `typed-${at}`);
+      await mkdir(place);
+      for (const [file, source] of importsOf(code, text)) await writeFile(join(place, file), source);
+      await writeFile(join(place, 'example.ts'), `${code}\nexport {};\n`);
+      return join(place, 'example.ts');
     }),
   );
   const options = { strict: true, noEmit: true, target: 'ES2022', module: 'NodeNext', types: ['node'] };
-  const project = { compilerOptions: options, files: ['globals.d.ts', ...files] };
+  const project = { compilerOptions: { ...options, allowImportingTsExtensions: true }, files: ['globals.d.ts', ...files] };
   await writeFile(join(folder, 'tsconfig.json'), JSON.stringify(project));
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   const { stdout } = await run(process.execPath, [compiler, '-p', folder]).catch((error) => error);

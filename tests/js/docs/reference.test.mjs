@@ -219,7 +219,7 @@ test('the pages and headings that messages and comments name exist', async () =>
 test('the README lists every page', async () => {
   const [, index] = (await read('README.md')).split('## Documentation');
   assert.deepEqual(
-    (await filesIn('docs', /^[\w-]+\.md$/)).filter((file) => !index.includes(`(${file})`)),
+    (await filesIn('docs', /^(?:guide\/)?[\w-]+\.md$/)).filter((file) => !index.includes(`(${file})`)),
     [],
   );
 });

@@ -1,0 +1,130 @@
+// docs/guide on real hosts: the tutorial with the packed package in Node, Chromium and workerd, and the programs of tables.md in Chromium.
+// tests/js/docs/readme.test.mjs type-checks those programs, and runs them in Node.
+
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { format } from 'node:util';
+import { transform } from 'esbuild';
+import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { cloudflareProject } from '../support/cloudflare-project.mjs';
+import { announced, examples, filesOf, page } from '../support/manual.mjs';
+import { NEEDS_LTS, nodeLts } from '../support/node-lts.mjs';
+import { bundleWorker } from '../support/workerd.mjs';
+import { Miniflare } from './miniflare.mjs';
+
+const tutorial = await page('guide/start');
+const tables = await page('guide/tables');
+const files = filesOf(tutorial);
+
+const block = (heading, language) =>
+  examples(tutorial).find((one) => one.heading === heading && one.language === language).code;
+
+/** The commands of a section's `console` block, each with the output that follows it. */
+function transcript(heading) {
+  const steps = [...block(heading, 'console').matchAll(/^\$ (.+)\n([^$]+)/gm)];
+  assert.ok(steps.length > 0, heading);
+  return steps.map(([, command, output]) => ({ command, output }));
+}
+
+let app;
+before(async () => {
+  app = await cloudflareProject(nodeLts);
+  await app.write(files);
+});
+after(() => app.remove());
+
+/** Runs a section's `sh` block. The project's tools are on the path, which saves starting npm. */
+const runCommands = (heading) => app.shell(block(heading, 'sh').replaceAll(/^npx /gm, ''));
+
+describe('the tutorial', { ...NEEDS_LTS, timeout: 600_000 }, () => {
+  test('each file starts with its name', () => {
+    for (const [name, code] of Object.entries(files)) assert.equal(code.split(/\s/)[1], name);
+  });
+
+  test('the program in Node keeps its data between runs', async () => {
+    for (const { command, output } of transcript('Run it in Node')) assert.equal(await app.shell(command), output, command);
+  });
+
+  test('its tests pass, and its files compile', async () => {
+    assert.match(await runCommands('Test it'), /^. pass 2\n. fail 0$/m);
+  });
+
+  test('the Worker compiles, and responds as shown', async (t) => {
+    await runCommands('Move it to a Worker');
+    const config = JSON.parse(files['wrangler.jsonc'].replace(/^\/\/.*/, ''));
+    const [{ name, class_name: className }] = config.durable_objects.bindings;
+    assert.deepEqual(config.migrations[0].new_sqlite_classes, [className]);
+    const miniflare = new Miniflare({
+      modules: await bundleWorker(join(app.project, config.main), app.project),
+      compatibilityDate: config.compatibility_date,
+      cf: false,
+      durableObjects: { [name]: { className, useSQLite: true } },
+    });
+    t.after(() => miniflare.dispose());
+    for (const { command, output } of transcript('Move it to a Worker')) {
+      const [, method = 'GET', url] = /^curl (?:-X (\w+) )?(\S+)$/.exec(command);
+      const response = await miniflare.dispatchFetch(url, { method });
+      assert.equal(await response.text(), output.trimEnd(), command);
+    }
+  });
+});
+
+/** A request handler that serves TypeScript as a module. */
+async function moduleOf(source) {
+  const { code } = await transform(source, { loader: 'ts' });
+  return (_, response) => response.writeHead(200, { 'content-type': 'text/javascript' }).end(code);
+}
+
+/** Runs in the page. Each argument of `console.log()` is wrapped, because a JSON array cannot hold `undefined`. */
+async function logsOf(url) {
+  const logs = [];
+  console.log = (...values) => logs.push(values.map((value) => ({ value })));
+  await import(url);
+  return logs;
+}
+
+inEachBrowser('the guide', (browser) => {
+  if (browser.name !== 'Chromium') return;
+
+  browser.test("the tutorial's page keeps its data, and shares it between tabs", NEEDS_LTS, async (t) => {
+    await app.shell('node node_modules/vite/bin/vite.js build');
+    const site = await serveSite(t, {}, join(app.project, 'dist'));
+    const shows = (tab, text) => tab.waitFor((expected) => document.querySelector('main').textContent === expected, text);
+
+    const first = await browser.open(`${site.address}/index.html`);
+    await first.evaluate(() => {
+      for (const food of ['milk', 'eggs', 'eggs']) {
+        document.querySelector('input').value = food;
+        document.querySelector('form button').click();
+      }
+    });
+    await shows(first, 'eggs: 2milk: 1');
+    await first.reload();
+    await shows(first, 'eggs: 2milk: 1');
+
+    const second = await browser.open(`${site.address}/index.html`);
+    await shows(second, 'eggs: 2milk: 1');
+    await second.evaluate(() => document.querySelector('main button').click());
+    for (const tab of [first, second]) await shows(tab, 'eggs: 1milk: 1');
+  });
+
+  browser.test('every program of tables.md prints what it says', async (t) => {
+    const programs = examples(tables);
+    assert.ok(programs.length > 0);
+    const imports = { snowglobe: '/dist/entries/browser.js', 'snowglobe/schema': '/dist/schema.js' };
+    const pages = { '/': `<!doctype html><script type="importmap">${JSON.stringify({ imports })}</script>` };
+    // A folder for each program gives it its own instance of the modules that it imports.
+    for (const [at, { code }] of programs.entries()) {
+      const sources = { ...filesOf(tables), 'example.ts': code };
+      for (const [file, source] of Object.entries(sources)) pages[`/${at}/${file}`] = await moduleOf(source);
+    }
+    const { address } = await serveSite(t, pages);
+    const tab = await browser.open(address);
+    for (const [at, { heading, code }] of programs.entries()) {
+      const logs = await tab.step(heading, logsOf, `${address}/${at}/example.ts`);
+      const printed = logs.map((values) => format(...values.map(({ value }) => value)));
+      assert.deepEqual({ heading, printed }, { heading, printed: announced(code) });
+    }
+  });
+});
