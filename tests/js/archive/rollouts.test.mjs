@@ -15,6 +15,11 @@ const AMBIGUOUS = { reason: 'taken', message: /ambiguous/ };
 const countOf = async (db) => (await db.scan({ TableName })).Count;
 const put = (db, id, more) => db.documentClient().put({ TableName, Item: { id, ...more } });
 
+/** As if the old server had been killed between its upload and its check. */
+function forgetOverlap({ values }) {
+  for (const key of values.keys()) if (key.includes('/overlap/')) values.delete(key);
+}
+
 /** `old` is a running server with one item. */
 async function deployment(t, bucket) {
   const site = await setUp(t, bucket);
@@ -74,6 +79,16 @@ describe('a successor without changes', () => {
       await servers.assertStarts(2);
     });
   }
+
+  test('in a crash loop does not hide an upload of a source that is killed before its next check', async (t) => {
+    const bucket = new MemoryBucket();
+    const { old, restart, assertStarts } = await deployment(t, bucket);
+    await restart(4);
+    await put(old, -1);
+    await old.close();
+    forgetOverlap(bucket);
+    await assertStarts(2);
+  });
 
   test('is no rival of a simultaneous start', async (t) => {
     for (const writer of [0, 1, undefined]) {
@@ -177,8 +192,7 @@ describe('after many starts', () => {
       await put(old, -1);
       await old.close();
       if (finder !== 'itself') {
-        // As if it had been killed after the upload.
-        for (const key of bucket.values.keys()) if (key.includes('/overlap/')) bucket.values.delete(key);
+        forgetOverlap(bucket);
         assert.deepEqual(await codes(await start()), ['archiveConflict']);
       }
       await assert.rejects(start(), AMBIGUOUS);

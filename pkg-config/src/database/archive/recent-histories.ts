@@ -3,7 +3,8 @@
 import type { MasterKey } from '../storage/encryption/wrapped-key.js';
 import type { ArchiveBucket } from './bucket.js';
 import { type History, readHistories } from './histories.js';
-import type { ArchiveId } from './types.js';
+import { Timeline } from './timeline.js';
+import { type ArchiveId, ROOT_SHARD } from './types.js';
 
 /** Writers and readers of the note `overlap` must agree on it. */
 export const RECENT_MAX = 4;
@@ -23,6 +24,13 @@ function isSettled(recent: readonly History[]): boolean {
   );
 }
 
+/** A crash loop can push a running server out of the recent incarnations, and that server may be killed before it adds a note. */
+async function hasStaleStart({ archive, origin }: History, older: readonly ArchiveId[]): Promise<boolean> {
+  const { incarnation, log } = origin!.start!;
+  const id = older.find((one) => one.incarnation === incarnation);
+  return id !== undefined && !(await new Timeline(archive.bucket, { ...id, shard: ROOT_SHARD }).endsWith(log));
+}
+
 /** The histories that decide a start: the recent ones if they are settled, and otherwise all. */
 export async function historiesForStart(
   bucket: ArchiveBucket,
@@ -30,7 +38,9 @@ export async function historiesForStart(
   keys: readonly MasterKey[],
 ): Promise<History[]> {
   const recent = await readHistories(bucket, ids.slice(-RECENT_MAX), { keys });
-  return recent.length === ids.length || isSettled(recent) ? recent : readHistories(bucket, ids, { keys });
+  const older = ids.slice(0, -RECENT_MAX);
+  const suffices = older.length === 0 || (isSettled(recent) && !(await hasStaleStart(recent.at(-1)!, older)));
+  return suffices ? recent : readHistories(bucket, ids, { keys });
 }
 
 /** Makes the next start read all histories, if it would otherwise miss one of `active`. `known` includes the newest ones. */
