@@ -49,6 +49,13 @@ function interrupted(options) {
   return assert.rejects(Snowglobe.open({ ...options, onProgress }), /interrupted/);
 }
 
+test('an ambiguous archive fails an opening with followers too', async () => {
+  const { bucket } = await archived();
+  await using({ storage: newDirectory(), archive: { storage: bucket }, template: [ORDERS] }, (db) => put(db, order(1)));
+  const options = optionsOf(bucket, { storage: { ...newDirectory(), followers: true } });
+  await assert.rejects(Snowglobe.open(options), { reason: 'taken', message: /ambiguous.*archive choose/ });
+});
+
 test('all settings survive, also an interruption and a reopening', async () => {
   const { bucket, options } = await archived({ region: 'local-1' });
   const settingsOf = async (db) => {

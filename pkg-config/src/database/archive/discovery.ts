@@ -1,12 +1,11 @@
 // Chooses the source, the incarnation and the cut that a restore reads.
 
 import type { TimeOptions } from '../../base/restore-point.js';
-import { StorageError } from '../../base/storage-error.js';
 import type { MasterKey } from '../storage/encryption/wrapped-key.js';
 import { type Archive, isDuringRestore, LATEST } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import type { Choice } from './cut.js';
-import { ambiguousSource, ignoreDamage, isoTime, leftoverNotice, noArchive } from './errors.js';
+import { ambiguousSource, archiveTaken, ignoreDamage, isoTime, leftoverNotice, noArchive } from './errors.js';
 import { timeAt } from './headers.js';
 import { asPredecessor, type History, historiesOf, isLegacyAncestor, listArchives, SHARDS_MAX } from './histories.js';
 import { createdAt, logKey } from './layout.js';
@@ -256,10 +255,7 @@ export async function findContinuation(
     const list = (lacksHead ? kept : heads).map(describe).join(', ');
     const advice = "Select one with 'snowglobe archive choose', or erase one with 'snowglobe archive remove'";
     const cause = heads.length === 0 && leftovers.length > 0 ? 'it or a copy of it was deleted, and ' : '';
-    throw new StorageError(
-      'taken',
-      `the history of the database "${source}" is ambiguous: ${cause}the archive has ${list}. ${advice}`,
-    );
+    throw archiveTaken(`the history of the database "${source}" is ambiguous: ${cause}the archive has ${list}. ${advice}`);
   }
   if (leftovers.length > 0) console.warn(`snowglobe: ${leftoverNotice(source, leftovers)}`);
   // An empty incarnation may have been abandoned before the database was destroyed.

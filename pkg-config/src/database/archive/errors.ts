@@ -32,10 +32,13 @@ export function withRestorableTime({ message, key }: ArchiveDamage, time: number
   return Object.assign(error, { key }, time !== undefined && { latestRestorableTime: new Date(time) });
 }
 
+/** The mark distinguishes it from the loss of a directory's lock, after which an opening with followers starts over. */
+export const archiveTaken = (message: string): StorageError =>
+  Object.assign(new StorageError('taken', message), { isInArchive: true });
+
 export const archiveConflict = (key: string): StorageError =>
   Object.assign(
-    new StorageError(
-      'taken',
+    archiveTaken(
       `the archive value "${key}" has commits that this database lacks: its storage was rolled back, or a copy of it uses the same archive`,
     ),
     { key },

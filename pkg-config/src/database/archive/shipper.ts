@@ -23,7 +23,7 @@ import { Backlog } from './backlog.js';
 import type { ArchiveBucket, BucketOpener } from './bucket.js';
 import { Checks } from './checks.js';
 import { addReading, readingAfter } from './clock-readings.js';
-import { isArchiveConflict } from './errors.js';
+import { archiveTaken, isArchiveConflict } from './errors.js';
 import { checkFullCopy } from './full-copy.js';
 import { OVERLAP_MS } from './headers.js';
 import { CLOSE_MS, LastUpload } from './last-upload.js';
@@ -243,7 +243,7 @@ export class Shipper implements LogObserver {
   /** For a caller that waits. After a failure, retention goes first, because the upload may need its space. */
   async #nextStep(): Promise<void> {
     if (this.#mayPrune && this.backlog.state.failure !== undefined) await this.#retention.runIfDue();
-    if (!this.#isActive) throw this.#ended ?? new StorageError('taken', this.backlog.state.conflict!);
+    if (!this.#isActive) throw this.#ended ?? archiveTaken(this.backlog.state.conflict!);
     return this.#upload.run();
   }
 
@@ -276,7 +276,7 @@ export class Shipper implements LogObserver {
       if (isArchiveConflict(error)) await this.#diverge(error);
       else this.#noteFailure(error);
       await backlog.save();
-      throw state.conflict === undefined ? error : new StorageError('taken', state.conflict);
+      throw state.conflict === undefined ? error : archiveTaken(state.conflict);
     } finally {
       if (this.#ended === undefined) this.settings.archiveHost?.afterUpload();
     }
@@ -294,7 +294,7 @@ export class Shipper implements LogObserver {
     } catch (error) {
       if (!isArchiveConflict(error)) throw error;
       await this.#diverge(error);
-      throw new StorageError('taken', backlog.state.conflict!);
+      throw archiveTaken(backlog.state.conflict!);
     }
   }
 

@@ -65,7 +65,7 @@ export const CANARIES = {
       'recent-histories',
       "notes.lastNumber('overlap') < 0));",
       'CANARY || $&',
-      { ...rollouts, seed: 4 },
+      { ...rollouts, seed: 76 },
     ),
     'a restore names an unrelated history': canary('conflict', 'discovery', 'others.length === 0', '$& || CANARY', {
       ...intact,

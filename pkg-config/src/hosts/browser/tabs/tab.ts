@@ -500,10 +500,10 @@ export class Tab {
       if (!this.#isClosed && !term.isOver && this.#admitLocal(local)) return this.#lead(term, local);
       await local.persistence.close().finally(() => local.engine.free());
     } catch (error) {
-      const { reason } = error as Partial<StorageError>;
+      const { reason, isInArchive } = error as Partial<StorageError> & { isInArchive?: true };
       this.#wasFenced = reason === 'taken' && !this.#site.exclusive;
       if (reason === 'emptied' && this.#identity !== undefined) this.#closeCleared();
-      else if (!term.isOver && reason !== 'taken' && reason !== 'emptied') {
+      else if (!term.isOver && (reason !== 'taken' || isInArchive) && reason !== 'emptied') {
         this.#endTerm();
         if (this.#opening !== undefined) this.#opening.reject(error);
         else if (!this.#isClosed) this.#retryLater(error as Error);
