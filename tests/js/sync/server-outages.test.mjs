@@ -30,10 +30,11 @@ test('an inaccessible KMS key rejects no write, and its ARN stays on the server'
 
 test('a throttled transaction is reported as throttling', async (t) => {
   const { db, client } = await setUp(t);
-  await client.add('a');
   for (const operation of ['TransactGetItems', 'TransactWriteItems']) {
-    db.faults.next({ operation, throttled: true });
+    await client.add('a');
+    for (const _ of ['the push', 'its retry']) db.faults.next({ operation, throttled: true });
     await assert.rejects(client.sync.now(), { name: 'ThrottlingException' });
+    await client.sync.now();
   }
 });
 
