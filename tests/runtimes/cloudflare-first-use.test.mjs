@@ -25,7 +25,10 @@ before(async () => {
   const modules = await bundle({ entryPoints: [here('../workerd/first-use.mjs')] });
   const bindings = { kvNamespaces: ['KV'], d1Databases: ['D1'], r2Buckets: ['R2'], serviceBindings: { SERVICE: 'main' } };
   const workers = [
-    worker(modules, [...ALARMS, 'LiveMethod', 'LiveField', 'Statics', 'UsedStatics'], { name: 'main', ...bindings }),
+    worker(modules, [...ALARMS, 'LiveMethod', 'LiveField', 'Statics', 'UsedStatics', 'EarlyUse'], {
+      name: 'main',
+      ...bindings,
+    }),
     worker(modules, [], { name: 'node', compatibilityFlags: ['nodejs_compat'], routes: ['node/*'] }),
   ];
   const durableObjects = { STORE: { className: 'Plain', scriptName: 'main', useSQLite: true } };
@@ -50,6 +53,10 @@ for (const name of Object.keys(CLIENTS)) {
 test("a directory is rejected, or warned of where it is temporary, and both name this host's storages", async () => {
   assert.match((await get('main/directory')).join('|'), /^TypeError: .*directory: use a Durable Object[^|]*$/);
   assert.match((await get('node/directory')).join('|'), /^undefined\|.*ends with its request.*use a Durable Object[^|]*$/);
+});
+
+test('a field that uses the database fails requests with only that cause', async () => {
+  assert.match(await get('main/write/EARLYUSE'), /^InternalServerError: Invalid SnowglobeObject.*field's initializer$/);
 });
 
 test('the entries of one Worker share their classes', async () => {

@@ -163,7 +163,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   get #host(): ObjectHost {
     if (this.#started !== undefined) return this.#started;
     throw new Error(
-      'The database is not open yet. In a constructor, use it inside ctx.blockConcurrencyWhile(); options() cannot use it',
+      `${MISCONFIGURED}The database is not open yet. In a constructor, use it inside ctx.blockConcurrencyWhile(); options() cannot use it, nor can a field's initializer`,
     );
   }
 

@@ -20,3 +20,15 @@ test('a secret that failed to load is an error, which shows no key', () => {
   for (const text of ['app:', ':secret', 'secret', 'a:x,', ','])
     assert.throws(() => keysOf(text), { message: 'Each key in SNOWGLOBE_ACCESS_KEY must be ID:SECRET' });
 });
+
+test("a variable that is named like AWS's gets a warning", (t) => {
+  const { mock } = t.mock.method(console, 'warn', () => {});
+  process.env.SNOWGLOBE_ACCESS_KEY_ID = 'app';
+  keysOf('a:x');
+  delete process.env.SNOWGLOBE_ACCESS_KEY;
+  parseCommand(['serve']);
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments),
+    [['snowglobe: SNOWGLOBE_ACCESS_KEY_ID is ignored: set SNOWGLOBE_ACCESS_KEY to ID:SECRET']],
+  );
+});

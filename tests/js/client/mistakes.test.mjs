@@ -310,6 +310,10 @@ test("a beginner's mistakes each get one remedy", async (t) => {
   assert.deepEqual(warnings, []);
   const accepted = [
     [() => doc.put({ TableName, Item: Key, conditionExpression: 'a = b' }), /write ConditionExpression/],
+    [
+      () => doc.transactWrite({ TransactItems: [{ Put: { TableName, Item: Key, conditionExpression: 'a = b' } }] }),
+      /write ConditionExpression/,
+    ],
     [() => doc.update({ TableName, Key, Item: { paid: true } }), /use UpdateExpression/],
     [() => doc.scan({ TableName, ScanIndexForward: false }), /only query\(\) is ordered/],
     [() => db.documentClient({ region: 'local', marshalOptions: {} }), /use marshallOptions/],

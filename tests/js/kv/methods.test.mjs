@@ -36,6 +36,19 @@ test('invalid arguments send nothing', async (t) => {
   assert.deepEqual(sent, []);
 });
 
+test('a mistake names its remedy, and changes nothing', async (t) => {
+  const { kv } = await memoryKv(t);
+  await kv.set('a', 1);
+  await assert.rejects(kv.take('a', { ifVersion: 'stale' }), /^TypeError.*use delete/);
+  await assert.rejects(kv.increment('a', 5), /^TypeError.*\{ by, ttlMs \}/);
+  await assert.rejects(kv.set('a', 2, { expirationTtl: 60 }), /^TypeError.*ttlMs \(milliseconds\)/);
+  await assert.rejects(
+    kv.update('a', () => {}),
+    /^TypeError.*function returns/,
+  );
+  assert.deepEqual(await Promise.all(['a'].map(kv.take)), [1]);
+});
+
 test('common calls take one request', async (t) => {
   const { kv, sent } = await memoryKv(t);
   for (const _ of [1, 2]) await Promise.all([kv.increment('g/a'), kv.increment('g/b', { ttlMs: 1e9 })]);
@@ -213,11 +226,11 @@ test('a replica is rejected, also through a document client or a port', async (t
   }
 });
 
-test('the client entry has the same exports in at most 6,800 bytes with Brotli', async (t) => {
+test('the client entry has the same exports in at most 7,000 bytes with Brotli', async (t) => {
   assert.deepEqual({ ...client, openKv }, { ...full });
   const stdin = { contents: "export * from 'snowglobe/kv/client'", resolveDir: import.meta.dirname };
   const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false, tsconfigRaw: {} });
   const bytes = brotliCompressSync(outputFiles[0].text).length;
   t.diagnostic(`${bytes} bytes`);
-  assert.ok(bytes <= 6_800, `${bytes} bytes`);
+  assert.ok(bytes <= 7_000, `${bytes} bytes`);
 });

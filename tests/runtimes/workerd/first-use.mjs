@@ -67,6 +67,10 @@ export class UsedStatics extends KvObject {
   }
 }
 
+export class EarlyUse extends KvObject {
+  kv = openKv(this.db);
+}
+
 const errorOf = (work) =>
   Promise.resolve()
     .then(work)
@@ -77,6 +81,8 @@ const cases = {
     await openKv(binding).get('a');
     return warnings.splice(0);
   },
+
+  write: (binding) => errorOf(() => openKv(binding).set('a', 1)).then(String),
 
   async directory() {
     const use = async () => (await Snowglobe.open({ storage: { directory: '/tmp/data' } })).close();

@@ -23,8 +23,11 @@ export function checked<Options extends object>(
   ...names: (keyof Options & keyof typeof RULES)[]
 ): Partial<Options> {
   if (options === undefined) return {};
-  expect(typeName(options) === 'Object', 'options', 'an object');
-  for (const name in options) expect(names.includes(name as never), `The option '${name}'`, names.join(' or '));
+  if (typeName(options) !== 'Object') expect(false, 'options', `an object: { ${names.join(', ')} }`);
+  for (const name in options) {
+    if (!names.includes(name as never))
+      expect(false, `The option '${name}'`, names.join(' or ').replace('ttlMs', '$& (milliseconds)'));
+  }
   for (const name of names) {
     const value = options[name];
     // `ifVersion: entry?.version` must not turn into an unconditional write.

@@ -70,6 +70,7 @@ const bindingError = (mistake: string): TypeError =>
   new TypeError(
     `openKv() expects the Durable Object binding of a KvObject, a database or a DynamoDBDocument, not ${mistake}. ` +
       "Export { KvObject } from 'snowglobe/cloudflare', bind it under durable_objects in Wrangler's configuration, and pass that binding. " +
+      'For a store per tenant, pass connect(binding, name). ' +
       `Outside a Worker, it also accepts ${OPTIONS}`,
   );
 

@@ -75,7 +75,11 @@ export function openStore(source: unknown, options: KvOptions | undefined, open:
       ) as Promise<string>;
     },
     delete: async (key, options) => isLive(await removeItem(key, checked(options, 'ifVersion').ifVersion)),
-    take: async (key) => liveEntry<never>(await removeItem(key))?.value,
+    async take(key, options?: unknown) {
+      // Other arguments are ignored, as from `keys.map(kv.take)`.
+      expect(!('ifVersion' in Object(options)), 'ifVersion', 'omitted: use delete() for a condition');
+      return liveEntry<never>(await removeItem(key))?.value;
+    },
     async increment(key, options) {
       const { by = 1, ttlMs } = checked(options, 'by', 'ttlMs');
       return increment(client, itemKey(key), by, ttlMs);
@@ -88,7 +92,7 @@ export function openStore(source: unknown, options: KvOptions | undefined, open:
     },
     list: (prefix, options = {}) => iterate(client, prefix, entryOf<never>, options),
     async *scan(prefix = '', options?: unknown) {
-      expect(options === undefined, 'options', 'undefined');
+      expect(options === undefined, 'options', 'omitted: use list(), or break out of the loop');
       yield* iterate(client, prefix, entryOf<never>);
     },
     watch(key, handler, onError) {

@@ -1,6 +1,7 @@
 // `update()`: a read and a conditional write, which are retried after a conflict.
 import { brand } from '../../base/error-brand.js';
 import { hasMethod } from './connection.js';
+import { expect } from './expect.js';
 import { expiryAfter, type ItemKey, liveEntry, valueAttribute } from './items.js';
 import { read, write } from './requests.js';
 import type { TableClient } from './table-client.js';
@@ -36,6 +37,7 @@ export function update<Value>(
         Promise.resolve().then(leaveQueue);
         value = await value;
       }
+      expect(value !== undefined, "The value that update()'s function returns", 'defined: use delete() to remove a key');
       const expiresMs = expiryAfter(ttlMs) ?? entry?.expiresMs;
       if (await write(client, Key, valueAttribute(value), expiresMs, entry?.version ?? null)) return value;
     }

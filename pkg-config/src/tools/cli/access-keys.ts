@@ -17,6 +17,8 @@ function parseAccessKey(text: string, origin = '--access-key'): AccessKey {
 export function readAccessKeys(flags: string | string[] | undefined): AccessKey[] | undefined {
   if (flags !== undefined) return [flags].flat().map((flag) => parseAccessKey(flag));
   const text = process.env[VARIABLE]?.trim();
+  if (text === undefined && `${VARIABLE}_ID` in process.env)
+    console.warn(`snowglobe: ${VARIABLE}_ID is ignored: set ${VARIABLE} to ID:SECRET`);
   // A secret that failed to load must not result in an open server.
   if (text === '') throw new UsageError(`${VARIABLE} is empty: set it to ID:SECRET, or unset it`);
   return text?.split(/\s*[,\n]\s*/).map((key) => parseAccessKey(key, `Each key in ${VARIABLE}`));
