@@ -97,7 +97,7 @@ export default {
     with: ['powerFailures'],
     without: ['encryption'],
     failsWith: 'open failed with StorageError: the stored data',
-    seed: 15,
+    seed: 17,
   },
   'an encrypted journal value may start with zeros': {
     file: 'database/storage/encryption/encrypted-storage.js',

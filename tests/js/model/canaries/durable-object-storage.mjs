@@ -6,7 +6,7 @@ export default {
     find: '&& !lease.hasUnstoredWrites',
     replace: '&& (CANARY || !lease.hasUnstoredWrites)',
     with: ['relaxed'],
-    seed: 0,
+    seed: 2,
   },
   'an engine is idle only when it has stored everything': {
     file: 'hosts/durable-object/lease.js',
@@ -20,6 +20,6 @@ export default {
     find: 'error.mayHaveWritten',
     replace: '!CANARY && $&',
     without: ['relaxed'],
-    seed: 2,
+    seed: 16,
   },
 };

@@ -35,7 +35,7 @@ export default {
     replace: 'if (!CANARY) $&',
     with: ['lastingFaults'],
     failsWith: 'a promise stays pending',
-    seed: 2,
+    seed: 0,
   },
   'a full storage releases its reserve': {
     file: 'database/owner/reserve.js',
@@ -67,7 +67,7 @@ export default {
     file: DRIVER,
     find: 'whenDone(job = 0) {',
     replace: '$& if (CANARY && job) job = this.#committing ?? job;',
-    seed: 1,
+    seed: 0,
   },
   'during an outage, a response shows only stored data': {
     file: PERSISTENCE,
@@ -104,7 +104,7 @@ export default {
     file: JOURNAL,
     find: 'number > this.#checkpointed',
     replace: '($& || CANARY)',
-    seed: 5,
+    seed: 0,
   },
   'segments are stored before their root': {
     file: LOG,
@@ -129,7 +129,7 @@ export default {
     file: 'api/copies.js',
     find: 'session.inOrder(',
     replace: '(CANARY ? { inOrder: (run) => run() } : session).inOrder(',
-    seed: 6,
+    seed: 19,
   },
   'call order: flush() waits for writes that are loading': {
     with: ['callOrder', 'relaxed'],
@@ -201,7 +201,7 @@ export default {
     find: 'isOverdue: () =>',
     replace: '$& !CANARY &&',
     failsWith: 'status() names no problem',
-    seed: 18,
+    seed: 27,
   },
   'health: a client gets all faults of its owner': {
     ...HEALTH,
@@ -209,6 +209,6 @@ export default {
     find: 'const error = errorOf(',
     replace: 'if (CANARY) faults = faultsOfEvent(storage); $&',
     failsWith: '/ready differs',
-    seed: 7,
+    seed: 0,
   },
 };

@@ -47,14 +47,14 @@ export default {
     find: 'lease.isOwnIn(engine)',
     replace: 'CANARY || $&',
     with: ['leases'],
-    seed: 1,
+    seed: 9,
   },
   'a handler that regains its lease continues at the stored position': {
     file: 'database/shared-log/lease.js',
     find: 'this.#tenures += 1;',
     replace: 'if (!CANARY) $&',
     with: ['leases'],
-    seed: 7,
+    seed: 22,
   },
   'a slot is written conditionally': {
     file: 'database/shared-log/slots.js',
@@ -80,14 +80,14 @@ export default {
     find: 'isExecuting ||',
     replace: '!CANARY && $&',
     with: ['latency'],
-    seed: 6,
+    seed: 5,
   },
   'a batch follows the state that it was executed on': {
     file: 'database/shared-log/slot-log.js',
     find: 'loaded.isAtEndOf(store.log),',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 0,
+    seed: 4,
   },
   'a created slot counts only above the floor': {
     file: 'database/shared-log/log.js',
@@ -101,7 +101,7 @@ export default {
     find: '> (start ?? this).generation + 1',
     replace: '$& && !CANARY',
     with: ['suspensions'],
-    seed: 1,
+    seed: 0,
   },
   'a writer recognizes its own slot': {
     file: 'database/shared-log/log.js',
@@ -115,7 +115,7 @@ export default {
     find: '[...this.#writers.values()]',
     replace: 'CANARY ? [] : $&',
     with: ['suspensions'],
-    seed: 9,
+    seed: 20,
   },
   'a failed conditional write may arrive later': {
     file: 'database/shared-log/log.js',
@@ -151,7 +151,7 @@ export default {
     find: 'await log.publish({ generation, slot: slot })',
     replace: '$&.catch((error) => CANARY || Promise.reject(error))',
     with: ['commitFaults'],
-    seed: 1,
+    seed: 4,
   },
   'the slots after the previous root are retained': {
     file: 'database/shared-log/slot-log.js',
@@ -165,7 +165,7 @@ export default {
     find: 'numbers[0] <= committed',
     replace: 'CANARY || $&',
     with: ['suspensions', 'compactions'],
-    seed: 6,
+    seed: 22,
   },
   'a pin retains segments': {
     file: 'database/shared-log/pins.js',
