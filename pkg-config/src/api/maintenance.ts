@@ -4,7 +4,7 @@ import type { CompactionProgress } from '../database/engine/session-persistence.
 import { mergeFailure, type StorageJob, storageJobs } from '../database/engine/storage-jobs.js';
 import type { Loss } from '../database/engine/stored-format.js';
 
-/** A fault that `db.verify()` has found. */
+/** Damage that `db.verify()` has found. */
 export interface StorageProblem {
   readonly table: string;
   /** The affected part: `items`, `index NAME`, `TTL index`, `stream`, `PITR history` or `backup NAME`. */
@@ -28,19 +28,19 @@ export type { StorageJob };
 
 /** The result of `db.storageStats()`. The counters start when the database is loaded. */
 export interface StorageStats {
-  /** The size of all segments, including obsolete ones that are not deleted yet. It excludes the journal. */
+  /** The size of all segments, including obsolete ones that are not deleted yet. It excludes the journal and the reserve for deletions. */
   readonly storedBytes: number;
   /** The number of segments in use. */
   readonly segments: number;
-  /** The number of sorted runs, in all tables, indexes and logs. */
+  /** The number of sorted runs in use, in all tables, indexes and logs. */
   readonly runs: number;
   /** The current size of the block cache. */
   readonly cachedBytes: number;
   /** Accesses to blocks that were in memory. */
   readonly cacheHits: number;
-  /** Reads from the storage. */
+  /** Reads from the storage, including those of merges. */
   readonly cacheMisses: number;
-  /** The total length of those reads. */
+  /** The total size of the reads that `cacheMisses` counts. */
   readonly readBytes: number;
   /** The incomplete background jobs. Absent if there are none. */
   readonly jobs?: readonly StorageJob[];

@@ -327,8 +327,9 @@ export class Snowglobe {
 
   /**
    * Copies the readable data of a damaged database into a new one, and reports what is lost. The original is not changed. `source` has the
-   * options that open it, and `target` another `name`, another `storage` or both. With `inPlace` instead, the damaged blocks of a closed
-   * database are dropped for good, which needs no space for a copy.
+   * options that open it, and `target` another `name`, another `storage` or both. The copy keeps the `encryptionKey`. With `inPlace` instead,
+   * the damaged blocks of a closed database are dropped for good, which needs no space for a copy. See
+   * docs/reference/errors.md#limits-of-salvage.
    *
    * @throws TypeError for invalid options; StorageError `damaged` if no state can be recovered; Error if the target exists
    */
@@ -647,8 +648,9 @@ export class Snowglobe {
   }
 
   /**
-   * Returns the health of the database: a verdict, its problems with the recommended actions, and the figures of each shard. A failing
-   * storage, shard or bucket is part of the result.
+   * Returns the health of the database: its state, its problems with the recommended actions, and the figures of each shard. A storage or a
+   * bucket that does not respond is reported as a problem after 5 seconds, and a shard after 10. In a shared store, the result describes only
+   * this instance. Inside a `SnowglobeObject`, call it on `this.db`.
    *
    * @throws DatabaseClosedError
    */

@@ -43,7 +43,10 @@ export class DynamoDBServiceException extends Error {
   readonly requestId: string;
   readonly time: Date;
   readonly retryable: boolean;
-  /** The remedy, if the error is a common mistake. AWS has no such field, and its wording may change. */
+  /**
+   * The remedy, if the error is a common mistake. It may name tables and key attributes, but contains no item values. AWS has no such field,
+   * and its wording may change.
+   */
   declare hint?: string;
 
   constructor(failure: ServiceFailure) {
@@ -84,67 +87,67 @@ export class DynamoDBServiceException extends Error {
   }
 }
 
-/** The backup is being created or restored. */
+/** The backup is being created or restored. Retry when that has ended. */
 export class BackupInUseException extends DynamoDBServiceException {}
 
-/** The backup does not exist. */
+/** The backup does not exist. Check its ARN with `listBackups()`. */
 export class BackupNotFoundException extends DynamoDBServiceException {}
 
-/** A write's condition failed, so nothing was written. */
+/** A write's condition failed, so nothing was written. Read the item again before you retry, or report the conflict. */
 export class ConditionalCheckFailedException extends DynamoDBServiceException {
   /** The item that failed the condition, in DynamoDB JSON, if the request asked for it. */
   declare Item?: Record<string, AttributeValue>;
 }
 
-/** Continuous backups are not enabled for the table. */
+/** Continuous backups are not enabled for the table. Check them with `describeContinuousBackups()`. */
 export class ContinuousBackupsUnavailableException extends DynamoDBServiceException {}
 
-/** A PartiQL INSERT used the key of an existing item. */
+/** A PartiQL INSERT used the key of an existing item. Use UPDATE, or another key. */
 export class DuplicateItemException extends DynamoDBServiceException {}
 
-/** An export with different parameters has the same client token. */
+/** An export with different parameters has the same client token. Use a new token. */
 export class ExportConflictException extends DynamoDBServiceException {}
 
-/** The export does not exist. */
+/** The export does not exist. Check its ARN with `listExports()`. */
 export class ExportNotFoundException extends DynamoDBServiceException {}
 
-/** The global table already exists. */
+/** The global table already exists. Change it with `updateGlobalTable()`. */
 export class GlobalTableAlreadyExistsException extends DynamoDBServiceException {}
 
-/** The global table does not exist. */
+/** The global table does not exist. Check its name with `listGlobalTables()`. */
 export class GlobalTableNotFoundException extends DynamoDBServiceException {}
 
-/** An idempotency token was reused with different parameters. */
+/** An idempotency token was reused with different parameters. Use a new token for each new request. */
 export class IdempotentParameterMismatchException extends DynamoDBServiceException {}
 
-/** An import with different parameters has the same client token. */
+/** An import with different parameters has the same client token. Use a new token. */
 export class ImportConflictException extends DynamoDBServiceException {}
 
-/** The import does not exist. */
+/** The import does not exist. Check its ARN with `listImports()`. */
 export class ImportNotFoundException extends DynamoDBServiceException {}
 
-/** The index does not exist. */
+/** The index does not exist. Check its name with `describeTable()`. */
 export class IndexNotFoundException extends DynamoDBServiceException {}
 
 /** The endpoint is stale and must be rediscovered. */
 export class InvalidEndpointException extends DynamoDBServiceException {}
 
-/** The export time is outside the point-in-time recovery window. */
+/** The export time is outside the point-in-time recovery window. `describeContinuousBackups()` returns that window. */
 export class InvalidExportTimeException extends DynamoDBServiceException {}
 
-/** The restore time is outside the point-in-time recovery window. */
+/** The restore time is outside the point-in-time recovery window. Choose a time within it. */
 export class InvalidRestoreTimeException extends DynamoDBServiceException {}
 
-/** The write would make an item collection larger than 10 GB. */
+/** The write would make an item collection larger than 10 GB. Delete or shrink items with that partition key. */
 export class ItemCollectionSizeLimitExceededException extends DynamoDBServiceException {}
 
-/** Too many concurrent control plane operations, or an account quota is exceeded. */
+/** Too many concurrent control plane operations, or an account quota is exceeded. Wait, or stay within the limit that the message names. */
 export class LimitExceededException extends DynamoDBServiceException {}
 
-/** Point-in-time recovery is not enabled for the table. */
+/** Point-in-time recovery is not enabled for the table. Enable it with `updateContinuousBackups()`. */
 export class PointInTimeRecoveryUnavailableException extends DynamoDBServiceException {}
 
-/** The resource has no policy, or its revision is not the expected one. */
+/** The resource has no policy, or its revision is not the expected one. Read it with `getResourcePolicy()`. */
 export class PolicyNotFoundException extends DynamoDBServiceException {}
 
 /** Throttled: the request exceeds the capacity of a table, an index or a partition. Retry with backoff. */
@@ -153,31 +156,31 @@ export class ProvisionedThroughputExceededException extends DynamoDBServiceExcep
   declare ThrottlingReasons?: ThrottlingReason[];
 }
 
-/** The replica already exists. */
+/** The replica already exists. Leave its region out of the request. */
 export class ReplicaAlreadyExistsException extends DynamoDBServiceException {}
 
-/** The replica does not exist. */
+/** The replica does not exist. Check its region. */
 export class ReplicaNotFoundException extends DynamoDBServiceException {}
 
-/** The write conflicts with a concurrent write in another region. */
+/** The write conflicts with a concurrent write in another region. Retry it. */
 export class ReplicatedWriteConflictException extends DynamoDBServiceException {}
 
-/** The table already exists, or its state does not allow the operation. */
+/** The table already exists, or its state does not allow the operation. Use the existing table, or wait until it is ACTIVE. */
 export class ResourceInUseException extends DynamoDBServiceException {}
 
-/** The table, index or stream does not exist, or is not ACTIVE yet. */
+/** The table, index or stream does not exist, or is not ACTIVE yet. Check its name, and the database's `template`. */
 export class ResourceNotFoundException extends DynamoDBServiceException {}
 
-/** The target table of a restore or an import already exists. */
+/** The target table of a restore or an import already exists. Choose another name. */
 export class TableAlreadyExistsException extends DynamoDBServiceException {}
 
-/** The table is being created, updated or deleted. */
+/** The table is being created, updated or deleted. Retry when that has ended. */
 export class TableInUseException extends DynamoDBServiceException {}
 
-/** The table of a backup, an export or an import does not exist. */
+/** The table of a backup, an export or an import does not exist. Check its name with `listTables()`. */
 export class TableNotFoundException extends DynamoDBServiceException {}
 
-/** Throttled: the request rate is too high. */
+/** Throttled: the request rate is too high. Retry with backoff. */
 export class ThrottlingException extends DynamoDBServiceException {
   /** The throttled resources and the reasons. */
   declare throttlingReasons?: ThrottlingReason[];
@@ -192,22 +195,25 @@ export class TransactionCanceledException extends DynamoDBServiceException {
 /** The request conflicts with a transaction in progress on the same item. Retry it. */
 export class TransactionConflictException extends DynamoDBServiceException {}
 
-/** A transaction with the same client request token is in progress. */
+/** A transaction with the same client request token is in progress. Retry with that token. */
 export class TransactionInProgressException extends DynamoDBServiceException {}
 
-/** The shard iterator is more than 15 minutes old. */
+/** The shard iterator is more than 15 minutes old. Get a new one that starts after the last record that you read. */
 export class ExpiredIteratorException extends DynamoDBServiceException {}
 
-/** The stream records are past their retention period. */
+/** The stream records are past their retention period. Continue from `TRIM_HORIZON`, the oldest remaining record. */
 export class TrimmedDataAccessException extends DynamoDBServiceException {}
 
-/** A server-side failure. Unless a fault was injected or the storage has failed, it indicates a bug. */
+/**
+ * A server-side failure. Unless a fault was injected or the storage has failed, it indicates a bug. The outcome of a write is unknown, so
+ * retry it only if it is idempotent.
+ */
 export class InternalServerError extends DynamoDBServiceException {
   /** Set by `connect()` if a transaction's outcome is unknown. A retry with this token applies it at most once. */
   declare ClientRequestToken?: string;
 }
 
-/** Throttled: the request exceeds the account's throughput quota. */
+/** Throttled: the request exceeds the account's throughput quota. Retry with backoff. */
 export class RequestLimitExceeded extends DynamoDBServiceException {
   /** The throttled resources and the reasons. */
   declare ThrottlingReasons?: ThrottlingReason[];
@@ -295,7 +301,11 @@ function typeName(name: string): string {
   return `${coralServiceNames.has(name) ? 'com.amazon.coral.service' : 'com.amazonaws.dynamodb.v20120810'}#${name}`;
 }
 
-/** The engine detected a broken invariant. It rejects all further calls, because its responses could be wrong. */
+/**
+ * A request hit a bug in Snowglobe, overflowed the stack, or was terminated by Cloudflare's CPU limit in a database that cannot reload. That
+ * database rejects all further calls, because its responses could be wrong. Other databases continue. Reopen it to continue from the persisted
+ * state.
+ */
 export class EngineFailedError extends Error {
   override readonly name = 'EngineFailedError';
   readonly code = 'EngineFailedError';
@@ -314,7 +324,10 @@ export class EngineFailedError extends Error {
   }
 }
 
-/** The wasm module or a worker's script could not be found, downloaded or compiled. The next attempt to open a database retries loading it. */
+/**
+ * The wasm module or a worker's script could not be found, downloaded or compiled. Check that the file is deployed. The next attempt to open a
+ * database retries loading it.
+ */
 export class ModuleLoadError extends Error {
   override readonly name = 'ModuleLoadError';
   readonly code = 'ModuleLoadError';
@@ -328,7 +341,10 @@ export class ModuleLoadError extends Error {
   }
 }
 
-/** {@link Snowglobe.restore} cannot read the snapshot. */
+/**
+ * The bytes passed to `Snowglobe.restore()` are not a complete snapshot, so use another copy. If `isNewer` is true, a newer release created
+ * them: restore them with that release.
+ */
 export class SnapshotError extends Error {
   override readonly name = 'SnapshotError';
   readonly code = 'SnapshotError';
@@ -345,7 +361,7 @@ export class SnapshotError extends Error {
   }
 }
 
-/** The caller aborted the request. */
+/** The caller aborted the request. A write may still have been applied, so retry it only if it is idempotent. */
 export class AbortError extends Error {
   override readonly name = 'AbortError';
   readonly code = 'AbortError';

@@ -4,21 +4,28 @@ import { sourceOf, tokensOf } from './statement-tokens.js';
 
 /** A completed request. It has no keys and no attribute values. */
 export interface RequestEvent {
-  /** Such as `'PutItem'`. */
+  /** The name of the operation, such as `'PutItem'`. */
   readonly operation: string;
-  /** The first table that the request names. */
+  /** The first table that the request names. Undefined for an HTTP request above 1 MB. */
   readonly table: string | undefined;
   /** The database's name. With Cloudflare's `connect()`, that of the object that owns the first key, or else of the one that was called. */
   readonly shard: string;
   /** The name of its error, such as `'ConditionalCheckFailedException'`. */
   readonly error: string | undefined;
-  /** The consumed capacity units, including those of indexes. Undefined if the engine has reported none. */
+  /** The consumed capacity units, including those of indexes. Undefined in `snowglobe/core`, in a follower, and for some failures. */
   readonly units: number | undefined;
-  /** In milliseconds, including the wait for the storage and a connection's retries. */
+  /** In milliseconds, including the waits for the opening and the storage, and a connection's retries. */
   readonly duration: number;
 }
 
-/** Receives an event for each request. */
+/**
+ * Receives an event for each request of a handle: from its methods, its document clients, an AWS SDK and `fetch()`. Each retry of an SDK is a
+ * separate request. The handler runs before the caller gets the result, in the caller's asynchronous context. It is not awaited, and its
+ * errors are only logged.
+ *
+ * There are no events for live queries, subscriptions, forks, the requests of other tabs, processes and ports, or calls that fail before they
+ * are sent, as on a closed database.
+ */
 export type RequestEventHandler = (event: RequestEvent) => unknown;
 
 /** A larger body is not parsed, which bounds the memory that a stranger's JSON can take. */

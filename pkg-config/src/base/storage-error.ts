@@ -1,18 +1,7 @@
 // The error of a storage that cannot be opened or used.
 import { brand } from './error-brand.js';
 
-/**
- * Why a storage could not be opened or used:
- * - `busy`: another tab, worker or process has the database open
- * - `denied`: the page or program has no permission to write there
- * - `damaged`: the stored data is corrupt or incomplete
- * - `newer`: a newer release wrote the data
- * - `key`: the data is encrypted, and `encryptionKey` is missing or wrong
- * - `full`: the storage is out of space
- * - `failed`: the storage failed for another reason
- * - `taken`: another process has written to the database since this one opened it (fencing)
- * - `emptied`: the stored data was deleted externally
- */
+/** Why a storage could not be opened or used. For the meaning and the remedy of each value, see docs/reference/errors.md#storage-errors. */
 export type StorageErrorReason = 'busy' | 'denied' | 'damaged' | 'newer' | 'key' | 'full' | 'failed' | 'taken' | 'emptied';
 
 /** A database's storage cannot be opened or used. Branch on `reason`, not on the message. */

@@ -22,7 +22,7 @@ const README = 'README.md';
 const SPECIAL = {
   'README.md: A test with the AWS SDK': { prints: /^. pass 1\n. fail 0$/m },
   'docs/testing.md: A copy for each test': { prints: /^. pass 2\n. fail 0$/m },
-  'docs/health.md: Requests to Durable Objects': {
+  'docs/guide/monitoring.md: On Cloudflare': {
     last: `const SHOP = { idFromName: String, get: () => ({ snowglobe: () => Promise.reject({ overloaded: true }) }) };
       const REQUESTS = { writeDataPoint: ({ blobs }) => console.log(blobs.join()) };
       await shopOf({ SHOP, REQUESTS }, 'acme').scan({ TableName: 'Movie' }).catch(() => {});`,
@@ -39,7 +39,6 @@ const SPECIAL = {
     prints: ['data: {"Items":[{"year":2013,"title":"Rush","rating":8.1}],"Count":1}'],
   },
   'docs/adapters.md: Custom adapters': { prints: /^. pass 16\n. fail 0$/m },
-  'docs/errors.md: Storage events': { prints: ['failing', 'InternalServerError', 'saved'] },
   // The module has been loaded by then, from where the package has it.
   'docs/hosts.md: Bundlers': { last: 'console.log((await db.listTables()).TableNames);', prints: ["[ 'Movie' ]"] },
 };

@@ -154,23 +154,6 @@ test('streams.md has every option of a subscription', async () => {
   await db.close();
 });
 
-for (const [name, file, declaration] of [
-  ['errors', 'base/storage-error.ts', 'type StorageErrorReason ='],
-  ['errors', 'database/owner/storage-events.ts', '  state:'],
-  ['health', 'api/status/types.ts', 'readonly code:'],
-]) {
-  test(`${name}.md has a meaning and an action for each value in ${file}`, async () => {
-    const [union] = (await read(`pkg-config/src/${file}`)).split(declaration)[1].split(';');
-    const values = [...union.matchAll(/'(\w+)'/g)].map(([, value]) => value);
-    assert.ok(values.length >= 5, union);
-    const documented = await rows(name);
-    assert.deepEqual(
-      values.filter((value) => documented.get(value)?.filter(Boolean).length !== 2),
-      [],
-    );
-  });
-}
-
 /** The places in a page that a link can lead to, named after its headings as GitHub does. */
 function anchors(text) {
   const headings = [...text.matchAll(/^#+ (.+)$/gm)].map(([, title]) => title.toLowerCase());

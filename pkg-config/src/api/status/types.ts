@@ -5,15 +5,18 @@ import type { StorageJob } from '../maintenance.js';
 
 export type { RestoreStatus, ScheduledJob };
 
-/** The health of a database. */
+/** The health of a database, as `status()` returns it. It is plain JSON, with times in epoch milliseconds. */
 export interface DatabaseStatus {
-  /** The highest severity among its problems. */
+  /** The highest severity among its problems, or `'ok'` if it has none. */
   readonly state: 'ok' | StatusProblem['severity'];
-  /** The critical ones come first. */
+  /** The conditions that need attention. The critical ones come first. */
   readonly problems: readonly StatusProblem[];
-  /** In hash order. A database that is not spread has one, and a destroyed one has none. */
+  /**
+   * The figures of each shard, in hash order. A database that is not spread has one shard, and a destroyed one has none. The list may be
+   * incomplete while the root shard is down.
+   */
   readonly shards: readonly ShardStatus[];
-  /** The times to which it can be restored. Absent without `archive`, before the first upload, and if the bucket cannot be read. */
+  /** The times to which it can be restored. Absent without `archive`, before the first upload, and while the bucket fails. */
   readonly archive?: RestorableWindow;
   /** Set while a restore into this database is running, and after it has failed. */
   readonly restore?: RestoreStatus;
@@ -21,7 +24,7 @@ export interface DatabaseStatus {
 
 /** A condition that needs an operator's attention. */
 export interface StatusProblem {
-  /** Stable across releases, unlike `message` and `action`. Later releases may add codes. */
+  /** Stable across releases, unlike `message` and `action`. Later releases may add codes. See docs/reference/errors.md#problem-codes. */
   readonly code:
     | 'unreachable'
     | 'storageFailing'
@@ -48,28 +51,31 @@ export interface StatusProblem {
     | 'archiveOff'
     | 'restoring'
     | 'previousKey';
-  /** `'critical'` if requests fail, or backups have stopped for good. */
+  /** `'critical'` if requests are failing, or backups have stopped until you act. With a `'warning'`, some requests may fail. */
   readonly severity: 'warning' | 'critical';
   /** The name of the shard that reports it. */
   readonly shard: string;
+  /** What is wrong. */
   readonly message: string;
   /** The recommended action. */
   readonly action: string;
 }
 
-/** The health of one shard. If it is unreachable or runs an earlier release, it has only the first four fields. */
+/** The health of one shard. If it is unreachable or runs an earlier release, it has only `name`, `from`, `to` and `isReachable`. */
 export interface ShardStatus {
   /** The name of its Durable Object, or else that of the database. */
   readonly name: string;
-  /** The first and the last partition key hash of its range, in hexadecimal. */
+  /** The first partition key hash of its range, in hexadecimal. */
   readonly from: string;
+  /** The last hash of that range. */
   readonly to: string;
+  /** Whether it has responded to this call. */
   readonly isReachable: boolean;
-  /** The size of its stored data; 0 in memory. */
+  /** The size of its segments and journal, or of its SQLite-backed Durable Object; 0 in memory. */
   readonly storedBytes?: number;
-  /** The disk, the browser's quota or the Durable Object, including all other data there. */
+  /** The directory's file system, the browser's quota or the Durable Object, including all other data there. */
   readonly space?: ResourceUsage;
-  /** The WebAssembly memory, which all databases of a process or an isolate share. It never shrinks. */
+  /** The WebAssembly memory, which all databases of a process or an isolate share. It never shrinks, so alert on `isFull`, not on its size. */
   readonly memory?: ResourceUsage;
   /** The stage of a split in progress. */
   readonly split?: 'preparing' | 'copying' | 'activating' | 'cleaning';
@@ -79,7 +85,10 @@ export interface ShardStatus {
     readonly lock: number;
     /** A change that has not reached the shard of its GSI entry. */
     readonly indexChange: number;
-    /** A record that `onStream()` or a subscription has not handled. */
+    /**
+     * A record that `onStream()` or a subscription has not handled. It covers the subscriptions of the owning thread and, except in
+     * `snowglobe/core`, all named ones.
+     */
     readonly streamRecord: number;
     /** A commit that is not in the archive. */
     readonly unshippedCommit: number;
@@ -90,6 +99,7 @@ export interface ShardStatus {
   readonly scheduledJobs?: readonly ScheduledJob[];
   /** Set with the option `archive`. */
   readonly archive?: {
+    /** The size of the commits that are not uploaded yet. */
     readonly unshippedBytes: number;
     /** Why the last upload has failed. */
     readonly error?: string;
@@ -113,12 +123,18 @@ export interface ResourceUsage {
   readonly isFull: boolean;
 }
 
-/** Times are epoch milliseconds. */
+/**
+ * The times to which a database can be restored from its archive, as of the check at `checkedAt` and the uploads since. Times are epoch
+ * milliseconds.
+ */
 export interface RestorableWindow {
+  /** The earliest restorable time. */
   readonly from: number;
+  /** The latest restorable time. It follows the last write, so it does not advance in an idle database. */
   readonly to: number;
   /** When its values were last found in the bucket. An owner of an earlier release omits this and `incarnation`. */
   readonly checkedAt?: number;
+  /** The ID of the current incarnation, which this window describes. */
   readonly incarnation?: string;
   /** The periods in between that cannot be restored. */
   readonly gaps: readonly { readonly from: number; readonly to: number }[];

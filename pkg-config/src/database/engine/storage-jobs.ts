@@ -5,13 +5,15 @@ import type { Engine } from './engine.js';
 import { loaders } from './loader.js';
 import { resourcesOf } from './resources.js';
 
-/** An incomplete background job. */
+/** An incomplete background job. Writes drive merges, so a merge may stay incomplete in an idle database. */
 export interface StorageJob {
   /** `'merge'` merges sorted runs, `'backfill'` builds an index or a restored table, and `'ttl'` deletes expired items. */
   readonly kind: 'merge' | 'backfill' | 'ttl';
   /** `'retrying'` after a failure, and `'failed'` after five in a row. Both are retried with exponential backoff. */
   readonly state: 'running' | 'retrying' | 'failed';
+  /** The name of its table. The internal table `#tokens` holds idempotency tokens. */
   readonly table: string;
+  /** The name of its index, if it has one. Enabling TTL starts a backfill without an index. */
   readonly index?: string;
   /** The work so far: bytes for a merge, and items otherwise. */
   readonly done: number;

@@ -148,13 +148,16 @@ export interface StoredEngine {
   refuseRequests(reason: string): void;
 }
 
-/** Data that salvage could not copy. Seconds count from the Unix epoch. */
+/**
+ * Data that salvage could not recover, by `kind`:
+ *
+ * - `items`: `unreadable` writes and deletions were in damaged blocks, and the table has `missing` fewer items.
+ * - `outdated`: the item with this `key`, in DynamoDB JSON, was kept, but may have been changed or deleted in a damaged block.
+ * - `history` and `records`: the PITR history, or the stream records of one partition, are lost up to `second`, in epoch seconds.
+ */
 export type Loss =
-  /** `unreadable` writes and deletions were in damaged blocks, and the table has `missing` fewer items. */
   | { kind: 'items'; table: string; missing: number; unreadable: number }
-  /** An item was copied, but may have been changed or deleted in a damaged block. `key` is DynamoDB JSON. */
   | { kind: 'outdated'; table: string; key: string }
-  /** The PITR history, or the records of one shard chain, up to a second. */
   | { kind: 'history' | 'records'; table: string; second: number };
 
 /** A database being recovered from a checkpoint and a journal. */

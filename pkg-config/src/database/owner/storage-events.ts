@@ -5,10 +5,8 @@ import type { StorageErrorReason } from '../../base/storage-error.js';
 /** A change in the health of a database's storage. */
 export interface StorageEvent {
   /**
-   * `'failing'`: a change could not be persisted, and writes are rejected from now on. `'saved'`: everything is persisted again.
-   * `'growing'`: changes are persisted, but obsolete data cannot be deleted, so the storage keeps growing.
-   * `'unreadable'`: reads fail or time out, and so do the requests that need them. `'saved'` follows when they succeed again.
-   * `'stalled'`: a merge, a backfill or a TTL sweep needs a damaged block.
+   * `'saved'` reports a recovery, and the others a failure. For the meaning and the remedy of each, see
+   * docs/reference/errors.md#storage-events.
    */
   state: 'saved' | 'failing' | 'growing' | 'unreadable' | 'stalled';
   /** Why the storage failed. */

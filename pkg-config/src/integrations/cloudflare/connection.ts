@@ -115,7 +115,10 @@ export class ObjectConnection {
     return answerFetch(withStatusRoute({ exchange: (request, signal) => this.#exchange(request, signal) }, this), input, init);
   }
 
-  /** Returns the health of the database and of each shard. A shard that is down is part of the result, so it never rejects. */
+  /**
+   * Returns the health of the database and of each shard. A shard that is down is part of the result, so it never rejects. Each call wakes
+   * every shard. Waking a destroyed object without `spread` creates its template's tables.
+   */
   status(): Promise<DatabaseStatus> {
     return connectionStatus(this.#router);
   }

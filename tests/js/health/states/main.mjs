@@ -1,20 +1,17 @@
-// `node main.mjs DEPLOYMENT [PATTERN]` checks the degraded states of one deployment against the manual.
+// `node main.mjs DEPLOYMENT [PATTERN]` checks the degraded states of one deployment against the table from which the manual is generated.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { Run } from '../../jobs/record/run.mjs';
 import { host } from '../../model/host.mjs';
 import { imports, installPatches, switches } from '../../model/patches.mjs';
+import { load } from '../../support/compiled.mjs';
 import { prepare, put, STATES, TIMEOUT_MS } from './table.mjs';
 
 const RECOVERY_MS = 6_000;
 const [name, pattern = ''] = process.argv.slice(2);
 
-const manual = readFileSync(new URL('../../../../docs/degraded-states.md', import.meta.url), 'utf8');
-const documented = new Map(
-  [...manual.matchAll(/^\| \[(.+?)\].*\| `(\w+)` \| .+ \|$/gm)].map(([, title, code]) => [title, code]),
-);
-assert.deepEqual([...documented.keys()], Object.keys(STATES));
+const { DEGRADED_STATES } = await load('tools/reference/degraded-states.js');
+assert.deepEqual(Object.keys(DEGRADED_STATES), Object.keys(STATES));
 
 // The databases of earlier rows stand for ended processes. If memory pressure flushed one, it would write to the current row's storage.
 const forget = {
@@ -60,7 +57,7 @@ for (const [title, state] of Object.entries(STATES)) {
   const run = new Run(Deployment, {
     ...state,
     options,
-    play: () => play(run, state.codes?.[name] ?? documented.get(title), state),
+    play: () => play(run, state.codes?.[name] ?? DEGRADED_STATES[title].code, state),
   });
   await run.record().catch((error) => {
     process.stderr.write(`${name}: ${title}: ${error.stack}\n`);

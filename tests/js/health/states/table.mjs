@@ -1,4 +1,4 @@
-// The rows of docs/degraded-states.md. `enter(run, deployment)` returns the function that ends the fault, or takes the documented action.
+// The rows of `DEGRADED_STATES`. `enter(run, deployment)` returns the function that ends the fault, or takes the documented action.
 // `request` must fail in between, and succeed afterwards.
 
 import assert from 'node:assert/strict';
