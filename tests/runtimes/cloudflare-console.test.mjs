@@ -1,6 +1,5 @@
-// `snowglobe console` on a Durable Object in workerd, through the signed endpoint of docs/cloudflare.md.
+// `snowglobe console` on a Durable Object in workerd, through the signed endpoint of docs/reference/durable-objects.md.
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,6 +8,7 @@ import { launchChromium } from '../support/chromium.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { openTable, saveScreenshots, visitAllViews } from '../support/console-panel.mjs';
 import { startProxy } from '../support/console-proxy.mjs';
+import { filesOf, page as manualPage } from '../support/manual.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
 
@@ -18,9 +18,9 @@ let modules;
 before(async () => {
   [app, browser] = await Promise.all([cloudflareProject(), launchChromium()]);
   browser.context.setDefaultTimeout(120_000);
-  const guide = await readFile(new URL('../../docs/cloudflare.md', import.meta.url), 'utf8');
   await app.write({
-    ...Object.fromEntries([...guide.matchAll(/^```ts (\S+)\n([\s\S]*?)^```$/gm)].map((block) => block.slice(1))),
+    'src/tables.ts': filesOf(await manualPage('guide/cloudflare'))['src/tables.ts'],
+    'src/endpoint.ts': filesOf(await manualPage('reference/durable-objects'))['src/endpoint.ts'],
     'both.js': `
       import { Shop } from './src/endpoint';
       export { default, Shop as Single } from './src/endpoint';

@@ -1,5 +1,5 @@
-// docs/cloudflare.md with the packed package. Each block with a file name after its language is written to that file, type-checked, and run
-// in workerd.
+// docs/guide/cloudflare.md and docs/reference/durable-objects.md with the packed package. Each block with a file name after its language
+// is written to that file, type-checked, and run in workerd.
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -17,7 +17,7 @@ import { startServer } from '../support/server.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
 
-const guide = await page('cloudflare');
+const guide = (await page('guide/cloudflare')) + (await page('reference/durable-objects'));
 const files = filesOf(guide);
 
 let app;
@@ -25,7 +25,8 @@ before(async () => {
   app = await cloudflareProject(nodeLts);
   await app.write(files);
   for (const name of ['adapters', 'recovery']) await app.write(filesOf(await page(name)));
-  await app.write({ 'src/spread.ts': filesOf(await page('spread'))['src/index.ts'] });
+  await app.write({ 'src/spread.ts': filesOf(await page('preview/spread'))['src/index.ts'] });
+  await app.write({ 'src/synced.ts': filesOf(await page('preview/sync'))['src/synced.ts'] });
 });
 after(() => app.remove());
 

@@ -107,7 +107,7 @@ for (const [name, run] of Object.entries(PROGRAMS)) {
 }
 
 test('shared-stores.md: the Worker counts in R2', { timeout }, async (t) => {
-  await write('r2', await page('shared-stores'));
+  await write('r2', await page('preview/shared-stores'));
   const modules = await bundleWorker(join(app.project, 'r2', 'worker.mjs'), app.project);
   const miniflare = new Miniflare({ modules, compatibilityDate: '2026-04-26', cf: false, r2Buckets: ['BUCKET'] });
   t.after(() => miniflare.dispose());
@@ -115,7 +115,7 @@ test('shared-stores.md: the Worker counts in R2', { timeout }, async (t) => {
 });
 
 test('shared-stores.md: two processes count in S3', { timeout, skip: !weed && 'SeaweedFS is missing' }, async (t) => {
-  await write('s3', await page('shared-stores'));
+  await write('s3', await page('preview/shared-stores'));
   const aws = new AwsClient({ ...CREDENTIALS, retries: 0 });
   const server = await startS3(weed, (url, init) => aws.fetch(url, init));
   t.after(server.stop);

@@ -25,8 +25,14 @@ const VALUE_BYTES_MAX = 4_194_304;
 const IDENTIFIER_BYTES_MAX = 63;
 
 /**
- * Storage adapter for PostgreSQL: `new PostgresStorage(pool)`. Any number of instances can share it. It creates its table on first use,
- * and never closes the client.
+ * Storage adapter for PostgreSQL: `new PostgresStorage(pool)`. Any number of instances can share it. It creates its table on first
+ * use, and never closes the client. A `StorageError` of its database has these reasons:
+ *
+ * - `full`: the disk is full.
+ * - `denied`: a privilege is missing, row-level security applies to the role, or the server is read-only.
+ * - `failed`: the connection is lost, and retries have failed. The write may have been committed.
+ * - `emptied`: the table was dropped or replaced under an open database. It lasts until you close all databases of the adapter.
+ * - `taken`: the table was truncated.
  */
 export class PostgresStorage implements StorageAdapter {
   readonly maxValueBytes: number = VALUE_BYTES_MAX;

@@ -89,15 +89,17 @@ function callOfClass(object: object, name: string, ...args: unknown[]): unknown 
 // biome-ignore lint/suspicious/noExplicitAny: a class without a type argument can use any binding.
 export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   /**
-   * The tables, in any form that `db.createFrom()` accepts. After it changes, each object adds the missing tables, GSIs, streams, TTL and
-   * PITR at its next wake. Nothing is ever removed.
+   * The tables, in any form that `db.createFrom()` accepts, except a file path. After it changes, each object adds the missing tables,
+   * GSIs, vector indexes, streams, TTL and PITR at its next wake. Nothing is ever removed.
    */
   static template: string | object | undefined;
   /** The options of `db.streams.subscribe()` for {@link onStream}. In `onFailure`, `this` is the object. */
   static stream: SubscribeOptions | undefined;
   /**
-   * Lets the database split over many objects of this class, by size and by load, while it serves requests. After the first split, it
-   * cannot be removed.
+   * Lets the database split over many objects of this class, by size and by load, while it serves requests. It is a preview.
+   *
+   * After the first split, it cannot be removed. Requests would fail with `InternalServerError`, and `destroy()` and `Snowglobe.open()`
+   * with `SpreadRequiredError`, until you add it again.
    */
   static spread: SpreadOptions | undefined;
   /**
@@ -168,8 +170,10 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   }
 
   /**
-   * The id of the object that callers `connect()` to. It is `this.ctx.id`, except in the other shards of a spread database. Use it to identify
-   * the tenant in {@link options} and {@link onStream}, but not in the constructor: a new shard learns it afterwards.
+   * The id of the object that callers `connect()` to. It is `this.ctx.id`, except in the other shards of a spread database. Use it to
+   * identify the tenant in {@link options} and {@link onStream}, but not in the constructor: a new shard learns it afterwards.
+   *
+   * Do not rely on the id's `name`, which local workerd omits when an alarm wakes the object.
    */
   get rootId(): IdOf<State> {
     return this.#rootId as IdOf<State>;
@@ -185,19 +189,37 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return this.#host.instance.doc;
   }
 
-  /** Override it to return options of `Snowglobe.open()`, such as `credentials` or an `encryptionKey` from `this.env`. */
+  /**
+   * Override it to return options of `Snowglobe.open()`, such as `archive`, `credentials` or an `encryptionKey` from `this.env`. It runs
+   * at each wake, and cannot use the database. `storage`, `durability`, `readOnly`, `version` and `upgrade` are not supported.
+   *
+   * A tenant that gets its first `encryptionKey` serves no request until its data is encrypted.
+   *
+   * Leave out `cluster` and auto scaling. These simulations delay the template and {@link onStream}, and lose their state at an
+   * eviction.
+   */
   options(): ObjectOptions | Promise<ObjectOptions> {
     return {};
   }
 
   /**
-   * Define it to serve offline sync, which is a preview. The object adds the synchronized tables, their streams and `SnowglobeSync`. Like
-   * {@link options}, it runs at each wake, and cannot use the database; its rules can.
+   * Define it to serve offline sync, which is a preview. Like {@link options}, it runs at each wake, and cannot use the database. Its
+   * rules can, and should read through the `doc` that they receive.
+   *
+   * The object adds the synchronized tables and `SnowglobeSync`, also to an existing tenant. A definition in `static template` takes
+   * precedence.
+   *
+   * A table that declares no stream gets a `KEYS_ONLY` stream, which {@link onStream} skips while the table is synchronized. To get
+   * images later, declare the stream, replace it with UpdateTable, and change `epoch`. Rounds fail while a stream is disabled, and
+   * replicas reload if records expire unread. Failures and filters of {@link onStream} do not affect replicas.
    */
   // biome-ignore lint/suspicious/noExplicitAny: an override chooses the type of its users.
   syncOptions?(): SyncOptions<any> | Promise<SyncOptions<any>>;
 
-  /** Define it to receive the changes of all tables with a stream, as a Lambda function does: at least once, and in order for each item. */
+  /**
+   * Define it to receive the changes of all tables with a stream, as a Lambda function does: at least once, and in order for each item.
+   * That includes its own writes. A record's `eventSourceARN` identifies its table.
+   */
   onStream?(event: StreamEvent): HandlerAnswer | Promise<HandlerAnswer>;
 
   /** Define it to handle the alarm of {@link setAlarm}. It is retried with exponential backoff until it succeeds. */
@@ -229,6 +251,10 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
 
   /**
    * Serves a replica's POST request, or its WebSocket for hints. `user` is the authenticated user, or undefined if nobody is signed in.
+   * A Worker can call it by RPC, except for a socket.
+   *
+   * A socket stores `user`, which must be small plain data, and reconnects periodically to renew it. `authorize` runs before each hint,
+   * so a revoked user gets none, and their replica empties at its next poll.
    *
    * @throws TypeError if the class has no {@link syncOptions}, or `user` is invalid
    */
@@ -243,8 +269,10 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
   }
 
   /**
-   * Deletes everything that the object has stored, and its alarm, and ends its live queries. The next call finds a new database. With
+   * Deletes everything that the object has stored, including your own keys and the alarm, and ends its requests and live queries. With
    * `spread`, it does so for every shard. An archive gets the last writes and is retained, unless `archive` is `'delete'`.
+   *
+   * The next request creates a new database, but your constructor runs again only after an eviction.
    */
   destroy(): Promise<void>;
   // As a generic overload, it lets a subclass override the method with a parameter of its own.
@@ -253,7 +281,10 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return this.#host.destroy(options);
   }
 
-  /** The RPC method that `connect()` calls. Its frames are opaque, and one can carry several requests: an override must return the result unchanged. */
+  /**
+   * The RPC method that `connect()` calls. Its arguments and result are opaque, so an override must pass them on unchanged. One call can
+   * carry several requests: count them with `onRequest`.
+   */
   snowglobe(frame: Uint8Array, hint?: string): Promise<Uint8Array> {
     return this.#host.execute(frame, hint) as Promise<Uint8Array>;
   }

@@ -16,7 +16,10 @@ export type {
   SyncUser,
 } from '../integrations/sync/server/types.js';
 
-/** Creates the server for replicas of `snowglobe/sync` (preview). The database must have {@link syncTable}. */
+/**
+ * Creates the server for replicas of `snowglobe/sync`, which is a preview. The database must have {@link syncTable}. `User` is the
+ * type of the `user` that the rules receive.
+ */
 export function createSyncServer<User extends SyncUser = SyncUser & Attributes>(
   options: SyncServerOptions<User>,
 ): SyncServer<User> {

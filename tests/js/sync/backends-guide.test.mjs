@@ -15,7 +15,7 @@ import { openClient, partition, startSite, TASKS, TableName, verdicts } from './
 
 /** Replacing `remote` with `local` points the recipe at a test's server. */
 async function importRecipe(t, file, remote = '', local = '') {
-  const code = filesOf(await page('sync'))[file];
+  const code = filesOf(await page('preview/sync'))[file];
   assert.ok(code.includes(remote));
   // Within the checkout, so that its imports resolve.
   const folder = await mkdtemp(join(import.meta.dirname, '..', '.examples-'));

@@ -5,7 +5,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { filesOf, page } from '../../support/manual.mjs';
 import { add, IF_EXISTS, key, pushOf, put, range, setUp, template, verdicts } from './server-support.mjs';
 
-const recipe = async (name, file) => import(`data:text/javascript,${encodeURIComponent(filesOf(await page(name))[file])}`);
+const recipe = async (file) => import(`data:text/javascript,${encodeURIComponent(filesOf(await page('preview/sync'))[file])}`);
 
 test('a rule that reads sees the earlier writes of its push', async (t) => {
   const query = { TableName: 'Tasks', KeyConditionExpression: '#l = :l', ExpressionAttributeNames: { '#l': 'list' } };
@@ -15,7 +15,7 @@ test('a rule that reads sees the earlier writes of its push', async (t) => {
 });
 
 test("the guide's counter has no duplicates under concurrent writers, and keeps conditions", async (t) => {
-  const world = await setUp(t, await recipe('sync', 'rules.mjs'));
+  const world = await setUp(t, await recipe('rules.mjs'));
   await Promise.all(range(4, (id) => world.send(pushOf([put(id)], `writer ${id}`), world.instance())));
   assert.deepEqual((await world.items()).flatMap(({ number }) => number?.N ?? []).sort(), ['1', '2', '3', '4']);
   const response = await world.push([put(9, {}, IF_EXISTS), put(8, { set: { SS: [] } })]);
@@ -40,7 +40,7 @@ test('values round-trip, conditions merge, and a bug is no verdict', async (t) =
 
 test("the guide's migration translates an old write", async (t) => {
   const Movie = { ...template[0], TableName: 'Movie' };
-  const world = await setUp(t, { template: [Movie], ...(await recipe('schema', 'migration.mjs')) });
+  const world = await setUp(t, { template: [Movie], ...(await recipe('migration.mjs')) });
   await world.db.createTable(Movie);
   const update = { TableName: 'Movie', UpdateExpression: 'ADD rating :one', ConditionExpression: 'rating = :one' };
   await world.push([put(1, { rating: { N: '1' } }, { TableName: 'Movie' }), add(1, update)]);
@@ -53,7 +53,7 @@ test("the guide's migration translates an old write", async (t) => {
 });
 
 test("the guide's erasure leaves no state, and replicas reload", async (t) => {
-  const [world, { eraseLog, eraseReceipts }] = [await setUp(t), await recipe('sync', 'erase.mjs')];
+  const [world, { eraseLog, eraseReceipts }] = [await setUp(t), await recipe('erase.mjs')];
   const reader = world.reader();
   await world.push([put(1)]);
   await reader.sync();

@@ -85,7 +85,7 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
   let packed;
   let manual;
   before(async () => {
-    [server, packed, manual] = await Promise.all([startPostgres(), packedProject(), page('shared-stores')]);
+    [server, packed, manual] = await Promise.all([startPostgres(), packedProject(), page('preview/shared-stores')]);
     await chmod(DENO, 0o755);
     for (const name of DRIVERS.Deno) await copyPackage(name, packed.project);
     await cp(new URL('instance.mjs', import.meta.url), join(packed.project, 'instance.mjs'));

@@ -51,12 +51,13 @@ export interface ConnectionOptions {
 
 /** A Durable Object that stores a range of partition key hashes. */
 export interface Shard {
-  /** The object's name in its namespace. */
+  /** The object's name in its namespace. Shards other than the root are named `snowglobe-shard:ID:NUMBER`. */
   readonly name: string;
-  /** The first and the last hash of the range, in hexadecimal. */
+  /** The first hash of the range, in hexadecimal. */
   readonly from: string;
+  /** The last hash of the range, in hexadecimal. */
   readonly to: string;
-  /** The size of its items and index entries. */
+  /** The size of its items and index entries, in bytes. */
   readonly bytes: number;
   /** All that the object stores, including stream records and obsolete data. An object of an earlier release reports `bytes`. */
   readonly storedBytes: number;

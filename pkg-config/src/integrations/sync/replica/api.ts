@@ -11,6 +11,7 @@ import type { Methods } from './owner.js';
 
 /** The items of one partition key. */
 export interface Partition {
+  /** A table of the replica's template. */
   TableName: string;
   /** The partition key only. */
   Key: Attributes;
@@ -22,61 +23,75 @@ export interface SyncStatus {
   pending: number;
   /** The number of rejected writes. */
   rejected: number;
-  /** The error of the last round, if it has failed. */
+  /** The error of the last round, if it has failed wholly or in part. */
   error: { name: string; message: string } | undefined;
-  /** A partition is current if it is `loaded` and not stale. */
+  /** The subscribed partitions. One is current if it is `loaded` and not stale. Fields that do not apply are absent. */
   subscriptions: (Partition & {
+    /** Whether its items have arrived, or the server has denied access. */
     state: 'loading' | 'loaded' | 'denied';
-    /** Set if its items are not from the same state of the server as those of the current partitions. */
+    /** Set if it keeps its items, but they may be older than those of the current partitions. */
     isStale?: boolean;
-    /** Set if the user may read it, but not write it. */
+    /** Set if `authorize` returned `'read'`, so that the server will reject writes. */
     isReadOnly?: boolean;
-    /** The changes that a long pull has stored and that are not visible yet, and their bytes as JSON. */
+    /** The changes that a long pull has stored but not yet made visible, and their bytes as JSON. The total is not known. */
     progress?: { items: number; bytes: number };
-    /** Why its last pull failed, while the server was reachable. */
+    /** Why its last pull failed although the server was reachable, or why it is held back. */
     error?: { name: string; message: string };
   })[];
-  /** The pending write that fails although the server is reachable. The later ones wait for it. */
+  /** The pending write that fails repeatedly although the server is reachable. Later writes wait until it passes or is withdrawn. */
   stuckWrite?: { id: string; error: { name: string; message: string } };
-  /** When a pull was last complete, in epoch milliseconds. A change of this field alone causes no event. */
+  /**
+   * When a pull was last complete, in epoch milliseconds. After an opening, it can be ten minutes too early. A change of this field
+   * alone causes no event.
+   */
   pulledAt?: number;
 }
 
-/** A local write that no round has settled. */
+/** A local write in the replica's outbox. */
 export interface PendingWrite {
+  /** Identifies the write for `withdraw()` and `dismiss()`. */
   id: string;
-  /** In plain values. A single write has one action. */
+  /** The write's actions, in plain values. A single put, update or delete has one. */
   TransactItems: { Put?: Attributes; Update?: Attributes; Delete?: Attributes; ConditionCheck?: Attributes }[];
   /** Set on a pending write after `withdraw()`. */
   isWithdrawn?: boolean;
 }
 
-/** A local write that the server has not applied. */
+/** A local write that was rejected or withdrawn, and that the replica has undone. */
 export interface RejectedWrite extends PendingWrite {
+  /** The reason for the rejection. */
   error: { name: string; message: string };
 }
 
-/** Controls the synchronization of a replica. */
+/** `db.sync`, which controls the synchronization of a replica. */
 export interface Sync {
-  /** Adds a partition to the replica. It is durable and idempotent, and needs no network. */
+  /** Adds a partition to the replica. It is durable and idempotent, needs no network, and does not wait for the items. */
   subscribe(partition: Partition): Promise<void>;
-  /** Removes a partition. Its items leave once it has no pending writes. */
+  /** Removes a partition from the replica. Its items are removed once it has no pending writes. */
   unsubscribe(partition: Partition): Promise<void>;
-  /** Runs a whole round that starts after the call. Unless everything is pushed and pulled, it rejects, and keeps its progress. */
+  /**
+   * Runs a round that starts after the call, and resolves when everything is pushed and pulled. Otherwise it rejects, and keeps its
+   * progress. A write that the server rejects does not fail the round.
+   */
   now(): Promise<void>;
+  /** Returns the current status. `db.on('sync', handler)` reports the later ones. */
   status(): Promise<SyncStatus>;
-  /** The pending writes, oldest first. */
+  /** Returns the pending writes, oldest first. A write stays pending until its partitions are pulled, so the server may already have it. */
   pending(): Promise<PendingWrite[]>;
-  /** The rejected writes, oldest first. */
+  /** Returns the rejected writes that have not been dismissed, oldest first. */
   rejected(): Promise<RejectedWrite[]>;
   /** Deletes a rejected write. */
   dismiss(id: string): Promise<void>;
-  /** Stops sending a pending write. A round then rejects it with WithdrawnException, unless the server has already applied it. */
+  /**
+   * Durably stops sending a pending write. Unless the server has already applied it, a round then rejects it with `WithdrawnException`,
+   * and also rejects the writes that depend on it.
+   */
   withdraw(id: string): Promise<void>;
   /**
-   * Pushes the pending writes, closes the replica in all tabs, and deletes it. With `discard`, it deletes it without pushing.
+   * Pushes the pending writes, closes the replica in all tabs, and deletes it. With `discard: true`, it deletes the replica as it is.
    *
-   * @throws UnsavedWritesException if a write is pending or rejected; nothing is deleted then
+   * @throws UnsavedWritesException if a write cannot be pushed, or is rejected and not dismissed. Nothing is deleted then, and `cause`
+   * is the round's error.
    */
   signOut(options?: { discard?: boolean }): Promise<void>;
 }

@@ -17,24 +17,31 @@ export type { SyncTransport } from './transport.js';
 /** A worker releases its lock when it disconnects, and that must not overtake the result of `signOut()`. */
 const DISCONNECT_MS = 250;
 
-/** The options of {@link openReplica}. */
+/**
+ * The options of {@link openReplica}. They include those of `Snowglobe.open()` in `snowglobe/core`, except `readOnly` and
+ * `cluster.thresholds`. For a replica, `persistentStorage` defaults to true.
+ */
 export interface ReplicaOptions extends Omit<OpenOptions, 'template' | 'upgrade' | 'readOnly'>, LinkOptions {
-  /** The id that the server authenticates. No other user can open the replica. */
+  /** The user's `id` on the server. No other user can open the replica, so give each user's replica its own `name`. */
   user: string;
-  /** The CreateTable requests of the synchronized tables. */
+  /** The CreateTable requests of the tables, all of which are synchronized. The replica uses only their keys and secondary indexes. */
   template: readonly object[];
   /** Runs when `version` has increased. It cannot write items. */
   upgrade?(db: Replica, fromVersion: number): unknown;
-  /** Whether rounds run after writes, hints and reconnections, and periodically. Default: true. */
+  /**
+   * Whether rounds run after writes, hints and reconnections, and periodically. Failed rounds are retried with a backoff of up to 15
+   * seconds. If it is false, call `sync.now()` to synchronize. Default: true.
+   */
   auto?: boolean;
-  /** The interval of periodic rounds; ten times that while a WebSocket is open. Default: 30,000. */
+  /** The interval of periodic rounds, in milliseconds. It is ten times as long while the WebSocket is open. Default: 30,000. */
   pollMs?: number;
 }
 
 /** A database whose writes are sent to a server, and which receives the changes of its subscribed partitions. */
 export type Replica = Snowglobe & {
+  /** Controls the subscriptions, the rounds and the outbox. */
   readonly sync: Sync;
-  /** Calls `handler` with each new status, until the returned function is called. */
+  /** Calls `handler` with each status after the current one, until the returned function is called. */
   on(event: 'sync', handler: (status: SyncStatus) => void): () => void;
 };
 

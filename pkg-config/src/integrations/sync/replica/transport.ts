@@ -6,7 +6,12 @@ import { backgroundTimeout, clearHostTimeout, deadlineTimer, elapsedMs } from '.
 import { type Envelope, HINT, MESSAGE_BYTES_MAX, syncError, type WirePartition } from '../protocol.js';
 import { plainKey } from '../values.js';
 
-/** Replaces the built-in HTTP transport. */
+/**
+ * Replaces the built-in HTTP transport and its WebSocket.
+ *
+ * To deliver hints as server-sent events, send one from the server's `onChange()` to the users who may read the partition. In
+ * `watch()`, call `wake` on the `open` and `message` events of an `EventSource`.
+ */
 export interface SyncTransport {
   /** Delivers a message to the server's `handle()`, and resolves to its response. */
   send(text: string): Promise<string>;
@@ -14,10 +19,11 @@ export interface SyncTransport {
   watch?(partitions: { TableName: string; Key: Record<string, unknown> }[], wake: () => void): () => void;
 }
 
+/** How a replica reaches its server. */
 export interface LinkOptions {
-  /** The server's route, for POST requests and for the WebSocket. */
+  /** The server's route, for POST requests and for the WebSocket that delivers hints. Without a socket, the replica polls. */
   readonly url?: string | { readonly href: string } | undefined;
-  /** Called for each POST request. A WebSocket cannot send headers. */
+  /** Returns the headers of each POST request. The WebSocket cannot send them, and needs a cookie or a query string instead. */
   readonly headers?: (() => HeaderList | Promise<HeaderList>) | undefined;
   /** Replaces `url` and `headers`. */
   readonly transport?: SyncTransport | undefined;
