@@ -1,4 +1,4 @@
-// The package with the reactive proxies of Vue and Svelte, and the ElectroDB recipe of docs/web.md.
+// The package with the reactive proxies of Vue and Svelte, and the ElectroDB recipe of docs/reference/compatibility.md.
 
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
@@ -8,7 +8,7 @@ import { build } from 'esbuild';
 import { Snowglobe } from 'snowglobe';
 import { compileModule } from 'svelte/compiler';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
-import { files } from '../support/web-guide.mjs';
+import { files, snippet } from '../support/web-guide.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 
@@ -34,6 +34,7 @@ const MODEL = {
 };
 const SOURCES = {
   ...files,
+  'notes.js': snippet('reference/compatibility', "from 'electrodb'"),
   'tables.js': `export const template = ${JSON.stringify(APP)}`,
   'model.js': `export const model = ${JSON.stringify(MODEL)}`,
 };

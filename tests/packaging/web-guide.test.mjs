@@ -1,4 +1,4 @@
-// The files of docs/web.md and docs/tabs.md, with the default settings of Vite and SvelteKit.
+// The files of docs/guide/browser.md, with the default settings of Vite and SvelteKit.
 
 import assert from 'node:assert/strict';
 import { readdir, readFile, rename } from 'node:fs/promises';
@@ -8,7 +8,7 @@ import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { ANY_PORT, toolProject, VITE } from '../support/tool-project.mjs';
 import { files, snippet, workerFiles } from '../support/web-guide.mjs';
 
-const DEVELOPMENT = snippet('web', 'import.meta.hot') + snippet('web', 'openConsole');
+const DEVELOPMENT = snippet('guide/browser', 'import.meta.hot') + snippet('guide/browser', 'openConsole');
 const IN_PAGE = { ...files, 'db.js': files['db.js'] + DEVELOPMENT };
 const IN_WORKER = { ...files, ...workerFiles, 'db.js': workerFiles['db.js'] + DEVELOPMENT };
 
@@ -146,7 +146,7 @@ describe('the guides for browsers', () => {
   /** Serves a build, under the minimum Content Security Policy if it is static. */
   async function serve(t, name) {
     if (APPS[name].isKit) return previews[name];
-    const headers = { 'content-security-policy': snippet('hosts', 'script-src').trim() };
+    const headers = { 'content-security-policy': snippet('reference/compatibility', 'script-src').trim() };
     const body = await readFile(inProject(name, 'dist/index.html'));
     return serveSite(t, { '/': { body, headers } }, inProject(name, 'dist'));
   }

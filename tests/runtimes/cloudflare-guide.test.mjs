@@ -24,7 +24,7 @@ let app;
 before(async () => {
   app = await cloudflareProject(nodeLts);
   await app.write(files);
-  for (const name of ['adapters', 'recovery']) await app.write(filesOf(await page(name)));
+  for (const name of ['reference/adapters', 'recovery']) await app.write(filesOf(await page(name)));
   await app.write({ 'src/spread.ts': filesOf(await page('preview/spread'))['src/index.ts'] });
   await app.write({ 'src/synced.ts': filesOf(await page('preview/sync'))['src/synced.ts'] });
 });

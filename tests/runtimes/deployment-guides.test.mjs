@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { delimiter, join } from 'node:path';
+import { basename, delimiter, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsClient } from 'aws4fetch';
@@ -68,8 +68,8 @@ const PROGRAMS = {
     for (const runtime of ['node', 'deno run -A', 'bun --no-install'])
       assert.equal(await shell('sync', `${runtime} sync.mjs`), 'ada\nConditionalCheckFailedException\n', runtime);
   },
-  async directory() {
-    assert.equal(await shell('directory', '. ./run.sh'), '1\n2\n3\n');
+  async server() {
+    assert.equal(await shell('server', '. ./run.sh'), '1\n2\n3\n');
   },
   async cloudflare(t, section) {
     const printed = await (await fetch(await wranglerDev(t, 'cloudflare'), { method: 'POST' })).text();
@@ -87,12 +87,19 @@ const PROGRAMS = {
   },
 };
 
+/** The pages in the table of deployments: their paths under docs/, by their names. */
+async function deploymentPages() {
+  const [, section] = (await page('guide/deployments')).split('## Choose a deployment');
+  const [table] = /(^\|.*\n)+/m.exec(section);
+  const links = [...table.matchAll(/^\|[^|]+\|[^|]*\]\(([\w./-]+)\.md\)/gm)];
+  return Object.fromEntries(links.map(([, link]) => [basename(link), join('guide', link)]));
+}
+
 test('every deployment has a page that starts with a program', async () => {
-  const [table] = /(^\|.*\n)+/m.exec(await page('deployments'));
-  const names = [...table.matchAll(/^\|[^|]+\|[^|]*\]\(([\w-]+)\.md\)/gm)].map(([, name]) => name);
-  // Browsers run that of web.md: see tests/support/web-guide.mjs.
-  assert.deepEqual(names, ['web', ...Object.keys(PROGRAMS)]);
-  for (const name of names) {
+  const pages = await deploymentPages();
+  // Browsers run that of browser.md: see tests/support/web-guide.mjs.
+  assert.deepEqual(Object.keys(pages).sort(), ['browser', ...Object.keys(PROGRAMS)].sort());
+  for (const name of Object.values(pages)) {
     const isProgram = ({ code }) => /^import .+ from 'snowglobe/m.test(code);
     assert.ok(blocksOf(firstSection(await page(name))).some(isProgram), name);
   }
@@ -100,7 +107,8 @@ test('every deployment has a page that starts with a program', async () => {
 
 for (const [name, run] of Object.entries(PROGRAMS)) {
   test(`${name}.md: the first program runs`, { timeout }, async (t) => {
-    const section = firstSection(await page(name));
+    const pages = await deploymentPages();
+    const section = firstSection(await page(pages[name]));
     await write(name, section);
     await run(t, section);
   });

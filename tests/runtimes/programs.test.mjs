@@ -127,7 +127,7 @@ describe('the packed package', () => {
       assert.ok(!existsSync(join(packed.installed, path)), path);
   });
 
-  test('Bun: an executable outside the project finds the module beside it, or embeds it as docs/hosts.md says', async () => {
+  test('Bun: an executable outside the project finds the module beside it, or embeds it as the manual says', async () => {
     const outside = join(packed.project, '..');
     const executable = join(outside, 'bin', 'app');
     const compile = (file) =>
@@ -138,7 +138,7 @@ describe('the packed package', () => {
       return resultOf(executable, [], outside, environment()).finally(() => rename(join(outside, 'hidden'), packed.project));
     };
 
-    await writeFile(join(packed.project, 'embed.js'), filesOf(await page('hosts'))['embed.js']);
+    await writeFile(join(packed.project, 'embed.js'), filesOf(await page('reference/compatibility'))['embed.js']);
     await writeFile(join(packed.project, 'embedded.mjs'), "import './embed.js'; import './run.mjs';");
     await compile('embedded.mjs');
     assert.deepEqual(await start(), EXPECTED);

@@ -11,7 +11,7 @@ import { filesOf, page } from './manual.mjs';
 import { nodeLts } from './node-lts.mjs';
 import { packedProject } from './packed.mjs';
 
-export const guide = await page('servers');
+export const guide = await page('guide/frameworks');
 
 /** Next.js takes port 0 for its default. */
 async function freePort() {

@@ -16,7 +16,10 @@ import type { DatabaseStatus } from './status/types.js';
 
 type Members = 'documentClient' | 'clientConfig' | 'requestHandler' | 'fetch' | 'live' | 'on' | 'close';
 
-/** A handle on a database that another thread serves. `Snowglobe.connect()` also has streams, forks and the simulator. */
+/**
+ * A handle on a database that another thread serves. It lacks `streams`, forks and the simulator: use those in the worker, or
+ * through `Snowglobe.connect()`.
+ */
 export interface SnowglobeConnection
   extends Operations,
     AsyncDisposable,
@@ -72,9 +75,13 @@ class ConnectionHandle extends Handle<Target> {
 }
 
 /**
- * Returns a handle on the database that a worker serves. It connects at the first request, live query or `ready()`, and queues requests
- * until the database is open. A function is only called then, and the worker that it returns is terminated by `close()`. In WebKit,
- * it is called again when the page returns from the back/forward cache.
+ * Returns a handle on the database that a worker serves, without loading the wasm module. It connects at the first request,
+ * live query or `ready()`, and queues requests and retries as `Snowglobe.lazy()` does. If the worker cannot open the database,
+ * requests get its error, with the same `reason`.
+ *
+ * If `port` is a function, it is called on first use and for each retry, and `close()` flushes and terminates the worker that
+ * it returned. In WebKit, it may be called again after the back/forward cache: see docs/reference/adapters.md#web-workers. If
+ * you pass a port or a worker itself, `close()` only disconnects.
  */
 export function connect(port: Port | (() => Port | Promise<Port>), options?: ConnectOptions): SnowglobeConnection;
 /** For a worker that serves a replica, `connect<Replica>()` also declares `db.sync` and the event `sync`. */

@@ -107,7 +107,23 @@ type Promised<Methods> = {
     : never;
 };
 
-/** A database that another thread owns. The methods whose results only the owner knows return promises. */
+/**
+ * A remote database: one from {@link Snowglobe.connect}, or one whose tab or process is not the owner. It differs from a local
+ * one:
+ *
+ * - The methods of `metrics` and `faults`, a fault's `strikes` and `clear()`, and most methods of `cluster` return promises, so
+ *   always await them. A malformed argument to `cluster` or `faults` throws synchronously. Ignored rejections are logged.
+ * - `cluster.describe()`, `trace()`, `on()` and `watch()`, and `streams.subscribe()`, stay synchronous. They reflect awaited
+ *   `cluster` calls and table changes, but the time and the positions of replicas can lag by 0.1 seconds.
+ * - `fork()` and `at()` copy a whole snapshot, without backups, PITR, idempotency tokens or `setNetwork()` changes. Virtual
+ *   time and `cluster` options are kept, but on a virtual clock, a TTL computed from `Date.now()` restarts. Over a port, a
+ *   clock function becomes the real clock.
+ * - Exports and imports use the owner's buckets.
+ * - `shake()` needs a local database, so pass it `await db.fork()`.
+ *
+ * Arguments must be structured-cloneable. Errors keep their class and `reason`, and their `cause` is a copy. `storage` events
+ * reach all tabs. A connection does not transfer `credentials`, so give the keys to your SDK client.
+ */
 export type ConnectedSnowglobe = {
   readonly cluster: Promised<Pick<Cluster, 'contributors' | 'leaderOf'>>;
   readonly faults: Promised<Pick<Faults, 'next' | 'loseKey'>>;
@@ -237,9 +253,20 @@ export class Snowglobe {
   }
 
   /**
-   * Returns a handle synchronously, without any I/O. It opens the database at the first request, live query or `ready()`. Requests are
-   * queued until it is open and upgraded, or rejected with the opening error. Until then, `httpEndpoint()` and the synchronous methods of
-   * `cluster`, `faults` and `metrics` throw.
+   * Takes the options of {@link Snowglobe.open}, and returns a handle synchronously, without any I/O. The first request, live
+   * query, subscription or `ready()` opens the database. `documentClient()`, `clientConfig()` and `on()` do not.
+   *
+   * Requests wait in call order until the template and the upgrade are applied, and are lost if the page closes first. Until
+   * then, `httpEndpoint()` and the synchronous methods of `cluster`, `faults` and `metrics` throw. `close()` completes the queued
+   * requests, and never opens an unused handle. A `storage` handler that is added before the database opens is also notified of
+   * an outage in progress, such as a full quota.
+   *
+   * If opening fails, requests, live queries and `ready()` get its error. That error is final for the handle, except in these
+   * cases, where the next use retries with backoff:
+   *
+   * - a `ModuleLoadError`;
+   * - a conflict with the options of another tab or process;
+   * - a `StorageError` with the reason `busy`, `failed`, `full` or `taken`, or outside browsers `denied`.
    */
   static lazy(options?: OpenOptions): LazySnowglobe {
     return new LazyDatabase(Snowglobe, options) as unknown as LazySnowglobe;
@@ -439,10 +466,14 @@ export class Snowglobe {
   }
 
   /**
-   * Connects to a database that another thread serves with `serve()`. It has all methods of a local database, but those of
-   * `cluster`, `faults` and `metrics` that run in the owner return promises.
+   * Connects to a database that another thread serves with `serve()`, using the first server that responds. The result has all
+   * methods of a local database, with the differences of {@link ConnectedSnowglobe}.
    *
-   * @throws TypeError if `port` is no port; the error of the opening; Error if the port closes, the owner has another protocol version, or `timeoutMs` passes
+   * Connections can share a port, and `close()` only disconnects. After the last one closes, an idle Node worker exits. In Deno
+   * and Bun, call `db.serve()` again before you reconnect.
+   *
+   * @throws TypeError if `port` is not a port; the error with which the database failed to open; Error if the worker fails, the
+   * port closes, the protocol versions differ, or `timeoutMs` passes
    */
   static async connect(port: Port, options?: ConnectOptions): Promise<ConnectedSnowglobe> {
     const { connect } = await lazyModule('tabs');
@@ -452,7 +483,10 @@ export class Snowglobe {
     return new Snowglobe(connection, settingsOf(inheritedOptions(connection.options))) as ConnectedSnowglobe;
   }
 
-  /** Handles a web request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. */
+  /**
+   * Handles a Fetch API request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. Without the
+   * option `credentials`, every caller has full access. The response has no `content-length` header.
+   */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
     return answerFetch(isCore ? this.endpoint : withStatusRoute(this.endpoint, this), input, init);
   }

@@ -1,4 +1,4 @@
-// The capability table. It drives the rejection of unsupported methods and options, the model test and the matrix in docs/deployments.md.
+// The capability table. It drives the rejection of unsupported methods and options, the model test and the matrix in docs/reference/compatibility.md.
 // The engine rejects requests, and the methods of core test `isCore` so that the bundler drops their code: tests/js/capabilities checks both.
 
 /** `browser` is IndexedDB, `object` a `SnowglobeObject`, and `worker` a shared store in a Cloudflare Worker. `core` combines with a storage. */

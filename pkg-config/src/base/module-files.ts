@@ -14,6 +14,7 @@ type Address = URL | string;
  * throws where there is no `import.meta`.
  */
 export interface ModuleAddresses {
+  /** The URL of the wasm file. */
   readonly whole: () => Address;
   /** @deprecated Ignored: the module is a single file. */
   readonly parts?: Parts;

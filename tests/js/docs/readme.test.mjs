@@ -38,9 +38,12 @@ const SPECIAL = {
       process.exit();`,
     prints: ['data: {"Items":[{"year":2013,"title":"Rush","rating":8.1}],"Count":1}'],
   },
-  'docs/adapters.md: Custom adapters': { prints: /^. pass 16\n. fail 0$/m },
+  'docs/reference/adapters.md: Custom adapters': { prints: /^. pass 16\n. fail 0$/m },
   // The module has been loaded by then, from where the package has it.
-  'docs/hosts.md: Bundlers': { last: 'console.log((await db.listTables()).TableNames);', prints: ["[ 'Movie' ]"] },
+  'docs/reference/compatibility.md: Bundlers': {
+    last: 'console.log((await db.listTables()).TableNames);',
+    prints: ["[ 'Movie' ]"],
+  },
 };
 
 async function pages() {

@@ -31,9 +31,9 @@ async function known(attempt) {
   return names.split(', ');
 }
 
-test('operations.md lists every operation, and each is implemented', async () => {
+test('compatibility.md lists every operation, and each is implemented', async () => {
   const { operationNames } = await load('database/client/operations.js');
-  const documented = await rows('operations');
+  const documented = await rows('reference/compatibility');
   const db = await Snowglobe.open({ storage: 'memory' });
   for (const name of operationNames) {
     assert.ok(documented.has(name), `no row for ${name}`);
@@ -41,7 +41,7 @@ test('operations.md lists every operation, and each is implemented', async () =>
     await db[method]({}).catch((error) => assert.notEqual(error.name, 'UnknownOperationException', name));
   }
   await db.close();
-  assert.match(await page('operations'), new RegExp(`all ${operationNames.length} operations`));
+  assert.match(await page('reference/compatibility'), new RegExp(`all ${operationNames.length} operations`));
 });
 
 test('options.md and cli.md have every option of a database and of the command', async () => {

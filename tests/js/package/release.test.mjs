@@ -35,7 +35,7 @@ test('the manifests, lock files, changelog and guides have one version', async (
     'Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
     'fuzz/Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
     'CHANGELOG.md': /^## (\S+)/m,
-    'docs/installing.md': /snowglobe-([\d.]+)\.tgz/,
+    'docs/guide/deployments.md': /snowglobe-([\d.]+)\.tgz/,
   };
   for (const [file, pattern] of Object.entries(places)) assert.equal(pattern.exec(await read(file))?.[1], version, file);
   for (const file of ['CHANGELOG.md', 'docs/upgrading.md']) assert.ok((await read(file)).includes(`\n| ${version} |`), file);

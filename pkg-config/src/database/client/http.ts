@@ -21,8 +21,9 @@ export interface HttpRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
-  /** Those of its URL, for DescribeEndpoints. Default: `http:`, and the `Host` header. */
+  /** The scheme of the request's URL, for DescribeEndpoints. Default: `http:`. */
   readonly protocol?: string | undefined;
+  /** The host of the request's URL, for DescribeEndpoints. Default: the `Host` header. */
   readonly host?: string | undefined;
   /** If true, most responses omit `x-amz-crc32`, and the host adds it. */
   readonly isSummedByHost?: boolean;
@@ -169,7 +170,7 @@ export class HttpChannel {
   }
 }
 
-/** A database as an HTTP server sees it. */
+/** Executes parsed HTTP requests on a database. Most servers can use `db.fetch()` instead. */
 export class HttpEndpoint {
   private readonly channel: HttpChannel;
 

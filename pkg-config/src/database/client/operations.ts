@@ -109,7 +109,7 @@ type Method<Input, Answer> = {
 // biome-ignore lint/suspicious/noConfusingVoidType: a parameter of type void is one that may be left out.
 type Input<Shape> = Record<never, never> extends Shape ? Shape | void : Shape;
 
-/** The operations, camelCased. */
+/** The DynamoDB and DynamoDB Streams operations as methods, such as `putItem()`. They take and return DynamoDB JSON. */
 export type Operations = {
   [Name in keyof AllOperations as Uncapitalize<Name>]: Method<Input<AllOperations[Name]['input']>, Output<Name>>;
 };

@@ -5,27 +5,33 @@ export interface StorageOperation {
 }
 
 /**
- * A key-value store for a database, with string keys and binary values. Any object with these methods works. The package provides
- * `MemoryStorage`, `DirectoryStorage`, `DurableObjectStorage`, `DenoKvStorage`, `PostgresStorage`, `R2Storage` and `S3Storage`;
- * in browsers, pass `'indexeddb'` or `'opfs'`.
+ * A key-value store for a database, with string keys and binary values. Any object with these methods works:
+ * docs/reference/adapters.md has an example, and lists the built-in adapters.
  *
- * A write must be durable when its promise resolves. Errors reach the caller of `flush()`, `close()` or `open()` unchanged, and
- * previously stored data stays valid. The built-in adapters throw `StorageError`.
+ * A write must be durable when its promise resolves, and the caller may then reuse its buffer. Calls can be concurrent, but
+ * they modify the same key only in a shared store.
+ *
+ * When the storage is full, reject with the system's error, such as `ENOSPC`, or with `new StorageError('full', message)`.
+ * Errors reach the caller of `flush()`, `close()` or `open()` unchanged, and previously stored data stays valid. The built-in
+ * adapters throw `StorageError`.
  */
 export interface StorageAdapter {
-  /** The largest value that `put` accepts, in bytes. Unlimited if absent. */
+  /**
+   * The largest value that `put` accepts, in bytes. Unlimited if absent. Set it if calls are billed, because data may otherwise
+   * be stored in parts of 16 KB.
+   */
   readonly maxValueBytes?: number;
   /** Returns the value of a key, or undefined. */
   get(key: string): Promise<Uint8Array | undefined>;
   /** Sets the value of a key atomically: a reader sees either the old value or the new one. */
   put(key: string, value: Uint8Array): Promise<void>;
-  /** Deletes a key. A missing key is not an error. */
+  /** Deletes a key, even if the storage has no free space. A missing key is not an error. */
   delete(key: string): Promise<void>;
   /** Returns all keys that begin with `prefix`, in ascending order. */
   list(prefix: string): Promise<string[]>;
-  /** Applies all operations atomically. */
+  /** Applies all operations atomically. An operation without a `value` deletes its key. */
   batch(operations: readonly StorageOperation[]): Promise<void>;
-  /** Releases locks and connections. */
+  /** Releases locks and connections. It is called when the last database of this adapter closes, or fails to open. */
   close?(): Promise<void>;
 
   /** Enables `getRange`. Without it, a method of that name is assumed to be unrelated and is never called. */
@@ -37,19 +43,23 @@ export interface StorageAdapter {
   getRange?(key: string, offset: number, length: number): Promise<Uint8Array | undefined>;
 
   /**
-   * Sets the value of a key only if the key does not exist, atomically, and returns whether it did. With it, any number of instances can
-   * read and write a database. Reads and listings must then be strongly consistent.
+   * Sets the value of a key only if the key does not exist, atomically, and returns whether it did. This makes the storage a
+   * shared store, in which any number of instances can read and write a database. `get` and `list` must then be strongly
+   * consistent, and `batch` need not be atomic.
+   *
+   * `Snowglobe.open()` probes the method, and ignores one that throws or returns no boolean. A plain Cloudflare Worker needs it,
+   * because its requests cannot wait for each other's I/O.
    */
   create?(key: string, value: Uint8Array): Promise<boolean>;
 
-  /** True if there can be no other writer while it is open. Otherwise the database checks for one after each write. */
+  /** True if there can be no other writer while the adapter is open. It turns off fencing, and enables `append` and `sync`. */
   readonly isExclusive?: boolean;
   /**
    * Appends bytes to a value, creating it if needed. Allowed only if `isExclusive` is true. If absent, each commit is a separate
    * `put`.
    */
   append?(key: string, bytes: Uint8Array): Promise<void>;
-  /** The maximum length to which `append` grows a value. Defaults to `maxValueBytes`. */
+  /** The maximum length to which `append` grows a value, in bytes. Defaults to `maxValueBytes`. */
   readonly maxAppendedBytes?: number;
   /**
    * Resolves when all writes are on disk. Implement it for hosts that resolve `put` early but hold back outgoing messages until

@@ -11,6 +11,8 @@ import type { Folder } from './folder.js';
  * Storage adapter for a directory, in Node, Bun and Deno. Each value is a file that is written under a temporary name, flushed
  * and renamed, so a crash leaves either the old or the new value. Batches are made atomic by a journal that is replayed on the
  * next open. A lock file excludes other processes.
+ *
+ * For one database, `storage: { directory }` is enough. To open several databases in a directory, pass them the same instance.
  */
 export class DirectoryStorage implements StorageAdapter {
   readonly maxValueBytes = 8 * 1024 * 1024;

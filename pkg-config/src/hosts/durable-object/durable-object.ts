@@ -152,7 +152,10 @@ export function listWithValues(
     : storage.list(prefix);
 }
 
-/** Storage adapter for a Durable Object, whose singleton makes it the only writer: `new DurableObjectStorage(ctx.storage)`. */
+/**
+ * Storage adapter for a Durable Object: `new DurableObjectStorage(ctx.storage)`. Prefer `SnowglobeObject`, unless your object
+ * must extend another class.
+ */
 export class DurableObjectStorage implements StorageAdapter {
   readonly maxValueBytes = MAX_VALUE_BYTES;
   readonly maxAppendedBytes = GROWING_BYTES_MAX;
@@ -247,8 +250,11 @@ export class DurableObjectStorage implements StorageAdapter {
   }
 
   /**
-   * Moves the large values of a database into a SQL table, where they are faster to read. The database may be open. Each call moves up to 32 MB,
-   * and resolves to true once all are moved. From the first call on, earlier releases reject the database as `newer`.
+   * Moves the large values of a database into a SQL table, where they are faster to read. The database may be open, and the
+   * adapter's `list()` and `get()` include the table. From the first call on, earlier releases reject the database as `newer`.
+   *
+   * Each call moves up to 32 MB, and resolves to true once all values are moved. For a large database, call it in successive
+   * requests or alarms.
    *
    * @throws TypeError in an object without SQLite; StorageError
    */

@@ -12,11 +12,14 @@ import { PresenceWatch } from './presence-watch.js';
 import { isOwnerMessage, type OwnerMessage, PROTOCOL, type SharedOptions, type StoredIdentity } from './protocol.js';
 import { isPort, isStub, onWorkerError, type Port, PortTransport } from './transport.js';
 
-/** The options of `Snowglobe.connect()`. */
+/** The options of `Snowglobe.connect()`, and of `connect()` from `snowglobe/connect`. */
 export interface ConnectOptions {
-  /** How long to wait for the other side to open and serve the database. By default there is no timeout. */
+  /** How long to wait for the other side to open and serve the database, in milliseconds. By default, there is no timeout. */
   timeoutMs?: number;
-  /** Receives the progress of the opening, if the other side passes a function to `Snowglobe.serve()`. */
+  /**
+   * Receives the progress while the database opens. For that, the worker must pass a function to `Snowglobe.serve()`:
+   * `(onProgress) => Snowglobe.open({ ...options, onProgress })`.
+   */
   onProgress?: ProgressHandler;
 }
 
