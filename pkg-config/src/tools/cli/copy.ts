@@ -7,6 +7,7 @@ import { type Client, EndpointClient, endpointFromEnvironment } from './client.j
 import { CopyState } from './copy-state.js';
 import { isAws } from './credentials.js';
 import { parseFilter } from './filter.js';
+import { accessTopic, encryptionTopic, endpointTopic } from './help-topics.js';
 import { type KeyFlags, keyHelp, keyOptions, readKeys } from './keys.js';
 import { LocalClient } from './local-client.js';
 import { RateLimiter } from './rate-limiter.js';
@@ -16,24 +17,30 @@ import { integer, UsageError } from './usage.js';
 const help = `Usage: snowglobe copy TABLE... --from URL (--data DIR | --to URL | --file FILE) [options]
 
 Copy tables with their indexes, settings and items. The source is never modified.
-Rerun the same command to resume an interrupted copy. Table names can contain *, as in 'shop-*'.
+Rerun the same command to resume an interrupted copy. Table names can contain '*', as in 'shop-*'.
 
   --from URL              source endpoint, or 'aws' (default AWS_ENDPOINT_URL)
   --data DIR              copy to the database in this directory
   --name NAME             database name within the directory (default snowglobe)
   --no-compression        write uncompressed data to --data
   --key-file FILE         ${keyHelp}
-  --to URL                copy to this endpoint, such as http://127.0.0.1:8000
+  --to URL                copy to this endpoint, such as http://127.0.0.1:8000, but not to AWS
   --access-key ID:SECRET  credentials for --to, if it requires them (default $SNOWGLOBE_ACCESS_KEY)
   --file FILE             write a snapshot for Snowglobe.restore()
   --region NAME           source region (default AWS_REGION)
   --limit N               maximum number of items to copy per table
   --filter TEXT           copy only matching items: "year > 2000 and begins_with(title, 'The')"
-  --keys FILE             copy only the items whose keys are in this file (JSON or CSV)
+  --keys FILE             copy only the items whose keys are in this file (in any format of 'import')
   --segments N            parallel scan segments per table (default 4)
   --read-units N          maximum read capacity units per second
   -h, --help              show this help
-`;
+
+--filter is a filter expression with inline values. Quote strings, and put backquotes around
+names that are not plain identifiers.
+
+${endpointTopic}
+${accessTopic}
+${encryptionTopic}`;
 
 export async function copyTables(args: string[]): Promise<void> {
   const { values, positionals: names } = parseArgs({

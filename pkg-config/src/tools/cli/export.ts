@@ -7,6 +7,7 @@ import { createGzip } from 'node:zlib';
 import { CsvItemWriter } from '../../base/formats/csv-writer.js';
 import type { Item } from '../../base/formats/item.js';
 import { JsonItemWriter, type JsonOutputFormat } from '../../base/formats/write-items.js';
+import { directoryTopic, endpointTopic } from './help-topics.js';
 import { writeOutputFile } from './output-file.js';
 import { Progress } from './progress.js';
 import { Spool } from './spool.js';
@@ -17,10 +18,15 @@ const help = `Usage: snowglobe export --table TABLE [options]
 
 Write a table's items to a file or to stdout.
 
-${targetHelp}  --out FILE        output file, compressed if its name ends in .gz (default stdout)
+${targetHelp}  --out FILE        output file, compressed with gzip if its name ends in .gz (default stdout)
   --format FORMAT   json, jsonl, dynamodb (AWS's export format) or csv (default: from the extension, or jsonl)
   -h, --help        show this help
-`;
+
+If --out is a regular file in a writable directory, only a complete export replaces it.
+A killed command leaves 'FILE.*.partial' behind.
+
+${directoryTopic}
+${endpointTopic}`;
 
 type Format = JsonOutputFormat | 'csv';
 const FORMATS = ['json', 'jsonl', 'dynamodb', 'csv'];

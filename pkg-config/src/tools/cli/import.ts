@@ -8,6 +8,7 @@ import { ATTRIBUTE_TYPES, type AttributeType } from '../../base/formats/item.js'
 import type { InputFormat, ReadOptions } from '../../base/formats/read-items.js';
 import { excerpt, visible } from '../../base/formats/visible.js';
 import { BatchWriter, InvalidItemError } from './batch-writer.js';
+import { directoryTopic, encryptionTopic, endpointTopic } from './help-topics.js';
 import { type ImportEntry, ImportTally } from './import-tally.js';
 import { readItemFile } from './input.js';
 import { KeyIndex } from './key-index.js';
@@ -24,11 +25,14 @@ or Zstandard. '-' reads stdin.
 ${targetHelp}  --format FORMAT   json, dynamodb, csv or ion (default: detected)
   --encoding NAME   character encoding, such as windows-1252 (default UTF-8 or UTF-16)
   --columns A,B,C   column names for a CSV file without a header
-  --types A=T       DynamoDB type of a CSV column, such as S, N, BOOL or SS (repeatable)
-  --decimal SIGN    decimal separator in a CSV file: . or ,
-  --null TEXT       CSV cell that stands for NULL, such as null or n/a
+  --types A=T       DynamoDB type of a CSV column, such as S, N, BOOL or SS: 'tags=SS' (repeatable)
+  --decimal SIGN    decimal separator in a CSV file: '.' or ','
+  --null TEXT       CSV cell that stands for NULL, such as null or n/a; such an index key is omitted
   -h, --help        show this help
-`;
+
+${directoryTopic}
+${endpointTopic}
+${encryptionTopic}`;
 
 const FORMATS = ['json', 'dynamodb', 'csv', 'ion'];
 

@@ -32,6 +32,7 @@ const help = `snowglobe: a DynamoDB-compatible database and emulator
   snowglobe archive   list, verify or prune an archive
 
 Run 'snowglobe COMMAND --help' for the options of a command.
+The exit code is 2 for invalid options and 1 for other failures.
 
 ${serveHelp}`;
 

@@ -8,6 +8,7 @@ import { withOwnerOf } from '../../hosts/directory/file-owner.js';
 import { makeFolder, writeFile } from '../../hosts/directory/folder-files.js';
 import { realFileSystem } from '../../hosts/directory/folder-host.js';
 import { type DataFlags, dataOptions, defaultName, nameHelp } from './data-directory.js';
+import { directoryTopic } from './help-topics.js';
 import { keyHelp, readKeys } from './keys.js';
 import { count, UsageError } from './usage.js';
 
@@ -18,7 +19,10 @@ const commonHelp = `  --data DIR        the directory of the database
   --name NAME       ${nameHelp}
   --key-file FILE   ${keyHelp}
   -h, --help        show this help
-`;
+
+The checkpoints of a concurrent writer can make this command fail.
+
+${directoryTopic}`;
 
 const verifyHelp = `Usage: snowglobe verify --data DIR [options]
 
@@ -29,6 +33,7 @@ ${commonHelp}`;
 const salvageHelp = `Usage: snowglobe salvage --data DIR --to DIR [options]
 
 Copy the readable data of a damaged database into a new one, and list what is lost. The original is not changed.
+The exit code is 0 even if data was lost.
 
   --to DIR          a new or empty directory for the copy
   --in-place        instead of --to: drop the damaged blocks from the original, for good

@@ -15,12 +15,15 @@ const help = `Usage: snowglobe rehearse PLAN [options]
 
 Simulate a plan's load against its tables, in memory. Report hot keys, throttling and AWS cost.
 
-  --requests N            maximum number of requests to simulate per design (default 1000000)
+  --requests N            approximate number of requests to simulate per design (default 1000000)
   --parameter NAME=VALUE  set a parameter of the plan's template (repeatable)
   --json                  print the report as JSON
-  --html FILE             also write the report as an HTML page
+  --html FILE             also write the report as a self-contained HTML page
   --record URL            print a plan derived from this endpoint's traffic in the last three hours
   -h, --help              show this help
+
+A plan is JSON in UTF-8 or UTF-16, with optional comments and trailing commas: see docs/reference/rehearsals.md.
+The exit code is 2 if the plan is invalid.
 `;
 
 type Rehearsal = typeof import('../rehearsal/rehearsal.js');

@@ -21,13 +21,16 @@ The command finds the database in AWS_ENDPOINT_URL_DYNAMODB. An exit code other 
 
   --template PATH         create tables from a template, such as CloudFormation or serverless.yml (repeatable)
   --parameter NAME=VALUE  set a template parameter (repeatable)
-  --setup COMMAND         run this shell command once, to create tables and items for all runs
+  --setup COMMAND         run this shell command once, after the templates, to write fixtures for all runs
   --faults A,B            the kinds of fault to inject (default extended)
   --seeds N               maximum number of runs, not counting those that shrink a failure
   --seed N                seed for all random choices (default 1)
   --plan JSON             run once with exactly these faults, as printed in a failure message
-  --timeout SECONDS       kill a command that makes no request for this long (default 60)
+  --timeout SECONDS       kill and fail a run that makes no request for this long (default 60)
   -h, --help              show this help
+
+The exit code is 1 if a run or the setup fails or no request is made, 2 if the program cannot start,
+and 128 plus the signal if it is interrupted. For the kinds of fault, see docs/guide/testing-consistency.md.
 `;
 
 const NAME = 'shake';

@@ -4,6 +4,7 @@ import type { DatabaseStatus, ResourceUsage, ShardStatus } from '../../api/statu
 import { sizeOf } from '../../base/formats/sizes.js';
 import { EndpointClient, endpointFromEnvironment, parseBody, reasonOf, responseError } from './client.js';
 import { DataDirectory, dataOptions, nameHelp } from './data-directory.js';
+import { accessTopic, directoryTopic } from './help-topics.js';
 import { keyHelp } from './keys.js';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
@@ -12,9 +13,9 @@ const TIMEOUT_MS = 20_000;
 const FILES_ONLY =
   "This is the status of a read-only opening. It omits the archive and a running application's problems, which need --endpoint, or followers and write permission.";
 
-const help = `snowglobe status: show the health of a server or a directory
+const help = `Usage: snowglobe status [options]
 
-  snowglobe status [options]
+Show the health of a server or a directory.
 
   --endpoint URL          the server (default AWS_ENDPOINT_URL, or ${DEFAULT_ENDPOINT})
   --access-key ID:SECRET  sign with this key (default $SNOWGLOBE_ACCESS_KEY, or the AWS credentials)
@@ -25,7 +26,12 @@ const help = `snowglobe status: show the health of a server or a directory
   --json                  print the result of db.status() as JSON
 
 It exits with code 1 if the database has a problem, or the server does not respond.
-`;
+
+--data shows an application's problems and its archive only if the application uses followers.
+Otherwise the command opens the database read-only, reports on that instance, and says so.
+
+${directoryTopic}
+${accessTopic}`;
 
 const options = {
   ...dataOptions,

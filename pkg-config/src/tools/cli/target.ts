@@ -14,7 +14,7 @@ export const targetOptions = {
   region: { type: 'string' },
 } as const;
 
-export const targetHelp = `  --table TABLE     table name
+export const targetHelp = `  --table TABLE     the name of an existing table
   --data DIR        use the database in this directory
   --name NAME       ${nameHelp}
   --no-compression  write uncompressed data to --data

@@ -11,6 +11,7 @@ import { prune, removeHistory } from '../../../database/archive/retention.js';
 import { withoutSuperseded } from '../../../database/archive/rivals.js';
 import type { ArchiveId } from '../../../database/archive/types.js';
 import { verifyArchive } from '../../../database/archive/verification.js';
+import { archiveTopic } from '../help-topics.js';
 import { keyHelp, keyOptions, readKeys } from '../keys.js';
 import { Progress } from '../progress.js';
 import { count, integer, UsageError } from '../usage.js';
@@ -23,21 +24,33 @@ const CONCURRENT_SOURCES = 48;
 
 const help = `Usage: snowglobe archive ${COMMANDS.join('|')} --archive URL [options]
 
-  list    show each database with its name, last upload, verdict and the times that can be restored
-  verify  check all checksums, and that no value is missing. With a key, also decrypt each value
-  prune   apply the retention period. What leaves the window is deleted by a run at least 12 hours later
-  choose  make one incarnation the history of its database. The others stay restorable
-  remove  erase one incarnation with its backups
+Inspect or maintain an archive, also while its databases are running. An incarnation is one
+history of a database: see docs/reference/archive.md.
 
-  --archive URL    ${locationHelp}
-  --from ID        only this database (default: all). For list and verify, also a name
-  --incarnation ID for choose and remove: as list shows it
-  --force          for remove: also if it is the only live incarnation
-  --json           for list: print one JSON object per line
-  --key-file FILE  for list and verify: ${keyHelp}
-  --days N         for prune: the retention period (default: each incarnation's own)
-  -h, --help       show this help
-`;
+  list    check each incarnation, and show its name, state, last upload, restorable times and verdict.
+          It needs a key only for encrypted names
+  verify  check all checksums, and that no value is missing. With a key, also decrypt each value
+  prune   apply the retention period, and name the ancestors of deleted databases that stay.
+          What leaves the window is deleted by a run at least 12 hours later
+  choose  make one incarnation the history of its database. The others stay restorable
+  remove  erase one incarnation with its backups. If it was live, those that it replaced are live again
+
+  --archive URL     ${locationHelp}
+  --from ID         only this database (default: all). For list and verify, also a name
+  --incarnation ID  for choose and remove: as list shows it
+  --force           for remove: also if it is the only live incarnation
+  --json            for list: print a line of JSON for each incarnation
+  --key-file FILE   for list and verify: ${keyHelp}
+  --days N          for prune: the retention period (default: each incarnation's own)
+  -h, --help        show this help
+
+'verify' exits with 1 on damage or an empty archive. 'list' exits with 1 if the latest state of a live
+incarnation lacks objects. For other problems, alert on its 'verdict': 'ok', 'warning' or 'critical'.
+
+The fields of --json are 'id', 'name' (null without its key), 'incarnation', 'state', 'origin', 'parent',
+'verdict', 'problems', 'lastUpload', 'earliest', 'latest', 'gaps', 'shards', 'backups' and 'destroyed'.
+
+${archiveTopic}`;
 
 export async function archiveCommand(args: string[]): Promise<void> {
   const { values, positionals } = parseArgs({

@@ -5,6 +5,7 @@ import { openBucket } from '../../../api/archive-bucket.js';
 import type { ArchiveBucket } from '../../../database/archive/bucket.js';
 import { isoTime } from '../../../database/archive/errors.js';
 import { listArchives } from '../../../database/archive/histories.js';
+import { archiveTopic, encryptionTopic } from '../help-topics.js';
 import { keyHelp, keyOptions, readKeys } from '../keys.js';
 import { Progress } from '../progress.js';
 import { count, UsageError } from '../usage.js';
@@ -16,19 +17,24 @@ const NAMES_SHOWN = 10;
 const help = `Usage: snowglobe restore --archive URL --data DIR [options]
 
 Restore all tables of an archived database. It never overwrites data, and only reads the archive.
-Rerun the same command to resume an interrupted restore.
+Rerun the same command to resume an interrupted restore. It prints the time of the last commit.
 
   --archive URL     ${locationHelp}
-  --from ID         its ID or name, as 'snowglobe archive list' shows it (default: the only one)
-  --at TIME         a time with its zone, such as 2026-03-01T14:30:00Z, or Unix time (default latest)
+  --from ID         the source's ID or name, as 'snowglobe archive list' shows it (default: the only one)
+  --at TIME         'latest' (the default), ISO 8601 with a zone, such as 2026-03-01T14:30:00Z,
+                    or Unix seconds or milliseconds
   --incarnation ID  selects among databases that had the same ID (default: the one written last)
   --occurrence N    selects among the states at a time that a jump of the clock has repeated
-  --data DIR        the directory of the new database
+  --data DIR        the directory of the new database, which must have no items
   --name NAME       its name within the directory (default snowglobe)
   --key-file FILE   ${keyHelp}
   --no-compression  write uncompressed data
   -h, --help        show this help
-`;
+
+If there are several keys, the first encrypts the new database.
+
+${archiveTopic}
+${encryptionTopic}`;
 
 export async function restoreCommand(args: string[]): Promise<void> {
   const { values } = parseArgs({

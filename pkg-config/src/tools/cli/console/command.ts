@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { EndpointClient, endpointFromEnvironment } from '../client.js';
 import { DataDirectory, dataOptions, nameHelp } from '../data-directory.js';
+import { accessTopic, directoryTopic, endpointTopic } from '../help-topics.js';
 import { keyHelp } from '../keys.js';
 import { bundledConsole, consoleFiles } from '../listener/console-files.js';
 import { startServer } from '../listener/server.js';
@@ -10,10 +11,10 @@ import { LocalUpstream } from './local-upstream.js';
 import { ConsoleProxy } from './proxy.js';
 import { Upstream } from './upstream.js';
 
-const help = `snowglobe console: open the console on a directory or any DynamoDB endpoint
+const help = `Usage: snowglobe console --endpoint URL [options]
+       snowglobe console --data DIR [options]
 
-  snowglobe console --endpoint URL [options]
-  snowglobe console --data DIR [options]
+Open the console on a directory or any DynamoDB endpoint.
 
   --endpoint URL          the endpoint, such as http://127.0.0.1:8787/acme, or 'aws' (default AWS_ENDPOINT_URL)
   --access-key ID:SECRET  sign with this key (default $SNOWGLOBE_ACCESS_KEY, or the AWS credentials)
@@ -25,7 +26,10 @@ const help = `snowglobe console: open the console on a directory or any DynamoDB
   --port N                port on 127.0.0.1 (default: any free port)
 
 It prints a URL with a random token. The credentials stay in this process.
-`;
+
+${directoryTopic}
+${endpointTopic}
+${accessTopic}`;
 
 const options = {
   ...dataOptions,

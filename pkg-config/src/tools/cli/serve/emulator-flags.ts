@@ -4,9 +4,9 @@ import { integer, UsageError, withoutSingleDashNames } from '../usage.js';
 
 export const emulatorHelp = `The flags of other emulators are accepted too:
 
-  DynamoDB Local: -port N, -dbPath DIR, -inMemory, -sharedDb, -cors ORIGINS, -delayTransientStatuses,
+  DynamoDB Local  -port N, -dbPath DIR, -inMemory, -sharedDb, -cors ORIGINS, -delayTransientStatuses,
                   -optimizeDbBeforeStartup, -disableTelemetry, -help, -version
-  dynalite:       --path DIR, --createTableMs N, --updateTableMs N, --deleteTableMs N
+  dynalite        --path DIR, --createTableMs N, --updateTableMs N, --deleteTableMs N
 `;
 
 /** The options that have no counterpart among those of `snowglobe serve`. */

@@ -8,6 +8,7 @@ import type { ServedBuckets } from '../../server/buckets.js';
 import type { TableDelays } from '../../server/table-delays.js';
 import { readAccessKeys } from '../access-keys.js';
 import { DAYS_MAX, locationHelp } from '../archive/location.js';
+import { accessTopic, archiveTopic, encryptionTopic } from '../help-topics.js';
 import { keyHelp, keyOptions } from '../keys.js';
 import { bundledConsole } from '../listener/console-files.js';
 import { assignment, integer, UsageError } from '../usage.js';
@@ -16,7 +17,10 @@ import type { SeparateOptions } from './separate-databases.js';
 
 export const serveHelp = `Usage: snowglobe serve [options]
 
-Serve a database and its console over HTTP.
+Serve a database and its console over HTTP, until SIGINT or SIGTERM. When it is ready, it prints
+'listening on http://127.0.0.1:8000'. AWS clients need only that endpoint and placeholder credentials.
+Other clients must send AWS's headers, such as 'content-type: application/x-amz-json-1.0' and
+'x-amz-target: DynamoDB_20120810.ListTables'.
 
   --port N                port to listen on (default 8000; 0 picks a free port)
   --host HOST             address to listen on (default 127.0.0.1)
@@ -31,7 +35,7 @@ Serve a database and its console over HTTP.
   --archive-days N        number of days that can be restored (default 35)
   --archive-interval-ms N
                           delay before a write is uploaded (default 10000)
-  --archive-restart       upload a new archive, and make it the database's history
+  --archive-restart       upload a full copy, and make it the database's history (pass it only once)
   --restore-if-empty      restore from --archive first if --data has no database
                           (a preview: overlapping deployments need a shared store)
   --no-archive            do not warn that --data had an archive
@@ -42,7 +46,7 @@ Serve a database and its console over HTTP.
   --regions A,B           serve multiple regions; requests are routed by the region in their signature
   --region-latency A-B    simulated latency between regions, in milliseconds: 80 or 60-90
   --separate-databases    serve a separate database for each access key and region
-  --max-databases N       maximum number of separate databases (default 64)
+  --max-databases N       maximum number of separate databases (default 64, at most 10000)
   --console-key ID        show the separate database of this access key in the console
   --seed N                seed for all generated IDs and random choices
   --latency A-B           simulated latency between replicas, in milliseconds: 5 or 1-20
@@ -50,19 +54,26 @@ Serve a database and its console over HTTP.
   --transient-states      keep tables CREATING, UPDATING and DELETING for a few seconds, as AWS does
   --faults SEED           inject random replica crashes, pauses and network partitions from this seed
   --control               let local programs use forks at /db/NAME, inject faults and read cluster events over HTTP
-  --max-forks N           maximum number of forks with --control (default 256)
+  --max-forks N           maximum number of forks with --control (default 256, at most 10000)
   --console DIR           serve the console from this directory ('none' disables it)
   --template PATH         create missing tables from a template, such as CloudFormation or serverless.yml (repeatable)
   --parameter NAME=VALUE  set a template parameter (repeatable)
   --buckets DIR           use each subdirectory as an S3 bucket for import and export
   --access-key ID:SECRET  require requests to be signed with this key (repeatable; default $SNOWGLOBE_ACCESS_KEY)
-  --private               allow only loopback origins; with --access-key, require a key on every route
-  --cors ORIGINS          allow only these origins: https://a.example,http://localhost:5173
-  --verbose               log each API request
+  --private               allow only loopback origins, and validate the Host header;
+                          with --access-key, require a key on every route
+  --cors ORIGINS          allow only these origins: https://a.example,http://localhost:5173 (repeatable)
+  --verbose               log the time, operation and status of each API request
   -h, --help              show this help
   -v, --version           show the package version
 
-${emulatorHelp}`;
+--followers, --read-only and --archive cannot be combined with --regions or --separate-databases,
+nor --archive with --read-only. For keys, origins and routes, see docs/reference/access.md.
+
+${emulatorHelp}
+${accessTopic}
+${archiveTopic}
+${encryptionTopic}`;
 
 const EXCLUSIVE = [
   ['memory', 'data'],
