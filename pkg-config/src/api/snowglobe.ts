@@ -88,7 +88,12 @@ import { runTransfers } from './transfers.js';
 
 type Item = Record<string, AttributeValue>;
 
-/** Options of {@link Snowglobe.open}. All are optional. */
+/**
+ * {@link Snowglobe.open} takes an `OpenOptions` object. An invalid or unknown option causes a `TypeError` that names it.
+ *
+ * Relative paths are resolved once, when the database is opened, so a later `process.chdir()` has no effect. A handle from
+ * {@link Snowglobe.lazy} opens at its first request.
+ */
 export interface OpenOptions extends DatabaseOptions, SchemaOptions<Snowglobe> {}
 
 /** Identifies the database for {@link Snowglobe.delete}, with the defaults of {@link Snowglobe.open}. */
@@ -492,8 +497,8 @@ export class Snowglobe {
   }
 
   /**
-   * Returns an independent copy of this database in memory. Its clock starts at this database's time. It has no faults, subscriptions or
-   * event handlers.
+   * Returns an independent copy of this database in memory. It inherits the options, but persists nothing. Its clock starts at
+   * this database's time. It has no faults, subscriptions or event handlers.
    */
   async fork(): Promise<Snowglobe> {
     this.shards?.checkMethod('fork');
@@ -750,6 +755,7 @@ export class Snowglobe {
     }
   }
 
+  /** Closes the database at the end of the scope of `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

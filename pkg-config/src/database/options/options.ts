@@ -16,23 +16,28 @@ import { budgetHost } from './memory-budget.js';
 
 /** The simulated network between replicas. By default it has no latency and no loss. */
 export interface NetworkOptions {
-  /** Minimum and maximum latency of a message, in milliseconds. */
+  /**
+   * The minimum and maximum one-way latency in milliseconds, up to a day; default `[0, 0]`. A get takes one round trip, and a put
+   * takes two.
+   */
   latencyMs?: [min: number, max: number];
-  /** Fraction of messages that are dropped: at least 0 and below 1. */
+  /** The fraction of messages that are dropped and retransmitted, from 0 (the default) to less than 1. */
   loss?: number;
-  /** Fraction of messages that are reordered, from 0 to 1. */
+  /** The fraction of messages that are delivered out of order, from 0 (the default) to 1. */
   reorder?: number;
 }
 
 /** Options of the simulated cluster. */
 export interface ClusterOptions {
-  /** The number of availability zones, each with one replica of each partition. It is always 3. */
+  /** The number of Availability Zones, each with one replica of each partition. It must be 3. */
   zones?: number;
-  /** The simulated network. `db.cluster.setNetwork()` changes it later. */
+  /** The simulated network between replicas. `db.cluster.setNetwork()` changes it later. */
   network?: NetworkOptions;
   /** Throttles requests that exceed the capacity of a table, an index or a partition, as AWS does. Off by default. */
   throttling?: boolean;
-  /** Passes through CREATING, UPDATING and similar states before ACTIVE, as AWS does. Off by default. */
+  /**
+   * Tables pass through states such as `CREATING` and `UPDATING`, and their updates are rate limited, as on AWS. Off by default.
+   */
   transientStates?: boolean;
   /** Intervals and sizes that trigger elections, splits and size limits. */
   thresholds?: ThresholdOptions;
@@ -41,11 +46,11 @@ export interface ClusterOptions {
 /** Intervals and sizes that trigger elections, splits and size limits. */
 export interface ThresholdOptions {
   /**
-   * The leader's heartbeat interval in milliseconds; default 1,500. Failover takes about three intervals, and all other election
-   * timeouts scale with it.
+   * The leader's heartbeat interval during a fault, from 10 to 60,000 milliseconds; default 1,500. Failover takes about three
+   * intervals, and all other election timeouts scale with it.
    */
   heartbeatMs?: number;
-  /** The size at which a partition is split, in bytes; default 10 GB, as on AWS. */
+  /** The size in bytes at which a partition splits, at least 10,000; default 10 GB, as on AWS. */
   splitBytes?: number;
   /**
    * Maximum size of an item collection in a table with local secondary indexes, in bytes; default 10 GB, as on AWS. Writes beyond
@@ -56,7 +61,9 @@ export interface ThresholdOptions {
 
 /** The secret, session token and principal of an access key. */
 export interface KeySecret {
+  /** The secret with which requests are signed. */
   secretAccessKey: string;
+  /** The session token that requests with this key must send. */
   sessionToken?: string;
   /**
    * The ARN by which resource policies identify the key's owner, such as `arn:aws:iam::123456789012:user/alice`. Defaults to the
@@ -84,13 +91,13 @@ export type StorageOption =
 export interface ArchiveOptions {
   /** The bucket: a directory, or an adapter with `create()`, such as `R2Storage` or `S3Storage`. */
   storage: { directory: string } | StorageAdapter;
-  /** The number of days for which every second stays restorable; default 35. */
+  /** The retention period, during which every second stays restorable: from 1 to 3,650 days; default 35. */
   days?: number;
-  /** How many milliseconds after a write its upload starts; default 10,000. */
+  /** The delay before a write is uploaded, in milliseconds, up to a day; default 10,000. */
   intervalMs?: number;
   /**
-   * Restores the latest state at the opening, if the directory has no database of this name. It is a preview: overlapping deployments
-   * need a shared store.
+   * Restores the latest archived state on opening, if the directory has no database of this name. Off by default. This is a
+   * preview: overlapping deployments need a shared store instead.
    */
   restoreIfEmpty?: boolean;
 }
@@ -115,7 +122,9 @@ export interface ArchiveHost {
 
 /** Progress of opening a database, in bytes. A backfill raises `total`, but `done / total` never decreases. */
 export interface Progress {
+  /** The bytes processed so far. */
   done: number;
+  /** The bytes to process, as far as they are known. */
   total: number;
 }
 
@@ -124,9 +133,12 @@ export type ProgressHandler = (progress: Progress) => void;
 
 /** The options of a database, apart from its schema. All are optional. */
 export interface DatabaseOptions {
-  /** The database's name. One storage can hold several databases. */
+  /** Identifies the database within its storage, which can hold several; default `'snowglobe'`. */
   name?: string;
-  /** Where the data is stored. The default, `'auto'`, is IndexedDB in browsers and memory elsewhere. */
+  /**
+   * Where the data is stored: `'memory'`, `'indexeddb'`, `'opfs'`, `{ directory }`, `{ directory, followers: true }` or an
+   * adapter. The default, `'auto'`, is IndexedDB in browsers and **memory elsewhere**.
+   */
   storage?: StorageOption;
   /**
    * When a write is acknowledged: after it is persisted (`'strict'`, the default) or immediately (`'relaxed'`). With `'relaxed'`,
@@ -134,11 +146,15 @@ export interface DatabaseOptions {
    */
   durability?: 'strict' | 'relaxed';
   /**
-   * Opens an existing database without a lock, and writes nothing to its storage. Writes fail with `AccessDeniedException`. Beside a writer,
-   * it serves the state that it opened, or fails with the reason `taken`. Only `Snowglobe.open()` accepts it.
+   * Opens an existing database without a lock, and writes nothing to its storage. Off by default. Writes fail with
+   * `AccessDeniedException`. Beside a writer, it serves the state that it opened, or fails with the reason `taken`. Only
+   * `Snowglobe.open()` accepts it.
    */
   readOnly?: boolean;
-  /** Asks the browser not to evict the site's data, with `navigator.storage.persist()`. It has no effect in workers and on other hosts. */
+  /**
+   * Asks the browser not to evict the site's data, with `navigator.storage.persist()`. Off by default. It has no effect in
+   * workers and on other hosts.
+   */
   persistentStorage?: boolean;
   /** The region in ARNs; default `'local-1'`. HTTP requests use the region in their signature. */
   region?: string;
@@ -147,22 +163,25 @@ export interface DatabaseOptions {
    * digits, otherwise to zeros.
    */
   account?: string;
-  /** Seed for all generated ids and random choices. Random by default. */
+  /**
+   * A non-negative integer that seeds all generated IDs and random choices; random by default. The same seed, options and
+   * requests produce the same responses.
+   */
   seed?: number;
   /**
-   * The database's clock: the host's (`'real'`, the default), a virtual clock, or a function that returns epoch milliseconds. A
-   * virtual clock starts at `virtualEpochMs`, or at `start` with `{ virtual: start }`. It advances with `cluster.advance()`, and
-   * as far as pending requests need.
+   * The time source: `'real'` (the default), `'virtual'`, `{ virtual: start }` or a function that returns epoch milliseconds. A
+   * virtual clock starts at `virtualEpochMs` or at `start`. It advances with `db.cluster.advance()`, and as far as pending
+   * requests need.
    */
   clock?: ClockOption;
   /**
-   * Days of history to retain for every table, from 1 to 35, for restores and time-travel reads. By default, only tables with
-   * point-in-time recovery (PITR) have history.
+   * Enables point-in-time recovery (PITR) and `db.at()` on every table, for 1 to 35 days. By default, only tables that enable
+   * PITR themselves have a history.
    */
   history?: number;
   /**
-   * Uploads the journal and occasional checkpoints to a bucket. It requires a database in a directory or a Durable Object. `false` says
-   * that a former archive is off on purpose.
+   * Backs up a database in a directory or a Durable Object continuously to a bucket. `false` turns a former archive off without a
+   * warning. See docs/guide/backup.md.
    */
   archive?: ArchiveOptions | false;
   /**
@@ -175,26 +194,41 @@ export interface DatabaseOptions {
    * opened with a key. With a list, `[current, ...previous]`, any of the keys opens the database, which then rotates to the first.
    */
   encryptionKey?: EncryptionKey | readonly EncryptionKey[];
-  /** Access keys. If any are given, every request must be signed with one of them. */
+  /**
+   * Access key IDs and their secrets. If any are given, requests must be signed with one of them. See docs/reference/access.md.
+   */
   credentials?: Credentials;
   /**
-   * Limit of the WebAssembly memory that all databases in a process share: 64 MB to 4 GB (the default). Near the limit, writes
-   * fail with `ServiceUnavailable`.
+   * The limit of the WebAssembly memory that all databases in a process share, from 64 MB to 4 GB. The default is the host's
+   * maximum. Near the limit, writes fail with `ServiceUnavailable`. See docs/reference/limits.md#memory.
    */
   memoryLimitBytes?: number;
   /**
-   * The size of a persistent database's cache of blocks and items. The default is 32 MB, or an eighth of `memoryLimitBytes` if that is less; on workerd, 16 MB. `Infinity`
-   * loads all data when the database is opened, which is the default with a virtual clock.
+   * The size of a persistent database's block cache. The default is 32 MB, 16 MB on workerd, or an eighth of `memoryLimitBytes`
+   * if that is less. `Infinity`, the default with a virtual clock, loads all data on opening.
+   *
+   * @remarks A persistent database reads its data on demand, so it can exceed memory, and the size of the cache affects only
+   * latency. Under memory pressure, the cache shrinks unless its size is `Infinity`.
+   *
+   * Allow each hot item's size plus 200 bytes, and 2 % of the uncompressed data for block indexes. Scans do not evict hot items.
+   * Sustained writes also buffer up to half of `cacheBytes`, at most 16 MB. A cache miss reads about 4 KB from a directory or
+   * OPFS, and up to 60 KB elsewhere or with encryption.
    */
   cacheBytes?: number;
   /**
-   * Whether a persistent database compresses what it writes. The default is true, except in IndexedDB. False keeps an uncompressed database
-   * readable by releases without compression, as during a gradual deployment. An encrypted database does not compress.
+   * Compresses stored data with LZ4, unless it is encrypted. The default is `true`, except in IndexedDB, where Chromium's own
+   * compression saves more.
+   *
+   * @remarks Item sizes, capacity and memory limits count uncompressed bytes. `false` keeps an uncompressed database readable by
+   * releases without compression, as during a gradual deployment.
+   *
+   * With either setting, a database reads both compressed and uncompressed data. Merges compress existing data over time, and
+   * never decompress it. To convert a database in either direction, restore a snapshot.
    */
   compression?: boolean;
   /**
-   * In a storage that several instances share: how many milliseconds an eventually consistent read may lag behind the other instances,
-   * and the interval at which live queries and subscriptions poll. The default is 1,000.
+   * In a shared store: how many milliseconds an eventually consistent read may lag behind the other instances, or `Infinity`;
+   * default 1,000. Live queries and subscriptions poll at this interval.
    */
   staleMs?: number;
   /**
@@ -213,8 +247,9 @@ export interface DatabaseOptions {
 /** The options that define a database's schema. */
 export interface SchemaOptions<Database> {
   /**
-   * The tables, in any form that `db.createFrom()` accepts. Missing tables, global and vector indexes, streams, TTL and PITR are added
-   * each time the database is opened. Nothing is changed or removed.
+   * The tables, as an object, an array, JSON, YAML or a path, in any format that `db.createFrom()` accepts. Missing tables,
+   * global and vector indexes, streams, TTL and PITR are added each time the database is opened. Nothing is changed or removed.
+   * See docs/guide/schema.md.
    */
   template?: string | URL | object;
   /**
