@@ -2,7 +2,6 @@
 // CI=true it fails.
 
 import { build, buildKind } from './build.mjs';
-import { generateReference } from './docs.mjs';
 import { browserTestFlags, wasmDevFlags } from './lib/browser-tests.mjs';
 import { biome, Checks, clippy, native, rustfmt, ToolMissing, tsc } from './lib/checks.mjs';
 import { fuzzManifest } from './lib/fuzz.mjs';
@@ -10,6 +9,7 @@ import { inRoot, pkg } from './lib/paths.mjs';
 import { run, runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
 import { main } from './lib/terminal.mjs';
+import { generateReference } from './reference.mjs';
 import { findProgram } from './setup/conda.mjs';
 import { ensureNpm, ensureTools, extraTool } from './setup/npm.mjs';
 import { pythonLinter } from './setup/python.mjs';
@@ -56,7 +56,8 @@ const PACKAGE_CHECKS = {
   'types: tests': () => tsc('tsconfig.tests.json'),
   'types: console': () => tsc('www', 'tsconfig.json'),
   publint,
-  'API reference': generateReference,
+  'generated reference': () => generateReference({ check: true }),
+  'types: reference generators': () => tsc('scripts', 'reference', 'tsconfig.json'),
 };
 
 await main(async () => {
