@@ -5,7 +5,8 @@ import type { RegionNetworkOptions } from '../emulator/regions/region-network.js
 import type { Snowglobe } from './snowglobe.js';
 
 /**
- * The regions that `Snowglobe.openRegions()` opened. Iterable: `const [europe, america] = await Snowglobe.openRegions([...])`.
+ * The regions that `Snowglobe.openRegions()` opened. Iteration follows the order of opening:
+ * `const [europe, america] = await Snowglobe.openRegions([...])`. See docs/reference/emulation.md#global-tables.
  */
 export class Regions implements Iterable<Snowglobe> {
   readonly #joined: JoinedRegions<Snowglobe>;
@@ -28,13 +29,15 @@ export class Regions implements Iterable<Snowglobe> {
     return this.#joined.get(region);
   }
 
-  /** The number of writes overwritten by a later, concurrent write in another region (last writer wins). */
+  /** The number of writes that were overwritten by a region that had not seen them (last writer wins). */
   get lostWrites(): number {
     return this.#joined.lostWrites;
   }
 
   /**
    * Sets the latency between the regions.
+   *
+   * The metric `ReplicationLatency` reports the resulting lag.
    *
    * @throws TypeError for invalid options
    */
@@ -56,7 +59,10 @@ export class Regions implements Iterable<Snowglobe> {
     this.#joined.heal();
   }
 
-  /** Resolves when every reachable region has the others' writes. A virtual clock advances as needed. */
+  /**
+   * Resolves when all regions have stored each other's writes. A virtual clock advances as needed. It skips regions that are cut off, or
+   * whose storage fails or hangs for five seconds.
+   */
   replicated(): Promise<void> {
     return this.#joined.replicated();
   }

@@ -610,6 +610,8 @@ export class Snowglobe {
    * Configures auto scaling of a table's or a GSI's provisioned capacity, as Application Auto Scaling does. Returns the resulting
    * settings. Without `read` and `write`, it changes nothing.
    *
+   * An on-demand table applies the settings once it is provisioned.
+   *
    * @throws TypeError for invalid options; ResourceNotFoundException if there is no such table or index
    */
   async autoscale(options: AutoscaleOptions): Promise<Autoscaling> {

@@ -9,12 +9,28 @@ import { hostIdle } from './host-timers.js';
 import { isSettling } from './settle-order.js';
 import { WeakTimer } from './weak-timer.js';
 
-/** A virtual clock with its start time: a Date or epoch milliseconds. */
+/** A virtual clock with a chosen start time. */
 export interface VirtualClockOption {
+  /** The start time: a Date or epoch milliseconds. */
   virtual: Date | number;
 }
 
-/** A database's clock: the host's, a virtual clock, or a function that returns epoch milliseconds. */
+/**
+ * A database's clock.
+ *
+ * - `'real'` follows `Date`, including a test runner's fake `Date`. Only a real correction of the system clock sets it back. If a test
+ *   installs an earlier `Date` and later restores the real one, the database ignores both jumps, and advances with whichever is
+ *   current.
+ * - `'virtual'` starts at {@link virtualEpochMs}. A persistent database resumes from its stored time.
+ * - `{ virtual: start }` is a virtual clock with another start time.
+ * - A function returns the time in epoch milliseconds.
+ *
+ * `db.cluster.advance()` moves a virtual clock. Otherwise it advances only as far as an awaited call needs: for network latency, a
+ * fault's `delayMs`, or `db.cluster.recovered()`.
+ *
+ * A TTL that is earlier than a virtual clock's start counts relative to real time, so it can be computed from `Date`. Reopening a
+ * persistent database restarts that interval.
+ */
 export type ClockOption = 'real' | 'virtual' | VirtualClockOption | (() => number);
 
 /** The default start time of a virtual clock: 2030-01-01T00:00:00Z. */

@@ -2,16 +2,22 @@
 
 /** One of the three replicas of a partition. */
 export interface ReplicaDescription {
+  /** Identifies it as the target of a fault. */
   id: number;
   /** Its availability zone. */
   zone: string;
-  /** Its role in the partition. `'log'`: it holds the log but no rows. `'down'`: it was killed or paused. */
+  /**
+   * A `'leader'` serves writes and strongly consistent reads, and a `'follower'` eventually consistent reads. `'log'` is a replacement
+   * that has the log but no data yet. `'down'` means killed or paused.
+   */
   role: 'leader' | 'follower' | 'log' | 'down';
   /** Whether it is standing for election. */
   isCandidate: boolean;
-  /** The three log indexes: stored on this replica, stored on a quorum, and visible to reads. */
+  /** The index of the newest log entry that it has stored. */
   appended: number;
+  /** The index of the newest log entry that a quorum has stored. */
   committed: number;
+  /** The index of the newest log entry that is visible to reads. */
   applied: number;
 }
 
@@ -51,8 +57,12 @@ export interface Contributor {
 
 /** The most frequent keys, in descending order and at most 100 per list. The item lists are empty if there is no sort key. */
 export interface Contributors {
+  /** The most accessed partition keys. */
   accessedPartitions: Contributor[];
+  /** The most accessed primary keys. */
   accessedItems: Contributor[];
+  /** The most throttled partition keys. */
   throttledPartitions: Contributor[];
+  /** The most throttled primary keys. */
   throttledItems: Contributor[];
 }

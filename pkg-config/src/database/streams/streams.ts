@@ -130,6 +130,8 @@ export class Streams {
    * Delivers the records that DynamoDB would send to a Kinesis data stream, from every table that has or later enables it as a
    * destination with EnableKinesisStreamingDestination.
    *
+   * For a named subscription, pass the ARN instead of a table name to `listSubscriptions()` and `removeSubscription()`.
+   *
    * @throws TypeError for invalid options
    */
   kinesis(streamArn: string, handler: KinesisHandler, options: KinesisOptions = {}): StreamSubscription {

@@ -29,6 +29,8 @@ const SLOW_MS_MAX = 86_400_000;
  * `db.cluster`: the partitions and replicas of a database, with their events, network, time and faults.
  *
  * If another tab or thread owns the database, every method but `describe`, `trace`, `on` and `watch` runs there and returns a promise.
+ *
+ * A fault lasts until you end it or close the database. Forks inherit none. See docs/reference/emulation.md#cluster.
  */
 export class Cluster {
   private readonly events: ClusterEvents;
@@ -51,6 +53,8 @@ export class Cluster {
   /**
    * Returns the most accessed and most throttled keys of a table or a GSI. The lists are empty until UpdateContributorInsights enables
    * counting.
+   *
+   * The counts start from zero when the database opens.
    *
    * @throws TypeError if there is no such table or index
    */
@@ -135,6 +139,8 @@ export class Cluster {
    * Crashes a replica, or all replicas in a zone. Their stored data remains. `'coordinator'` is the transaction coordinator, which fails
    * over immediately.
    *
+   * {@link restart} ends the fault.
+   *
    * @throws TypeError if there is no such target
    */
   kill(target: ClusterTarget): void {
@@ -190,6 +196,8 @@ export class Cluster {
 
   /**
    * Creates a network partition between two groups of replicas. Clients still reach all of them.
+   *
+   * {@link heal} ends the fault.
    *
    * @throws TypeError if there is no such target
    */
@@ -301,6 +309,8 @@ export class Cluster {
    * Injects random faults for ten seconds: crashed and paused replicas, cut and slow links, and a lost coordinator. The same seed gives
    * the same faults; by default it is random. Requests wait instead of failing, except transactions in flight when their coordinator is
    * lost. Resolves with the seed once all faults are healed and the cluster has recovered.
+   *
+   * A seed reproduces its faults on a virtual clock. To search for bugs in an application, use `shake()` of `snowglobe/testing`.
    *
    * @throws TypeError for invalid options
    */

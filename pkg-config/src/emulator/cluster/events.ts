@@ -35,22 +35,44 @@ export const clusterEventNames = [
   'undeliverable',
 ] as const;
 
-/** The name of an event. */
+/**
+ * The name of an event. Its specific fields of {@link ClusterEvent} are in parentheses.
+ *
+ * - `tableCreated`, `tableDeleted`: a table was created or deleted (`table`).
+ * - `indexFilled`: the backfill of an index is complete (`table`, `index`).
+ * - `staleRead`: a lagging replica served a read (`zone`, `leader`, `committed`, `applied`).
+ * - `throttled`: a request was throttled. It is emitted once per request and reason (`table`, `index`, `reason`).
+ * - `replicaDown`, `replicaUp`: a replica stopped or returned (`zone`, and `reason` if it stopped).
+ * - `leaderLost`: a quorum cannot reach the leader (`ballot`).
+ * - `election`: a replica became the leader, also through `promote()` (`leader`, `former`, `ballot`, `tookMs`, `waited`).
+ * - `steppedDown`, `staleBallot`: a former leader stepped down, or its message was rejected (`ballot`).
+ * - `unavailable`, `available`: a partition lost or regained its quorum (`up`).
+ * - `replicaReplaced`: a replacement joined (`replaced`, `by`, `zone`).
+ * - `replicaCopied`: the replacement has all data.
+ * - `caughtUp`: a returning replica is up to date (`zone`, `missed`).
+ * - `recovered`: a partition is healthy again.
+ * - `split`: a partition was split (`children`, `from`, `reason`).
+ * - `cut`, `healed`: `cut()` or `heal()` was called (its arguments, as `between` and `oneWay`).
+ * - `requestRetried`: a write was resent to a new leader (`message`).
+ * - `messageLost`, `undeliverable`: a message was dropped, or has no recipient (`message`).
+ * - `sentAgain`: log entries were retransmitted.
+ * - `logGap`, `indexGap`: a follower or an index received changes out of order.
+ */
 export type ClusterEventName = (typeof clusterEventNames)[number];
 
-/** An event in the cluster. */
+/** An event in the cluster. The events of a replica have `id`, `partition`, `table` and, in an index, `index`. */
 export interface ClusterEvent {
   /** The event's name. */
   event: ClusterEventName;
   /** When it happened, in milliseconds since 1970. */
   at: number;
-  /** The kind of actor that it concerns. */
+  /** The kind of component that emitted it. A propagator maintains a GSI, a lineage stream shards, and a sweeper TTL. */
   actor: 'router' | 'admin' | 'coordinator' | 'replica' | 'propagator' | 'lineage' | 'sweeper' | 'network';
   /** The id of that actor. */
   id?: number;
   /** The replica's partition; see `cluster.describe()`. */
   partition?: number;
-  /** The table. It is absent if the replica is gone. */
+  /** The table. It is absent if the replica is gone, and for the transaction ledger, a partition that `describe()` omits. */
   table?: string;
   /** The index, if the event is not about the table itself. */
   index?: string;
@@ -59,8 +81,8 @@ export interface ClusterEvent {
   /** For a stale read: the newest log entry that the replica had applied. */
   applied?: number;
   /**
-   * The reason for throttling, such as `TableWriteProvisionedThroughputExceeded`. For a replica that is down: `killed`, `paused`, `corrupt` or
-   * `zone`. For a split: `asked`, `size`, `reads`, `writes` or `warmThroughput`.
+   * The reason for throttling, such as `TableWriteProvisionedThroughputExceeded`. For a replica that is down: `killed`, `paused`,
+   * `corrupt` or `zone`. For a split: `asked` (by `split()`) or `size`, and with throttling also `reads`, `writes` or `warmThroughput`.
    */
   reason?: string;
   /** The kind of message that was lost, was retried with another leader, or arrived for an actor that no longer exists. */
@@ -85,7 +107,7 @@ export interface ClusterEvent {
   up?: number;
   /** The replica that was removed from the replica set. */
   replaced?: number;
-  /** Its replacement. */
+  /** The replica that has replaced it. */
   by?: number;
   /** How many log entries the replica lacked when it returned. */
   missed?: number;

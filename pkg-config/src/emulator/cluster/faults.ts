@@ -8,7 +8,18 @@ import type { Backend } from '../../database/engine/backend.js';
 import { type ControlName, RemoteResult } from '../../database/engine/control.js';
 import type { Engine } from '../../database/engine/engine.js';
 
-/** The errors that a fault can inject. */
+/**
+ * The errors that a fault can inject. They are identical to AWS's, and valid for these requests:
+ *
+ * - `InternalServerError`, `ServiceUnavailable`: every operation. Only these two allow `carriedOut`.
+ * - `ThrottlingException`, `RequestLimitExceeded`: operations that read or write items.
+ * - `ProvisionedThroughputExceededException`: the same, except SearchVectors and BatchExecuteStatement.
+ * - `ConditionalCheckFailedException`: single-item writes with a condition.
+ * - `TransactionConflictException`: single-item writes.
+ * - `TransactionCanceledException`: transactions. The cancellation reason is a conflict on the first item in `table`.
+ * - `TransactionInProgressException`: write transactions.
+ * - `LimitExceededException`: CreateTable, UpdateTable and DeleteTable.
+ */
 export type FaultError =
   | 'ConditionalCheckFailedException'
   | 'InternalServerError'
@@ -21,19 +32,28 @@ export type FaultError =
   | 'TransactionConflictException'
   | 'TransactionInProgressException';
 
-/** The requests that a fault matches, and its effect: an error or throttling, a delay, or both. */
+/**
+ * The requests that a fault matches, and its effect. It needs `error` or `throttled`, or `delayMs`, which can accompany either. Each
+ * attempt of a client counts as a request. Invalid requests do not count.
+ */
 export interface FaultOptions {
   /** The error to respond with. The request is not executed. */
   error?: FaultError;
-  /** With `error`: executes the request anyway, as if only its response were lost. */
+  /**
+   * Executes the request before returning `error`, as if its response were lost. The AWS SDK's retry then applies a write twice, unless
+   * it is a transaction with a `ClientRequestToken`.
+   */
   carriedOut?: boolean;
-  /** Throttles the request, as a table without remaining capacity does. A batch of several items is partly processed. */
+  /**
+   * Responds as if the capacity were exhausted. A transaction is cancelled with `ThrottlingError`, which the AWS SDK does not retry. A
+   * batch of several items returns those of `table` as unprocessed, but processes at least one.
+   */
   throttled?: boolean;
-  /** Delays the response, in milliseconds of the database's time. */
+  /** Delays the response, in milliseconds of the database's time, up to one day. A virtual clock skips the delay. */
   delayMs?: number;
   /** The operation to match, such as `'PutItem'`. Default: any. */
   operation?: OperationName;
-  /** The table to match. Default: any. A request with several tables matches each of them. */
+  /** The name of the table to match, also within batches, transactions and PartiQL statements. Default: any. */
   table?: string;
   /** The number of matching requests to skip first. Default: 0. */
   after?: number;
@@ -50,7 +70,7 @@ export interface Fault {
   [Symbol.dispose](): void;
 }
 
-/** Why a KMS key is inaccessible. */
+/** Why a KMS key is inaccessible. `'denied'` causes `AccessDeniedException`, and the others `ValidationException`. */
 export type KeyTrouble = 'disabled' | 'pendingDeletion' | 'deleted' | 'denied';
 
 const troubles = ['disabled', 'pendingDeletion', 'deleted', 'denied'];
@@ -85,6 +105,9 @@ export class Faults {
 
   /**
    * Makes a KMS key inaccessible until the fault is cleared. Tables that are encrypted with it can be neither read nor written.
+   *
+   * Their status becomes `INACCESSIBLE_ENCRYPTION_CREDENTIALS`. They can be deleted, but reject backups and changes to encryption, TTL
+   * and Contributor Insights. No further table can use the key. `trouble` defaults to `'disabled'`.
    *
    * @param key the tables' `KMSMasterKeyId`: an id, an alias or an ARN. `'alias/aws/dynamodb'` is the AWS managed key
    *

@@ -4,7 +4,7 @@ import { isRecord, shown } from '../../base/checks.js';
 import { binaryBytes } from '../../base/codec/binary.js';
 import type { ClusterDescription } from '../../base/types/cluster.js';
 
-/** The target of a fault: a replica's `id`, or a zone's name. See `cluster.describe()`. */
+/** The target of a fault: a replica's `id` from `cluster.describe()`, or all replicas of the zone `'a'`, `'b'` or `'c'`. */
 export type ClusterTarget = number | string;
 
 const WANTED = "a replica ID or a zone name such as 'a'";

@@ -55,8 +55,9 @@ export interface ClusterMessage {
   from: number | 'router';
   /** The id of the receiving replica. */
   to: number;
-  /** When it was sent, and when it arrives: the database's time, in milliseconds since 1970. */
+  /** When it was sent, in epoch milliseconds of the database's clock. */
   sent: number;
+  /** When it arrives, on the same clock. */
   due: number;
   /** The last log entry that it carries. */
   sequence?: number;
@@ -80,6 +81,7 @@ export interface ClusterTraffic {
 
 /** Whether a database is saved. */
 export interface ClusterStorage {
+  /** Whether all writes are stored. */
   isSaved: boolean;
   /** When changes were last saved, in the database's time. Absent if there were none since it was opened. */
   savedAt?: number;

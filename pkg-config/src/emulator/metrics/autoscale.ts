@@ -12,7 +12,7 @@ import type {
 export interface CapacityTarget {
   /** The minimum capacity, in units per second. */
   min: number;
-  /** The maximum capacity. */
+  /** The maximum capacity, in units per second. */
   max: number;
   /** The target utilization in percent, from 20 to 90. Default: 70. */
   target?: number | undefined;
@@ -28,9 +28,9 @@ export interface AutoscaleOptions {
   TableName: string;
   /** A GSI of the table. Default: the table itself. */
   IndexName?: string | undefined;
-  /** Auto scaling of the read capacity; `null` disables it. */
+  /** Auto scaling of the read capacity. `null` disables it, and keeps the current capacity. */
   read?: CapacityTarget | null | undefined;
-  /** Auto scaling of the write capacity; `null` disables it. */
+  /** Auto scaling of the write capacity. `null` disables it, and keeps the current capacity. */
   write?: CapacityTarget | null | undefined;
 }
 

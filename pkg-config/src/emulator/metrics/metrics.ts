@@ -12,10 +12,10 @@ import { closeRequests, type RequestLogPage, readRequests } from './request-log.
 /** A dimension of a metric. `index` is a GSI or a vector index. */
 export type MetricDimension = 'table' | 'index' | 'operation' | 'partition' | 'region';
 
-/** A statistic of a period. `p99` and `p99.9` are percentiles. */
+/** A statistic of a period. Latencies also have percentiles, such as `'p99.9'`, which are rounded up by at most 3.2 %. */
 export type MetricStatistic = 'Sum' | 'Average' | 'Minimum' | 'Maximum' | 'SampleCount' | `p${number}`;
 
-/** A metric. */
+/** The definition of a metric. See docs/reference/metrics.md#all-metrics. */
 export interface MetricDescription {
   /** Its name in CloudWatch. */
   metric: string;
@@ -30,7 +30,7 @@ export interface MetricQuery {
   /** The metric's name in CloudWatch, such as `'ConsumedReadCapacityUnits'`. */
   metric: string;
   statistic: MetricStatistic;
-  /** Default: all tables and indexes together. */
+  /** The table's name. Default: all tables and indexes together. */
   table?: string | undefined;
   /** A GSI or a vector index of the table. Default: the table without its indexes. */
   index?: string | undefined;
@@ -40,9 +40,9 @@ export interface MetricQuery {
   partition?: number | undefined;
   /** The region to which writes were replicated. Default: all together. */
   region?: string | undefined;
-  /** The start time: a Date, an ISO 8601 string, or milliseconds since 1970. Default: three hours ago. */
+  /** The start time, rounded down to a minute: a Date, an ISO 8601 string, or epoch milliseconds. Default: three hours ago. */
   from?: Date | number | string | undefined;
-  /** The end time. Default: now. */
+  /** The end time, which is exclusive. Default: now. */
   to?: Date | number | string | undefined;
   /** The period in milliseconds, a multiple of one minute. Default: one minute. */
   periodMs?: number | undefined;
@@ -102,7 +102,7 @@ export interface HeatMinute {
   at: number;
   /** The consumed read capacity units in each of 48 equal hash ranges. */
   reads: number[];
-  /** The write units. */
+  /** The consumed write capacity units in the same ranges. */
   writes: number[];
 }
 
@@ -162,6 +162,8 @@ export class Metrics {
   /**
    * Replays the recorded traffic of a table or a GSI against another capacity. Returns each minute, oldest first, for whichever of `read`
    * and `write` is given.
+   *
+   * The table is not changed. The simulation models burst capacity, but has only totals per minute, so it ignores spikes and hot keys.
    *
    * @throws TypeError if there is no such table or index; the message lists those that exist
    */

@@ -22,23 +22,27 @@ export interface LoggedTable {
 export interface LoggedRequest {
   /** When it arrived, in epoch milliseconds of the database's clock. */
   at: number;
+  /** The API operation, such as `'GetItem'`. */
   operation: string;
   tables: LoggedTable[];
-  /** The PartiQL statement and the expressions, by parameter name. Each is truncated to 1 KB. */
+  /** The PartiQL statement and the key condition, filter, update and condition expressions, by parameter name. Each is truncated to 1 KB. */
   expressions: Record<string, string>;
   /**
    * What the placeholders stand for, if there are any: the attribute name for `#name`, and the value in DynamoDB JSON for `:value` and for a
    * statement's parameters `?1`, `?2`, … At most 100 of each kind, each truncated to 1 KB.
    */
   placeholders?: Record<string, string>;
+  /** The error, including an injected one. Signature and serialization errors have no message. */
   error?: { name: string; message: string };
   /** Set if a batch returned unprocessed items or keys. */
   isPartial?: true;
-  /** The consumed capacity, including that of indexes. */
+  /** The consumed read capacity units, including those of indexes, whether or not the request set `ReturnConsumedCapacity`. */
   readUnits: number;
+  /** The consumed write capacity units, counted in the same way. */
   writeUnits: number;
-  /** For a read: the items that it evaluated, and those that matched its filter. */
+  /** For a read: the number of items that it evaluated. */
   scanned?: number;
+  /** For a read: the number of items that matched its filter. */
   returned?: number;
 }
 
@@ -50,7 +54,10 @@ export interface RequestLogPage {
   requests: LoggedRequest[];
   /** The number of requests that were evicted from the log before this call could return them. */
   dropped: number;
-  /** Set if recording has stopped since the previous call, so that an unknown number of requests is missing. */
+  /**
+   * Set if recording has stopped since the previous call, because no reader was left or another tab took over. An unknown number of
+   * requests is then missing.
+   */
   isRestarted?: true;
 }
 

@@ -5,7 +5,7 @@ import { MessageQueue } from './message-queue.js';
 
 /** The network between regions. */
 export interface RegionNetworkOptions {
-  /** The minimum and maximum one-way latency, in milliseconds. */
+  /** The minimum and maximum one-way latency, in milliseconds. Initially `[0, 0]`. */
   latencyMs?: [min: number, max: number];
 }
 

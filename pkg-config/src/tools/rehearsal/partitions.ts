@@ -6,6 +6,7 @@ import type { Place } from './workload.js';
 
 /** A partition split. */
 export interface SplitNote {
+  /** The table, or `table/index`. */
   place: string;
   /** When it happened, in hours since the start. */
   hour: number;

@@ -13,18 +13,36 @@ import { checkSettings, type TableSettings } from './table-settings.js';
  */
 export type Rate = number | Record<string, number>;
 
-/** The key distribution: uniform, Zipfian, skewed towards the newest keys, or the fraction of requests that go to one hot key. */
+/**
+ * The distribution of requests over the keys.
+ *
+ * - `'uniform'`: all keys have the same load.
+ * - `'zipf'`: the nth key has 1/n of the first key's load.
+ * - `'latest'`: new keys are favoured, and each put creates one.
+ * - A number, such as `0.3`: the fraction of requests that go to one hot key.
+ */
 export type Spread = 'uniform' | 'zipf' | 'latest' | number;
 
-/** The request type. `streamRead` is a GetRecords call, which is billed but not executed. */
+/**
+ * The request type.
+ *
+ * - `put` puts an item. If it equals the stored one, no index is written.
+ * - `update`, `delete` and `get` act on the newest item of a key. An update does not change index keys.
+ * - `query` reads the newest items of a partition key.
+ * - `scan` reads the first items of the table.
+ * - `streamRead` is a GetRecords call, which is billed but not executed. Calls by AWS Lambda are free.
+ */
 export type RequestKind = 'put' | 'update' | 'delete' | 'get' | 'query' | 'scan' | 'streamRead';
 
 /** One type of request and its rate over the day. */
 export interface LoadLine {
+  /** The request type, such as `'put'` or `'query'`. */
   request: RequestKind;
+  /** The table's name. */
   table: string;
+  /** Requests per second: a number, or numbers by hour of the day. */
   rate: Rate;
-  /** `'uniform'` by default. */
+  /** The distribution of requests over the keys; default `'uniform'`. */
   keys?: Spread;
   /** The size of the items that are put, if it differs from the table's item size. */
   bytes?: number;
@@ -40,31 +58,45 @@ export interface LoadLine {
 
 /** Describes the items of a table. */
 export interface ItemsPlan {
-  /** Item size in bytes; default 400. */
+  /** Item size in bytes; default 400. An attribute `data` pads the item to this size. */
   bytes?: number;
-  /** Number of distinct values of `{key}`; default 1,000. */
+  /** Number of distinct values of `{key}`, such as your users or products; default 1,000, and at most 10 million. */
   keys?: number;
-  /** Initial number of items; by default one per key. */
+  /** Initial number of items, which may exceed `keys`; by default one per key. At most 200,000 are written, but all are billed. */
   stored?: number;
-  /** Time to live: the number of days from the put of an item to its expiry. By default, items do not expire. */
+  /**
+   * Time to live: the number of days from the put of an item to its expiry, which limits storage. The initial items expire evenly over
+   * this time. By default, items do not expire.
+   */
   ttlDays?: number;
-  /** Attribute values by name: strings with the placeholders `{key}`, `{n}`, `{day}`, `{hour}`, `{minute}` and `{time}`. */
+  /**
+   * Attribute values by name, as strings with placeholders. A sort key defaults to `{time}`, and other keys to `{key}`.
+   *
+   * - `{key}` is the number that the request drew from its key distribution, and `{n}` is the item's sequence number.
+   * - `{n%4}` and `{key%10}` are remainders.
+   * - `{day}`, `{hour}`, `{minute}` and `{time}` are the time of the put: in ISO 8601, or in epoch milliseconds in a number attribute.
+   */
   attributes?: Record<string, string>;
 }
 
 /** The input of CreateTable, and further settings that affect the bill. */
 export type TablePlan = CreateTableInput & TableSettings & { TableName: string };
 
-/** Overrides for the fields of a table definition. `null` removes a field. */
+/**
+ * The input of CreateTable with {@link TableSettings}, or overrides for a table of the same name. `null` removes a field, and
+ * `BillingMode: 'PAY_PER_REQUEST'` removes the provisioned throughput. Unused attribute definitions are allowed.
+ */
 export type TableChange = { [Member in keyof TablePlan]?: TablePlan[Member] | null } & { TableName: string };
 
 /** A design's overrides of the plan. */
 export interface DesignPlan {
+  /** Merged with the plan's tables, by name. */
   tables?: TableChange[];
+  /** Merged with the plan's items, by table name. */
   items?: Record<string, ItemsPlan>;
   /** Replaces the plan's load. */
   load?: LoadLine[];
-  /** Arguments of `db.autoscale()`, one per table or index. */
+  /** Replaces the plan's `autoscale`. */
   autoscale?: AutoscaleOptions[];
 }
 
@@ -72,15 +104,23 @@ export interface DesignPlan {
 export interface RehearsalPlan {
   /** New tables, or overrides for those in the template. */
   tables?: TableChange[];
-  /** A template with further tables, as accepted by `db.createFrom()`. */
+  /**
+   * A template with further tables, as accepted by `db.createFrom()`. In a plan file, a path is relative to that file. The template's
+   * auto scaling is ignored.
+   */
   template?: string | object;
-  /** Values that the template does not resolve, as in `db.createFrom()`. */
+  /** Values that the template does not resolve, as in `db.createFrom()`. The flag `--parameter` overrides them. */
   parameters?: Parameters;
+  /** The items of each table, by table name. */
   items?: Record<string, ItemsPlan>;
+  /** The traffic: one line for each kind of request. */
   load: LoadLine[];
-  /** Arguments of `db.autoscale()`, for each design that does not override them. */
+  /**
+   * Arguments of `db.autoscale()`, one per table or index, such as `{ TableName: 'Visits', write: { min: 1, max: 40 } }`. Capacity lags
+   * behind a spike by minutes.
+   */
   autoscale?: AutoscaleOptions[];
-  /** Duration of the load; default 24. */
+  /** Duration of the load in hours, from midnight; default 24, and at most 168. */
   hours?: number;
   /** Seed for all random choices; default 1. */
   seed?: number;

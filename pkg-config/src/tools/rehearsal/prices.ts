@@ -1,34 +1,35 @@
 // What AWS charges, and the bill of a day.
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 
-/** Prices in US dollars. */
+/** Prices in US dollars. Replicated writes cost the same as other writes. */
 export interface Prices {
-  /** The region and the date for which the prices apply. */
+  /** The region of the prices, in which the load runs. Default: `'us-east-1'`. */
   region: string;
+  /** The date of the prices. Default: `'2026-10-28'`. */
   date: string;
-  /** On demand: a million write request units. */
+  /** A million on-demand write request units. Default: 0.625. */
   millionWrites: number;
-  /** On demand: a million read request units. */
+  /** A million on-demand read request units. Default: 0.125. */
   millionReads: number;
-  /** Provisioned: a write capacity unit for an hour. */
+  /** A provisioned write capacity unit for an hour. Default: 0.00065. */
   writeHour: number;
-  /** Provisioned: a read capacity unit for an hour. */
+  /** A provisioned read capacity unit for an hour. Default: 0.00013. */
   readHour: number;
-  /** A gigabyte for a month. */
+  /** A GB-month of storage. Default: 0.25. */
   storageMonth: number;
-  /** A million calls of GetRecords. */
+  /** A million GetRecords calls. Default: 0.2. */
   millionStreamReads: number;
-  /** `millionWrites` in the Standard-Infrequent Access table class. */
+  /** `millionWrites` in the Standard-Infrequent Access (Standard-IA) table class. Default: 0.78. */
   infrequentMillionWrites?: number;
-  /** `millionReads` in that class. */
+  /** `millionReads` in the Standard-IA class. Default: 0.155. */
   infrequentMillionReads?: number;
-  /** `writeHour` in that class. */
+  /** `writeHour` in the Standard-IA class. Default: 0.00081. */
   infrequentWriteHour?: number;
-  /** `readHour` in that class. */
+  /** `readHour` in the Standard-IA class. Default: 0.00016. */
   infrequentReadHour?: number;
-  /** `storageMonth` in that class. */
+  /** `storageMonth` in the Standard-IA class. Default: 0.1. */
   infrequentStorageMonth?: number;
-  /** Point-in-time recovery of a gigabyte for a month. */
+  /** A GB-month of point-in-time recovery. Default: 0.2. */
   recoveryMonth?: number;
 }
 
@@ -81,6 +82,7 @@ export interface Usage {
 
 /** A line item of the monthly bill. */
 export interface Charge {
+  /** The table or index that is charged. */
   place: string;
   /** What is charged, such as `write units`. */
   what: string;
@@ -92,6 +94,7 @@ export interface Charge {
 
 /** The cost of a load, in US dollars. */
 export interface Bill {
+  /** The average cost of a day in the first month. */
   day: number;
   /** The cost of the first 30 days. */
   month: number;

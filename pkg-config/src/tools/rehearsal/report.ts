@@ -32,11 +32,13 @@ export interface StorageGrowth {
 
 /** The results for one design. */
 export interface DesignReport {
+  /** Its name in the plan's `designs`. */
   name: string;
   /** Requests by hour. */
   requests: number[];
   /** Throttled requests by hour. */
   refused: number[];
+  /** The consumption of each table and global secondary index. */
   places: PlaceReport[];
   /** Why requests were throttled. */
   reasons: Refusals[];
@@ -44,6 +46,7 @@ export interface DesignReport {
   keys: BusyKey[];
   /** Partition splits. */
   splits: SplitNote[];
+  /** The estimated AWS bill. */
   bill: Bill;
   /** The tables and indexes whose size changes. */
   growth: StorageGrowth[];
@@ -53,11 +56,14 @@ export interface DesignReport {
 
 /** The results of a rehearsal. */
 export interface RehearsalReport {
+  /** The duration of the load. */
   hours: number;
   seed: number;
   /** The sampling ratio: at least one request in this many was executed. All counts are for the whole load. */
   every: number;
+  /** The prices that were applied. */
   prices: Prices;
+  /** The results of each design. A plan without `designs` has one. */
   designs: DesignReport[];
 }
 

@@ -3,11 +3,11 @@ import { expect, isRecord } from '../../base/checks.js';
 import type { TableDefinition } from '../../database/template/definition.js';
 import type { TablePlan } from './plan.js';
 
-/** A replica of a global table. */
+/** A replica of a global table. Each is billed for all writes, storage, point-in-time recovery and provisioned capacity. */
 export interface ReplicaPlan {
-  /** A region besides that of the load, as in DescribeTable. */
+  /** A region besides that of the load, as in DescribeTable. The load runs in the region of the prices. */
   RegionName?: string;
-  /** A region, as in CloudFormation, whose list includes the region of the load. */
+  /** A region, as in CloudFormation. Such a list is complete: if it lacks the region of the prices, the load runs in its first. */
   Region?: string;
   /** Default: the table's. */
   TableClass?: string;
@@ -17,10 +17,11 @@ export interface ReplicaPlan {
   PointInTimeRecoverySpecification?: { PointInTimeRecoveryEnabled?: boolean };
 }
 
+/** The settings of a rehearsed table that affect its bill, besides those of CreateTable. */
 export interface TableSettings {
-  /** The replicas of a global table. */
+  /** The replicas of a global table, such as `[{ RegionName: 'eu-west-1' }]`. */
   Replicas?: ReplicaPlan[];
-  /** Point-in-time recovery (PITR). */
+  /** Point-in-time recovery (PITR), which is billed for the table and its local secondary indexes. */
   PointInTimeRecoverySpecification?: { PointInTimeRecoveryEnabled?: boolean; RecoveryPeriodInDays?: number };
   /** Expiry is simulated only with `ttlDays` in the table's `items`. */
   TimeToLiveSpecification?: { Enabled?: boolean; AttributeName?: string };

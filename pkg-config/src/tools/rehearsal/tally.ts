@@ -34,6 +34,7 @@ export interface BusyKey {
 
 /** Requests that were throttled for one reason. */
 export interface Refusals {
+  /** The table, or `table/index`. */
   place: string;
   /** AWS's throttling reason, such as `TableWriteKeyRangeThroughputExceeded`. */
   reason: string;

@@ -12,7 +12,7 @@ import { hostModule } from './host.js';
 import { serverError } from './retries.js';
 import { findRunner, type IsOver, type Runner } from './runner.js';
 
-/** The options of {@link loaded}: those of `Snowglobe.open()`, and one more. */
+/** The options of {@link loaded}: those of `Snowglobe.open()`, and `endpoint`. `storage` defaults to `'memory'`. */
 export interface LoadedOptions extends OpenOptions {
   /**
    * The endpoint of the application's own AWS SDK clients, whose requests are routed to the test's database. Not needed for the
@@ -27,6 +27,8 @@ export type Seed = (db: Snowglobe) => unknown;
 /**
  * Runs `seed` once, and returns a database that refers to a fresh copy of the result in each test of this file. It can be used,
  * and clients can be created from it, before any test runs.
+ *
+ * If `seed` throws, the first test fails. See docs/guide/testing.md.
  *
  * @throws TypeError if `seed` is not a function or `endpoint` is invalid; Error if no test runner is found
  */

@@ -6,7 +6,10 @@ import { expanded, FAULT_NAMES, FAULTS, type FaultName, isPlan, type ShakeEvent 
 
 /** Options of {@link shake}. All are optional. */
 export interface ShakeOptions<From extends Snowglobe | Regions = Snowglobe> {
-  /** The database, or the regions, to fork for each run. Defaults to the test's copy with `loaded()`, otherwise to an empty database. */
+  /**
+   * The database, or the regions, to fork for each run. Defaults to the test's copy with `loaded()`, otherwise to an empty database.
+   * Without `loaded()`, create all clients from the scenario's argument: `shake(async (copy) => { ... }, { from: db })`.
+   */
   from?: From;
   /**
    * Maximum number of runs with faults, not counting those that shrink a failure. By default every single fault is tried, and then

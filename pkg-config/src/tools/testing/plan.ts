@@ -1,9 +1,17 @@
 // A plan assigns faults to requests, by their numbers. It contains no times, so any part of a plan is a valid plan.
 
-/** A kind of fault that a request can encounter on AWS. */
+/**
+ * A kind of fault that a request can encounter on AWS: see docs/guide/testing-consistency.md#choose-the-faults. `sentTwice` does not
+ * apply to an AWS SDK client with `maxAttempts: 1`.
+ */
 export type ShakeFault = 'staleRead' | 'late' | Bare;
 
-/** A kind of fault, or `'extended'`: all kinds but `failed` and `paused`, with the wider forms of `staleRead` and `conflict`. */
+/**
+ * A kind of fault, or `'extended'`, which stands for all kinds except `failed` and `paused`, and widens two of them:
+ *
+ * - `staleRead`: a read of several items may miss the write of only one, and so see part of a transaction.
+ * - `conflict`: a single write gets `TransactionConflictException` while a transaction of the scenario on its item is in flight.
+ */
 export type FaultName = ShakeFault | 'extended';
 
 /** Faults that need no more than their name. */

@@ -47,7 +47,7 @@ export class ShakeError extends Error {
 export interface ShakeResult {
   /** How often the scenario ran, including the runs without faults. */
   readonly runs: number;
-  /** The number of single faults that were possible but not tried. */
+  /** The number of single faults that were possible but not tried. `shake` warns if there are any. */
   readonly untried: number;
 }
 
@@ -75,7 +75,13 @@ const UNDISTURBED = {
 /** How much a run may exceed the baseline before it counts as polling forever. */
 const POLLING = { requests: 50, ms: 10_000, baselineMs: 60_000 };
 
-/** Runs a scenario repeatedly, each time on a fork of several regions, whose replication may lag. */
+/**
+ * Runs a scenario repeatedly, each time on a fork of several regions, whose replication may lag.
+ *
+ * `staleRead` then includes replication lag, which lasts one second or until `regions.replicated()`. It affects even strongly
+ * consistent reads and conditions, unless the table has multi-region strong consistency. Write expiring items before `shake`, or
+ * `notExpired` may miss them in other regions.
+ */
 export function shake(
   scenario: Scenario<Regions>,
   options: ShakeOptions<Regions> & { from: Regions },
@@ -84,6 +90,17 @@ export function shake(
 /**
  * Runs a scenario repeatedly, each time on a fresh database and with different faults that can occur on AWS. Rejects with a
  * minimal failure: the faults that cause it, and their source locations. It stops when its test is over.
+ *
+ * Faults that cannot change a response or the data are skipped. If a race fails the scenario without faults, `shake` searches for an
+ * order that passes, and reports the two requests. Requests that are left over from a run never complete. The application may do
+ * one-time setup, such as a first DescribeTable.
+ *
+ * Fake timers are advanced during a backoff. With those of `node:test`, call `shake` before the test's first `await`, or call `tick()`
+ * in the scenario. Otherwise the fault stays untried.
+ *
+ * In Bun and Deno, pauses are measured in real time, and only callers that await a request are named. For AWS SDK clients that the
+ * application creates itself, `late` finds fewer races there, and requests may be named by operation, table and sequence number
+ * instead of source line.
  *
  * @throws ShakeError if the scenario fails; TypeError for invalid options; the reason of `signal`
  */
