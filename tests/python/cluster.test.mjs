@@ -1,4 +1,4 @@
-// The example in Python of docs/cluster.md, which causes faults over HTTP, as it stands there.
+// The example in Python of docs/reference/emulation.md, which causes faults over HTTP, as it stands there.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { startServer } from '../support/server.mjs';
 
 test('faults of the cluster, from Python', async (t) => {
-  const page = await readFile(new URL('../../docs/cluster.md', import.meta.url), 'utf8');
+  const page = await readFile(new URL('../../docs/reference/emulation.md', import.meta.url), 'utf8');
   const [, example] = /^```python\n([\s\S]*?)^```$/m.exec(page);
   const server = await startServer('--memory', '--control');
   t.after(() => server.stop());

@@ -9,7 +9,7 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 const python = process.env.PLUGIN_PYTHON ?? fileURLToPath(new URL('../../.tools/python-plugin/bin/python', import.meta.url));
-const guide = await readFile(new URL('../../docs/migrating.md', import.meta.url), 'utf8');
+const guide = await readFile(new URL('../../docs/reference/emulation.md', import.meta.url), 'utf8');
 
 let folder;
 before(async () => {

@@ -1,5 +1,5 @@
 // pytest-snowglobe, installed from its wheel into a clean virtual environment. The project under test has the files of
-// docs/testing-other-languages.md and those of the folder `plugin`.
+// docs/guide/testing-other-languages.md and those of the folder `plugin`.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { cli } from '../support/package.mjs';
 
 const python = process.env.PLUGIN_PYTHON ?? fileURLToPath(new URL('../../.tools/python-plugin/bin/python', import.meta.url));
-const guide = await readFile(new URL('../../docs/testing-other-languages.md', import.meta.url), 'utf8');
+const guide = await readFile(new URL('../../docs/guide/testing-other-languages.md', import.meta.url), 'utf8');
 const PYTEST = [python, '-m', 'pytest', '-q', '-p', 'no:cacheprovider'];
 
 let folder;

@@ -1,4 +1,4 @@
-// docs/testing-consistency.md, read from top to bottom. Its files are written as they stand there. A block of text is what the last test
+// docs/guide/testing-consistency.md, read from top to bottom. Its files are written as they stand there. A block of text is what the last test
 // fails with. A file that is mended makes its test pass, unless a text follows.
 
 import assert from 'node:assert/strict';
@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
-const page = await readFile(join(root, 'docs', 'testing-consistency.md'), 'utf8');
+const page = await readFile(join(root, 'docs', 'guide', 'testing-consistency.md'), 'utf8');
 
 /** Files have a name behind their language. */
 const blocks = [...page.matchAll(/^```(?:js (\S+)|text)\n([\s\S]*?)^```$/gm)].map(([, file, text]) => ({ file, text }));

@@ -21,7 +21,7 @@ const README = 'README.md';
 /** Examples for other hosts, and for a test runner: how each is brought to run here, what it prints, or where it must stop. */
 const SPECIAL = {
   'README.md: A test with the AWS SDK': { prints: /^. pass 1\n. fail 0$/m },
-  'docs/testing.md: A copy for each test': { prints: /^. pass 2\n. fail 0$/m },
+  'docs/guide/testing.md: Give each test its own database': { prints: /^. pass 2\n. fail 0$/m },
   'docs/guide/monitoring.md: On Cloudflare': {
     last: `const SHOP = { idFromName: String, get: () => ({ snowglobe: () => Promise.reject({ overloaded: true }) }) };
       const REQUESTS = { writeDataPoint: ({ blobs }) => console.log(blobs.join()) };

@@ -1,11 +1,11 @@
-// docs/rehearsals.md: its plan leads to what the page concludes from it.
+// docs/reference/rehearsals.md: its plan leads to what the page concludes from it.
 
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { rehearse } from 'snowglobe/testing';
 
-const page = await readFile(new URL('../../../docs/rehearsals.md', import.meta.url), 'utf8');
+const page = await readFile(new URL('../../../docs/reference/rehearsals.md', import.meta.url), 'utf8');
 
 /** The plan that the page has in a file of this name. */
 const planOf = (file) => JSON.parse(page.split(`\`\`\`json ${file}\n`)[1].split('```')[0]);

@@ -163,7 +163,7 @@ test('a fork counts for itself, and a closed database tells nothing', async () =
 
 test('metrics.md has every metric, with its unit, dimensions and statistics', async (t) => {
   const { db } = await open(t);
-  const page = await readFile(new URL('../../../docs/metrics.md', import.meta.url), 'utf8');
+  const page = await readFile(new URL('../../../docs/reference/metrics.md', import.meta.url), 'utf8');
   const rows = page.split('\n').filter((line) => line.startsWith('| `'));
   for (const { metric, unit, dimensions } of db.metrics.describe()) {
     const row = rows.find((line) => line.split('|')[1].includes(`\`${metric}\``)) ?? assert.fail(`no row for ${metric}`);

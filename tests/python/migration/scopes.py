@@ -1,4 +1,4 @@
-"""A moto suite, which runs twice in one session with the options of docs/migrating.md."""
+"""A moto suite, which runs twice in one session with the options of docs/reference/emulation.md."""
 
 import unittest
 
