@@ -11,7 +11,7 @@ const hostTimeout = setTimeout;
 const UPDATE_ATTEMPTS = 50;
 const BACKOFF_MS_MAX = 480;
 
-/** Every attempt of an `update()` conflicted with another write. It stored nothing. */
+/** Every attempt of an `update()` conflicted with another write. It stored nothing, so you can retry it. */
 export class KvConflictError extends Error {
   override readonly name = 'KvConflictError';
 
