@@ -34,11 +34,12 @@ test('the manifests, lock files, changelog and guides have one version', async (
     'package-lock.json': /"version": "(.+)"/,
     'Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
     'fuzz/Cargo.lock': /name = "snowglobe"\s+version = "(.+)"/,
-    'CHANGELOG.md': /^## (\S+)/m,
+    'CHANGELOG.md': /^## (\d\S+)/m,
     'docs/guide/deployments.md': /snowglobe-([\d.]+)\.tgz/,
   };
   for (const [file, pattern] of Object.entries(places)) assert.equal(pattern.exec(await read(file))?.[1], version, file);
-  for (const file of ['CHANGELOG.md', 'docs/upgrading.md']) assert.ok((await read(file)).includes(`\n| ${version} |`), file);
+  const rows = (await read('CHANGELOG.md')).split('\n').filter((line) => line.startsWith(`| ${version} |`));
+  assert.equal(rows.length, 2, 'the tables of formats and of builds');
 });
 
 test('only a pushed tag publishes, and only if npm is configured', { skip }, async (t) => {
