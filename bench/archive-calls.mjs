@@ -1,4 +1,4 @@
-// Counts the bucket calls of an archived tenant, on a simulated Durable Object and simulated time. It prints the rows of docs/archive.md.
+// Counts the bucket calls of an archived tenant, on a simulated Durable Object and simulated time. It prints the rows of docs/internals/archive.md.
 
 import { ArchivedShop, DAY_MS } from '../tests/js/cloudflare/archive-support.mjs';
 import { incompressibleString } from '../tests/support/incompressible.mjs';

@@ -24,7 +24,7 @@ let app;
 before(async () => {
   app = await cloudflareProject(nodeLts);
   await app.write(files);
-  for (const name of ['reference/adapters', 'recovery']) await app.write(filesOf(await page(name)));
+  for (const name of ['reference/adapters', 'reference/archive']) await app.write(filesOf(await page(name)));
   await app.write({ 'src/spread.ts': filesOf(await page('preview/spread'))['src/index.ts'] });
   await app.write({ 'src/synced.ts': filesOf(await page('preview/sync'))['src/synced.ts'] });
 });
@@ -179,7 +179,7 @@ test('the alarm calls onAlarm()', { timeout }, async () => {
   });
 });
 
-test('the object of docs/adapters.md migrates with its data, as docs/upgrading.md says', async () => {
+test('the object of docs/adapters.md migrates with its data, as CHANGELOG.md says', async () => {
   await app.write({
     'old.js': `export { Shop } from './adapter';
       export default { fetch: (request, env) => env.SHOP.getByName('acme').fetch(request) };`,

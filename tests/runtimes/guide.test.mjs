@@ -1,9 +1,11 @@
-// docs/guide on real hosts: the tutorial with the packed package in Node, Chromium and workerd, and the programs of tables.md in Chromium.
-// tests/js/docs/readme.test.mjs type-checks those programs, and runs them in Node.
+// docs/guide on real hosts: the tutorial and its backups with the packed package in Node, Chromium and workerd, and the programs of
+// tables.md in Chromium. tests/js/docs/readme.test.mjs type-checks those programs, and runs them in Node.
 
 import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { format } from 'node:util';
 import { transform } from 'esbuild';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
@@ -16,6 +18,7 @@ import { Miniflare } from './miniflare.mjs';
 const tutorial = await page('guide/start');
 const tables = await page('guide/tables');
 const files = filesOf(tutorial);
+const backupFiles = filesOf(await page('guide/backup'));
 
 const block = (heading, language) =>
   examples(tutorial).find((one) => one.heading === heading && one.language === language).code;
@@ -37,6 +40,25 @@ after(() => app.remove());
 /** Runs a section's `sh` block. The project's tools are on the path, which saves starting npm. */
 const runCommands = (heading) => app.shell(block(heading, 'sh').replaceAll(/^npx /gm, ''));
 
+/** Type-checks and starts the Worker of a wrangler.jsonc. */
+async function startWorker(t, jsonc, bindings = {}) {
+  await runCommands('Move it to a Worker');
+  const config = JSON.parse(jsonc.replace(/^\/\/.*/, ''));
+  const [{ name, class_name: className }] = config.durable_objects.bindings;
+  assert.deepEqual(config.migrations[0].new_sqlite_classes, [className]);
+  await rm(join(app.project, 'bundle'), { recursive: true, force: true });
+  const miniflare = new Miniflare({
+    modules: await bundleWorker(join(app.project, config.main), app.project),
+    compatibilityDate: config.compatibility_date,
+    cf: false,
+    durableObjects: { [name]: { className, useSQLite: true } },
+    r2Buckets: config.r2_buckets?.map(({ binding }) => binding) ?? [],
+    bindings,
+  });
+  t.after(() => miniflare.dispose());
+  return miniflare;
+}
+
 describe('the tutorial', { ...NEEDS_LTS, timeout: 600_000 }, () => {
   test('each file starts with its name', () => {
     for (const [name, code] of Object.entries(files)) assert.equal(code.split(/\s/)[1], name);
@@ -51,22 +73,48 @@ describe('the tutorial', { ...NEEDS_LTS, timeout: 600_000 }, () => {
   });
 
   test('the Worker compiles, and responds as shown', async (t) => {
-    await runCommands('Move it to a Worker');
-    const config = JSON.parse(files['wrangler.jsonc'].replace(/^\/\/.*/, ''));
-    const [{ name, class_name: className }] = config.durable_objects.bindings;
-    assert.deepEqual(config.migrations[0].new_sqlite_classes, [className]);
-    const miniflare = new Miniflare({
-      modules: await bundleWorker(join(app.project, config.main), app.project),
-      compatibilityDate: config.compatibility_date,
-      cf: false,
-      durableObjects: { [name]: { className, useSQLite: true } },
-    });
-    t.after(() => miniflare.dispose());
+    const miniflare = await startWorker(t, files['wrangler.jsonc']);
     for (const { command, output } of transcript('Move it to a Worker')) {
       const [, method = 'GET', url] = /^curl (?:-X (\w+) )?(\S+)$/.exec(command);
       const response = await miniflare.dispatchFetch(url, { method });
       assert.equal(await response.text(), output.trimEnd(), command);
     }
+  });
+});
+
+describe('backup.md', { ...NEEDS_LTS, timeout: 600_000 }, () => {
+  before(() => app.write({ ...backupFiles, '.dev.vars': 'ADMIN_TOKEN=local' }));
+
+  test('a directory is restored, and its backup continues', async () => {
+    const runScript = (name) => app.shell(backupFiles[name].replaceAll(/^npx /gm, ''));
+    await app.shell('tsc; node stock.ts');
+    await runScript('restore.sh');
+    assert.equal(await app.shell('node cli.ts list cellar; node rehearse.ts'), "[ 'apples: 3' ]\n".repeat(2));
+    assert.equal(await app.shell('node stock.ts 2>&1; node rehearse.ts'), "[ 'apples: 6' ]\n");
+    await runScript('maintain.sh');
+  });
+
+  test('an administrator restores a Durable Object', async (t) => {
+    const miniflare = await startWorker(t, backupFiles['wrangler.jsonc'], { ADMIN_TOKEN: 'local' });
+    async function send(url, init) {
+      const response = await miniflare.dispatchFetch(new URL(url, 'http://localhost').href, init);
+      return response.text();
+    }
+    function curl(command) {
+      const [, header, value, url, body] = /^curl -H '(.+): (.+)' (\S+) -d '(.+)'$/.exec(command);
+      return send(url, { method: 'POST', headers: { [header]: value }, body });
+    }
+    const [flush, restore, status] = backupFiles['restore-object.sh'].split('\n');
+    assert.equal(await send('/admin/restore'), 'Forbidden');
+    assert.equal(await curl(restore.replace(': local', ': wrong')), 'Forbidden');
+
+    await send('/smith/fridge/eggs', { method: 'POST' });
+    await curl(flush);
+    for (let result = JSON.parse(await curl(restore)); result.state !== 'ok'; result = JSON.parse(await curl(status))) {
+      assert.notEqual(result.restore?.state, 'failed', result.restore?.error);
+      await sleep(50, undefined, { signal: t.signal });
+    }
+    assert.equal(await send('/smith-2/fridge'), '["eggs: 1"]');
   });
 });
 
@@ -107,6 +155,51 @@ inEachBrowser('the guide', (browser) => {
     await shows(second, 'eggs: 2milk: 1');
     await second.evaluate(() => document.querySelector('main button').click());
     for (const tab of [first, second]) await shows(tab, 'eggs: 1milk: 1');
+  });
+
+  browser.test('the page of backup.md restores its download, and rejects a truncated one', NEEDS_LTS, async (t) => {
+    await app.write({
+      'backup.ts': backupFiles['backup.ts'],
+      'page.ts': `import { addBackupControls } from './backup.ts'\n${files['page.ts']}addBackupControls(db, showError)`,
+    });
+    await app.shell('node node_modules/vite/bin/vite.js build');
+    const site = await serveSite(t, {}, join(app.project, 'dist'));
+    const tab = await browser.newProfile(t).open(`${site.address}/index.html`);
+    const shows = (text) => tab.waitFor((expected) => document.querySelector('main')?.textContent === expected, text);
+
+    await tab.evaluate(() => {
+      document.querySelector('input').value = 'eggs';
+      document.querySelector('form button').click();
+    });
+    await shows('eggs: 1');
+    await tab.evaluate(async () => {
+      const url = await new Promise((resolve) => {
+        HTMLAnchorElement.prototype.click = function () {
+          resolve(this.href);
+        };
+        document.querySelector('footer button').click();
+      });
+      const download = await (await fetch(url)).blob();
+      globalThis.choose = (end) => {
+        const transfer = new DataTransfer();
+        transfer.items.add(new File([download.slice(0, end)], 'pantry.snapshot'));
+        Object.assign(document.querySelector('footer input'), { files: transfer.files }).dispatchEvent(new Event('change'));
+      };
+      globalThis.choose(-10);
+    });
+    await tab.waitFor(() => document.querySelector('output').value.startsWith('SnapshotError'));
+    await tab.evaluate(() => document.querySelector('main button').click());
+    await shows('eggs: 0');
+    // The page's own reload would race with the driver's calls.
+    await tab.evaluate(
+      () =>
+        new Promise((resolve) => {
+          navigation.addEventListener('navigate', (event) => resolve(event.preventDefault()), { once: true });
+          globalThis.choose();
+        }),
+    );
+    await tab.reload();
+    await shows('eggs: 1');
   });
 
   browser.test('every program of tables.md prints what it says', async (t) => {

@@ -326,10 +326,16 @@ export class Snowglobe {
   }
 
   /**
-   * Restores a snapshot: in memory, or in the storage that the options name. That storage must not have a database of the same name.
-   * The database gets the snapshot's version, and then `template`, `version` and `upgrade` apply as in {@link Snowglobe.open}.
+   * Restores a snapshot, or a state from an archive, and returns the open database. See docs/guide/backup.md.
    *
-   * With `{ archive }`, it restores a state of an archived database into one without items. After an interruption, the same call resumes.
+   * `options` are those of {@link Snowglobe.open}, except `readOnly`. None is taken from the source, so pass `storage`, `name` and
+   * `encryptionKey`. Without `storage`, the database is in memory. It gets the source's version, and then `template`, `version` and
+   * `upgrade` apply.
+   *
+   * A snapshot is given as bytes, a stream or an async iterable, and its target must not exist. An interruption leaves the whole
+   * database or none, and {@link Snowglobe.delete} removes the remains.
+   *
+   * With an {@link ArchiveSource}, the target must have no items. After an interruption, the same call resumes.
    *
    * @throws TypeError for invalid options; SnapshotError if the bytes are not a complete snapshot; StorageError;
    * InvalidRestoreTimeException
@@ -526,8 +532,11 @@ export class Snowglobe {
   }
 
   /**
-   * Returns a read-only view of the database at a past time. It has the current tables that can be restored to that second: those with
-   * point-in-time recovery (PITR), or all with the option `history`.
+   * Returns a read-only view of the database at a past second, given as a `Date` or epoch milliseconds. It has the tables that still
+   * exist and have point-in-time recovery (PITR), which the option `history` enables for all. TTL deletes nothing in the view. Close
+   * it after use.
+   *
+   * @throws RangeError if the time is in the future, ambiguous, or outside the history of every table
    */
   async at(time: Date | number, options?: TimeOptions): Promise<Snowglobe> {
     if (isCore) throw missingFeature('db.at()');
@@ -568,15 +577,20 @@ export class Snowglobe {
     return new Snowglobe(withSession(inMemory(session.module, engine), settings, clock), settings);
   }
 
-  /** Returns a snapshot of the whole database, for {@link Snowglobe.restore}. */
+  /**
+   * Returns the whole database as unencrypted bytes, for {@link Snowglobe.restore}.
+   *
+   * A snapshot has one region's tables, items, streams, tags, policies, settings and schema version. It omits backups, PITR history
+   * and its setting, other replicas, named subscriptions, Contributor Insights counts, burst capacity and idempotency tokens.
+   */
   async snapshot(): Promise<Uint8Array> {
     this.shards?.checkMethod('snapshot');
     return this.backend.control('database.snapshot', [], snapshotOf);
   }
 
   /**
-   * Returns the same bytes as a stream, so that the database need not fit in memory. The snapshot is taken by this call. Read the stream to
-   * its end or cancel it: until then, the storage retains the data that it needs.
+   * Returns the bytes of {@link Snowglobe.snapshot} as a stream, so that the database need not fit in memory. This call takes the
+   * snapshot, and writes continue. Read the stream to its end or cancel it: until then, the storage retains the data that it needs.
    */
   snapshotStream(): ReadableStream<Uint8Array> {
     this.shards?.checkMethod('snapshotStream');
@@ -643,8 +657,8 @@ export class Snowglobe {
   }
 
   /**
-   * Rotates the key of an encrypted database, without rewriting its data. If this is interrupted, either the old or the new key opens the
-   * database.
+   * Rotates the key of an encrypted database, without rewriting its data. That includes its other tabs, and the regions that were
+   * opened with it. After an interruption, either the old or the new key opens them all.
    *
    * @throws TypeError for an invalid key; Error if the database is not encrypted
    */
@@ -665,9 +679,12 @@ export class Snowglobe {
   }
 
   /**
-   * Merges the stored data and deletes what is obsolete. It also migrates an earlier storage format. Requests continue meanwhile.
+   * Reclaims the space of deleted, expired and overwritten items now, while requests continue. It also migrates an earlier storage
+   * format. Backups, streams, PITR history, open forks and damaged segments keep the items that they contain.
    *
-   * With `dropClosedStreams`, it first drops the records of disabled streams and deleted tables, also unread ones.
+   * With `dropClosedStreams`, it first drops the records of all disabled streams and deleted tables, including unread ones.
+   *
+   * @throws if the storage fails a read or a write
    */
   async compact(options: { dropClosedStreams?: boolean } = {}): Promise<void> {
     expect(isRecord(options), 'options', options, 'an object');
@@ -702,7 +719,7 @@ export class Snowglobe {
     return opened.status?.() ?? databaseStatus({ opened, settings, deliveringSince: deliveringSince(streams) });
   }
 
-  /** Resolves when every acknowledged write is stored. */
+  /** Resolves when every acknowledged write is persisted. With `durability: 'relaxed'`, await it or `close()` before exiting. */
   flush(): Promise<void> {
     return this.backend.flush();
   }
@@ -728,7 +745,10 @@ export class Snowglobe {
     await (this.shards?.flushArchive?.(restart) ?? this.backend.control('database.flushArchive', [options], flush));
   }
 
-  /** Completes the requests in flight, stores the data and closes the database. Later calls fail. It is idempotent. */
+  /**
+   * Rejects new requests, completes those in flight, persists the last writes and closes the database. It cancels `verify()` and
+   * snapshots, and uploads to an archive for up to 5 seconds. If it rejects, the database is closed nevertheless. It is idempotent.
+   */
   close(): Promise<void> {
     if (this.opened.isCloseCancellable) this.closing = undefined;
     this.closing ??= this.shutDown().finally(() => this.handle.onClosed?.());

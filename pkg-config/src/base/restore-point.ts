@@ -29,11 +29,14 @@ export function occurrenceOf({ occurrence }: TimeOptions): number | undefined {
 
 /** Selects the state to restore from an archive. */
 export interface RestorePointOptions extends TimeOptions {
-  /** The source database. By default, it has the name of the target. */
+  /** The name of the source database, or its ID from `snowglobe archive list`. The default is the name of the target. */
   readonly from?: string | undefined;
-  /** A `Date` or epoch milliseconds. By default, the latest state is restored. */
+  /** The time to restore, as a `Date` or epoch milliseconds. By default, the latest state is restored. */
   readonly at?: Date | number | undefined;
-  /** An incarnation from `snowglobe archive list`. By default, it is the latest one that had items at that time. */
+  /**
+   * An incarnation from `snowglobe archive list`. The default is the last written of those that had items at that time. See
+   * docs/reference/archive.md#incarnations.
+   */
   readonly incarnation?: string | undefined;
 }
 

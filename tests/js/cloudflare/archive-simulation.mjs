@@ -1,5 +1,5 @@
 // One seeded history of an archived database on simulated objects. It copies the bucket at random moments, restores the copies, and checks
-// the five guarantees of docs/archive.md.
+// the five guarantees of docs/reference/archive.md.
 
 import assert from 'node:assert/strict';
 import { accountOf, audit, readBooks, scanAll, TEMPLATE, tableOf, transferOf } from '../../support/ledger.mjs';

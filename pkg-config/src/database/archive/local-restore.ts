@@ -10,10 +10,11 @@ import type { Shipper } from './shipper.js';
 
 /** The progress of a restore from an archive. */
 export interface RestoreProgress {
+  /** The source database. */
   readonly from: string;
   /** The time of the last restored commit, in epoch milliseconds. */
   readonly at: number;
-  /** From 0 to 1. */
+  /** The completed fraction, from 0 to 1. */
   readonly progress: number;
 }
 

@@ -44,7 +44,7 @@ import type { StorageEvent } from './storage-events.js';
 import { StorageHealth } from './storage-health.js';
 import { type Lifecycle, UnloadWatcher } from './unload.js';
 
-/** When a response is sent: once what it shows is stored, or immediately. */
+/** When a write is acknowledged: after it is persisted (`'strict'`), or immediately (`'relaxed'`). */
 export type Durability = 'strict' | 'relaxed';
 
 /** With `'relaxed'`, changes are stored after this time. */

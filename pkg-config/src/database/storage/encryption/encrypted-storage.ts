@@ -36,7 +36,7 @@ export { correctKey, unwrapWithAny } from './wrapped-key.js';
 export type { MasterKey, Survey };
 export const correctValue = (isCore ? undefined : correction.correctValue) as typeof correction.correctValue;
 
-/** An encryption key: 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`. */
+/** 32 bytes, or a `CryptoKey` for AES-GCM with the usages `encrypt` and `decrypt`, which need not be extractable. */
 export type EncryptionKey = Uint8Array | ArrayBuffer | CryptoKey;
 
 /** The overhead of an encrypted value. */
