@@ -40,11 +40,16 @@ describe('workerd', () => {
       SPREAD: { className: 'Spread', scriptName: 'spread', useSQLite: true },
     };
     const requests = await bundle({ entryPoints: [here('../workerd/kv-requests.mjs')] });
+    const sections = await bundle({ entryPoints: [here('../workerd/kv-sections.mjs')] });
     const workers = [
       worker(await bundleText(guide['worker.mjs']), [], { name: 'guide', durableObjects: { [binding.name]: object } }),
       worker(await bundleText(SPREAD), ['Spread'], { name: 'spread' }),
       ...['a', 'b'].map((name) => worker(modules, [], { name, durableObjects, r2Buckets: ['R2'] })),
       worker(requests, [], { name: 'requests', durableObjects, compatibilityFlags: ['nodejs_compat'] }),
+      worker(sections, [], {
+        name: 'sections',
+        durableObjects: { ...durableObjects, CALLER: { className: 'Caller', useSQLite: true } },
+      }),
     ];
     workerd = startWorkerd({ workers: workers.map((options) => ({ ...options, routes: [`${options.name}/*`] })) });
   });
@@ -95,6 +100,20 @@ describe('workerd', () => {
     const spelled = await Promise.all([1, 2, 3].map((key) => send(`requests/spell/${key}`)));
     assert.deepEqual(spelled, Array(3).fill(['hello world', 1]));
     await send('requests/close');
+  });
+
+  for (const section of ['block', 'transaction', 'nested']) {
+    test(`a call in a critical section waits for none that the section holds back: ${section}`, async () => {
+      assert.deepEqual(await send(`sections/overtake/${section}`), {
+        inside: ['-', 2, '-x', 'abc'],
+        after: ['-xab', 111],
+      });
+      assert.equal(await send(`sections/close/${section}`), 'closed');
+    });
+  }
+
+  test('an object keeps the order across its events, and across sections that do not use the key', async () => {
+    assert.equal(await send('sections/spell/block'), 'hello world');
   });
 
   test('a Worker that only calls an object has no wasm module', async () => {

@@ -226,11 +226,11 @@ test('a replica is rejected, also through a document client or a port', async (t
   }
 });
 
-test('the client entry has the same exports in at most 7,000 bytes with Brotli', async (t) => {
+test('the client entry has the same exports in at most 7,500 bytes with Brotli', async (t) => {
   assert.deepEqual({ ...client, openKv }, { ...full });
   const stdin = { contents: "export * from 'snowglobe/kv/client'", resolveDir: import.meta.dirname };
   const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false, tsconfigRaw: {} });
   const bytes = brotliCompressSync(outputFiles[0].text).length;
   t.diagnostic(`${bytes} bytes`);
-  assert.ok(bytes <= 7_000, `${bytes} bytes`);
+  assert.ok(bytes <= 7_500, `${bytes} bytes`);
 });

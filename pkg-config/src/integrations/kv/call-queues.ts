@@ -6,7 +6,7 @@ import { KeyQueue } from './key-queue.js';
 export interface CallQueues {
   queueOf(key: string): KeyQueue;
   /** {@link KeyQueue.pending}, for all queues that the caller may wait for. */
-  pending(prefix?: string): Promise<void>[];
+  pending: KeyQueue['pending'];
 }
 
 /** A cancelled request never empties its queue, so other requests drop it after this time without a call. */
@@ -28,7 +28,7 @@ function requestQueues(): CallQueues {
       requests = [...others, own];
       return own.queue;
     },
-    pending: (prefix) => requests.flatMap(({ queue, isCurrent }) => (isCurrent() ? queue.pending(prefix) : [])),
+    pending: (...scope) => requests.flatMap(({ queue, isCurrent }) => (isCurrent() ? queue.pending(...scope) : [])),
   };
 }
 

@@ -115,7 +115,11 @@ function enqueue(client: TableClient, Key: ItemKey, call: Call): Promise<number 
     call.count.catch(() => {});
     batch.version = own;
   }
-  const result = async () => {
+  const result = async (_leave: unknown, isEarly: boolean) => {
+    if (isEarly && batch.waiting) {
+      batch.waiting.splice(batch.waiting.indexOf(call), 1);
+      return (await call.count) ?? add(client, Key, [call]);
+    }
     batch.applied ??= applyRemaining(client, Key, batch);
     await batch.applied;
     return call.count;

@@ -1,5 +1,7 @@
 // Starts the calls on each key in call order. See docs/internals/kv.md.
 import { type Deferred, deferred } from '../../base/deferred.js';
+import { isWorkerd } from '../../base/workerd.js';
+import { Turn } from './turn.js';
 
 /** The kind of a call that sends one request on a connection that keeps their order. Once it has started, no later call waits for it. */
 export const PIPELINED = 'pipelined';
@@ -13,6 +15,8 @@ interface Stage {
   ready: Promise<void> | undefined;
   /** Created on demand, because nothing waits for most stages. */
   done?: Deferred;
+  /** In workerd, the turn in which its chain of stages began. That costs too much for calls that block no other. */
+  origin: Turn | undefined;
 }
 
 function endOf(stage: Stage): Promise<void> {
@@ -23,9 +27,24 @@ function endOf(stage: Stage): Promise<void> {
 export class KeyQueue {
   /** The last stage of each key that has pending calls. */
   readonly #tails = new Map<string, Stage>();
+  #turn: Turn | undefined;
 
   get isIdle(): boolean {
     return this.#tails.size === 0;
+  }
+
+  get #currentTurn(): Turn | undefined {
+    if (isWorkerd && !this.#turn?.isCurrent) this.#turn = new Turn();
+    return this.#turn;
+  }
+
+  /** Resolves at `end`, or with `true` if the caller's critical section prevents that. */
+  #unlessHeld(end: Promise<void>, { origin }: Stage): Promise<unknown> {
+    if (!origin || origin.isCurrent) return end;
+    return new Promise((resolve) => {
+      end.then(resolve);
+      this.#currentTurn!.holdsBack(origin).then((isHeld) => isHeld && resolve(true));
+    });
   }
 
   /** The stage that a new call on the key must join or wait for. */
@@ -36,46 +55,65 @@ export class KeyQueue {
 
   /**
    * Calls `work` after the earlier calls on the key, and synchronously if it need not wait. Later calls wait until it ends or calls `leave`.
+   * `isEarly` is set if it overtakes calls that its critical section holds back.
    *
    * @param kind consecutive calls of the same kind share a stage. Without one, the call runs alone.
    */
-  async run<Result>(key: string, work: (leave: () => void) => Promise<Result>, kind?: unknown): Promise<Result> {
+  async run<Result>(
+    key: string,
+    work: (leave: () => void, isEarly: boolean) => Promise<Result>,
+    kind?: unknown,
+  ): Promise<Result> {
     let stage = this.#tails.get(key);
     if (!stage || !kind || stage.kind !== kind) {
       const blocker = this.blocker(key);
-      stage = { kind, calls: 0, waiting: 0, ready: blocker && endOf(blocker) };
+      const origin = blocker?.origin ?? (kind === PIPELINED ? undefined : this.#currentTurn);
+      stage = { kind, calls: 0, waiting: 0, ready: blocker && endOf(blocker), origin };
       this.#tails.set(key, stage);
     }
     stage.calls++;
+    stage.origin?.retain();
     let hasLeft = false;
     const leave = () => {
       if (hasLeft) return;
       hasLeft = true;
+      stage.origin?.release();
       if (--stage.calls > 0) return;
       if (this.#tails.get(key) === stage) this.#tails.delete(key);
       stage.done?.resolve();
     };
     try {
+      let isEarly = false;
       if (stage.ready) {
         stage.waiting++;
-        await stage.ready;
+        isEarly = (await this.#unlessHeld(stage.ready, stage)) === true;
         // Until the last of them has started, a new call must not overtake it.
         if (--stage.waiting === 0) stage.ready = undefined;
       }
-      return await work(leave);
+      return await work(leave, isEarly);
     } finally {
       leave();
     }
   }
 
-  /** The ends of the calls that a listing of the prefix must wait for. Without a prefix, those of all calls. */
-  pending(prefix?: string): Promise<void>[] {
+  /**
+   * The ends of the calls that a listing of the prefix must wait for. Without a prefix, those of all calls.
+   *
+   * @param read confirms that the requests for a key have executed, even if a critical section holds back their responses
+   */
+  pending(prefix?: string, read?: (key: string) => Promise<unknown>): Promise<unknown>[] {
     const ends = [];
+    let confirmed: Promise<unknown> = Promise.resolve();
     for (const [key, tail] of this.#tails) {
       if (prefix !== undefined && !(key.startsWith(prefix) && this.blocker(key))) continue;
       // Later calls must not prolong the stage.
       tail.kind = undefined;
-      ends.push(endOf(tail));
+      const end = endOf(tail);
+      if (isWorkerd && read && !tail.origin) {
+        // In sequence, because all have usually ended after the first read.
+        confirmed = confirmed.then(() => tail.calls > 0 && Promise.race([end, read(key).catch(() => {})]));
+        ends.push(confirmed);
+      } else ends.push(this.#unlessHeld(end, tail));
     }
     return ends;
   }

@@ -2,7 +2,7 @@
 import type { DocumentClient } from '../../database/client/document-client.js';
 import { callQueues } from './call-queues.js';
 import type { Connection } from './connection.js';
-import { type Item, type ItemKey, liveEntry } from './items.js';
+import { type Item, type ItemKey, itemKey, liveEntry } from './items.js';
 import { type KeyQueue, PIPELINED } from './key-queue.js';
 import type { KvEntry } from './types.js';
 
@@ -126,7 +126,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
   async function close(): Promise<void> {
     if (state === 'open') state = 'closing';
     for (const stop of watchers) stop();
-    const earlier = queues.pending();
+    const earlier = queues.pending(undefined, (key) => send('get', { Key: itemKey(key), ConsistentRead: true }));
     if (earlier.length > 0) await Promise.all(earlier);
     state = 'closed';
     // Only borrowed sources open asynchronously.

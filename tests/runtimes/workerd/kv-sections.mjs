@@ -1,0 +1,59 @@
+// An application's Durable Object that uses another object's store, inside and outside its critical sections.
+
+import { DurableObject } from 'cloudflare:workers';
+import { openKv } from 'snowglobe/kv';
+
+export class Caller extends DurableObject {
+  #kv = openKv(this.env.KV);
+
+  #append = (key, suffix) => this.#kv.update(key, (text = '') => text + suffix);
+
+  #within(section, work) {
+    return section === 'block' ? this.ctx.blockConcurrencyWhile(work) : this.ctx.storage.transaction(work);
+  }
+
+  async overtake(section, group = section) {
+    if (section === 'nested') return this.#within('block', () => this.overtake('transaction', group));
+    const kv = this.#kv;
+    const [text, count] = [`${group}/text`, `${group}/count`];
+    await Promise.all([kv.set(text, '-'), kv.set(count, 0)]);
+    const outside = [this.#append(text, 'a'), this.#append(text, 'b'), kv.increment(count), kv.increment(count, { by: 10 })];
+    // A timer that is due outside blocks those inside.
+    setTimeout(() => {});
+    const inside = await this.#within(section, async () => {
+      const [value, entries] = await Promise.all([kv.get(text), Array.fromAsync(kv.list(`${group}/`))]);
+      await kv.increment(count, { by: 100 });
+      return [value, entries.length, await this.#append(text, 'x'), await this.#spell(`${group}:inside`, 'abc')];
+    });
+    await Promise.all(outside);
+    return { inside, after: await Promise.all([kv.get(text), kv.get(count)]) };
+  }
+
+  async close(section) {
+    const key = `closing:${section}`;
+    const outside = [this.#kv.get('closing'), this.#kv.set(key, 'closed'), this.#append(`${key}:held`, 'a').catch(() => {})];
+    const value = await this.#within(section, () => this.#kv.close().then(() => openKv(this.env.KV).get(key)));
+    await Promise.all(outside);
+    return value;
+  }
+
+  async #spell(key, word, between = () => this.#kv.get('another key')) {
+    const calls = [];
+    for (const letter of word) {
+      calls.push(this.#append(key, letter));
+      await between();
+    }
+    return (await Promise.all([this.#kv.get(key), ...calls]))[0];
+  }
+
+  spell(section) {
+    return this.#spell('across', 'hello world', () => this.#within(section, () => this.ctx.storage.put('a', 1)));
+  }
+}
+
+export default {
+  async fetch(request, env) {
+    const [, name, section] = new URL(request.url).pathname.split('/');
+    return Response.json(await env.CALLER.getByName(request.url)[name](section));
+  },
+};
