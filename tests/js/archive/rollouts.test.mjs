@@ -15,7 +15,7 @@ const AMBIGUOUS = { reason: 'taken', message: /ambiguous/ };
 const countOf = async (db) => (await db.scan({ TableName })).Count;
 const put = (db, id, more) => db.documentClient().put({ TableName, Item: { id, ...more } });
 
-/** As if the old server had been killed between its upload and its check. */
+/** As if the old server ran release 0.3.0. */
 function forgetOverlap({ values }) {
   for (const key of values.keys()) if (key.includes('/overlap/')) values.delete(key);
 }
@@ -80,7 +80,7 @@ describe('a successor without changes', () => {
     });
   }
 
-  test('in a crash loop does not hide an upload of a source that is killed before its next check', async (t) => {
+  test('in a crash loop does not hide an upload of a source that adds no note', async (t) => {
     const bucket = new MemoryBucket();
     const { old, restart, assertStarts } = await deployment(t, bucket);
     await restart(4);
@@ -198,6 +198,25 @@ describe('after many starts', () => {
       await assert.rejects(start(), AMBIGUOUS);
     });
   }
+
+  test('a write to the first server stops further starts, even if it is killed at its upload', async (t) => {
+    const bucket = new MemoryBucket();
+    const { site, old, start, restart } = await deployment(t, bucket);
+    await site.closed('second', 1, DISPOSABLE);
+    await restart(5);
+    const { create } = bucket;
+    let atUpload;
+    bucket.create = async (key, value) => {
+      const isStored = await create(key, value);
+      if (key.includes('/log/')) atUpload ??= [...bucket.values];
+      return isStored;
+    };
+    await put(old, -1);
+    await old.close();
+    bucket.values.clear();
+    for (const entry of atUpload) bucket.values.set(...entry);
+    await assert.rejects(start(), AMBIGUOUS);
+  });
 
   test('a server whose clock is behind is continued', async (t) => {
     const { site, old, restart, assertStarts } = await deployment(t, new MemoryBucket());

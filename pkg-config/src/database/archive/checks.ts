@@ -66,13 +66,17 @@ export class Checks {
     this.job.update();
   }
 
+  get isStarting(): boolean {
+    return this.#thoroughAt === NEVER;
+  }
+
   get isPostponed(): boolean {
     return this.#thoroughAt !== undefined;
   }
 
   /** Makes a postponed check due. */
   expedite(): void {
-    if (this.isPostponed && this.#thoroughAt !== NEVER) this.#thoroughAt = this.#now;
+    if (this.isPostponed && !this.isStarting) this.#thoroughAt = this.#now;
   }
 
   /** Makes a check due if an upload has followed the last one. */
@@ -90,7 +94,7 @@ export class Checks {
 
   get #waitMs(): number {
     const { progress, verdict, isOutdated, lastCheck } = this.backlog.state;
-    if (!this.host.isActive() || progress === undefined || this.#thoroughAt === NEVER) return NEVER;
+    if (!this.host.isActive() || progress === undefined || this.isStarting) return NEVER;
     if (this.#isRequested || (isOutdated && lastCheck?.error === undefined)) return 0;
     if (!this.#hasTimer) return NEVER;
     if (this.isPostponed) return this.#thoroughWaitMs;

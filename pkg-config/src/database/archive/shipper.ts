@@ -30,6 +30,7 @@ import { CLOSE_MS, LastUpload } from './last-upload.js';
 import { nextIncarnation } from './layout.js';
 import { OriginWriter } from './origin-writer.js';
 import { LOG_BYTES, Primary } from './primary.js';
+import { OverlapGuard } from './recent-histories.js';
 import { prune } from './retention.js';
 import { DAY_MS, homeOf, readState, type Verdict } from './shipping-state.js';
 import { type Position, ROOT_SHARD, type ShardId } from './types.js';
@@ -51,6 +52,7 @@ export class Shipper implements LogObserver {
   readonly #uploader: Uploader;
   readonly #origin: OriginWriter;
   readonly #checks: Checks;
+  readonly #overlaps = new OverlapGuard();
   readonly #restarts = new Queue();
   readonly #upload: Job;
   readonly #retention: Job;
@@ -256,6 +258,9 @@ export class Shipper implements LogObserver {
     try {
       const [id, { progress }] = [await this.identity(), state];
       if (!backlog.isEmpty) await this.settings.archiveHost?.beforeUpload();
+      // The upload matters more than the note, which the next check adds too.
+      if (!backlog.isEmpty && this.#options.restoreIfEmpty && !this.#checks.isStarting)
+        await this.#overlaps.beforeUpload(this.#bucket, id, this.#headAt !== NEVER).catch(() => {});
       const step = () => this.#uploader.step(id, this.#target);
       const hasBase = state.extra !== undefined || state.chains.some(({ generation }) => generation > 0);
       await (this.settings.archiveHost?.admit(hasBase ? LOG_BYTES : backlog.bytes, step) ?? step());
