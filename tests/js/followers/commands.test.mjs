@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { readJson } from '../../released/values.mjs';
 import { runCommand } from '../../support/command.mjs';
 import { cli } from '../../support/package.mjs';
 import { add, read, TableName } from './counters.mjs';
@@ -68,6 +69,9 @@ describe('commands with --data', { concurrency: 2 }, () => {
     const shown = async () => (await call('GetItem', { Key })).Item?.n.N;
     const Item = { ...Key, n: { N: '1' }, data: { B: 'AQI=' } };
     assert.match(await proxy.line(), /read-only.*followers.*snowglobe serve/);
+    const target = await (await fetch(`${url}/_snowglobe/proxy`, { headers: { 'x-snowglobe-token': token } })).json();
+    for (const [field, frozen] of Object.entries(readJson('error-details').directoryProxy))
+      assert.ok(target[field] && typeof target[field] === typeof frozen, field);
     assert.match(JSON.stringify(await call('PutItem', { Item })), /AccessDeniedException.*snowglobe serve/);
     assert.equal(typeof (await call('DescribeTable')).Table.CreationDateTime, 'number');
     const first = await open();
