@@ -5,7 +5,7 @@ import { anchorOf, blocks, code, escaped, fenced, link, MANUAL_PATH, manualLink,
 import { commentOf, entries, Kind } from './model.mjs';
 import { ENTRIES, MAIN_PAGE, PAGES } from './outline.mjs';
 import { sectionsOf } from './sections.mjs';
-import { definitionText, mentionedIn, signatureText, typeParameters, typesOf, typeText } from './signatures.mjs';
+import { definitionText, functionText, mentionedIn, signatureText, typeParameters, typesOf, typeText } from './signatures.mjs';
 
 /** @import { Declaration, Project, Reflection, Type } from './model.mjs' */
 /** @import { Field, Section } from './sections.mjs' */
@@ -91,6 +91,7 @@ class SectionRenderer {
       );
       const description = blocks(this.comment(signature.comment ?? comment), parameters.join('\n'));
       const line = signatureText(label, signature);
+      if (groups.some(({ lines }) => lines.includes(line))) continue;
       const last = groups.at(-1);
       if (last && ['', last.description].includes(description)) last.lines.push(line);
       else groups.push({ lines: [line], description });
@@ -106,9 +107,7 @@ class SectionRenderer {
     const { flags, signatures } = member;
     const { page, notes } = this.section;
     const note = notes.find((note) => note.member === member);
-    let text =
-      signatures?.map((signature) => signatureText('', signature).replaceAll(/(?<=\()\n +|\n/g, '')).join('; ') ??
-      typeText(type);
+    let text = signatures?.map(functionText).join('; ') ?? typeText(type);
     if (flags.isOptional && !signatures) text = text.replace(/ \| undefined$/, '');
     if (nested.length === 1) text = text.replace(/\{.*\}/, 'object');
     return [
@@ -135,7 +134,9 @@ class SectionRenderer {
   }
 
   render() {
-    const { declaration, heading, definition, fields, notes, methods, subclasses } = this.section;
+    const { declaration, page, heading, definition, fields, notes, methods, subclasses } = this.section;
+    const union = definition?.type === 'union' ? definition : undefined;
+    const values = union?.elementSummaries?.map((summary, at) => [code(typeText(union.types[at])), this.text(summary)]) ?? [];
     const indexes = (declaration.indexSignatures ?? []).map(({ parameters = [], type, comment }) => [
       code(`[${parameters[0].name}]`),
       this.linkedType(typeText(type), [type]),
@@ -143,14 +144,13 @@ class SectionRenderer {
     ]);
     return blocks(
       `## ${heading}`,
-      definition && declarationBlock(definitionText(declaration)),
+      definition && values.length === 0 && declarationBlock(definitionText(declaration)),
       declaration.signatures ? this.signatures(declaration) : this.comment(commentOf(declaration)),
       `${this.origin()} ${this.typeLinks([definition])}`.trim(),
       table(['Name', 'Type', 'Description'], [...fields.map((field) => this.row(field)), ...indexes]),
-      table(
-        ['Subclass without further fields', 'Description'],
-        subclasses.map(({ name, comment }) => [code(name), this.comment(comment)]),
-      ),
+      table(['Value', 'Description'], values),
+      subclasses.length > 0 &&
+        `These subclasses add no field, and ${link('Errors', 'errors.md', page)} explains them: ${subclasses.map(({ name }) => code(name)).join(', ')}.`,
       ...notes.flatMap(({ heading, content }) => [`### ${heading}`, this.text(content)]),
       ...methods.flatMap(({ member, heading }) => [`### ${heading}`, this.signatures(member)]),
     );

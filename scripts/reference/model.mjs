@@ -42,7 +42,7 @@ export async function loadModel() {
     excludeProtected: true,
     excludeInternal: true,
     excludeExternals: true,
-    externalPattern: ['**/node_modules/**'],
+    externalPattern: ['**/node_modules/**', '**/cloudflare-workers.d.ts'],
   };
   const app = await Application.bootstrapWithPlugins({ ...options, sort: ['source-order'], logLevel: 'Warn' }, [
     new TSConfigReader(),
@@ -124,9 +124,9 @@ function isRepeated(member) {
   return original !== undefined && ['', summaryOf(targetOf(original))].includes(summaryOf(member));
 }
 
-/** Whether only the package can use a member: its key is a private symbol, or it takes an internal class. @param {Declaration} member */
+/** Whether only the package can use a member: its key is a private symbol or a marker, or it takes an internal class. @param {Declaration} member */
 const isInternalMember = ({ name, signatures = [] }) =>
-  /^\[(?!asyncDispose|dispose|asyncIterator)/.test(name) ||
+  /^~|^\[(?!asyncDispose|dispose|asyncIterator)/.test(name) ||
   signatures.some(({ parameters = [] }) => parameters.some(({ type }) => isInternalClass(targetOf(type))));
 
 /** @param {Declaration} declaration */

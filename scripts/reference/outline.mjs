@@ -57,6 +57,13 @@ export const PAGES = [
   { file: MAIN_PAGE, title: 'API reference', sources: /^/, first: ['OpenOptions', 'Snowglobe'] },
 ];
 
+/** The options of `Snowglobe.open()` that most programs need. The others follow in source order. */
+export const FIRST_OPTIONS = ['storage', 'name', 'template', 'version', 'upgrade'];
+
+/** Files whose unexported types only serve type inference, or restate a host's own API. */
+export const HELPER_SOURCES =
+  /^database\/client\/(?:typed-|paginators|operations)|^base\/(?:types\/document|module-files|cipher)|^hosts\/(?:durable-object|object-stores)/;
+
 /** The purpose of each entry, and the export to start with. @type {Record<string, [string, string?]>} */
 export const ENTRIES = {
   snowglobe: ['The database and its clients', 'Snowglobe'],

@@ -15,7 +15,7 @@ import {
   sourceOf,
   targetOf,
 } from './model.mjs';
-import { INSTANCES, MAIN_PAGE, PAGES } from './outline.mjs';
+import { FIRST_OPTIONS, HELPER_SOURCES, INSTANCES, MAIN_PAGE, PAGES } from './outline.mjs';
 import { isComputed, mentionedIn, operandsOf, typesOf } from './signatures.mjs';
 
 /** @import { Declaration, Project, Reflection, Type } from './model.mjs' */
@@ -29,6 +29,9 @@ import { isComputed, mentionedIn, operandsOf, typesOf } from './signatures.mjs';
  */
 
 /** @typedef {ReturnType<typeof sectionOf>} Section */
+
+/** @param {Declaration} declaration */
+const isDeprecated = (declaration) => commentOf(declaration)?.getTag('@deprecated') !== undefined;
 
 /** The object literals in a type that have a documented field. @param {Type | undefined} type @returns {Declaration[]} */
 const literalsIn = (type) =>
@@ -59,7 +62,10 @@ function methodHeading(owner, { kind, name, flags }) {
 /** @param {Declaration} declaration @param {string[]} entries */
 function sectionOf(declaration, entries) {
   const { kind, name, type, signatures = [] } = declaration;
-  const members = [declaration, ...literalsIn(type)].flatMap(membersOf);
+  const isOpenOptions = name === 'OpenOptions';
+  const all = isDeprecated(declaration) ? [] : [declaration, ...literalsIn(type)].flatMap(membersOf);
+  const leading = isOpenOptions ? FIRST_OPTIONS.flatMap((option) => all.filter((member) => member.name === option)) : [];
+  const members = [...new Set([...leading, ...all])];
   // The methods of small interfaces and of options are rows, like their fields.
   const hasHeadings =
     kind === Kind.Class ||
@@ -68,7 +74,6 @@ function sectionOf(declaration, entries) {
       members.filter((member) => member.signatures && commentOf(member)).length > 3);
   const methods = members.filter((member) => hasHeadings && member.signatures);
   const parameters = signatures.flatMap(({ parameters = [] }) => parameters);
-  const isOpenOptions = name === 'OpenOptions';
   const fields = [
     ...fieldsOf(
       members.filter((member) => !methods.includes(member)),
@@ -109,7 +114,8 @@ function typesShown({ declaration, bases, definition, fields, methods }) {
 /** @param {Declaration} declaration */
 function isShown(declaration) {
   if (isAwsType(declaration) || isInternalClass(declaration) || declaration.kindOf(Kind.SomeMember)) return false;
-  return !(isUnexported(declaration) && isComputed(declaration.type) && !commentOf(declaration));
+  if (!isUnexported(declaration)) return true;
+  return !HELPER_SOURCES.test(sourceOf(declaration)) && (!isComputed(declaration.type) || commentOf(declaration) !== undefined);
 }
 
 /** Sorts by the page's own list, then functions and classes before types, then by name. @param {Section} section */

@@ -58,25 +58,64 @@ export const isComputed = (type) => flattened(type).some((part) => part.type ===
 export const operandsOf = (type) =>
   type?.type === 'union' || type?.type === 'intersection' ? type.types.flatMap(operandsOf) : type ? [type] : [];
 
-/** @param {Type | undefined} type */
-export const typeText = (type) => String(type).replaceAll('"', "'").replaceAll('<ArrayBufferLike>', '');
+/** @param {Signature} signature @returns {string[]} */
+const parametersOf = ({ parameters = [] }) =>
+  parameters.map(({ name, flags, type }) => {
+    const label = name === '__namedParameters' ? 'options' : name.replace(/^_/, '');
+    return `${flags.isRest ? '...' : ''}${label}${flags.isOptional ? '?' : ''}: ${typeText(type)}`;
+  });
+
+/** @param {Signature} signature @returns {string} */
+export const functionText = (signature) =>
+  `${typeParameters(signature)}(${parametersOf(signature).join(', ')}) => ${typeText(signature.type)}`;
+
+/** @param {Declaration} literal @returns {string} */
+function literalText({ signatures, children = [], indexSignatures = [] }) {
+  if (signatures) return signatures.map(functionText).join('; ');
+  const fields = [
+    ...children.map(
+      (child) =>
+        `${child.name}${child.flags.isOptional ? '?' : ''}: ${child.signatures ? literalText(child) : typeText(child.type)}`,
+    ),
+    ...indexSignatures.map((index) => `[${parametersOf(index)}]: ${typeText(index.type)}`),
+  ];
+  return fields.length > 0 ? `{ ${fields.join('; ')} }` : '{}';
+}
+
+/** @param {Type | undefined} type @returns {string} */
+export function typeText(type) {
+  // TypeDoc prints the methods of a literal as `any`, and omits the dots of rest parameters.
+  const literals = flattened(type).filter((part) => part.type === 'reflection');
+  const text = literals.reduce(
+    (text, literal) => text.replace(String(literal), () => literalText(literal.declaration)),
+    String(type),
+  );
+  return text
+    .replaceAll('"', "'")
+    .replaceAll(/<ArrayBuffer(?:Like)?>/g, '')
+    .replaceAll('string | number | symbol', 'PropertyKey');
+}
+
+/** Breaks a long line after separators. @param {string} line */
+const wrapped = (line) => line.replaceAll(new RegExp(`(.{1,${LINE_LENGTH}})(?:$|(?<=[;=|&]) )`, 'g'), '$1\n  ').trimEnd();
 
 /** @param {Declaration | Signature} generic */
 export function typeParameters({ typeParameters = [] }) {
-  const names = typeParameters.map(({ name, type }) => (type ? `${name} extends ${typeText(type)}` : name));
+  const names = typeParameters.map(({ name, type }) =>
+    type && !isComputed(type) ? `${name} extends ${typeText(type)}` : name,
+  );
   return names.length > 0 ? `<${names.join(', ')}>` : '';
 }
 
 /** @param {string} name @param {Signature} signature */
 export function signatureText(name, signature) {
-  const parameters = (signature.parameters ?? []).map(({ name, flags, type }) => {
-    const label = name === '__namedParameters' ? 'options' : name.replace(/^_/, '');
-    return `${flags.isRest ? '...' : ''}${label}${flags.isOptional ? '?' : ''}: ${typeText(type)}`;
-  });
+  const parameters = parametersOf(signature);
   const start = `${name}${typeParameters(signature)}(`;
   const end = signature.kind === Kind.ConstructorSignature ? ')' : `): ${typeText(signature.type)}`;
   const line = start + parameters.join(', ') + end;
-  return line.length <= LINE_LENGTH || parameters.length === 0 ? line : `${start}\n  ${parameters.join(',\n  ')}\n${end}`;
+  return line.length <= LINE_LENGTH || parameters.length === 0
+    ? line
+    : `${start}\n  ${parameters.join(',\n  ')}\n${wrapped(end)}`;
 }
 
 /** The definition of a type alias or a constant. @param {Declaration} declaration */
@@ -85,7 +124,7 @@ export function definitionText(declaration) {
   const start = kind === Kind.Variable ? `const ${name}:` : `type ${name}${typeParameters(declaration)} =`;
   const line = `${start} ${typeText(type)}`;
   if (line.length <= LINE_LENGTH) return line;
-  const hasObjects = type?.type === 'union' && type.types.every((part) => part.type === 'reflection');
+  const hasObjects = type?.type === 'union' && type.types.some((part) => part.type === 'reflection');
   if (hasObjects) return [start, ...type.types.map(typeText)].join('\n  | ');
-  return line.replaceAll(new RegExp(`(.{1,${LINE_LENGTH}})(?:$|(?<=[;,=|&]) )`, 'g'), '$1\n  ').trimEnd();
+  return wrapped(line);
 }

@@ -142,9 +142,12 @@ export type LazySnowglobe = Snowglobe & {
 };
 
 // The methods of the operations are generated from their names below.
-/** A DynamoDB region in this process. Every operation of the API is a method that takes and returns DynamoDB JSON. */
 export interface Snowglobe extends Operations {}
 
+/**
+ * A database. Every DynamoDB operation is a method that takes and returns DynamoDB JSON, such as `db.createTable()`. For plain
+ * JavaScript values, use `db.documentClient()`.
+ */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: see above.
 export class Snowglobe {
   /** The simulated cluster: partitions, replicas, events, network, time and faults. */
