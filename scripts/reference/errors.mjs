@@ -4,6 +4,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { code, table } from './markdown.mjs';
 
 /** The modules that declare the public error classes. */
 const CLASS_MODULES = [
@@ -17,18 +18,6 @@ const DOCUMENTED_CLASS = /\/\*\*((?:(?!\*\/).)*)\*\/\s*export class (\w+) extend
 
 /** @param {string} path */
 const read = (path) => readFile(new URL(path, import.meta.url), 'utf8');
-
-/** @param {string} name */
-const code = (name) => `\`${name}\``;
-
-/**
- * @param {string[]} header
- * @param {string[][]} rows
- */
-function table(header, rows) {
-  const lines = [header, header.map(() => '---'), ...rows];
-  return lines.map((cells) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`).join('\n');
-}
 
 /**
  * The table of the classes that extend `base`.

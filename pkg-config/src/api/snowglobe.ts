@@ -430,7 +430,10 @@ export class Snowglobe {
     return sdkClientConfig(this.settings, this.requestHandler());
   }
 
-  /** Returns the handler of HTTP requests, for use in a server. */
+  /**
+   * Returns a handler for servers that parse HTTP themselves: its `exchange(request, signal?)` takes an `HttpRequest`, and
+   * resolves with an `HttpResponse`. Most servers can use `db.fetch()` instead.
+   */
   httpEndpoint(): HttpEndpoint {
     return this.endpoint;
   }

@@ -30,7 +30,9 @@ const throttling = new Set([
 /** Base class of all errors that DynamoDB returns. */
 export class DynamoDBServiceException extends Error {
   static readonly shapeId: string = 'smithy.ts.sdk.synthetic.com.amazonaws.dynamodb#DynamoDBServiceException';
+  /** Whether the request or the database caused the error. */
   readonly $fault: 'client' | 'server';
+  /** The HTTP status and the request ID, as in AWS SDK v3. */
   readonly $metadata: ErrorMetadata;
   readonly $retryable: { throttling: boolean } | undefined;
   /** The HTTP response. In-process calls have none, so only the status code is meaningful. */
@@ -39,9 +41,11 @@ export class DynamoDBServiceException extends Error {
   readonly __type: string;
   /** The error name, under the property that AWS SDK v2 uses. */
   readonly code: string;
+  /** The HTTP status, as in AWS SDK v2. */
   readonly statusCode: number;
   readonly requestId: string;
   readonly time: Date;
+  /** Whether a retry may succeed, as in AWS SDK v2. */
   readonly retryable: boolean;
   /**
    * The remedy, if the error is a common mistake. It may name tables and key attributes, but contains no item values. AWS has no such field,

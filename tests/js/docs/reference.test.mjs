@@ -1,15 +1,12 @@
-// The tables under docs/ name everything that the package has: operations, options, events. The expected names come from the package.
+// The written tables of operations and faults are complete, and links lead somewhere. Lint checks the generated pages.
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import { Snowglobe } from 'snowglobe';
-import { rehearse, shake } from 'snowglobe/testing';
+import { shake } from 'snowglobe/testing';
 import { page } from '../../support/manual.mjs';
-import { cli } from '../../support/package.mjs';
 import { load } from '../support/compiled.mjs';
 
 const root = new URL('../../../', import.meta.url);
@@ -44,114 +41,14 @@ test('compatibility.md lists every operation, and each is implemented', async ()
   assert.match(await page('reference/compatibility'), new RegExp(`all ${operationNames.length} operations`));
 });
 
-test('options.md and cli.md have every option of a database and of the command', async () => {
-  const documented = new Map([...(await rows('options')), ...(await rows('cli'))]);
-  const { checkNetwork } = await load('database/options/options.js');
-  const unknown = { unknown: 1 };
-  const cluster = await known(() => Snowglobe.open({ cluster: unknown }));
-  const network = await known(() => checkNetwork(unknown));
-  const thresholds = await known(() => Snowglobe.open({ cluster: { thresholds: unknown } }));
-  const helps = ['serve', 'import', 'export', 'copy', 'restore', 'archive', 'rehearse'].map((name) =>
-    promisify(execFile)(process.execPath, [cli, name, '--help']),
-  );
-  const stdout = (await Promise.all(helps)).map((help) => help.stdout).join('');
-  const names = [
-    ...(await known(() => Snowglobe.open(unknown))),
-    ...cluster.map((name) => `cluster.${name}`),
-    ...network.map((name) => `cluster.network.${name}`),
-    ...thresholds.map((name) => `cluster.thresholds.${name}`),
-    ...[...stdout.matchAll(/^ +(?:-\w, )?(--[\w-]+(?: [A-Z][\w:=,-]*)?)/gm)].map(([, option]) => option),
-  ];
-  assert.ok(names.includes('--port N') && names.includes('seed'), names.join());
+test('testing-consistency.md has every fault', async () => {
+  const documented = await rows('guide/testing-consistency');
+  const faults = await known(() => shake(() => undefined, { faults: ['unknown'] }));
+  // `extended` is a set of the others.
   assert.deepEqual(
-    names.filter((name) => !documented.has(name)),
+    faults.filter((name) => name !== 'extended' && !documented.has(name)),
     [],
   );
-});
-
-test('document-client.md has every option and method of a document client', async () => {
-  const documented = await rows('document-client');
-  const db = await Snowglobe.open({ storage: 'memory' });
-  for (const group of ['marshallOptions', 'unmarshallOptions']) {
-    const names = await known(() => db.documentClient({ [group]: { unknown: true } }));
-    for (const name of names) assert.ok(documented.has(`${group}.${name}`), name);
-  }
-  const DocumentClient = db.documentClient().constructor;
-  const own = Object.getOwnPropertyNames(DocumentClient.prototype).filter(
-    (name) => !['constructor', 'destroy', 'run'].includes(name),
-  );
-  assert.ok(own.length > 10);
-  for (const method of own) assert.ok(documented.has(method), method);
-  await db.close();
-});
-
-test('cluster.md has every method', async () => {
-  const text = await page('cluster');
-  const { Cluster } = await import('snowglobe');
-  const own = Object.getOwnPropertyNames(Cluster.prototype);
-  const inner = ['constructor', 'close', 'control', 'injectAt', 'clearAt'];
-  assert.deepEqual(
-    own.filter((name) => !inner.includes(name) && !text.includes(`${name}(`)),
-    [],
-  );
-});
-
-test('cluster.md has every event', async () => {
-  const { clusterEventNames } = await load('emulator/cluster/events.js');
-  const documented = await rows('cluster');
-  assert.deepEqual(
-    clusterEventNames.filter((name) => !documented.has(name)),
-    [],
-  );
-});
-
-test('testing.md has every option of a fault and every error', async () => {
-  const documented = await rows('testing');
-  const db = await Snowglobe.open({ storage: 'memory' });
-  const options = await known(() => db.faults.next({ unknown: 1 }));
-  const errors = await known(() => db.faults.next({ error: 'unknown' }));
-  assert.deepEqual(
-    [...options, ...errors].filter((name) => !documented.has(name)),
-    [],
-  );
-  await db.close();
-});
-
-test('testing-consistency.md has every option of shake and every fault', async () => {
-  const documented = await rows('testing-consistency');
-  const scenario = () => undefined;
-  const options = await known(() => shake(scenario, { unknown: 1 }));
-  const faults = await known(() => shake(scenario, { faults: ['unknown'] }));
-  assert.deepEqual(
-    [...options, ...faults].filter((name) => !documented.has(name)),
-    [],
-  );
-});
-
-test('rehearsals.md has every member of a plan and every kind of request', async () => {
-  const documented = await rows('rehearsals');
-  const unknown = { unknown: 1 };
-  const tables = [{ TableName: 'Movie' }];
-  const members = await known(() => rehearse(unknown));
-  const items = await known(() => rehearse({ tables, load: [], items: { Movie: unknown } }));
-  const line = await known(() => rehearse({ tables, load: [unknown] }));
-  const prices = await known(() => rehearse({ tables, load: [], prices: unknown }));
-  const { REQUESTS } = await load('tools/rehearsal/plan.js');
-  assert.deepEqual(
-    [...members, ...items, ...line, ...prices, ...REQUESTS].filter((name) => !documented.has(name)),
-    [],
-  );
-});
-
-test('streams.md has every option of a subscription', async () => {
-  const documented = await rows('streams');
-  const db = await Snowglobe.open({ storage: 'memory' });
-  const names = await known(() => db.streams.subscribe('Movie', () => {}, { unknown: 1 }));
-  assert.deepEqual(
-    names.filter((name) => !documented.has(name)),
-    [],
-  );
-  await db.close();
 });
 
 /** The places in a page that a link can lead to, named after its headings as GitHub does. */

@@ -81,6 +81,7 @@ export class DocumentClient<Bound extends string = never> {
   private readonly json: Caller;
   private readonly operations: Record<Names | Statements, Operation>;
 
+  /** @internal */
   constructor(backend: RequestChannel, config: ClientConfig, options: DocumentClientOptions = {}, observer?: Observer) {
     // In version 2 of the SDK this is how one is made.
     if ((backend as RequestChannel | undefined)?.window === undefined) {

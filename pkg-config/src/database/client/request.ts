@@ -19,9 +19,9 @@ export type WithResponse<Output> = Output & { readonly $response: RequestRespons
 /** A request that has been sent: a promise of its response, with the methods of an AWS SDK v2 request. */
 export class DynamoRequest<Output> extends Promise<Output> {
   // Declared, so that a call that needs neither does not make them.
-  /** Set by the caller for paginated operations. */
+  /** @internal Set by the caller for paginated operations. */
   declare nextPage?: NextPage<Output>;
-  /** Set while the call is pending. */
+  /** @internal Set while the call is pending. */
   declare cancel?: ((reason: unknown) => void) | undefined;
 
   // `await` and `then` look at the constructor: with the built-in one they take no more turns than for a plain promise, and
@@ -30,12 +30,12 @@ export class DynamoRequest<Output> extends Promise<Output> {
     Object.defineProperty(DynamoRequest.prototype, 'constructor', { value: Promise, writable: true, configurable: true });
   }
 
-  /** A request that succeeded with `output`. */
+  /** @internal A request that succeeded with `output`. */
   static done<Output>(output: Output): DynamoRequest<Output> {
     return new DynamoRequest<Output>((resolve) => resolve(output));
   }
 
-  /** A request that failed with `error`. */
+  /** @internal A request that failed with `error`. */
   static failed<Output>(error: unknown): DynamoRequest<Output> {
     return new DynamoRequest<Output>((_, reject) => reject(error));
   }

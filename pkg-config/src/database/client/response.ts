@@ -7,6 +7,7 @@ export class RequestResponse<Output> {
   readonly retryCount = 0;
   readonly redirectCount = 0;
 
+  /** @internal */
   constructor(
     readonly request: DynamoRequest<Output>,
     readonly data: Output | null,

@@ -54,7 +54,7 @@ export interface ThresholdOptions {
   splitBytes?: number;
   /**
    * Maximum size of an item collection in a table with local secondary indexes, in bytes; default 10 GB, as on AWS. Writes beyond
-   * it fail with ItemCollectionSizeLimitExceededException.
+   * it fail with `ItemCollectionSizeLimitExceededException`.
    */
   collectionBytes?: number;
 }
