@@ -1,5 +1,6 @@
 // docs/guide on real hosts: the tutorial and its backups with the packed package in Node, Chromium and workerd, and the programs of
 // tables.md in Chromium. tests/js/docs/readme.test.mjs type-checks those programs, and runs them in Node.
+// The files of schema.md and data-tools.md continue the tutorial.
 
 import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
@@ -8,6 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { format } from 'node:util';
 import { transform } from 'esbuild';
+import { connect } from 'snowglobe/cloudflare/client';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { announced, examples, filesOf, page } from '../support/manual.mjs';
@@ -19,6 +21,7 @@ const tutorial = await page('guide/start');
 const tables = await page('guide/tables');
 const files = filesOf(tutorial);
 const backupFiles = filesOf(await page('guide/backup'));
+const migration = filesOf(await page('guide/schema'));
 
 const block = (heading, language) =>
   examples(tutorial).find((one) => one.heading === heading && one.language === language).code;
@@ -40,21 +43,25 @@ after(() => app.remove());
 /** Runs a section's `sh` block. The project's tools are on the path, which saves starting npm. */
 const runCommands = (heading) => app.shell(block(heading, 'sh').replaceAll(/^npx /gm, ''));
 
-/** Type-checks and starts the Worker of a wrangler.jsonc. */
-async function startWorker(t, jsonc, bindings = {}) {
-  await runCommands('Move it to a Worker');
+/** Miniflare's options for the Worker of a wrangler.jsonc, in a folder of the project. */
+async function workerOptions(jsonc, folder = '.') {
   const config = JSON.parse(jsonc.replace(/^\/\/.*/, ''));
   const [{ name, class_name: className }] = config.durable_objects.bindings;
   assert.deepEqual(config.migrations[0].new_sqlite_classes, [className]);
   await rm(join(app.project, 'bundle'), { recursive: true, force: true });
-  const miniflare = new Miniflare({
-    modules: await bundleWorker(join(app.project, config.main), app.project),
+  return {
+    modules: await bundleWorker(join(app.project, folder, config.main), app.project),
     compatibilityDate: config.compatibility_date,
     cf: false,
     durableObjects: { [name]: { className, useSQLite: true } },
     r2Buckets: config.r2_buckets?.map(({ binding }) => binding) ?? [],
-    bindings,
-  });
+  };
+}
+
+/** Type-checks and starts the Worker of a wrangler.jsonc. */
+async function startWorker(t, jsonc, bindings = {}) {
+  await runCommands('Move it to a Worker');
+  const miniflare = new Miniflare({ ...(await workerOptions(jsonc)), bindings });
   t.after(() => miniflare.dispose());
   return miniflare;
 }
@@ -68,6 +75,15 @@ describe('the tutorial', { ...NEEDS_LTS, timeout: 600_000 }, () => {
     for (const { command, output } of transcript('Run it in Node')) assert.equal(await app.shell(command), output, command);
   });
 
+  test('data-tools.md imports into its directory, and exports it', async () => {
+    const { 'transfer.sh': commands, ...inputs } = filesOf(await page('guide/data-tools'));
+    await app.write(inputs);
+    await app.shell(`node cli.ts\n${commands.replaceAll(/^npx /gm, '')}`);
+    const items = JSON.parse(await app.shell('cat pantry.json'));
+    const apples = items.find(({ food }) => food === 'apples');
+    assert.deepEqual(apples, { place: 'shed', food: 'apples', quantity: 12 });
+  });
+
   test('its tests pass, and its files compile', async () => {
     assert.match(await runCommands('Test it'), /^. pass 2\n. fail 0$/m);
   });
@@ -79,6 +95,27 @@ describe('the tutorial', { ...NEEDS_LTS, timeout: 600_000 }, () => {
       const response = await miniflare.dispatchFetch(url, { method });
       assert.equal(await response.text(), output.trimEnd(), command);
     }
+  });
+
+  test("schema.md compiles, and migrates the Worker's items", async (t) => {
+    const release = Object.entries({ ...files, ...migration }).map(([name, code]) => [`next/${name}`, code]);
+    await app.write(Object.fromEntries(release));
+    await app.shell('cd next; wrangler types worker/env.d.ts; tsc; tsc -p worker');
+
+    const durableObjectsPersist = join(app.project, 'objects');
+    const miniflare = new Miniflare({ ...(await workerOptions(files['wrangler.jsonc'])), durableObjectsPersist });
+    t.after(() => miniflare.dispose());
+    const client = async () => connect(await miniflare.getDurableObjectNamespace('PANTRY'), 'smith').documentClient();
+    const old = await client();
+    // More than one page of the migration.
+    const items = Array.from({ length: 101 }, (_, n) => ({ place: 'fridge', food: `food ${n}`, quantity: 1 }));
+    await Promise.all(items.map((Item) => old.put({ TableName: 'Pantry', Item })));
+
+    await miniflare.setOptions({ ...(await workerOptions(files['wrangler.jsonc'], 'next')), durableObjectsPersist });
+    const response = await miniflare.dispatchFetch('http://localhost:8787/?migrate=smith', { method: 'POST' });
+    assert.equal(await response.text(), 'Migrated');
+    const { Items } = await (await client()).scan({ TableName: 'Pantry', IndexName: 'ByFood' });
+    assert.equal(Items.filter(({ category }) => category === 'other').length, items.length);
   });
 });
 
@@ -117,6 +154,9 @@ describe('backup.md', { ...NEEDS_LTS, timeout: 600_000 }, () => {
     assert.equal(await send('/smith-2/fridge'), '["eggs: 1"]');
   });
 });
+
+const imports = { snowglobe: '/dist/entries/browser.js', 'snowglobe/schema': '/dist/schema.js' };
+const EMPTY_PAGE = `<!doctype html><script type="importmap">${JSON.stringify({ imports })}</script>`;
 
 /** A request handler that serves TypeScript as a module. */
 async function moduleOf(source) {
@@ -202,11 +242,27 @@ inEachBrowser('the guide', (browser) => {
     await shows('eggs: 1');
   });
 
+  browser.test("schema.md migrates a page's items", async (t) => {
+    const pages = { '/': EMPTY_PAGE, '/old.ts': await moduleOf(files['schema.ts']) };
+    for (const [file, source] of Object.entries(migration)) pages[`/${file}`] = await moduleOf(source);
+    const { address } = await serveSite(t, pages);
+    const tab = await browser.newProfile(t).open(address);
+    const items = await tab.evaluate(async (address) => {
+      const { Snowglobe } = await import(`${address}/dist/entries/browser.js`);
+      const { template } = await import(`${address}/old.ts`);
+      const old = await Snowglobe.open({ name: 'pantry', storage: 'indexeddb', template });
+      await old.documentClient().put({ TableName: 'Pantry', Item: { place: 'fridge', food: 'eggs', quantity: 6 } });
+      await old.close();
+      const { doc } = await import(`${address}/db.ts`);
+      return (await doc.scan({ TableName: 'Pantry', IndexName: 'ByFood' })).Items;
+    }, address);
+    assert.deepEqual(items, [{ place: 'fridge', food: 'eggs', quantity: 6, category: 'other' }]);
+  });
+
   browser.test('every program of tables.md prints what it says', async (t) => {
     const programs = examples(tables);
     assert.ok(programs.length > 0);
-    const imports = { snowglobe: '/dist/entries/browser.js', 'snowglobe/schema': '/dist/schema.js' };
-    const pages = { '/': `<!doctype html><script type="importmap">${JSON.stringify({ imports })}</script>` };
+    const pages = { '/': EMPTY_PAGE };
     // A folder for each program gives it its own instance of the modules that it imports.
     for (const [at, { code }] of programs.entries()) {
       const sources = { ...filesOf(tables), 'example.ts': code };

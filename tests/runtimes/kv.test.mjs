@@ -31,7 +31,7 @@ describe('workerd', () => {
 
   // The callers move their clocks, so the objects are in other isolates.
   before(async () => {
-    const guide = filesOf(await page('kv'));
+    const guide = filesOf(await page('guide/kv'));
     const [binding] = JSON.parse(guide['wrangler.json']).durable_objects.bindings;
     const object = { className: binding.class_name, useSQLite: true };
     const modules = await bundle({ entryPoints: [here('../workerd/kv-worker.mjs')] });

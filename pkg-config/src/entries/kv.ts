@@ -11,10 +11,18 @@ const connect = async (binding: ObjectNamespace, name: string) =>
   (await import('./cloudflare-client.js')).connect(binding, name);
 
 /**
- * Returns a key-value store. Opening errors reject its calls.
+ * Returns a key-value store synchronously. Opening errors, including an invalid source, reject its calls. The source is one of these:
  *
- * @param source options of `Snowglobe.open()`, which need a `storage` outside browsers; the binding of a `KvObject`; or a database or
- * document client that has the table `kvTable`
+ * - The options of `Snowglobe.open()`, except `template`. The store opens the database, and creates its table. Browsers default to
+ *   IndexedDB, other hosts need a `storage`, and Cloudflare Workers do not accept options.
+ * - The binding of a `KvObject`, which is short for `connect(binding, 'snowglobe')`.
+ * - A database or document client in which you have created the table `kvTable`.
+ *
+ * A directory defaults to `followers: true`, so that several processes and reloaded modules can open it. In Deno and under Node's
+ * permission model, that needs `--allow-net`; otherwise pass `followers: false`. With `durability: 'relaxed'`, it has no followers.
+ *
+ * In a page, the store uses `snowglobe/core`. Without a `name`, it shares the database `snowglobe` with `Snowglobe.open()`, and while
+ * the store owns that database, it has only core's features.
  */
 export function openKv(source?: Omit<OpenOptions, 'template'> | ObjectNamespace | ClientSource, options?: KvOptions): Kv {
   return openOnHost(source, options, { Snowglobe, connect }, DatabaseClosedError);

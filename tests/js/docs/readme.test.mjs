@@ -28,15 +28,15 @@ const SPECIAL = {
       await shopOf({ SHOP, REQUESTS }, 'acme').scan({ TableName: 'Movie' }).catch(() => {});`,
     prints: ['Scan,Movie,acme,ThrottlingException'],
   },
-  'docs/live-queries.md: Live queries': { prints: ["1 [ 'Rush' ]", "2 [ 'Gravity', 'Rush' ]"] },
-  'docs/live-queries.md: Over HTTP': { stops: /EventSource is not defined/ },
-  'docs/live-queries.md: From your own server': {
-    last: `await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  'docs/reference/formats.md: Server-sent events': { stops: /EventSource is not defined/ },
+  'docs/guide/changes.md: Send results to a browser': {
+    last: `await doc.put({ TableName: 'Tasks', Item: { title: 'Buy tea' } });
+      await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
       const { body } = await fetch('http://127.0.0.1:' + server.address().port);
       const { value } = await body.getReader().read();
       console.log(new TextDecoder().decode(value).trim());
       process.exit();`,
-    prints: ['data: {"Items":[{"year":2013,"title":"Rush","rating":8.1}],"Count":1}'],
+    prints: ['data: {"Items":[{"title":"Buy tea"}],"Count":1}'],
   },
   'docs/reference/adapters.md: Custom adapters': { prints: /^. pass 16\n. fail 0$/m },
   // The module has been loaded by then, from where the package has it.

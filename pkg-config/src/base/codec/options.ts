@@ -1,7 +1,9 @@
 // Options that say how JavaScript values become attribute values and back: those of the AWS document clients.
 import type { NumberValue } from './number-value.js';
 
-/** Options for converting JavaScript values to attribute values: `marshallOptions` of `@aws-sdk/lib-dynamodb`. */
+/**
+ * Options for converting JavaScript values to attribute values: `marshallOptions` of `@aws-sdk/lib-dynamodb`. All are off by default.
+ */
 export interface MarshallOptions {
   /** Stores empty strings, binaries and sets as NULL. */
   convertEmptyValues?: boolean;
@@ -15,7 +17,10 @@ export interface MarshallOptions {
   allowImpreciseNumbers?: boolean;
 }
 
-/** Options for converting attribute values to JavaScript values: `unmarshallOptions` of `@aws-sdk/lib-dynamodb`. */
+/**
+ * Options for converting attribute values to JavaScript values: `unmarshallOptions` of `@aws-sdk/lib-dynamodb`. All are off by
+ * default.
+ */
 export interface UnmarshallOptions {
   /** Returns numbers as {@link NumberValue}, or converts them with a function that receives the decimal string. */
   wrapNumbers?: boolean | ((text: string) => unknown);

@@ -41,13 +41,18 @@ interface WriteRequest extends Omit<api.WriteRequest, 'PutRequest' | 'DeleteRequ
 type KeysAndAttributes = Replace<api.KeysAndAttributes, { Keys: Attributes[] | undefined }>;
 type Statement = Replace<api.BatchStatementRequest, { Parameters?: unknown[] | undefined }>;
 
+/** The request of `doc.get()`. */
 export type GetInput = Replace<api.GetItemInput, { Key: Attributes | undefined }>;
+/** The response of `doc.get()`. */
 export type GetOutput<Item = Attributes> = Replace<api.GetItemOutput, { Item?: Item | undefined }> & WithMetadata;
+/** The request of `doc.put()`. */
 export type PutInput = Replace<
   api.PutItemInput,
   { Item: Attributes | undefined; Expected?: Record<string, ExpectedValue> | undefined } & ExpressionValues
 >;
+/** The response of `doc.put()`. */
 export type PutOutput<Item = Attributes> = WriteOutput<Item>;
+/** The request of `doc.update()`. */
 export type UpdateInput = Replace<
   api.UpdateItemInput,
   {
@@ -56,12 +61,16 @@ export type UpdateInput = Replace<
     Expected?: Record<string, ExpectedValue> | undefined;
   } & ExpressionValues
 >;
+/** The response of `doc.update()`. */
 export type UpdateOutput<Item = Attributes> = WriteOutput<Item>;
+/** The request of `doc.delete()`. */
 export type DeleteInput = Replace<
   api.DeleteItemInput,
   { Key: Attributes | undefined; Expected?: Record<string, ExpectedValue> | undefined } & ExpressionValues
 >;
+/** The response of `doc.delete()`. */
 export type DeleteOutput<Item = Attributes> = WriteOutput<Item>;
+/** The request of `doc.query()`. */
 export type QueryInput = Replace<
   api.QueryInput,
   {
@@ -70,17 +79,22 @@ export type QueryInput = Replace<
     ExclusiveStartKey?: Attributes | undefined;
   } & ExpressionValues
 >;
+/** The response of `doc.query()`. */
 export type QueryOutput<Item = Attributes> = Replace<
   api.QueryOutput,
   { Items?: Item[] | undefined; LastEvaluatedKey?: Attributes | undefined }
 > &
   WithMetadata;
+/** The request of `doc.scan()`. */
 export type ScanInput = Replace<
   api.ScanInput,
   { ScanFilter?: Record<string, ComparedTo> | undefined; ExclusiveStartKey?: Attributes | undefined } & ExpressionValues
 >;
+/** The response of `doc.scan()`. */
 export type ScanOutput<Item = Attributes> = QueryOutput<Item>;
+/** The request of `doc.batchGet()`. */
 export type BatchGetInput = Replace<api.BatchGetItemInput, { RequestItems: Record<string, KeysAndAttributes> | undefined }>;
+/** The response of `doc.batchGet()`. */
 export type BatchGetOutput<Item = Attributes> = Replace<
   api.BatchGetItemOutput,
   {
@@ -89,7 +103,9 @@ export type BatchGetOutput<Item = Attributes> = Replace<
   }
 > &
   WithMetadata;
+/** The request of `doc.batchWrite()`. */
 export type BatchWriteInput = Replace<api.BatchWriteItemInput, { RequestItems: Record<string, WriteRequest[]> | undefined }>;
+/** The response of `doc.batchWrite()`. */
 export type BatchWriteOutput = Replace<
   api.BatchWriteItemOutput,
   {
@@ -98,16 +114,19 @@ export type BatchWriteOutput = Replace<
   }
 > &
   WithMetadata;
+/** The request of `doc.transactGet()`. */
 export type TransactGetInput = Replace<
   api.TransactGetItemsInput,
   { TransactItems: { Get: Replace<api.Get, { Key: Attributes | undefined }> | undefined }[] | undefined }
 >;
+/** The response of `doc.transactGet()`. */
 export type TransactGetOutput<Item = Attributes> = Replace<
   api.TransactGetItemsOutput,
   { Responses?: { Item?: Item | undefined }[] | undefined }
 > &
   WithMetadata;
 type Keyed<Base> = Replace<Base, { Key: Attributes | undefined } & ExpressionValues>;
+/** The request of `doc.transactWrite()`. */
 export type TransactWriteInput = Replace<
   api.TransactWriteItemsInput,
   {
@@ -121,18 +140,23 @@ export type TransactWriteInput = Replace<
       | undefined;
   }
 >;
+/** The response of `doc.transactWrite()`. */
 export type TransactWriteOutput = Replace<
   api.TransactWriteItemsOutput,
   { ItemCollectionMetrics?: Record<string, ItemCollectionMetrics[]> | undefined }
 > &
   WithMetadata;
+/** The request of `doc.executeStatement()`. */
 export type ExecuteStatementInput = Replace<api.ExecuteStatementInput, { Parameters?: unknown[] | undefined }>;
+/** The response of `doc.executeStatement()`. */
 export type ExecuteStatementOutput<Item = Attributes> = Replace<
   api.ExecuteStatementOutput,
   { Items?: Item[] | undefined; LastEvaluatedKey?: Attributes | undefined }
 > &
   WithMetadata;
+/** The request of `doc.batchExecuteStatement()`. */
 export type BatchExecuteStatementInput = Replace<api.BatchExecuteStatementInput, { Statements: Statement[] | undefined }>;
+/** The response of `doc.batchExecuteStatement()`. */
 export type BatchExecuteStatementOutput<Item = Attributes> = Replace<
   api.BatchExecuteStatementOutput,
   {
@@ -145,16 +169,20 @@ export type BatchExecuteStatementOutput<Item = Attributes> = Replace<
   }
 > &
   WithMetadata;
+/** The request of `doc.executeTransaction()`. */
 export type ExecuteTransactionInput = Replace<
   api.ExecuteTransactionInput,
   { TransactStatements: Replace<api.ParameterizedStatement, { Parameters?: unknown[] | undefined }>[] | undefined }
 >;
+/** The response of `doc.executeTransaction()`. */
 export type ExecuteTransactionOutput<Item = Attributes> = Replace<
   api.ExecuteTransactionOutput,
   { Responses?: { Item?: Item | undefined }[] | undefined }
 > &
   WithMetadata;
+/** The request of `doc.searchVectors()`. */
 export type SearchVectorsInput = Replace<api.SearchVectorsInput, { SearchVector: unknown[] | undefined } & ExpressionValues>;
+/** The response of `doc.searchVectors()`. */
 export type SearchVectorsOutput<Item = Attributes> = Replace<
   api.SearchVectorsOutput,
   { SearchResults?: { Item?: Item | undefined; Score?: number | undefined }[] | undefined }

@@ -105,6 +105,7 @@ export interface EventIdentity {
 
 /** A stream record, in the format that AWS Lambda passes to a handler. */
 export interface StreamEventRecord {
+  /** Identifies the record. Use it to detect a repeated delivery. */
   eventID: string;
   eventName: ChangeName;
   eventVersion: string;
@@ -115,7 +116,9 @@ export interface StreamEventRecord {
     /** Whole seconds since the epoch. */
     ApproximateCreationDateTime: number;
     Keys: EventImage;
+    /** The item after the change, if it exists and the stream's view type includes it. */
     NewImage?: EventImage;
+    /** The item before the change, if it existed and the stream's view type includes it. */
     OldImage?: EventImage;
     SequenceNumber: string;
     SizeBytes: number;

@@ -37,6 +37,7 @@ export interface AbortSignalLike {
 
 /** Per-call options, as in AWS SDK v2 and v3. */
 export interface CallOptions {
+  /** Stops waiting for the response. The request may still be executed. */
   readonly abortSignal?: AbortSignalLike | undefined;
 }
 

@@ -4,7 +4,7 @@ import { isRecord } from '../../base/checks.js';
 import type { MarshallOptions, UnmarshallOptions } from '../../base/codec/options.js';
 import { warnOnce } from '../../base/warn-once.js';
 
-/** Options of a document client. Both the AWS SDK v3 and v2 forms are accepted. */
+/** Options of a document client. Both the AWS SDK v3 and v2 forms are accepted. All are off by default. */
 export interface DocumentClientOptions {
   /** Options for converting JavaScript values to attribute values. */
   marshallOptions?: MarshallOptions;

@@ -21,7 +21,7 @@ export type Rest<Output> =
   | [callback: Callback<Output> | undefined]
   | [options: CallOptions | undefined, callback?: Callback<Output> | undefined];
 
-/** Facts about the database behind a client. */
+/** The region and request handler of a client's database. */
 export interface ClientConfig {
   readonly region: () => Promise<string>;
   readonly requestHandler: unknown;
@@ -64,7 +64,11 @@ type Unbound<Input, Bound extends string> = [Bound] extends [never]
   : Omit<Input, Bound> & Partial<Pick<Input, Bound & keyof Input>>;
 
 /**
- * A client without table types. The type of `db.documentClient<Tables>()` is `TypedDocumentClient<Tables>`.
+ * The result of `db.documentClient()`: a client that takes and returns plain JavaScript values. It implements both `DynamoDBDocument`
+ * of AWS SDK v3 and `DocumentClient` of v2, and always marshals by the rules of v3. Each method sends its request immediately: await
+ * the result, or pass a callback.
+ *
+ * It has no table types. The type of `db.documentClient<Tables>()` is `TypedDocumentClient<Tables>`.
  *
  * @typeParam Bound the names in the option `params`
  */
@@ -232,7 +236,13 @@ export class DocumentClient<Bound extends string = never> {
     handler: LiveHandler<LiveItem<Item>>,
     failed?: LiveErrorHandler,
   ): () => void;
-  /** Live query: calls `handler` with all items of a Query or a Scan, initially and whenever they change. */
+  /**
+   * Live query: calls `handler` with all items of a Query or a Scan, initially and whenever they change. A request with a
+   * `KeyConditionExpression` is a Query. All parameters of both operations are supported.
+   *
+   * Results are maintained incrementally, so the cost depends on the change. A result is delivered only after everything in it is
+   * persisted. Live queries consume no capacity, and are never throttled.
+   */
   live<Item = types.Attributes>(
     query: Unbound<types.QueryInput, Bound> | Unbound<types.ScanInput, Bound>,
     handler: LiveHandler<LiveItems<Item>>,

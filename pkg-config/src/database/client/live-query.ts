@@ -5,8 +5,12 @@ import type { Caller, Operation } from './caller.js';
 
 /** The result of a live Query or Scan. */
 export interface LiveItems<Item> {
-  /** All items, without pagination. Unchanged items keep their object identity. Absent with `Select: 'COUNT'`. */
+  /**
+   * All items, without pagination. Each result has a new array, in which unchanged items keep their identity. Absent with
+   * `Select: 'COUNT'`.
+   */
   readonly Items: readonly Item[];
+  /** The number of items. */
   readonly Count: number;
 }
 

@@ -13,7 +13,7 @@ export interface Pluggable {
   applyToStack(stack: MiddlewareStack): void;
 }
 
-/** Middlewares in the order added, the first one outermost. Steps, priorities and relations are accepted and mean nothing here. */
+/** Middleware in the order added, the first one outermost. Steps, priorities and relations are accepted and ignored. */
 export class MiddlewareStack {
   private entries: Entry[] = [];
 

@@ -7,7 +7,7 @@ import { RequestResponse } from './response.js';
 /** `callback(error, data)`, as both SDKs call it. */
 export type Callback<Output> = (error: Error | null, data?: Output) => void;
 
-/** What asks for the page after one; undefined where paging has ended. */
+/** Returns a function that requests the following page, or undefined after the last page. */
 export type NextPage<Output> = {
   // A method's parameter is bivariant, so a request is assignable to one with a wider output.
   method(page: Output): (() => DynamoRequest<Output>) | undefined;

@@ -4,7 +4,10 @@ import type { DocumentClient, Rest } from './document-client.js';
 import type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from './live-query.js';
 import type { DynamoRequest } from './request.js';
 
-/** For each table name, the type of its items and the names of its key attributes: `{ Note: { Item: Note; Key: 'book' | 'id' } }`. */
+/**
+ * For each table name, the type of its items and the names of its key attributes: `{ Note: { Item: Note; Key: 'book' | 'id' } }`. Use
+ * this form for tables without a template. It combines with `TablesOf` through `&`.
+ */
 export type TableTypes<Tables> = {
   [Name in keyof Tables]: Tables[Name] extends { Item: infer Item extends object }
     ? { Item: Item; Key: keyof Item }
@@ -71,7 +74,7 @@ type KeyMethod<Input, Tables> = <Name extends keyof Tables>(
 
 /** A Query or Scan request whose `Select` cannot be `'COUNT'`. */
 export type SelectingItems<Input> = Narrowed<Input, { Select?: Exclude<types.QueryInput['Select'], 'COUNT'> }>;
-/** Its response. */
+/** A Query or Scan response that always has `Items`. */
 export type ItemPage<Item> = Narrowed<types.QueryOutput<Item>, { Items: Item[] }>;
 
 interface PageMethod<Input, Tables> {
@@ -86,27 +89,39 @@ interface PageMethod<Input, Tables> {
 }
 
 interface TypedMethods<Tables> {
+  /** Reads an item by its key. `Item` is absent if there is none. */
   get<Name extends keyof Tables>(
     input: TypedGetInput<Tables, Name>,
     ...rest: Rest<types.GetOutput<ItemOf<Tables, Name>>>
   ): DynamoRequest<types.GetOutput<ItemOf<Tables, Name>>>;
+  /** Writes an item, replacing any item with the same key. */
   put<Name extends keyof Tables>(
     input: WithItem<types.PutInput, Tables, Name>,
     ...rest: Rest<types.PutOutput<ItemOf<Tables, Name>>>
   ): DynamoRequest<types.PutOutput<ItemOf<Tables, Name>>>;
+  /** Updates an item's attributes, creating the item if it does not exist. */
   update: KeyMethod<types.UpdateInput, Tables>;
+  /** Deletes an item by its key. A missing item is not an error. */
   delete: KeyMethod<types.DeleteInput, Tables>;
+  /** Reads one page of the items of a partition key, ordered by sort key. */
   query: PageMethod<types.QueryInput, Tables>;
+  /** Reads one page of a table or an index. */
   scan: PageMethod<types.ScanInput, Tables>;
+  /** Reads up to 100 items by key. Keys that were not read are returned in `UnprocessedKeys`. */
   batchGet: Method<TypedBatchGetInput<Tables>, TypedBatchGetOutput<Tables>>;
+  /** Puts and deletes up to 25 items, not atomically. Writes that were not applied are returned in `UnprocessedItems`. */
   batchWrite: Method<Narrowed<types.BatchWriteInput, { RequestItems: Writes<Tables> }>, BatchWriteOutput<Tables>>;
+  /** Reads a consistent snapshot of up to 100 items. */
   transactGet: Method<TransactGetInput<Tables>, types.TransactGetOutput<ItemOf<Tables, keyof Tables>>>;
+  /** Applies up to 100 writes atomically. */
   transactWrite: Method<TransactWriteInput<Tables>, types.TransactWriteOutput>;
+  /** Calls `handler` with an item, initially and whenever it changes. Returns a function that unsubscribes. */
   live<Name extends keyof Tables>(
     query: TypedGetInput<Tables, Name>,
     handler: LiveHandler<LiveItem<ItemOf<Tables, Name>>>,
     failed?: LiveErrorHandler,
   ): () => void;
+  /** Calls `handler` with all items of a Query or a Scan, initially and whenever they change. */
   live<Name extends keyof Tables>(
     query: TypedQueryInput<Name, IndexOf<Tables, Name>>,
     handler: LiveHandler<LiveItems<ItemOf<Tables, Name>>>,
@@ -114,7 +129,15 @@ interface TypedMethods<Tables> {
   ): () => void;
 }
 
-/** A document client that checks table names, items and keys against `Tables`, and infers the type of results. */
+/**
+ * A document client that checks table names, items and keys against `Tables`, and infers the type of results. That covers single
+ * requests, batches, transactions, paginators, live queries and the React hooks. At run time, it is a {@link DocumentClient}.
+ *
+ * - Queries, scans and their pages always have `Items`, unless `Select` may be `'COUNT'`.
+ * - Expressions, PartiQL and `searchVectors()` are not checked, and results have the full item type even with a projection.
+ * - A manual pagination loop must declare its cursor's type: `let cursor: Attributes | undefined`.
+ * - Where a library expects the type `DocumentClient`, pass an untyped client.
+ */
 export interface TypedDocumentClient<Tables> extends Omit<DocumentClient, keyof TypedMethods<Tables>>, TypedMethods<Tables> {
   /** Exists only as a type. It lets the hooks infer `Tables`. */
   readonly '~tables': Tables;

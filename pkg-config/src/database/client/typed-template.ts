@@ -20,7 +20,9 @@ export interface TableTemplate<Attribute = string>
   readonly AttributeDefinitions: readonly { readonly AttributeName: string; readonly AttributeType: api.ScalarAttributeType }[];
   readonly GlobalSecondaryIndexes?: Indexes<api.GlobalSecondaryIndex, Attribute>;
   readonly LocalSecondaryIndexes?: Indexes<api.LocalSecondaryIndex, Attribute>;
+  /** Enables TTL on an attribute, which holds an item's expiry in epoch seconds. */
   readonly TimeToLiveSpecification?: { readonly AttributeName: string; readonly Enabled?: boolean };
+  /** Enables point-in-time recovery (PITR). */
   readonly PointInTimeRecoverySpecification?: api.PointInTimeRecoverySpecification;
 }
 
@@ -78,6 +80,9 @@ type WithKeys<Item, Table extends TableTemplate> = Item extends unknown
 
 /**
  * The tables of a template, for `db.documentClient<TablesOf<typeof template>>()`: their names, keys and index names.
+ *
+ * Index keys are optional unless the item type declares them. An item type may narrow a key, for example to a template literal. For a
+ * single-table design, make it a union.
  *
  * @typeParam Items the other attributes by table name, such as `{ Note: { text: string } }`. A table that it omits may have any.
  */

@@ -128,7 +128,10 @@ export interface Progress {
   total: number;
 }
 
-/** Receives progress updates while a database opens. */
+/**
+ * Receives progress updates while a database loads and its new indexes are backfilled. With a template, `done / total` reaches 1 only
+ * after the upgrade. There are no updates for a new database, or in a tab that waits for another tab's opening.
+ */
 export type ProgressHandler = (progress: Progress) => void;
 
 /** The options of a database, apart from its schema. All are optional. */

@@ -1,15 +1,18 @@
 // The `versionchange` event: another tab, worker or caller upgrades or deletes the database, which closes it here.
 import { hostMicrotask } from '../../base/host-timers.js';
 
-/** Why a database was closed by someone else. The fields are those of IndexedDB's event. */
+/** Reports that an upgrade or a deletion has closed the database. The fields are those of IndexedDB's event. */
 export interface VersionChangeEvent {
-  /** The version that the database had here. */
+  /** The version of the database that was closed. */
   readonly oldVersion: number;
   /** The version to which it is upgraded, or null if it is deleted or the site's data is cleared. */
   readonly newVersion: number | null;
 }
 
-/** Receives the `versionchange` event. */
+/**
+ * Receives the `versionchange` event. Live queries and subscriptions have ended by then, so a page should reload. A frozen tab gets
+ * the event when it resumes. Without a handler, a warning is logged.
+ */
 export type VersionChangeHandler = (event: VersionChangeEvent) => void;
 
 /** It fires at most once, and also calls handlers that are added afterwards. */

@@ -3,7 +3,10 @@
 // count as standing in its place, and all members of a pattern must match within one entry.
 import { isRecord } from '../../base/checks.js';
 
-/** A matching rule at a leaf of a filter pattern. */
+/**
+ * An accepted value, or one of Lambda's rules, at a leaf of a filter pattern. A range is `{ numeric: ['>', 0, '<=', 100] }`. Unlike in
+ * Lambda, `numeric` also matches an item's numbers.
+ */
 export type FilterRule =
   | string
   | number
@@ -24,7 +27,10 @@ export type FilterRule =
         | { 'equals-ignore-case': string | readonly string[] };
     };
 
-/** An event filter pattern: objects in the shape of the event, arrays of rules at the leaves, and `$or` for alternatives. */
+/**
+ * An event filter pattern. It has the structure of a stream record, and all its fields must match. Each leaf is an array of
+ * {@link FilterRule}, of which one must match. `$or: [pattern, pattern]` accepts alternatives.
+ */
 export type FilterPattern = { readonly [member: string]: FilterPattern | readonly FilterRule[] | readonly FilterPattern[] };
 
 /** Whether a leaf's value is accepted, among all that stand at its path; undefined stands for one that is not there. */

@@ -16,7 +16,7 @@ import type { Positions } from './positions.js';
 import { kinesisChange, lambdaRecord } from './render.js';
 import { type Plan, StreamSubscription } from './subscription.js';
 
-/** The return value of a function: nothing, or with `reportBatchItemFailures` the records on which it failed. */
+/** The return value of a handler: nothing, or with `reportBatchItemFailures` the records on which it failed. */
 // biome-ignore lint/suspicious/noConfusingVoidType: functions that return nothing are the usual ones.
 export type HandlerAnswer = BatchResponse | void;
 
@@ -26,14 +26,39 @@ export type StreamHandler = (event: StreamEvent) => HandlerAnswer | Promise<Hand
 /** Handles the records that DynamoDB would send to a Kinesis data stream. */
 export type KinesisHandler = (changes: KinesisChange[]) => void | Promise<void>;
 
-/** Batching and retry options, as in AWS Lambda's event source mappings. */
+/**
+ * Batching and retry options, as in AWS Lambda's event source mappings.
+ *
+ * A subscription with a `name` stores its position:
+ *
+ * - The position is saved after each batch, so a crash can redeliver the last batch of each shard. With `durability: 'relaxed'`, it
+ *   can redeliver the last 0.1 seconds.
+ * - The subscription follows partition splits, and continues from a disabled stream to its successor, even in a recreated table.
+ *   Changes made while no stream is enabled are not recorded.
+ * - Tabs share the position, but each receives every record, unless the subscription is `exclusive`.
+ * - Positions are per region. Forks, snapshots and backups omit them.
+ *
+ * With `exclusive`, an instance holds a lock while there are records:
+ *
+ * - Tabs use a Web Lock. If its holder crashes, another continues immediately. If it freezes in the handler, the others wait.
+ * - Followers use a lock in the owner. After a crash, another continues immediately, or after the failover. If the holder freezes,
+ *   another can take over within about seven seconds. So a handler that blocks its thread for that long overlaps with its
+ *   successor's call, on the same records.
+ * - A shared store uses a lease. After a crash or a freeze, another instance continues when the lease expires. A frozen call can
+ *   later overlap with its successor's.
+ *
+ * With a single owner, `exclusive` has no effect. Without Web Locks, and on a database from `Snowglobe.connect()`, it is an error.
+ */
 export interface DeliverySettings<Item> {
   /**
-   * A named subscription persists its position in the database. A later subscription with that name resumes there;
-   * `startingPosition` applies only to the first.
+   * Stores the subscription's position in the database, in about 20 bytes per shard. A later subscription with that table and name
+   * resumes there, and ignores `startingPosition`. The name has 1 to 255 characters, and each instance can open it once per table.
    */
   name?: string;
-  /** Among the tabs, or the instances on a shared store, only one at a time runs the handler. Requires `name`. */
+  /**
+   * Runs the handler in one tab or instance at a time, if all subscribe with this option and the same `name`. Records then repeat only
+   * after a failure, and `drained()` also counts what the others have handled. Default: false.
+   */
   exclusive?: boolean;
   /** Maximum number of records per batch: 1 to 10,000; default 100. */
   batchSize?: number;
@@ -42,7 +67,7 @@ export interface DeliverySettings<Item> {
    * console, unless `onFailure` will be called.
    */
   maximumRetryAttempts?: number;
-  /** Splits a failed batch in two and retries each half separately. */
+  /** Splits a failed batch in two and retries each half separately. Default: false. */
   bisectBatchOnFunctionError?: boolean;
   /** Called with each discarded batch. Requires a `maximumRetryAttempts` of 0 or more. */
   onFailure?: (failure: FailedBatch<Item>) => unknown;
@@ -52,11 +77,14 @@ export interface DeliverySettings<Item> {
 export interface SubscribeOptions extends DeliverySettings<StreamEventRecord> {
   /** Where to start: after the newest record (`'LATEST'`, the default), or at the oldest retained one. */
   startingPosition?: 'LATEST' | 'TRIM_HORIZON';
-  /** Event filter patterns. A record is delivered if any of them matches. */
+  /** Event filter patterns. A record is delivered if any of them matches. By default, all records are delivered. */
   filters?: readonly FilterPattern[];
-  /** The same patterns in Lambda's form, as JSON strings. */
+  /**
+   * The same patterns in Lambda's form, as JSON strings. It logs a warning for `numeric` on an item's number, which Lambda never
+   * matches.
+   */
   filterCriteria?: { Filters?: readonly { Pattern?: string }[] };
-  /** Enables partial batch responses: the handler returns `{ batchItemFailures: [{ itemIdentifier }] }`. */
+  /** Enables partial batch responses: the handler returns `{ batchItemFailures: [{ itemIdentifier }] }`. Default: false. */
   reportBatchItemFailures?: boolean;
   /** Called when records have expired unread, before later ones are delivered. It is retried until it succeeds. */
   onGap?: (gap: { TableName: string }) => unknown;
@@ -81,7 +109,10 @@ const deliveryNames = [
 ];
 const subscribeNames = [...deliveryNames, 'filters', 'filterCriteria', 'reportBatchItemFailures', 'onGap'];
 
-/** `db.streams`: delivers stream records to handlers. */
+/**
+ * `db.streams`: delivers stream records to handlers. The AWS SDK reads the same records with
+ * `new DynamoDBStreamsClient(db.clientConfig())`. Records survive restarts, and expire whether they were processed or not.
+ */
 export class Streams {
   /** The open subscriptions, with the source and name of those that have one. */
   private readonly subscriptions = new Map<StreamSubscription, string | undefined>();
@@ -161,7 +192,8 @@ export class Streams {
   }
 
   /**
-   * Closes a named subscription and deletes its persisted position. Resolves once that is durable, with false if there was none.
+   * Closes a named subscription and deletes its persisted position. Resolves once that is durable, with false if there was none. Close
+   * an exclusive subscription in all instances first, or they register it again.
    *
    * @throws TypeError if an argument is not a string
    */

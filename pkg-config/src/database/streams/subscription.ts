@@ -101,7 +101,7 @@ interface Reading {
   readTo: number;
 }
 
-/** Delivers stream records to a handler until it is closed. */
+/** Delivers stream records to a handler until it is closed. While it is open, its database is not garbage collected. */
 export class StreamSubscription {
   private readonly readings: Reading[] = [];
   /** The shards that are being read, or were. */

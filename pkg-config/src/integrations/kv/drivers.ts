@@ -6,8 +6,17 @@ import { checked, TTL_MS_MAX } from './options.js';
 import { SCAN_ITEMS, type Store } from './store.js';
 import type { Kv } from './types.js';
 
+/**
+ * The options of the drivers for unstorage, Keyv and Better Auth. A driver imports nothing from its library, and never closes the
+ * store. A TTL of 0 means no expiry, and setting a key with a negative TTL deletes it.
+ *
+ * `clear()` lists the keys with the driver's prefix and then deletes them, so await it before other calls.
+ */
 export interface DriverOptions {
-  /** Precedes every key of the driver. If it ends in `/`, the keys form a group: listing them reads no others, but they do not spread. */
+  /**
+   * Precedes every key of the driver. With the default prefixes, keys spread over shards, and listing or clearing them scans the
+   * table. If it ends in `/`, the keys form a group: listing them reads no others, but they do not spread.
+   */
   prefix?: string | undefined;
 }
 
@@ -64,7 +73,10 @@ function keySpace(kv: Kv, options: DriverOptions | undefined, defaultPrefix: str
   };
 }
 
-/** Returns a driver for `createStorage({ driver })` of unstorage. `ttl` is in seconds. The default prefix is `unstorage:`. */
+/**
+ * Returns a driver for `createStorage({ driver })` of unstorage. `ttl` is in seconds. The default prefix is `unstorage:`. A key that
+ * the store rejects, such as a long URL, is absent, and only setting it throws.
+ */
 export function unstorageDriver(kv: Kv, options?: DriverOptions) {
   const { items, original, has, get, set, remove, clear } = keySpace(kv, options, 'unstorage:');
   const getItem = async (key: string) => (await get<string>(key)) ?? null;
@@ -86,7 +98,13 @@ export function unstorageDriver(kv: Kv, options?: DriverOptions) {
   };
 }
 
-/** Returns a store for `new Keyv({ store })`, versions 5 and 6. TTLs are in milliseconds. The default prefix is `keyv:`. */
+/**
+ * Returns a store for `new Keyv({ store })`, versions 5 and 6. TTLs are in milliseconds. The default prefix is `keyv:`. A key that the
+ * store rejects, such as a long URL, is absent, and only setting it throws.
+ *
+ * Keyv 5 iterates only the adapters that it knows, so it has no `iterator()` here. Give each of its instances its own `keyvStore()`.
+ * With `useKeyPrefix: false`, also pass `namespace: undefined`, or `clear()` misses the keys.
+ */
 export function keyvStore(kv: Kv, options?: DriverOptions) {
   const { items, original, has, get, set, remove, clear } = keySpace(kv, options, 'keyv:');
   const baseOf = (namespace?: string) => (namespace ? `${namespace}:` : '');
@@ -109,7 +127,13 @@ export function keyvStore(kv: Kv, options?: DriverOptions) {
   return store;
 }
 
-/** Returns a `secondaryStorage` for Better Auth. TTLs are in seconds. The default prefix is `auth:`. */
+/**
+ * Returns a `secondaryStorage` for Better Auth. TTLs are in seconds. The default prefix is `auth:`. A key that the store rejects, such
+ * as a long URL, is stored under a hash.
+ *
+ * Rate limits are atomic with `rateLimit: { storage: 'secondary-storage' }`. Users and accounts still need Better Auth's `database`
+ * option.
+ */
 export function betterAuthStorage(kv: Kv, options?: DriverOptions) {
   const { prefix, stored } = keySpace(kv, options, 'auth:');
   const hashing = callQueues();

@@ -1,4 +1,4 @@
-// Converts between entries and items. The layout is permanent: see docs/kv.md.
+// Converts between entries and items. The layout is permanent: see docs/reference/formats.md.
 import { expect } from './expect.js';
 import { checkValueSize, parse, stringify, typeName, VALUE_BYTES_MAX } from './tagged-json.js';
 import type { KvEntry } from './types.js';

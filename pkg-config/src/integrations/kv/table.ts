@@ -1,6 +1,9 @@
 // The table of a key-value store.
 
-/** The template of the table of `snowglobe/kv`: a CreateTable request, with the TTL setting that removes expired items. */
+/**
+ * The template of the table of `snowglobe/kv`: a CreateTable request, with the TTL setting that removes expired items. A restore from
+ * an archive turns TTL off, so expired items then keep their space until you call `db.updateTimeToLive(kvTable)`.
+ */
 export const kvTable = {
   TableName: 'SnowglobeKv' as const,
   BillingMode: 'PAY_PER_REQUEST' as const,

@@ -1,4 +1,4 @@
-// JSON with tags for the types that it lacks. The format is permanent: see docs/kv.md.
+// JSON with tags for the types that it lacks. The format is permanent: see docs/reference/formats.md.
 import { base64 } from '../../base/bytes.js';
 
 export const VALUE_BYTES_MAX = 400_000;

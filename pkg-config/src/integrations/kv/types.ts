@@ -4,49 +4,98 @@
 export interface KvEntry<Value = unknown> {
   key: string;
   value: Value;
-  /** A random string that every write replaces. */
+  /** A random string that every write replaces, so none recurs after a delete. */
   version: string;
   /** The expiry in epoch milliseconds, if the key has one. */
   expiresMs: number | undefined;
 }
 
+/**
+ * The expiry of a key. Once the caller's `Date.now()` reaches it, the key is absent for every method, condition and watcher. TTL
+ * deletes its item later.
+ */
 export interface ExpiryOptions {
   /** The time to live in milliseconds: above 0, and at most 10¹⁵. */
   ttlMs?: number | undefined;
 }
 
+/** The condition of a write. */
 export interface ConditionOptions {
-  /** The version that the key must have, or `null` if it must be absent. `undefined` is a TypeError. */
+  /** The version that the key must have, or `null` if it must be absent. `undefined` is a TypeError: write `entry?.version ?? null`. */
   ifVersion?: string | null;
 }
 
+/** The options of {@link Kv.list}. */
 export interface ListOptions {
   /** Continues after this key, which must have the prefix. */
   after?: string | undefined;
+  /** Lists in descending order. Default: false. */
   reverse?: boolean | undefined;
-  /** The maximum number of entries, a positive integer. */
+  /** The maximum number of entries, a positive integer. Default: all. */
   limit?: number | undefined;
 }
 
-/** A key-value store. Its calls on a key are atomic and take effect in call order, reads are strongly consistent, and an expired key is absent. */
+/**
+ * A key-value store. Its calls on a key are atomic and take effect in call order, reads are strongly consistent, and an expired key is
+ * absent. Most calls take one request.
+ *
+ * The order holds for one result of `openKv()`, and a listing sees the calls that precede its iteration. In a Worker, it holds within
+ * each request: no request waits for another, so they can share a store. On AWS, each write to a key waits for the response to the
+ * previous one. Elsewhere, the database's exceptions apply: docs/durability.md#cache-misses-and-request-order.
+ *
+ * Calls reject with these errors:
+ *
+ * - `TypeError`: a key is empty, is not a string or has a lone surrogate; an option is unknown or invalid; a value cannot be stored;
+ *   or a read found an invalid item.
+ * - `RangeError`: a key or a value exceeds its size limit.
+ * - `ResourceNotFoundException`: the table is missing. Create it from `kvTable`.
+ * - `DatabaseClosedError`: the store is closed, or the database that it opened was upgraded or deleted elsewhere. Open another store.
+ * - Any other error of the database. After an `InternalServerError` or a network error, a write may have been applied.
+ *
+ * The store never resends a request, but the AWS SDK does unless it has `maxAttempts: 1`. If the first attempt was applied:
+ *
+ * - `set()`, `update()` and `increment()` recognise their own version, and apply once. If another write intervened, they can apply
+ *   twice, and a conditional `set()` can report a failure.
+ * - `take()` and `delete()` report that the key was absent. If another write intervened, they can remove the newer value.
+ */
 export interface Kv {
   /** Returns the value, or `undefined` if the key is absent. */
   get<Value = unknown>(key: string): Promise<Value | undefined>;
   /** Returns the value with its version and expiry, or `undefined` if the key is absent. */
   entry<Value = unknown>(key: string): Promise<KvEntry<Value> | undefined>;
-  /** Replaces the value and its expiry. Returns the new version. */
+  /**
+   * Replaces the value and its expiry, so without `ttlMs` the key does not expire. Returns the new version.
+   *
+   * The value is copied at the call. It can contain JSON's types, whose property order is kept, and `Date`, `Map`, `Set`,
+   * `Uint8Array`, bigints, `NaN`, `-0`, the infinities and nested `undefined`. A `Buffer` is read as a `Uint8Array`. Convert a `Blob`
+   * or an `ArrayBuffer` to a `Uint8Array` first. An array loses its named properties, and its holes become `undefined`.
+   *
+   * @throws TypeError, with the path, if the value is `undefined`, or contains another type, an invalid date, a cycle or too many
+   * levels
+   */
   set(key: string, value: unknown, options?: ExpiryOptions & { ifVersion?: never }): Promise<string>;
-  /** Returns the new version, or `undefined` if the condition fails. */
+  /** Writes only if `ifVersion` matches. Returns the new version, or `undefined` if the condition fails. */
   set(key: string, value: unknown, options?: ExpiryOptions & ConditionOptions): Promise<string | undefined>;
-  /** Returns whether it removed a value. */
+  /** Deletes the key. Returns whether it removed a value. */
   delete(key: string, options?: ConditionOptions): Promise<boolean>;
   /** Removes and returns the value. Only one of several concurrent callers gets it. */
   take<Value = unknown>(key: string): Promise<Value | undefined>;
-  /** Adds `by` (default: 1) to a safe integer, and returns the sum. An absent key counts as 0, and only then does `ttlMs` apply. */
+  /**
+   * Adds `by` (default: 1) to a counter, and returns the sum. Both are safe integers other than −0. An absent key counts as 0, and
+   * only then does `ttlMs` apply, which makes a fixed window.
+   *
+   * Concurrent increments share commits, and several can become one write with one stream record. A call takes three requests if the
+   * key has expired, or if it has `ttlMs` and the counter has no expiry.
+   *
+   * @throws TypeError if the stored value is not a safe integer; RangeError if the counter would overflow
+   */
   increment(key: string, options?: ExpiryOptions & { by?: number | undefined }): Promise<number>;
   /**
-   * Stores and returns the result of `fn`, which is retried after a conflicting write. Without `ttlMs`, the key keeps its expiry.
-   * If `fn` returns a promise, later calls on the key and `close()` do not wait for the update.
+   * Stores and returns the result of `fn`, which is retried after a conflicting write. Without `ttlMs`, the key keeps its expiry. If
+   * `fn` returns a promise, later calls on the key and `close()` do not wait for the update. If `fn` throws, the call rejects with
+   * that error, and stores nothing.
+   *
+   * Each attempt takes two requests. The backoff between attempts has jitter, and is below 500 ms.
    *
    * @throws KvConflictError after 50 attempts
    */
@@ -57,11 +106,20 @@ export interface Kv {
   ): Promise<Value>;
   /** Iterates in the UTF-8 order of the keys. The prefix must include a group, as `'users/'` does. It is not a snapshot. */
   list<Value = unknown>(prefix: string, options?: ListOptions): AsyncIterableIterator<KvEntry<Value>>;
-  /** Iterates in no particular order. Unless the prefix includes a group, it reads the whole table. */
+  /**
+   * Iterates over the keys with a prefix (default: all), in no particular order. Unless the prefix includes a group, it reads the
+   * whole table. Like `list()`, it reads page by page, and is not a snapshot.
+   */
   scan<Value = unknown>(prefix?: string): AsyncIterableIterator<KvEntry<Value>>;
   /**
    * Calls `handler` with the current value and after changes, until the returned function is called. An error ends the watcher, and is
-   * passed to `onError` or reported as uncaught.
+   * passed to `onError` or reported as uncaught. The value of an absent key is `undefined`.
+   *
+   * It uses a live query, so it can skip values that are quickly replaced. AWS, a Durable Object binding and Cloudflare's `connect()`
+   * have no live queries, so there it ends with an error. If a database that the store opened is upgraded or deleted elsewhere,
+   * `onError` gets `DatabaseClosedError`.
+   *
+   * With followers, a watcher keeps its process alive, so close the store when a `node:cluster` worker disconnects.
    */
   watch<Value = unknown>(
     key: string,
@@ -72,12 +130,16 @@ export interface Kv {
   close(): Promise<void>;
 }
 
+/** The second argument of `openKv()`. */
 export interface KvOptions {
   /** The name of the table. Default: `'SnowglobeKv'`. */
   table?: string | undefined;
 }
 
-/** A database, handle, connection, document client, or `DynamoDBDocument` of the AWS SDK. */
+/**
+ * A database, handle, connection, document client, or `DynamoDBDocument` of the AWS SDK, with any marshalling options. A sync replica
+ * is a TypeError, because two offline replicas could take the same value.
+ */
 export type ClientSource =
   | { documentClient(): unknown }
   | Record<'get' | 'put' | 'update' | 'delete' | 'query' | 'scan', (...args: never[]) => unknown>;

@@ -24,14 +24,18 @@ export type UntypedClient = LiveClient & { readonly '~tables'?: never };
 export interface QueryState<Item> {
   /** All items; undefined until the first result. */
   readonly Items: readonly Item[] | undefined;
+  /** The number of items; undefined until the first result. */
   readonly Count: number | undefined;
-  /** The query's error. After a server error, or if the table or index is missing, the hook retries until it has a result. */
+  /** The query's error, until a retry has a result. The previous items stay only after a server error. */
   readonly error: Error | undefined;
 }
 
 /** Options of {@link useQuery} and {@link useItem}. */
 export interface LiveOptions {
-  /** Keeps the previous result while a changed query loads, so that a list does not disappear as the user types a search. */
+  /**
+   * Keeps the previous result while a changed query loads, so that a list does not disappear as the user types a search. Default:
+   * false.
+   */
   readonly keepLast?: boolean;
 }
 
@@ -39,25 +43,34 @@ export interface LiveOptions {
 export interface ItemState<Item> {
   /** The item; undefined until the first result, and if it does not exist. */
   readonly Item: Item | undefined;
+  /** The query's error, until a retry has a result. */
   readonly error: Error | undefined;
 }
 
 /** The part of the hooks' results that distinguishes a missing item from one that has not arrived. */
 export interface LoadingState {
-  /** True until the query has its first result or error, also while the client is undefined. False without a query. */
+  /**
+   * True until the query has its first result or error, and again when the query changes. It is also true during server-side
+   * rendering, and while the client is undefined. False without a query.
+   */
   readonly loading: boolean;
 }
 
-/** With a typed client, the table determines the type of the items. */
+/**
+ * Subscribes a component to the items of a Query or a Scan. Equal queries share one subscription, and need no memoization. Pass
+ * `undefined` as the client or the query to skip it, for example while the database is opening.
+ *
+ * The hook retries after a server error or a transient opening error, and while a table or index is missing or backfilling. It waits
+ * at most two seconds between attempts.
+ *
+ * With a typed client, the table determines the type of the items. The compiler reports a mistake in the query at the client argument.
+ */
 export function useQuery<Tables, Name extends keyof Tables>(
   client: TypedDocumentClient<Tables> | undefined,
   query: TypedQueryInput<Name, IndexOf<Tables, Name>> | undefined,
   options?: LiveOptions,
 ): QueryState<ItemOf<Tables, Name>> & LoadingState;
-/**
- * Subscribes a component to the items of a Query or a Scan. Components with equal queries share one subscription. Pass
- * `undefined` as the client or the query to skip it, for example while the database is opening.
- */
+/** Subscribes a component to a Query or a Scan of an untyped client. `Item` is the type of the items. */
 export function useQuery<Item = Attributes>(
   client: UntypedClient | undefined,
   query: QueryInput | ScanInput | undefined,
@@ -67,13 +80,16 @@ export function useQuery(client: unknown, query: object | undefined, options?: L
   return useLive(client as LiveSource | undefined, query, NO_ITEMS, options);
 }
 
-/** With a typed client, the key is checked, and the table determines the type of the item. */
+/**
+ * Subscribes a component to a single item, with the sharing and retries of {@link useQuery}. If it is not `loading`, and has neither
+ * `Item` nor `error`, the item does not exist. With a typed client, the key is checked, and the table determines the type of the item.
+ */
 export function useItem<Tables, Name extends keyof Tables>(
   client: TypedDocumentClient<Tables> | undefined,
   query: TypedGetInput<Tables, Name> | undefined,
   options?: LiveOptions,
 ): ItemState<ItemOf<Tables, Name>> & LoadingState;
-/** Subscribes a component to a single item. */
+/** Subscribes a component to a single item of an untyped client. `Item` is its type. */
 export function useItem<Item = Attributes>(
   client: UntypedClient | undefined,
   query: GetInput | undefined,

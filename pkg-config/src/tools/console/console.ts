@@ -26,8 +26,11 @@ export interface ConsolePanel {
 const PANEL = Symbol.for('snowglobe.console');
 
 /**
- * Shows a database in a panel at the bottom of the page. A page has one panel: a later call replaces its database. Without a document, as
- * during server rendering, it does nothing.
+ * Shows a database in a panel at the bottom of the page. A page has one panel: a later call replaces its database. Without a document,
+ * as during server rendering, it does nothing.
+ *
+ * With `snowglobe/core` or `snowglobe/connect`, the panel has no backups, metrics, request log or cluster view. Only its JSON editor
+ * needs `style-src 'unsafe-inline'`. Without a bundler, serve the whole package and import `dist/console.js`.
  *
  * @throws TypeError for invalid arguments
  */
