@@ -28,11 +28,7 @@ export async function loadModel() {
   // The core has the declarations of the main entry.
   const files = entries().filter(({ name }) => name !== 'snowglobe/core');
   const options = {
-    entryPoints: files.map(({ types }) =>
-      join(pkg, types)
-        .replaceAll('\\', '/')
-        .replaceAll(/[?*()[\]{}]/g, '\\$&'),
-    ),
+    entryPoints: files.map(({ types }) => join(pkg, types).replaceAll('\\', '/')),
     tsconfig: inRoot('scripts', 'tools', 'tsconfig.json'),
     plugin: ['typedoc-plugin-missing-exports'],
     readme: 'none',
