@@ -1,4 +1,4 @@
-# An image of `snowglobe serve`: see docs/directory.md.
+# An image of `snowglobe serve`: see docs/guide/server.md.
 #
 #   docker build -t snowglobe .                                 builds from source
 #   docker build -t snowglobe --build-context package=pkg .     uses the package that `npm run build` has written

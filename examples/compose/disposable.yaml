@@ -1,4 +1,4 @@
-# A server without a volume: a new container restores the database from its bucket. See docs/disposable-server.md.
+# A server without a volume: a new container restores the database from its bucket. See docs/preview/disposable-server.md.
 # This is a preview. Run one container at a time: overlapping deployments need a shared store.
 #
 #   ARCHIVE=s3://my-backups/shop docker compose -f disposable.yaml up --wait

@@ -1,4 +1,4 @@
-// docs/servers.md with the current frameworks. Each production build runs without its project, where the installed package would hide a missing file.
+// docs/guide/frameworks.md with the current frameworks. Each production build runs without its project, where the installed package would hide a missing file.
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';

@@ -179,7 +179,7 @@ test('the alarm calls onAlarm()', { timeout }, async () => {
   });
 });
 
-test('the object of docs/adapters.md migrates with its data, as CHANGELOG.md says', async () => {
+test('the object of docs/reference/adapters.md migrates with its data, as CHANGELOG.md says', async () => {
   await app.write({
     'old.js': `export { Shop } from './adapter';
       export default { fetch: (request, env) => env.SHOP.getByName('acme').fetch(request) };`,

@@ -118,7 +118,7 @@ describe('the packed package', () => {
       'dist/index.d.ts',
       'console/index.html',
       'package.json',
-      'docs/differences.md',
+      'docs/reference/differences.md',
       'docs/internals/map.md',
     ]) {
       assert.ok(existsSync(join(packed.installed, path)), path);

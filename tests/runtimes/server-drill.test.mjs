@@ -1,4 +1,4 @@
-// The drill of docs/recovery.md for `snowglobe serve --archive`, with encryption, on a real S3 server.
+// The drill of docs/guide/backup.md for `snowglobe serve --archive`, with encryption, on a real S3 server.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-// A project from a section of docs/servers.md, with the packed package and the frameworks of tests/stacks.
+// A project from a section of docs/guide/frameworks.md, with the packed package and the frameworks of tests/stacks.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -30,16 +30,16 @@ const RESETS = {
 
 /** The title of each row, and the notes on its cells. */
 const ROWS = {
-  backups: ['[Backups, PITR](../backups.md)', { spread: 'unless it has an [`archive`](../backups.md#with-an-archive)' }],
-  archive: ['[Archive in a bucket](../archive.md)'],
-  snapshots: ['[Snapshots](../backups.md#snapshots), forks'],
-  salvage: ['[Salvage](../recovery.md#salvage)', { core: 'use the CLI' }],
-  readOnly: ['[`readOnly`](../directory.md#read-only-databases)', { worker: 'in memory', core: 'except in browsers' }],
-  keyChanges: ['[`changeKey()`](../encryption.md#key-rotation)', { followers: 'with one handle' }],
-  upgrades: ['[`version`, `upgrade`](../schema.md#upgrades)'],
+  backups: ['[Backups, PITR](../guide/backup.md)', { spread: 'unless it has an [`archive`](archive.md#with-an-archive)' }],
+  archive: ['[Archive in a bucket](../guide/backup.md)'],
+  snapshots: ['[Snapshots](../guide/backup.md#backup-to-a-snapshot-file), forks'],
+  salvage: ['[Salvage](../guide/troubleshooting.md#salvage)', { core: 'use the CLI' }],
+  readOnly: ['[`readOnly`](adapters.md#read-only-databases)', { worker: 'in memory', core: 'except in browsers' }],
+  keyChanges: ['[`changeKey()`](../guide/production.md#rotate-the-encryption-key)', { followers: 'with one handle' }],
+  upgrades: ['[`version`, `upgrade`](../guide/schema.md#data-migration)'],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],
   subscriptions: [
-    '[Stream subscriptions](../streams.md)',
+    '[Stream subscriptions](../guide/changes.md)',
     {
       followers: 'in every handle unless `exclusive`',
       ...inBrowsers('in every tab unless `exclusive`'),
@@ -48,21 +48,24 @@ const ROWS = {
       shared: 'in every instance unless `exclusive`',
     },
   ],
-  live: ['[Live](../live-queries.md) GetItem and Query', { spread: 'with `acceptLive()`', shared: 'polled' }],
+  live: ['[Live](../guide/changes.md) GetItem and Query', { spread: 'with `acceptLive()`', shared: 'polled' }],
   liveScans: ['Live Scan', { shared: 'polled' }],
   partiql: ['PartiQL'],
   vectors: ['Vector indexes'],
-  access: ['[Access keys, resource policies](../access.md)'],
+  access: ['[Access keys, resource policies](access.md)'],
   transfers: [
-    '[S3 export; import, in memory](../moving-data.md#s3-import-and-export)',
+    '[S3 export; import, in memory](formats.md#s3-import-and-export)',
     { spread: 'except full exports with `archive`', ...inStores('unless others write') },
   ],
-  regions: ['[Global tables](../regions.md), in memory', { ...inBrowsers('in one tab'), ...inStores('with one owner') }],
+  regions: [
+    '[Global tables](emulation.md#global-tables), in memory',
+    { ...inBrowsers('in one tab'), ...inStores('with one owner') },
+  ],
   kinesis: ['Kinesis destinations', { worker: 'without handlers' }],
-  metrics: ['[Metrics](../metrics.md), Contributor Insights', RESETS],
-  autoscaling: ['[Auto scaling](../capacity.md#auto-scaling)'],
-  cluster: ['Fault injection, [cluster simulation](../cluster.md)', RESETS],
-  tuning: ['The [options](../options.md) `clock` and `cluster.thresholds`'],
+  metrics: ['[Metrics](metrics.md), Contributor Insights', RESETS],
+  autoscaling: ['[Auto scaling](emulation.md#auto-scaling)'],
+  cluster: ['Fault injection, [cluster simulation](emulation.md#cluster)', RESETS],
+  tuning: ['The [options](api.md#options-of-snowglobeopen) `clock` and `cluster.thresholds`'],
 };
 
 function row([name, { missingIn }]) {

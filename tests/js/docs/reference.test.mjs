@@ -92,8 +92,8 @@ test('the pages and headings that messages and comments name exist', async () =>
       named.push(`${file}#${anchor}`);
     }
   }
-  assert.ok(named.includes('docs/spread.md#restoring-shards'));
-  assert.ok(named.includes('docs/recovery.md#two-histories'));
+  assert.ok(named.includes('docs/preview/spread.md#restoring-shards'));
+  assert.ok(named.includes('docs/reference/archive.md#two-histories'));
 });
 
 test('the README lists every page', async () => {

@@ -1,4 +1,4 @@
-// Enters and leaves each state of docs/degraded-states.md, on the deployments of the model. MODEL_DEPLOYMENT selects some.
+// Enters and leaves each state of docs/reference/errors.md, on the deployments of the model. MODEL_DEPLOYMENT selects some.
 
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';

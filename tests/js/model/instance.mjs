@@ -64,7 +64,7 @@ export class Instance {
     for (const write of writes) this.#failedWrites.get(region)?.add(write);
   }
 
-  /** Whether its reads omit this write even if another process has read it: see "Failed writes" in docs/errors.md. */
+  /** Whether its reads omit this write even if another process has read it: see "Failed writes" in docs/reference/guarantees.md. */
   omits(region, write) {
     return this.#failedWrites.get(region)?.has(write) === true;
   }

@@ -181,7 +181,7 @@ class Run {
     this.world.check(!isSilent || proven === undefined, `status() names no problem although the fault of ${proven} lasts`);
   }
 
-  /** `hasHung`: docs/degraded-states.md then requires `compact()`. */
+  /** `hasHung`: docs/reference/errors.md then requires `compact()`. */
   async #recover(hasHung) {
     const { world } = this;
     if (this.#handles.length === 0) {

@@ -1,4 +1,4 @@
-// What sync costs in round trips, bytes, transactions and capacity units. docs/sync.md states the units.
+// What sync costs in round trips, bytes, transactions and capacity units. docs/preview/sync.md states the units.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

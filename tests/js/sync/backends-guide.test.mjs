@@ -1,4 +1,4 @@
-// The recipes of docs/sync.md. Lambda's handlers get simulated events, and `snowglobe serve` in place of DynamoDB.
+// The recipes of docs/preview/sync.md. Lambda's handlers get simulated events, and `snowglobe serve` in place of DynamoDB.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -19,7 +19,7 @@ const UPLOAD_LAG_MS = 5 * 60_000;
 const GAP_REPORTED_MS = DAY_MS;
 const CHECK_BUCKET = "Check the archive's bucket and its credentials. Writes continue, and uploads are retried";
 const CHOOSE_HISTORY =
-  'Stop any other writer. Then restore the other history by its incarnation, or keep this one with flushArchive({ restart: true }) or --archive-restart: see docs/recovery.md#two-histories';
+  'Stop any other writer. Then restore the other history by its incarnation, or keep this one with flushArchive({ restart: true }) or --archive-restart: see docs/reference/archive.md#two-histories';
 
 /** The storages of the databases that could have an archive, and were opened without the option. */
 export const unarchived = /* @__PURE__ */ new WeakMap<SessionPersistence['hooks'], StorageAdapter>();

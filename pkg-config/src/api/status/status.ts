@@ -25,7 +25,7 @@ import {
 import { hostSpace, objectLayout } from './space.js';
 import type { DatabaseStatus, ResourceUsage } from './types.js';
 
-const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnations in an archive may need it: see docs/archive.md#encryption'}`;
+const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnations in an archive may need it: see docs/reference/archive.md#encryption'}`;
 /** Databases briefly take turns in a busy process. */
 const MEMORY_WAIT_MS = 1_000;
 const FREE_MEMORY = 'Delete data, or raise memoryLimitBytes';

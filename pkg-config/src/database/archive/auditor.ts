@@ -129,7 +129,9 @@ export class Auditor {
     const names = rivals.slice(-QUICK_MAX).map(({ incarnation }) => incarnation);
     if (names.some((name) => !this.#previous?.rivals.includes(name)) && !this.primary.isRestoring) {
       const subject = `the archive of "${own.archive.id.source}" has another history with items (${names.join(', ')})`;
-      console.error(`snowglobe: ${subject}, so the database was lost or runs twice. See docs/recovery.md`);
+      console.error(
+        `snowglobe: ${subject}, so the database was lost or runs twice. See docs/reference/archive.md#two-histories`,
+      );
     }
     return names;
   }

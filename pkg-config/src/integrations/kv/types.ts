@@ -41,7 +41,10 @@ export interface ListOptions {
  *
  * The order holds for one result of `openKv()`, and a listing sees the calls that precede its iteration. In a Worker, it holds within
  * each request: no request waits for another, so they can share a store. On AWS, each write to a key waits for the response to the
- * previous one. Elsewhere, the database's exceptions apply: docs/durability.md#cache-misses-and-request-order.
+ * previous one. Elsewhere, the database's exceptions apply: docs/reference/guarantees.md#request-order.
+ *
+ * Inside a Durable Object's `blockConcurrencyWhile()` or `transaction()`, Cloudflare holds back the responses to calls that began outside.
+ * Calls on the keys of those calls then do not wait for earlier ones. They are still atomic.
  *
  * Calls reject with these errors:
  *

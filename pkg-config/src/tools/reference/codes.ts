@@ -12,7 +12,8 @@ export interface Explanation {
 export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
   busy: {
     meaning: 'Another process, tab or worker has the database open.',
-    remedy: 'Close the one that the message names, retry, or share a directory with [followers](docs/followers.md).',
+    remedy:
+      'Close the one that the message names, retry, or share a directory with [followers](docs/guide/server.md#share-a-directory-between-processes).',
   },
   denied: {
     meaning: 'The browser blocks storage, the directory is not writable, or the database is read-only.',
@@ -32,14 +33,16 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
   },
   key: {
     meaning: '`encryptionKey` is missing or wrong, or the stored data key is lost.',
-    remedy: 'Pass [the right keys](docs/encryption.md#key-rotation), or restore the database.',
+    remedy: 'Pass [the right keys](docs/guide/production.md#rotate-the-encryption-key), or restore the database.',
   },
   taken: {
-    meaning: 'Another process has become the owner of the database, or the [lock is lost](docs/directory.md#losing-the-lock).',
+    meaning:
+      'Another process has become the owner of the database, or the [lock is lost](docs/reference/guarantees.md#losing-the-lock).',
     remedy: 'Close the database, ignoring errors, and reopen it.',
   },
   emptied: {
-    meaning: 'The stored data was deleted or [cleared](docs/web.md#eviction) while the database was open.',
+    meaning:
+      'The stored data was deleted or [cleared](docs/guide/browser.md#protect-data-from-eviction) while the database was open.',
     remedy: 'Reopen the database, and load your data again.',
   },
   failed: {
@@ -50,11 +53,11 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
 
 export const STORAGE_EVENTS: Record<StorageEvent['state'], Explanation> = {
   failing: {
-    meaning: 'Writes cannot be persisted, and are [rejected](docs/errors.md#failed-writes).',
+    meaning: 'Writes cannot be persisted, and are [rejected](docs/reference/guarantees.md#failed-writes).',
     remedy: 'Act on the [`reason`](#storage-errors).',
   },
   unreadable: {
-    meaning: 'Reads fail or time out, and so do [the requests that need them](docs/errors.md#failed-reads).',
+    meaning: 'Reads fail or time out, and so do [the requests that need them](docs/reference/guarantees.md#failed-reads).',
     remedy: 'Repair the storage, or raise `readTimeoutMs`.',
   },
   growing: {
@@ -92,23 +95,23 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
   },
   memoryFull: {
     severity: 'critical',
-    meaning: 'There is no [memory](docs/limits.md#memory) for a large write.',
+    meaning: 'There is no [memory](docs/reference/limits.md#memory) for a large write.',
     remedy: 'Delete data, or raise `memoryLimitBytes`. If `checkpointFailing` is reported too, repair the storage.',
   },
   rolledBack: {
     severity: 'critical',
     meaning: 'A request has found that one shard of a spread database was restored without the others.',
-    remedy: '[Undo that restore](docs/spread.md#restoring-shards), or restore the database from its archive.',
+    remedy: '[Undo that restore](docs/preview/spread.md#restoring-shards), or restore the database from its archive.',
   },
   archiveStopped: {
     severity: 'critical',
     meaning: 'The archive has data that this database did not write, so uploads have stopped.',
-    remedy: '[Choose a history](docs/recovery.md#two-histories).',
+    remedy: '[Choose a history](docs/reference/archive.md#two-histories).',
   },
   archiveConflict: {
     severity: 'critical',
     meaning: 'The archive has another live history with items: the database was lost, or runs twice.',
-    remedy: '[Choose a history](docs/recovery.md#two-histories).',
+    remedy: '[Choose a history](docs/reference/archive.md#two-histories).',
   },
   restoreFailed: {
     severity: 'critical',
@@ -153,7 +156,8 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
   },
   streamLag: {
     severity: 'warning',
-    meaning: 'A stream record has not been handled for five minutes. It will eventually [expire](docs/limits.md#requests).',
+    meaning:
+      'A stream record has not been handled for five minutes. It will eventually [expire](docs/reference/limits.md#requests).',
     remedy: "Fix the handler, or call `db.streams.removeSubscription()`. For `onStream()`, pass `'*'` as the table.",
   },
   indexLag: {
@@ -190,7 +194,7 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
     severity: 'warning',
     meaning:
       'A period or a backup cannot be restored. A gap is reported until a day after its end. If the bucket has lost objects, that is reported for a day from the first report.',
-    remedy: 'Resolve [the cause of the gap](docs/archive.md#outages-and-gaps).',
+    remedy: 'Resolve [the cause of the gap](docs/reference/archive.md#outages-and-gaps).',
   },
   archiveOff: {
     severity: 'warning',

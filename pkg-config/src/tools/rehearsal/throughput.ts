@@ -1,4 +1,4 @@
-// The throughput of a whole table or GSI, in either capacity mode. The rules are the engine's: see docs/capacity.md.
+// The throughput of a whole table or GSI, in either capacity mode. The rules are the engine's: see docs/reference/emulation.md#throttling.
 import type { Autoscaling, KnownTarget } from '../../emulator/metrics/autoscale.js';
 import { STEP_SECONDS } from './load.js';
 import { KEY_RANGE, type Limit, limitOf, Partitions } from './partitions.js';

@@ -150,7 +150,7 @@ export default class Followers extends Deployment {
     return this.#volume.copy(ROOT).values();
   }
 
-  /** A failover alone fails no request, except as docs/followers.md says. The timers of a suspended process keep running here. */
+  /** A failover alone fails no request, except as docs/reference/guarantees.md says. The timers of a suspended process keep running here. */
   outcomeOf(error, instance, { sentMs }) {
     const { version, wasSuspended } = this.#peers.get(instance);
     const isEnding = instance.isClosing || version < this.#requestedVersion;

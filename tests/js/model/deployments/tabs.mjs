@@ -188,7 +188,7 @@ export default class Tabs extends Deployment {
     return false;
   }
 
-  /** A failover alone fails no request, except as docs/tabs.md says under "Failover guarantees". */
+  /** A failover alone fails no request, except as docs/reference/guarantees.md says under "Failover". */
   outcomeOf(error, instance) {
     const { has } = this.world;
     const { version, hasLostConnection, wasPaused } = this.#pages.get(instance);
@@ -315,7 +315,7 @@ export default class Tabs extends Deployment {
   async #pause(instance, wanted) {
     const { world } = this;
     const page = this.#pages.get(instance);
-    // Such a worker cannot detect that it has missed messages: docs/tabs.md has this limit.
+    // Such a worker cannot detect that it has missed messages: docs/reference/guarantees.md has this limit.
     const how = page.tab.isWorker && !world.has.webLocks ? 'freeze' : wanted;
     world.log(`${how} ${instance.name}`);
     instance.isPaused = page.wasPaused = true;

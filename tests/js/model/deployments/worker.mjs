@@ -14,7 +14,7 @@ export default class Worker extends SharedDeployment {
   static optInScenarios = ['quotas', 'bursts'];
   static scenarioCoverage = super.scenarioCoverage.filter((situation) => situation !== 'rejections for space');
 
-  /** docs/shared-stores.md has this limit. */
+  /** docs/preview/shared-stores.md has this limit. */
   awaitedCalls = ['fork', 'snapshot'];
   worksOnlyInRequests = true;
 

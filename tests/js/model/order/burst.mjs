@@ -68,7 +68,7 @@ export class Burst {
     await Promise.all(responses);
   }
 
-  /** The next leader repeats the reads in flight, which may then see later writes. docs/durability.md has this limit. */
+  /** The next leader repeats the reads in flight, which may then see later writes. docs/reference/guarantees.md has this limit. */
   noteFailover() {
     for (const call of this.history) if (call.state === 'pending' && !call.isWrite) call.isUnchecked = true;
   }
