@@ -96,10 +96,16 @@ test('the pages and headings that messages and comments name exist', async () =>
   assert.ok(named.includes('docs/reference/archive.md#two-histories'));
 });
 
-test('the README lists every page', async () => {
-  const [, index] = (await read('README.md')).split('## Documentation');
-  assert.deepEqual(
-    (await filesIn('docs', /^(?:guide\/)?[\w-]+\.md$/)).filter((file) => !index.includes(`(${file})`)),
-    [],
-  );
+test('the contents list every page', async () => {
+  for (const [contents, folder, pattern] of [
+    ['index', 'docs', /^(?!index\.md|internals\b|reference.api[/\\]).*\.md$/],
+    ['reference/api', 'docs/reference', /^api[/\\].*\.md$/],
+  ]) {
+    const listed = [...(await page(contents)).matchAll(/^- \[.+?\]\((.+?)\)/gm)].map(([, file]) => `${folder}/${file}`);
+    const files = (await filesIn(folder, pattern)).map((file) => file.replaceAll('\\', '/'));
+    assert.deepEqual(
+      files.filter((file) => !listed.includes(file)),
+      [],
+    );
+  }
 });
