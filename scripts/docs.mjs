@@ -1,27 +1,21 @@
-// npm run docs: generates the API reference from the package's declarations, as static pages in target/docs.
+// npm run docs [-- --base /PATH/]: sets up what is missing, and builds the manual as a static site in target/docs.
+// @ts-check
 
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { build, buildKind } from './build.mjs';
 import { inRoot } from './lib/paths.mjs';
-import { run } from './lib/run.mjs';
-import { main, say } from './lib/terminal.mjs';
-import { ensureTools, extraTool } from './setup/npm.mjs';
+import { buildSite } from './lib/site.mjs';
+import { main, StepFailed, say } from './lib/terminal.mjs';
 
-const output = inRoot('target', 'docs');
-
-/** The package must have been built. */
-export async function generateReference() {
-  await ensureTools();
-  const args = ['--options', inRoot('scripts', 'tools', 'typedoc.json'), '--out', output];
-  await run('TypeDoc', ...extraTool('typedoc/bin/typedoc', ...args), { hint: 'fix the error above.' });
-}
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  await main(async () => {
-    // The declarations are the same in every build profile.
-    await build(buildKind({}, 'quick'));
-    await generateReference();
-    say(`Open ${join(output, 'index.html')}`);
-  });
-}
+await main(async () => {
+  const { base } = parseArgs({ options: { base: { type: 'string', default: '/' } } }).values;
+  if (!/^\/(?:[\w.~-]+\/)*$/.test(base)) {
+    throw new StepFailed(`--base=${base} is not a base path.`, 'start and end it with a slash, as in /snowglobe/.');
+  }
+  const folder = inRoot('target', 'docs');
+  await build(buildKind({}, 'quick'));
+  await buildSite(folder, base);
+  say(
+    `The site is in ${folder}. To view it, run:\n\n  npm run preview --prefix site${base === '/' ? '' : ` -- --base ${base}`}\n`,
+  );
+});

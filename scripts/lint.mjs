@@ -11,7 +11,7 @@ import { filesUnder } from './lib/stamp.mjs';
 import { main } from './lib/terminal.mjs';
 import { generateReference } from './reference.mjs';
 import { findProgram } from './setup/conda.mjs';
-import { ensureNpm, ensureTools, extraTool } from './setup/npm.mjs';
+import { ensureNpm, ensureSite, ensureTools, extraTool } from './setup/npm.mjs';
 import { pythonLinter } from './setup/python.mjs';
 import { ensureToolchain } from './toolchain.mjs';
 
@@ -55,6 +55,7 @@ const PACKAGE_CHECKS = {
   'types: the API as the SDK declares it': () => runOpen(process.execPath, [inRoot('scripts', 'api-types.mjs'), '--check']),
   'types: tests': () => tsc('tsconfig.tests.json'),
   'types: console': () => tsc('www', 'tsconfig.json'),
+  'types: site': () => ensureSite().then(() => tsc('site', 'tsconfig.json')),
   publint,
   'generated reference': () => generateReference({ check: true }),
   'types: reference generators': () => tsc('scripts', 'reference', 'tsconfig.json'),

@@ -1,5 +1,5 @@
 // npm dependencies, exactly as the lock files say. The root's are needed by everything; those of tests/runtimes, tests/packaging,
-// tests/stacks, tests/libraries, scripts/tools and bench are large and installed only by the commands that use them.
+// tests/stacks, tests/libraries, scripts/tools, site and bench are large and installed only by the commands that use them.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -81,6 +81,7 @@ export const ensureRuntimes = () => install('tests/runtimes', 'Deno, Bun and wor
 export const ensurePackaging = () => install('tests/packaging', 'Vite, Workbox, Next.js, Vue, SvelteKit, Vitest and Jest');
 export const ensureLibraries = () => install('tests/libraries', 'the libraries to be used with the package');
 export const ensureTools = () => install('scripts/tools', 'publint and TypeDoc');
+export const ensureSite = () => install('site', 'VitePress');
 export const ensurePeers = () => install('bench', 'the databases to measure beside', { built: ['better-sqlite3'] });
 
 /** The current frameworks and Cloudflare tools, and the Node that runs them. */

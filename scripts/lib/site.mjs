@@ -1,0 +1,16 @@
+// Builds the manual's site from the built package.
+// @ts-check
+
+import { ensureSite, npmCommand } from '../setup/npm.mjs';
+import { inRoot } from './paths.mjs';
+import { run } from './run.mjs';
+
+/**
+ * @param {string} folder receives the static files
+ * @param {string} base the URL path at which they will be served
+ */
+export async function buildSite(folder, base) {
+  await ensureSite();
+  const command = npmCommand('run', 'build', '--silent', '--', '--outDir', folder, '--base', base);
+  await run('site: build the pages', ...command, { cwd: inRoot('site'), hint: 'fix the error above in docs/ or site/.' });
+}

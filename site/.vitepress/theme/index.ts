@@ -1,0 +1,15 @@
+// VitePress's default theme, with runnable examples and the console.
+
+import type { Theme } from 'vitepress';
+import DefaultTheme from 'vitepress/theme';
+import { LiveExample } from './example.js';
+import { SampleConsole } from './sample-console.js';
+import './pages.css';
+import './example.css';
+
+export default {
+  extends: DefaultTheme,
+  enhanceApp({ app }) {
+    app.component('LiveExample', LiveExample).component('SampleConsole', SampleConsole);
+  },
+} satisfies Theme;
