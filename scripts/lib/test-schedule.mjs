@@ -17,7 +17,7 @@ export const SIMULATED = [
 export const LONG = [
   ...MODELS,
   ...['life-cycle', 'time-slices', 'worker-tabs'].map((name) => `tests/runtimes/${name}.test.mjs`),
-  'tests/packaging/web-guide.test.mjs',
+  ...['site', 'web-guide'].map((name) => `tests/packaging/${name}.test.mjs`),
   'tests/console/region.test.mjs',
 ];
 

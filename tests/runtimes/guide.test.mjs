@@ -1,5 +1,4 @@
-// docs/guide on real hosts: the tutorial and its backups with the packed package in Node, Chromium and workerd, and the programs of
-// tables.md in Chromium. tests/js/docs/readme.test.mjs type-checks those programs, and runs them in Node.
+// docs/guide on real hosts: the tutorial and its backups with the packed package in Node, Chromium and workerd.
 // The files of schema.md and data-tools.md continue the tutorial.
 
 import assert from 'node:assert/strict';
@@ -7,18 +6,16 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { format } from 'node:util';
 import { transform } from 'esbuild';
 import { connect } from 'snowglobe/cloudflare/client';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
-import { announced, examples, filesOf, page } from '../support/manual.mjs';
+import { examples, filesOf, page } from '../support/manual.mjs';
 import { NEEDS_LTS, nodeLts } from '../support/node-lts.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
 
 const tutorial = await page('guide/start');
-const tables = await page('guide/tables');
 const files = filesOf(tutorial);
 const backupFiles = filesOf(await page('guide/backup'));
 const migration = filesOf(await page('guide/schema'));
@@ -164,14 +161,6 @@ async function moduleOf(source) {
   return (_, response) => response.writeHead(200, { 'content-type': 'text/javascript' }).end(code);
 }
 
-/** Runs in the page. Each argument of `console.log()` is wrapped, because a JSON array cannot hold `undefined`. */
-async function logsOf(url) {
-  const logs = [];
-  console.log = (...values) => logs.push(values.map((value) => ({ value })));
-  await import(url);
-  return logs;
-}
-
 inEachBrowser('the guide', (browser) => {
   if (browser.name !== 'Chromium') return;
 
@@ -257,23 +246,5 @@ inEachBrowser('the guide', (browser) => {
       return (await doc.scan({ TableName: 'Pantry', IndexName: 'ByFood' })).Items;
     }, address);
     assert.deepEqual(items, [{ place: 'fridge', food: 'eggs', quantity: 6, category: 'other' }]);
-  });
-
-  browser.test('every program of tables.md prints what it says', async (t) => {
-    const programs = examples(tables);
-    assert.ok(programs.length > 0);
-    const pages = { '/': EMPTY_PAGE };
-    // A folder for each program gives it its own instance of the modules that it imports.
-    for (const [at, { code }] of programs.entries()) {
-      const sources = { ...filesOf(tables), 'example.ts': code };
-      for (const [file, source] of Object.entries(sources)) pages[`/${at}/${file}`] = await moduleOf(source);
-    }
-    const { address } = await serveSite(t, pages);
-    const tab = await browser.open(address);
-    for (const [at, { heading, code }] of programs.entries()) {
-      const logs = await tab.step(heading, logsOf, `${address}/${at}/example.ts`);
-      const printed = logs.map((values) => format(...values.map(({ value }) => value)));
-      assert.deepEqual({ heading, printed }, { heading, printed: announced(code) });
-    }
   });
 });

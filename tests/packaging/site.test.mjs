@@ -1,0 +1,220 @@
+// The manual's site in Chromium, built under a base path as for GitHub Pages. To skip the build, set SITE to a folder that was built
+// with that base path.
+
+import assert from 'node:assert/strict';
+import { cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { buildSite } from '../../scripts/lib/site.mjs';
+import { launchChromium } from '../support/chromium.mjs';
+import { announced, examples, page as markdownOf } from '../support/manual.mjs';
+import { servePages } from '../support/page-server.mjs';
+
+const BASE = '/manual/';
+const folder = await mkdtemp(join(tmpdir(), 'snowglobe-site-'));
+const site = join(folder, BASE);
+const requested = [];
+let server;
+let browser;
+let page;
+
+before(async () => {
+  await (process.env.SITE ? cp(process.env.SITE, site, { recursive: true }) : buildSite(site, BASE));
+  server = await servePages(folder, {});
+  browser = await launchChromium({ viewport: { width: 1280, height: 900 }, reducedMotion: 'reduce' });
+  browser.context.setDefaultTimeout(120_000);
+  browser.context.on('request', (request) => requested.push(request.url()));
+  page = await browser.context.newPage();
+});
+after(async () => {
+  await browser?.close();
+  server?.stop();
+  await rm(folder, { recursive: true, force: true });
+});
+
+async function open(name) {
+  await page.goto(`${server.address}${BASE}${name}.html`);
+  await page.waitForFunction(() => document.querySelector('#app').__vue_app__ !== undefined);
+}
+
+const press = (example, name) => example.locator('.toolbar').getByRole('button', { name }).click();
+const runnable = () => page.locator('.example:has(.run)');
+const printed = (example, text) => example.locator('.output', { hasText: text }).waitFor();
+
+async function edit(example, code) {
+  await press(example, 'Edit');
+  await example.getByRole('textbox').fill(code);
+}
+
+/** Waits for a failure, or for the end of the program and `count` lines, because a callback can print after that end. */
+async function outputOf(example, count = 1) {
+  const isDone = ([element, count]) => {
+    const status = element.querySelector('[role=status]').textContent;
+    return status === 'Failed' || (status === 'Finished' && element.querySelectorAll('.stdout').length >= count);
+  };
+  await page.waitForFunction(isDone, [await example.elementHandle(), count], { polling: 50 });
+  return (await example.locator('.stdout, .failed').allTextContents()).join('').trimEnd();
+}
+
+/** Runs `code` in place of the page's first example. */
+async function run(code) {
+  const example = runnable().first();
+  await edit(example, code);
+  await press(example, 'Run');
+  return outputOf(example);
+}
+
+test('the editor loads at the first Edit, and the engine at the first Run', async () => {
+  const loaded = () => ['/editor.', '/runtime/', '.wasm'].filter((part) => requested.some((url) => url.includes(part)));
+  await open('index');
+  assert.deepEqual(loaded(), []);
+  await press(runnable(), 'Edit');
+  await runnable().getByRole('textbox').waitFor();
+  assert.deepEqual(loaded(), ['/editor.']);
+  await press(runnable(), 'Run');
+  await outputOf(runnable());
+  assert.deepEqual(loaded(), ['/editor.', '/runtime/', '.wasm']);
+});
+
+/** Runs in the page. */
+function headingOf(example) {
+  let element = example;
+  while (!/^H\d$/.test(element.tagName)) element = element.previousElementSibling;
+  return element.textContent.replace('\u200b', '').trim();
+}
+
+test('every example with a button prints what its comments say', async (t) => {
+  const ran = [];
+  for (const file of await readdir(site, { recursive: true })) {
+    if (!file.endsWith('.html') || !(await readFile(join(site, file), 'utf8')).includes('class="run"')) continue;
+    const name = file.slice(0, -'.html'.length);
+    const programs = examples(await markdownOf(name.replace(/^repository/, '..')));
+    await open(name);
+    for (const example of await runnable().all()) {
+      const [heading, language] = [await example.evaluate(headingOf), await example.locator('.lang').textContent()];
+      await t.test(`${name}: ${heading}`, async () => {
+        const { code } = programs.find((one) => one.heading.replaceAll('`', '') === heading && one.language === language);
+        const expected = announced(code);
+        await example.locator('.run').dispatchEvent('click');
+        assert.equal(await outputOf(example, expected.length), expected.join('\n'));
+      });
+      ran.push(name);
+    }
+  }
+  assert.equal(ran.filter((name) => name === 'guide/tables').length, examples(await markdownOf('guide/tables')).length);
+});
+
+test('a program imports the edited version of a named block, until Reset', async () => {
+  await open('guide/tables');
+  const shop = page.locator('figure', { has: page.locator('figcaption', { hasText: 'shop.ts' }) });
+  const program = "import { doc } from './shop.ts'; console.log(typeof doc)";
+  await edit(shop, 'export const doc: number = 1');
+  assert.equal(await run(program), 'number');
+  await press(shop, 'Reset');
+  assert.equal(await run(program), 'object');
+});
+
+test('an example can be edited, run and left with the keyboard', async () => {
+  await open('index');
+  await runnable().getByRole('button', { name: 'Edit' }).press('Enter');
+  await page.locator('textarea:focus').waitFor();
+  await page.keyboard.press('ControlOrMeta+A');
+  await page.keyboard.insertText('console.log(new Set<bigint>([1n]))');
+  await page.keyboard.press('ControlOrMeta+Enter');
+  assert.equal(await outputOf(runnable()), 'Set(1) { 1n }');
+  await page.keyboard.press('Tab');
+  assert.equal(await page.locator(':focus').textContent(), 'Run');
+});
+
+test('output is text, and is bounded', async () => {
+  await open('index');
+  assert.equal(await run("console.log('<b>one</b>'); throw new Error('<b>two</b>')"), '<b>one</b>\nError: <b>two</b>');
+  assert.equal(await page.locator('.output b').count(), 0);
+  for (const flood of ['for (;;) console.log(1)', "console.log('long '.repeat(100_000))"]) {
+    const output = await run(flood);
+    assert.ok(output.length < 101_000 && output.endsWith('it printed too much.'), flood);
+  }
+});
+
+test('errors are explained, and no run sees the data of another', async () => {
+  await open('index');
+  assert.match(await run('\nconst = 1'), /^SyntaxError: .*\(2:7\)$/);
+  assert.match(await run("import 'node:fs'"), /^Error: Cannot import 'node:fs' in this page\. Use one of snowglobe, /);
+  assert.equal(await run("setTimeout(() => { throw new RangeError('late') })"), 'RangeError: late');
+  const program = `import { Snowglobe } from 'snowglobe'
+    import { kvTable } from 'snowglobe/kv'
+    const db = await Snowglobe.open()
+    await db.createTable(kvTable)
+    await db.documentClient().get({ TableName: kvTable.TableName, Key: { wrong: 1 } })`;
+  for (const time of ['first', 'second']) assert.match(await run(program), /^ValidationException: .+\nHint: .+/, time);
+  assert.match(await run(program.replace('open()', "open({ storage: 'indexeddb' })")), /\nHint: .* Use storage: 'memory'\.$/);
+  assert.deepEqual(await page.evaluate(() => indexedDB.databases()), []);
+});
+
+for (const [action, act] of Object.entries({
+  Stop: () => press(runnable(), 'Stop'),
+  navigation: () => page.getByRole('link', { name: 'Start the tutorial' }).click(),
+})) {
+  test(`${action} ends an endless loop`, async () => {
+    await open('index');
+    // The browser releases the lock when the worker ends.
+    await edit(runnable(), "await navigator.locks.request('loop', () => { console.log('looping'); for (;;); })");
+    await press(runnable(), 'Run');
+    await printed(runnable(), 'looping');
+    await act();
+    const acquire = () => navigator.locks.request('loop', { signal: AbortSignal.timeout(120_000) }, () => 'released');
+    assert.equal(await page.evaluate(acquire), 'released');
+  });
+}
+
+test('the console shows the sample, and closes with its page', async () => {
+  await open('try-console');
+  const panel = page.frameLocator('iframe');
+  await panel
+    .getByRole('link', { name: /^Movie/ })
+    .first()
+    .click();
+  await panel.getByRole('columnheader', { name: /imdbRating/ }).waitFor({ state: 'attached' });
+  await page.getByRole('link', { name: 'Guide', exact: true }).click();
+  await page.locator('snowglobe-console').waitFor({ state: 'detached' });
+});
+
+test('a search leads first to the section that shows how, and never to the internals', async () => {
+  await open('index');
+  await page.getByRole('button', { name: 'Search' }).click();
+  const results = page.locator('a.result');
+  for (const [query, section] of [
+    ['transaction', 'guide/tables.html#transactions'],
+    ['secondary index', 'guide/tables.html#secondary-indexes'],
+    ['migration', 'guide/schema.html#data-migration'],
+    ['backup', 'guide/backup.html#'],
+  ]) {
+    await page.getByRole('searchbox').fill(query);
+    await results.first().waitFor();
+    const links = await results.evaluateAll((all) => all.map((link) => link.getAttribute('href')));
+    assert.ok(links[0].startsWith(BASE + section), `${query}: ${links.join(' ')}`);
+    assert.doesNotMatch(links.join(), /\/internals\//);
+    await page.getByRole('searchbox').clear();
+    await results.first().waitFor({ state: 'detached' });
+  }
+});
+
+test('pages, the editor and the output fit a phone', async () => {
+  await page.setViewportSize({ width: 360, height: 740 });
+  const overflow = () => page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth);
+  for (const name of ['reference/errors', 'guide/tables', 'index']) {
+    await open(name);
+    assert.equal(await overflow(), 0, name);
+  }
+  await run(`console.log('${'wide'.repeat(50)}')`);
+  assert.equal(await overflow(), 0);
+});
+
+test('no page has requested anything outside the base path', () => {
+  const isLocal = (url) => /^(?:blob|data):/.test(url) || url.startsWith(server.address + BASE);
+  assert.deepEqual(
+    requested.filter((url) => !isLocal(url)),
+    [],
+  );
+});
