@@ -11,7 +11,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-const PAGES: [&str; 2] = ["docs/differences.md", "docs/internals/unrecorded-responses.md"];
+const PAGES: [&str; 2] = [
+    "docs/reference/differences.md",
+    "docs/internals/unrecorded-responses.md",
+];
 
 fn root() -> &'static Path {
     Path::new(".")

@@ -451,7 +451,14 @@ fn links(document: &str) -> impl Iterator<Item = &str> {
 
 /// The pages that describe the project: those in the root, and all below `docs`.
 fn documents(repository: &Path) -> Vec<PathBuf> {
-    let folders = ["", "docs", "docs/guide", "docs/internals"];
+    let folders = [
+        "",
+        "docs",
+        "docs/guide",
+        "docs/preview",
+        "docs/reference",
+        "docs/internals",
+    ];
     let files = folders
         .iter()
         .flat_map(|folder| fs::read_dir(repository.join(folder)).unwrap());

@@ -63,7 +63,7 @@ const PROGRESS: &[&str] = &["Maximum", "Average", "Minimum", "Sum", "SampleCount
 macro_rules! metrics {
     ($($name:ident: $unit:ident, $dimensions:ident, $statistics:ident;)*) => {
         /// A metric, by its name in CloudWatch.
-        #[allow(missing_docs, reason = "docs/metrics.md says what each means")]
+        #[allow(missing_docs, reason = "docs/reference/metrics.md says what each means")]
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Metric {
             $($name),*

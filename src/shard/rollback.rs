@@ -89,7 +89,7 @@ pub fn start(node: &Rc<Node>) {
 
 fn rolled_back(node: &Node) -> Error {
     unavailable(&format!(
-        "{} was {ROLLED_BACK} to an earlier time than the other shards. Undo its restore, or see \"Restoring shards\" in docs/spread.md",
+        "{} was {ROLLED_BACK} to an earlier time than the other shards. Undo its restore, or see \"Restoring shards\" in docs/preview/spread.md",
         node.name_of(node.number())
     ))
 }
