@@ -149,6 +149,9 @@ describe('backup.md', { ...NEEDS_LTS, timeout: 600_000 }, () => {
       await sleep(50, undefined, { signal: t.signal });
     }
     assert.equal(await send('/smith-2/fridge'), '["eggs: 1"]');
+    await curl(status.replace('/status', '/ttl').replace('smith-2', 'smith-2&table=Pantry&attribute=expiresAt'));
+    const restored = connect(await miniflare.getDurableObjectNamespace('PANTRY'), 'smith-2');
+    assert.equal((await restored.describeTimeToLive({ TableName: 'Pantry' })).TimeToLiveDescription.AttributeName, 'expiresAt');
   });
 });
 
