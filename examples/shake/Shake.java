@@ -1,4 +1,4 @@
-// The shake loop of docs/reference/emulation.md. It was run with Java 17 and plain HTTP requests.
+// The shake loop of docs/reference/emulation.md#the-shake-loop. It was run with Java 17 and plain HTTP requests.
 
 import java.net.URI;
 import java.net.http.*;

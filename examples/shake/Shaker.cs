@@ -1,4 +1,4 @@
-// The shake loop of docs/reference/emulation.md. It was run with .NET 8 and plain HTTP requests.
+// The shake loop of docs/reference/emulation.md#the-shake-loop. It was run with .NET 8 and plain HTTP requests.
 
 using System;
 using System.Net.Http;

@@ -6,9 +6,11 @@ import type { Loss } from '../database/engine/stored-format.js';
 
 /** Damage that `db.verify()` has found. */
 export interface StorageProblem {
+  /** The table's name. */
   readonly table: string;
   /** The affected part: `items`, `index NAME`, `TTL index`, `stream`, `PITR history` or `backup NAME`. */
   readonly part: string;
+  /** What is wrong. */
   readonly message: string;
 }
 

@@ -88,6 +88,7 @@ export class Regions implements Iterable<Snowglobe> {
     return this.#joined.close();
   }
 
+  /** Closes all regions at the end of the scope of `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -10,11 +10,15 @@ import type { ErrorMetadata } from './types/document.js';
 export { DatabaseClosedError } from './closed-error.js';
 export type { ErrorMetadata };
 
-/** The engine's description of a failed request. */
+/** The argument of {@link serviceException}. */
 export interface ServiceFailure {
+  /** The error's name, such as `'ValidationException'`. */
   readonly name: string;
+  /** The error's message. */
   readonly message?: string;
+  /** The HTTP status code. */
   readonly status: number;
+  /** The error's `$metadata`. */
   readonly metadata: ErrorMetadata;
   /** Additional fields of the exception, such as `Item` or `CancellationReasons`. */
   readonly members?: Record<string, unknown>;
@@ -115,10 +119,10 @@ export class ExportConflictException extends DynamoDBServiceException {}
 /** The export does not exist. Check its ARN with `listExports()`. */
 export class ExportNotFoundException extends DynamoDBServiceException {}
 
-/** The global table already exists. Change it with `updateGlobalTable()`. */
+/** The global table already exists. Change its replicas with `updateTable()`. */
 export class GlobalTableAlreadyExistsException extends DynamoDBServiceException {}
 
-/** The global table does not exist. Check its name with `listGlobalTables()`. */
+/** The legacy global table operations find no tables. Use `describeTable()` and `updateTable()` instead. */
 export class GlobalTableNotFoundException extends DynamoDBServiceException {}
 
 /** An idempotency token was reused with different parameters. Use a new token for each new request. */
@@ -209,8 +213,8 @@ export class ExpiredIteratorException extends DynamoDBServiceException {}
 export class TrimmedDataAccessException extends DynamoDBServiceException {}
 
 /**
- * A server-side failure. Unless a fault was injected or the storage has failed, it indicates a bug. The outcome of a write is unknown, so
- * retry it only if it is idempotent.
+ * A server-side failure, such as a storage error, or a call that a failover or a deployment interrupted. The outcome of a write is
+ * unknown, so retry it only if it is idempotent.
  */
 export class InternalServerError extends DynamoDBServiceException {
   /** Set by `connect()` if a transaction's outcome is unknown. A retry with this token applies it at most once. */
@@ -271,7 +275,7 @@ const classes = /* @__PURE__ */ withShapeIds({
   RequestLimitExceeded,
 });
 
-/** Creates the error class of that name, or a plain {@link DynamoDBServiceException} if the API has none. */
+/** Creates an instance of the error class of that name, or a plain {@link DynamoDBServiceException} if the API has none. */
 export function serviceException(failure: ServiceFailure): DynamoDBServiceException {
   const Exception = Object.hasOwn(classes, failure.name) ? classes[failure.name]! : DynamoDBServiceException;
   return new Exception(isCore ? failure : withOwnerAdvice(failure));

@@ -35,7 +35,7 @@ const PUBLISHED = `snowglobe/${FILE}`;
 /** The directory of a CommonJS bundle. */
 declare const __dirname: string | undefined;
 
-/** Provides the module from its files. For entry points; applications call `provideModule`. */
+/** Sets the default location of the wasm file. The package's entry points call it. In an application, use `provideModule()`. */
 export function provideFiles(addresses: ModuleAddresses): void {
   const { whole, code } = addresses;
   const beside = () => new URL(FILE, code());

@@ -8,6 +8,7 @@ export type StorageErrorReason = 'busy' | 'denied' | 'damaged' | 'newer' | 'key'
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly code = 'StorageError';
+  /** The kind of failure: see docs/reference/errors.md#storage-errors. */
   readonly reason: StorageErrorReason;
 
   constructor(reason: StorageErrorReason, message: string, options?: { cause?: unknown }) {

@@ -294,7 +294,10 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return this.#host.alarm.run(info?.isRetry === true, () => this.onAlarm?.());
   }
 
-  /** Override it for your own sockets. A field that replaces it has to call it, for those of {@link acceptSync}. */
+  /**
+   * Override it for your own sockets. If you define it as a class field, call the inherited method, which serves the sockets of
+   * {@link acceptSync}.
+   */
   webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): void | Promise<void> {
     this.#receiveSync(socket, message);
   }

@@ -30,7 +30,10 @@ const RESETS = {
 
 /** The title of each row, and the notes on its cells. */
 const ROWS = {
-  backups: ['[Backups, PITR](../guide/backup.md)', { spread: 'unless it has an [`archive`](archive.md#with-an-archive)' }],
+  backups: [
+    '[Backups, PITR](../guide/backup.md#undo-changes-to-one-table)',
+    { spread: 'unless it has an [`archive`](archive.md#with-an-archive)' },
+  ],
   archive: ['[Archive in a bucket](../guide/backup.md)'],
   snapshots: ['[Snapshots](../guide/backup.md#backup-to-a-snapshot-file), forks'],
   salvage: ['[Salvage](../guide/troubleshooting.md#salvage)', { core: 'use the CLI' }],
@@ -39,7 +42,7 @@ const ROWS = {
   upgrades: ['[`version`, `upgrade`](../guide/schema.md#data-migration)'],
   relaxed: ["`durability: 'relaxed'`", inStores('ignored')],
   subscriptions: [
-    '[Stream subscriptions](../guide/changes.md)',
+    '[Stream subscriptions](../guide/changes.md#streams)',
     {
       followers: 'in every handle unless `exclusive`',
       ...inBrowsers('in every tab unless `exclusive`'),

@@ -105,7 +105,7 @@ export interface ShardStatus {
     readonly error?: string;
     /** Set if the archive lacks its commits from this time on. */
     readonly incompleteFrom?: number;
-    /** Its latest gap, in epoch milliseconds. It has no end until shipping resumes. */
+    /** Its latest gap, in epoch milliseconds. It has no end until uploads resume. */
     readonly gap?: { readonly from: number; readonly to?: number };
   };
   /** Whether its data or its archive still needs a previous key of `encryptionKey`. */
@@ -116,8 +116,9 @@ export interface ShardStatus {
 
 /** The use of a limited resource. */
 export interface ResourceUsage {
+  /** The bytes in use. */
   readonly usedBytes: number;
-  /** Absent if the host reports none. */
+  /** The limit in bytes. Absent if the host reports none. */
   readonly limitBytes?: number;
   /** Whether writes that add data are rejected. */
   readonly isFull: boolean;

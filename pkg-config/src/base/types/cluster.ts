@@ -23,7 +23,9 @@ export interface ReplicaDescription {
 
 /** A partition of a table, a global secondary index or a vector index. */
 export interface PartitionDescription {
+  /** Identifies it in events, metrics and `split()`. */
   id: number;
+  /** The table's name. */
   table: string;
   /** The index name; absent for the base table. */
   index?: string;
@@ -35,6 +37,7 @@ export interface PartitionDescription {
   ballot: number;
   /** The number of requests waiting for a leader. */
   waiting: number;
+  /** Its replicas, including the leader. */
   replicas: ReplicaDescription[];
 }
 
@@ -42,6 +45,7 @@ export interface PartitionDescription {
 export interface ClusterDescription {
   /** Database time, in epoch milliseconds. */
   now: number;
+  /** The partitions of all tables and indexes. */
   partitions: PartitionDescription[];
 }
 

@@ -2,12 +2,13 @@
 
 import type * as api from './api.js';
 
-/** An item, a key, or expression values, as native values. */
+/** An item, a key, or expression values, as plain JavaScript values. */
 // biome-ignore lint/suspicious/noExplicitAny: what an attribute holds is the caller's knowledge; `any` is what the AWS client's type comes to.
 export type Attributes = Record<string, any>;
 
 /** The metadata on every response of a document client. */
 export interface WithMetadata {
+  /** The HTTP status and the request ID, as in AWS SDK v3. */
   readonly $metadata: ErrorMetadata;
 }
 
@@ -191,8 +192,12 @@ export type SearchVectorsOutput<Item = Attributes> = Replace<
 
 /** The `$metadata` of a response or an error. */
 export interface ErrorMetadata {
+  /** The status that the response would have over HTTP. */
   readonly httpStatusCode: number;
+  /** The ID of the request. */
   readonly requestId: string;
+  /** The number of attempts, as in the AWS SDK. */
   readonly attempts: number;
+  /** The milliseconds spent between attempts, as in the AWS SDK. */
   readonly totalRetryDelay: number;
 }

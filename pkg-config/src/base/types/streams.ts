@@ -49,6 +49,7 @@ export interface GetRecordsInput {
   ShardIterator: string | undefined;
   Limit?: number | undefined;
 }
+/** Whether an item was created, changed or deleted. */
 export type ChangeName = 'INSERT' | 'MODIFY' | 'REMOVE';
 export interface StreamRecord {
   ApproximateCreationDateTime?: Date | undefined;
@@ -107,21 +108,29 @@ export interface EventIdentity {
 export interface StreamEventRecord {
   /** Identifies the record. Use it to detect a repeated delivery. */
   eventID: string;
+  /** The kind of change. */
   eventName: ChangeName;
   eventVersion: string;
   eventSource: 'aws:dynamodb';
+  /** The table's region. */
   awsRegion: string;
+  /** The stream's ARN, which contains the table's name. */
   eventSourceARN: string;
+  /** The change, with items in DynamoDB JSON. */
   dynamodb: {
     /** Whole seconds since the epoch. */
     ApproximateCreationDateTime: number;
+    /** The item's primary key. */
     Keys: EventImage;
     /** The item after the change, if it exists and the stream's view type includes it. */
     NewImage?: EventImage;
     /** The item before the change, if it existed and the stream's view type includes it. */
     OldImage?: EventImage;
+    /** The record's position in its shard. */
     SequenceNumber: string;
+    /** The size of the record. */
     SizeBytes: number;
+    /** Which images the stream records. */
     StreamViewType: StreamViewType;
   };
   /** Present if the item was deleted by TTL. */
@@ -130,24 +139,36 @@ export interface StreamEventRecord {
 
 /** A batch of stream records, in the format that AWS Lambda passes to a handler. */
 export interface StreamEvent {
+  /** The records, in order for each item. */
   Records: StreamEventRecord[];
 }
 
 /** One change, as DynamoDB writes it to a Kinesis data stream. */
 export interface KinesisChange {
+  /** The table's region. */
   awsRegion: string;
+  /** Identifies the record. */
   eventID: string;
+  /** The kind of change. */
   eventName: ChangeName;
+  /** Null unless the item was deleted by TTL. */
   userIdentity: EventIdentity | null;
   recordFormat: 'application/json';
+  /** The table's name. */
   tableName: string;
+  /** The change, with items in DynamoDB JSON. */
   dynamodb: {
     /** Milliseconds or microseconds since the epoch. */
     ApproximateCreationDateTime: number;
+    /** The unit of `ApproximateCreationDateTime`. */
     ApproximateCreationDateTimePrecision: 'MILLISECOND' | 'MICROSECOND';
+    /** The item's primary key. */
     Keys: EventImage;
+    /** The item after the change, if it exists. */
     NewImage?: EventImage;
+    /** The item before the change, if it existed. */
     OldImage?: EventImage;
+    /** The size of the record. */
     SizeBytes: number;
   };
   eventSource: 'aws:dynamodb';

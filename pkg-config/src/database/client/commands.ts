@@ -1,7 +1,8 @@
 // Recognises commands of the AWS SDK by their content, not by their class, because the SDK is not a dependency.
 
-/** Anything with an input that some class made. */
+/** A command of the AWS SDK, such as a `GetCommand`. */
 export interface CommandLike {
+  /** The request. */
   readonly input: object;
 }
 

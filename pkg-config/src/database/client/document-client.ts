@@ -70,7 +70,7 @@ type Unbound<Input, Bound extends string> = [Bound] extends [never]
  *
  * It has no table types. The type of `db.documentClient<Tables>()` is `TypedDocumentClient<Tables>`.
  *
- * @typeParam Bound the names in the option `params`
+ * `Bound` is the names in the option `params`.
  */
 export class DocumentClient<Bound extends string = never> {
   /** The client's configuration, in the shape of the AWS client's, for libraries that read it. */

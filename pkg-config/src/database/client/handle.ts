@@ -19,7 +19,7 @@ export interface HandleTarget {
   close(): Promise<void>;
 }
 
-/** The asynchronous methods that both kinds of handle pass to their database. */
+/** The asynchronous methods of a database that a lazy handle and a connection to a worker also have. */
 export const handleMethods = [
   'changeKey',
   'compact',

@@ -17,9 +17,12 @@ import { isReadinessCheck, isReady, readinessResponse } from './readiness.js';
 
 /** A parsed HTTP request. Header names are lowercase. */
 export interface HttpRequest {
+  /** The HTTP method, such as `'POST'`. */
   readonly method: string;
   readonly path: string;
+  /** The headers, by lowercase name. */
   readonly headers: Readonly<Record<string, string>>;
+  /** The whole body. */
   readonly body: Uint8Array;
   /** The scheme of the request's URL, for DescribeEndpoints. Default: `http:`. */
   readonly protocol?: string | undefined;
@@ -41,7 +44,7 @@ export interface AccessCheck {
   readonly service?: 'dynamodb' | 'monitoring' | 'application-autoscaling' | undefined;
   /** If true, a request without a valid key counts as that of the account's root user. */
   readonly isKeyOptional?: boolean;
-  /** The DynamoDB operation that the request amounts to. Without one, no policy is evaluated. */
+  /** The DynamoDB operation that is equivalent to the request. Without one, no policy is evaluated. */
   readonly operation?: string;
   /** The operation's input, as JSON. */
   readonly input?: string;
@@ -51,8 +54,11 @@ export interface AccessCheck {
 
 /** The response to an {@link HttpRequest}. */
 export interface HttpResponse {
+  /** The HTTP status code. */
   readonly status: number;
+  /** The headers to send. */
   readonly headers: Record<string, string>;
+  /** The whole body. */
   readonly body: Uint8Array<ArrayBuffer>;
   /** With status 500: the cause of the latest failed read from the storage, if any. It is not for the client. */
   readonly cause?: unknown;

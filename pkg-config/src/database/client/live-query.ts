@@ -16,6 +16,7 @@ export interface LiveItems<Item> {
 
 /** The result of a live GetItem. `Item` is absent if the item does not exist. */
 export interface LiveItem<Item> {
+  /** The current item. */
   readonly Item?: Item;
 }
 

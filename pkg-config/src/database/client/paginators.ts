@@ -37,6 +37,7 @@ export interface PaginationConfiguration<Client, Input = any> {
 
 /** The command for one page. */
 export interface PageCommand<Input> {
+  /** The request for this page. */
   input: Input;
 }
 

@@ -5,8 +5,11 @@ import type { SdkRequestHandler } from './http.js';
 
 /** Configuration that connects an AWS SDK client to an in-process database. */
 export interface SdkClientConfig {
+  /** The database's region. */
   region: string;
+  /** The first key of the option `credentials`, or a placeholder. */
   credentials: { accessKeyId: string; secretAccessKey: string };
+  /** Sends the requests to the database, without a network. */
   requestHandler: SdkRequestHandler;
   /** Replaces the SDK's user agent provider, which takes 5 % of a request's time for a header that is unused here. */
   defaultUserAgentProvider?(): Promise<[name: string, version?: string][]>;

@@ -14,10 +14,10 @@ export type TableTypes<Tables> = {
     : { Item: object; Key: string };
 };
 
-/** The items of a table. */
+/** The type of a table's items, as in `ItemOf<Tables, 'Notes'>`. */
 export type ItemOf<Tables, Name extends keyof Tables> = Tables[Name] extends { Item: infer Item } ? Item : never;
 
-/** The primary key of a table. For a union of item types, it is the key of any of them. */
+/** The type of a table's primary key, as in `KeyOf<Tables, 'Notes'>`. For a union of item types, it is the key of any of them. */
 export type KeyOf<Tables, Name extends keyof Tables> = Tables[Name] extends { Item: infer Item; Key: infer Key }
   ? Item extends unknown
     ? Required<Pick<Item, Key & keyof Item>>

@@ -7,6 +7,7 @@ import type { Attributes } from '../../base/types/document.js';
 type Frozen<Value> = { readonly [Field in keyof Value]: Frozen<Value[Field]> };
 
 interface WithKeySchema<Attribute> {
+  /** The partition key (`HASH`), and optionally the sort key (`RANGE`). */
   readonly KeySchema: readonly { readonly AttributeName: Attribute; readonly KeyType: api.KeyType }[];
 }
 type Indexes<Index, Attribute> = readonly (Frozen<Omit<Index, 'KeySchema'>> & WithKeySchema<Attribute>)[];
@@ -18,7 +19,9 @@ export interface TableTemplate<Attribute = string>
     WithKeySchema<Attribute> {
   readonly TableName: string;
   readonly AttributeDefinitions: readonly { readonly AttributeName: string; readonly AttributeType: api.ScalarAttributeType }[];
+  /** Indexes with their own partition key. They can be added to an existing table. */
   readonly GlobalSecondaryIndexes?: Indexes<api.GlobalSecondaryIndex, Attribute>;
+  /** Indexes with the table's partition key and another sort key. They can only be created with the table. */
   readonly LocalSecondaryIndexes?: Indexes<api.LocalSecondaryIndex, Attribute>;
   /** Enables TTL on an attribute, which holds an item's expiry in epoch seconds. */
   readonly TimeToLiveSpecification?: { readonly AttributeName: string; readonly Enabled?: boolean };
@@ -84,7 +87,8 @@ type WithKeys<Item, Table extends TableTemplate> = Item extends unknown
  * Index keys are optional unless the item type declares them. An item type may narrow a key, for example to a template literal. For a
  * single-table design, make it a union.
  *
- * @typeParam Items the other attributes by table name, such as `{ Note: { text: string } }`. A table that it omits may have any.
+ * The optional `Items` has the other attributes by table name, such as `{ Note: { text: string } }`. A table that it omits may have
+ * any.
  */
 export type TablesOf<
   Template extends AnyTemplate,

@@ -32,15 +32,17 @@ export interface JobState<Cursor = unknown> {
 
 /** A restore from an archive that is running or has failed. */
 export interface RestoreStatus {
+  /** A completed restore has no status. */
   readonly state: 'running' | 'failed';
+  /** The source database. */
   readonly from: string;
   /** The restored time, in epoch milliseconds. */
   readonly at: number;
-  /** From 0 to 1. */
+  /** The completed fraction, from 0 to 1. */
   readonly progress: number;
   /** Set if only this table is restored. */
   readonly table?: string;
-  /** Why it has failed, or is being retried. */
+  /** The error with which the restore failed, or after which it is being retried. */
   readonly error?: string;
 }
 

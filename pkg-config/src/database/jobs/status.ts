@@ -1,17 +1,18 @@
-/** Work that a persistent database does between requests. A job is listed while it is scheduled or running, and after it has failed. */
+/**
+ * Work that a persistent database does between requests. A job is listed while it is scheduled or running, and after it has failed.
+ * Its `name` is one of these:
+ *
+ * - `commitRetry`, `readProbe` and `spaceProbe` find out whether a failing or full storage has recovered. Reads are retried a second after
+ *   the first failure at the earliest. Space is checked after 5 seconds at first, and then at least every 10 minutes.
+ * - `checkpointRetry` repeats a failed checkpoint: see docs/reference/errors.md#failing-checkpoints.
+ * - `trim` shortens the journal, and `cleanup` deletes obsolete data.
+ * - `upload`, `archiveCheck`, `retention` and `restore` write, check, prune and read the archive. `disposal` marks or erases it after
+ *   `destroy()`.
+ * - In a `SnowglobeObject`, `maintenance` runs TTL and backfills, `template` applies `static template`, `stream` serves `onStream()` and
+ *   sync, and `shard` handles splits and messages between shards.
+ */
 export interface ScheduledJob {
-  /**
-   * The kind of work. Later releases may add names.
-   *
-   * - `commitRetry`, `readProbe` and `spaceProbe` find out whether a failing or full storage has recovered. Reads are retried a second after
-   *   the first failure at the earliest. Space is checked after 5 seconds at first, and then at least every 10 minutes.
-   * - `checkpointRetry` repeats a failed checkpoint: see docs/reference/errors.md#failing-checkpoints.
-   * - `trim` shortens the journal, and `cleanup` deletes obsolete data.
-   * - `upload`, `archiveCheck`, `retention` and `restore` write, check, prune and read the archive. `disposal` marks or erases it after
-   *   `destroy()`.
-   * - In a `SnowglobeObject`, `maintenance` runs TTL and backfills, `template` applies `static template`, `stream` serves `onStream()` and
-   *   sync, and `shard` handles splits and messages between shards.
-   */
+  /** The kind of work. Later releases may add names. */
   readonly name:
     | 'readProbe'
     | 'commitRetry'

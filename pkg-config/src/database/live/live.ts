@@ -93,7 +93,7 @@ class Result {
  *
  * It reconnects after network and server errors. Any other error ends the query, and is passed to `failed` or reported as uncaught.
  *
- * @throws TypeError for invalid arguments, or if the host has no `WebSocket`
+ * @throws TypeError for invalid arguments, or if the host has no `WebSocket`, as in Node before version 22
  */
 export function followLive<Item = Attributes>(
   url: LiveUrl,

@@ -145,13 +145,13 @@ export interface DatabaseOptions {
   storage?: StorageOption;
   /**
    * When a write is acknowledged: after it is persisted (`'strict'`, the default) or immediately (`'relaxed'`). With `'relaxed'`,
-   * a crash may lose the last 0.1 seconds of writes.
+   * a crash loses the latest writes, normally up to 0.1 seconds of them.
    */
   durability?: 'strict' | 'relaxed';
   /**
    * Opens an existing database without a lock, and writes nothing to its storage. Off by default. Writes fail with
-   * `AccessDeniedException`. Beside a writer, it serves the state that it opened, or fails with the reason `taken`. Only
-   * `Snowglobe.open()` accepts it.
+   * `AccessDeniedException`. Beside a writer, it serves the state that it opened, or fails with the reason `taken`. See
+   * docs/reference/adapters.md#read-only-databases.
    */
   readOnly?: boolean;
   /**

@@ -1,6 +1,8 @@
 /** One operation of a batch: a put if it has a `value`, otherwise a delete. */
 export interface StorageOperation {
+  /** The key to set or delete. */
   readonly key: string;
+  /** The new value. Absent for a delete. */
   readonly value?: Uint8Array;
 }
 

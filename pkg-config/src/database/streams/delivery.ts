@@ -6,13 +6,16 @@ import { DatabaseClosedError } from '../../base/errors.js';
 
 /** A batch that was discarded after its retries, in the format that Lambda sends to an on-failure destination. */
 export interface FailedBatch<Item> {
+  /** The handler, and why the batch was discarded. */
   requestContext: {
     requestId: string;
     /** Derived from the handler's name, because in-process handlers have no ARN. */
     functionArn: string;
     condition: 'RetryAttemptsExhausted';
+    /** The number of attempts. */
     approximateInvokeCount: number;
   };
+  /** The outcome of the last attempt. */
   responseContext: {
     statusCode: 200;
     executedVersion: '$LATEST';
@@ -22,6 +25,7 @@ export interface FailedBatch<Item> {
   version: '1.0';
   /** When the batch was discarded. */
   timestamp: string;
+  /** The position of the batch in its stream. */
   DDBStreamBatchInfo: {
     shardId: string;
     startSequenceNumber: string;
@@ -39,6 +43,7 @@ export interface FailedBatch<Item> {
 
 /** A partial batch response, with which a handler reports failed records. */
 export interface BatchResponse {
+  /** The records that failed. Each `itemIdentifier` is a record's `dynamodb.SequenceNumber`. */
   batchItemFailures?: readonly { itemIdentifier?: string | null }[] | null;
 }
 

@@ -165,6 +165,7 @@ export class StreamSubscription {
     this.settle();
   }
 
+  /** Closes the subscription at the end of the scope of `using`. */
   [Symbol.dispose](): void {
     this.close();
   }

@@ -10,6 +10,7 @@ export type Call = (operation: OperationName, input: object) => Promise<object>;
 
 /** The outcome for one table of a template. */
 export interface TemplateTable {
+  /** The table's name. */
   readonly TableName: string;
   /** `'created'`, or for an existing table, which is left unchanged: `'same'` as the template, or `'different'`. */
   readonly state: 'created' | 'same' | 'different';

@@ -67,6 +67,7 @@ export interface Fault {
   readonly strikes: number;
   /** Removes the fault. It is idempotent, and may be called after the database was closed. */
   clear(): void;
+  /** Removes the fault at the end of the scope of `using`. */
   [Symbol.dispose](): void;
 }
 

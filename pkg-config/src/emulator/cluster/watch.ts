@@ -71,7 +71,9 @@ export interface ClusterMessage {
 export interface ClusterTraffic {
   /** When the second began, in milliseconds since 1970. */
   at: number;
+  /** The number of writes. */
   writes: number;
+  /** The number of reads. */
   reads: number;
   /** Reads that were served from older data than the leader's. */
   staleReads: number;
@@ -79,7 +81,7 @@ export interface ClusterTraffic {
   throttled: number;
 }
 
-/** Whether a database is saved. */
+/** Whether a database's writes are persisted. */
 export interface ClusterStorage {
   /** Whether all writes are stored. */
   isSaved: boolean;

@@ -18,13 +18,14 @@ export interface CapacityTarget {
   target?: number | undefined;
 }
 
-/** The settings in effect. */
+/** The auto scaling settings in effect, including the default `target`. */
 export interface KnownTarget extends CapacityTarget {
   target: number;
 }
 
 /** Options of {@link Snowglobe.autoscale}. */
 export interface AutoscaleOptions {
+  /** The table's name. */
   TableName: string;
   /** A GSI of the table. Default: the table itself. */
   IndexName?: string | undefined;
@@ -36,7 +37,9 @@ export interface AutoscaleOptions {
 
 /** The auto scaling settings of a table or an index. */
 export interface Autoscaling {
+  /** Absent unless the read capacity is auto scaled. */
   read?: KnownTarget;
+  /** Absent unless the write capacity is auto scaled. */
   write?: KnownTarget;
 }
 

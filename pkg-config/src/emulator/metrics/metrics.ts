@@ -19,7 +19,9 @@ export type MetricStatistic = 'Sum' | 'Average' | 'Minimum' | 'Maximum' | 'Sampl
 export interface MetricDescription {
   /** Its name in CloudWatch. */
   metric: string;
+  /** The unit of its values. */
   unit: 'Count' | 'Milliseconds' | 'Bytes' | 'Percent';
+  /** The dimensions by which a query can select. */
   dimensions: MetricDimension[];
   /** The meaningful statistics, the most common first. */
   statistics: MetricStatistic[];
@@ -29,6 +31,7 @@ export interface MetricDescription {
 export interface MetricQuery {
   /** The metric's name in CloudWatch, such as `'ConsumedReadCapacityUnits'`. */
   metric: string;
+  /** How the samples of a period are aggregated, such as `'Sum'` or `'p99'`. */
   statistic: MetricStatistic;
   /** The table's name. Default: all tables and indexes together. */
   table?: string | undefined;
@@ -52,6 +55,7 @@ export interface MetricQuery {
 export interface MetricPoint {
   /** When the period began, in milliseconds since 1970. */
   at: number;
+  /** The value of the requested statistic. */
   value: number;
 }
 
@@ -59,21 +63,33 @@ export interface MetricPoint {
 export interface MetricMinute {
   /** When the minute began, in milliseconds since 1970. */
   at: number;
+  /** The sum of the samples. */
   Sum: number;
+  /** `Sum` divided by `SampleCount`. */
   Average: number;
+  /** The smallest sample. */
   Minimum: number;
+  /** The largest sample. */
   Maximum: number;
+  /** The number of samples. */
   SampleCount: number;
 }
 
 /** The time series of one metric and one set of dimensions. */
 export interface MetricSeries {
+  /** The metric's name in CloudWatch. */
   metric: string;
+  /** The unit of its values. */
   unit: MetricDescription['unit'];
+  /** The table's name. Like the other dimensions, it is absent if it does not apply. */
   table?: string;
+  /** A GSI or a vector index of the table. */
   index?: string;
+  /** An operation, such as `'Query'`. */
   operation?: string;
+  /** A partition id from `db.cluster.describe()`. */
   partition?: number;
+  /** The region to which writes were replicated. */
   region?: string;
   /** The minutes that have data, oldest first. */
   minutes: MetricMinute[];
@@ -89,6 +105,7 @@ export interface MetricSpan {
 
 /** The query of {@link Metrics.heat}. */
 export interface HeatQuery {
+  /** The table's name. */
   table: string;
   /** A GSI of the table. Default: the table itself. */
   index?: string | undefined;

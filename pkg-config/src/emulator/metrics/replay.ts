@@ -8,6 +8,7 @@ export type TriedCapacity = number | CapacityTarget | 'onDemand';
 
 /** The query of {@link Metrics.replay}. */
 export interface ReplayQuery {
+  /** The table's name. */
   table: string;
   /** A GSI of the table. Default: the table itself. */
   index?: string | undefined;
@@ -39,7 +40,9 @@ export interface ReplayedMinute {
 
 /** The result of {@link Metrics.replay}. */
 export interface Replay {
+  /** The minutes of the reads, if the query has `read`. */
   read?: ReplayedMinute[];
+  /** The minutes of the writes, if the query has `write`. */
   write?: ReplayedMinute[];
 }
 

@@ -8,7 +8,9 @@ export type LoggedKeyValue = { S: string } | { N: string } | { B: string };
 
 /** A table that a request accessed. */
 export interface LoggedTable {
+  /** The table's name. */
   table: string;
+  /** The name of the index, if any. */
   index?: string;
   /** The primary keys, or the partition key of a query. A request lists at most 25. */
   keys: Record<string, LoggedKeyValue>[];
@@ -24,6 +26,7 @@ export interface LoggedRequest {
   at: number;
   /** The API operation, such as `'GetItem'`. */
   operation: string;
+  /** The tables that it accessed, with their keys. */
   tables: LoggedTable[];
   /** The PartiQL statement and the key condition, filter, update and condition expressions, by parameter name. Each is truncated to 1 KB. */
   expressions: Record<string, string>;

@@ -264,7 +264,10 @@ export class DurableObjectStorage implements StorageAdapter {
     return fromStore(STORE, migrateLayout(this.#storage, name));
   }
 
-  /** A `put` resolves before it is on disk. Until then, the host's output gate holds back everything that the object sends. */
+  /**
+   * Resolves when all writes are on disk. A `put` resolves earlier, and until then Cloudflare's output gate holds back everything
+   * that the object sends.
+   */
   async sync(): Promise<void> {
     if (this.#storage.sync !== undefined) await fromStore(STORE, this.#storage.sync());
   }

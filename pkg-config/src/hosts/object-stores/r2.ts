@@ -117,7 +117,7 @@ export class R2Storage implements StorageAdapter {
     return keysOf(names);
   }
 
-  /** It is not atomic. */
+  /** Applies the operations, but not atomically. */
   batch(operations: readonly StorageOperation[]): Promise<void> {
     if (operations.length === 0 || operations.some(({ value }) => value !== undefined)) return applyEach(this, operations);
     return call(async () => this.#bucket.delete(operations.map(({ key }) => objectName(key))));

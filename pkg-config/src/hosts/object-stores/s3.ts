@@ -202,7 +202,7 @@ export class S3Storage implements StorageAdapter {
     }
   }
 
-  /** It is not atomic. */
+  /** Applies the operations, but not atomically. */
   async batch(operations: readonly StorageOperation[]): Promise<void> {
     const { length } = operations;
     const isBulk = length >= BULK_KEYS.min && length <= BULK_KEYS.max && operations.every(({ value }) => value === undefined);

@@ -5,6 +5,7 @@ import { hostMicrotask } from '../../base/host-timers.js';
 
 /** A MessagePort, a worker, the global scope inside a worker, or `parentPort` of Node. */
 export interface Port {
+  /** Sends a message to the other thread. */
   postMessage(message: unknown): void;
 }
 

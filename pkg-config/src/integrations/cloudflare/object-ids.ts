@@ -4,7 +4,9 @@ import type { Target } from './shard-map.js';
 
 /** A Durable Object namespace, such as `env.SHOP`. */
 export interface ObjectNamespace<Id = unknown, StubOptions = unknown> {
+  /** Returns the id of the object with this name. */
   idFromName(name: string): Id;
+  /** Returns the object's stub. */
   get(id: Id, options?: StubOptions): unknown;
 }
 

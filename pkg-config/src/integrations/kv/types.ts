@@ -2,7 +2,9 @@
 
 /** A stored value with its metadata. */
 export interface KvEntry<Value = unknown> {
+  /** The whole key, including its group. */
   key: string;
+  /** The stored value. */
   value: Value;
   /** A random string that every write replaces, so none recurs after a delete. */
   version: string;

@@ -17,7 +17,9 @@ import { keyOf, type LiveSource, type Store, storeOf } from './live-store.js';
 /** The part of a document client that the hooks use. */
 export type LiveClient = Pick<DocumentClient, 'live'>;
 
-/** Excludes typed clients, so that their mistakes do not fall through to the unchecked overloads. */
+/**
+ * A document client without table types. Excluding typed clients keeps their invalid queries from matching the untyped overloads.
+ */
 export type UntypedClient = LiveClient & { readonly '~tables'?: never };
 
 /** The result of {@link useQuery}. */

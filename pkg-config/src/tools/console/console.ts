@@ -4,6 +4,7 @@ import { Panel } from './panel.js';
 
 /** A database of `snowglobe` or `snowglobe/core`, or a handle from `Snowglobe.lazy()` or `snowglobe/connect`. */
 export interface ConsoleDatabase {
+  /** Returns the options for an AWS SDK client. */
   clientConfig(): object;
 }
 

@@ -42,7 +42,7 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
   },
   emptied: {
     meaning:
-      'The stored data was deleted or [cleared](docs/guide/browser.md#protect-data-from-eviction) while the database was open.',
+      'The stored data was deleted or [cleared](docs/reference/adapters.md#cleared-and-deleted-databases) while the database was open.',
     remedy: 'Reopen the database, and load your data again.',
   },
   failed: {

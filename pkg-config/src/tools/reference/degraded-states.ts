@@ -82,7 +82,7 @@ export const DEGRADED_STATES: Record<string, DegradedState> = {
     deployments: 'shared stores',
     effect: 'Writes that add data fail.',
     recovery: 'Ends with the snapshot, or ten minutes after its crash.',
-    link: 'docs/preview/shared-stores.md#what-differs-from-a-single-owner',
+    link: 'docs/preview/shared-stores.md#other-situations',
   },
   'No space for a large write': {
     code: 'storageFull',
@@ -146,7 +146,7 @@ export const DEGRADED_STATES: Record<string, DegradedState> = {
     deployments: 'OPFS',
     effect: 'Requests of other tabs fail.',
     recovery: 'Ends when that tab resumes or closes.',
-    link: 'docs/guide/browser.md#multiple-tabs',
+    link: 'docs/reference/guarantees.md#failover-in-opfs',
   },
   'Unreachable owner': {
     code: 'unreachable',
@@ -160,14 +160,14 @@ export const DEGRADED_STATES: Record<string, DegradedState> = {
     deployments: 'IndexedDB, OPFS, a directory with followers',
     effect: 'All requests fail while no tab or process can open the storage.',
     recovery: 'Ends when one of them can.',
-    link: 'docs/guide/browser.md#multiple-tabs',
+    link: 'docs/reference/guarantees.md#failover-between-tabs',
   },
   'Departed owner': {
     code: 'unreachable',
     deployments: '`Snowglobe.connect()`; a tab whose owner runs a later release',
     effect: 'All requests fail.',
     recovery: 'Serve the database again, or reload the page.',
-    link: 'docs/guide/browser.md#run-the-database-in-a-web-worker',
+    link: 'docs/reference/adapters.md#web-workers',
   },
   'Unreachable object': {
     code: 'unreachable',
@@ -181,7 +181,7 @@ export const DEGRADED_STATES: Record<string, DegradedState> = {
     deployments: 'spread',
     effect: 'Requests for its items fail.',
     recovery: 'Ends when the shards reach each other.',
-    link: 'docs/preview/spread.md',
+    link: 'docs/preview/spread.md#when-a-shard-is-down',
   },
   'Rolled-back shard': {
     code: 'rolledBack',

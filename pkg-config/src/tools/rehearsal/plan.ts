@@ -56,7 +56,14 @@ export interface LoadLine {
   transactional?: boolean;
 }
 
-/** Describes the items of a table. */
+/**
+ * Describes the items of a table.
+ * The values of `attributes` can have these placeholders:
+ *
+ * - `{key}` is the number that the request drew from its key distribution, and `{n}` is the item's sequence number.
+ * - `{n%4}` and `{key%10}` are remainders.
+ * - `{day}`, `{hour}`, `{minute}` and `{time}` are the time of the put: in ISO 8601, or in epoch milliseconds in a number attribute.
+ */
 export interface ItemsPlan {
   /** Item size in bytes; default 400. An attribute `data` pads the item to this size. */
   bytes?: number;
@@ -69,13 +76,7 @@ export interface ItemsPlan {
    * this time. By default, items do not expire.
    */
   ttlDays?: number;
-  /**
-   * Attribute values by name, as strings with placeholders. A sort key defaults to `{time}`, and other keys to `{key}`.
-   *
-   * - `{key}` is the number that the request drew from its key distribution, and `{n}` is the item's sequence number.
-   * - `{n%4}` and `{key%10}` are remainders.
-   * - `{day}`, `{hour}`, `{minute}` and `{time}` are the time of the put: in ISO 8601, or in epoch milliseconds in a number attribute.
-   */
+  /** Attribute values by name, as strings with placeholders. A sort key defaults to `{time}`, and other keys to `{key}`. */
   attributes?: Record<string, string>;
 }
 

@@ -58,6 +58,7 @@ export interface DesignReport {
 export interface RehearsalReport {
   /** The duration of the load. */
   hours: number;
+  /** The seed of the run. */
   seed: number;
   /** The sampling ratio: at least one request in this many was executed. All counts are for the whole load. */
   every: number;

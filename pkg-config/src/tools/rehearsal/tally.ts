@@ -25,6 +25,7 @@ export interface BusyKey {
   perSecond: number;
   /** That rate as a fraction of the partition limit. At 0.8 or above, the key is hot. */
   share: number;
+  /** Whether `share` is at least 0.8. */
   isHot: boolean;
   /** Its busiest hour, counted from 0. */
   hour: number;

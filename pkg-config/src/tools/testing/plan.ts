@@ -14,7 +14,7 @@ export type ShakeFault = 'staleRead' | 'late' | Bare;
  */
 export type FaultName = ShakeFault | 'extended';
 
-/** Faults that need no more than their name. */
+/** The faults that a plan can name without parameters. */
 type Bare =
   | 'sentTwice'
   | 'unprocessed'

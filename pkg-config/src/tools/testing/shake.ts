@@ -32,7 +32,7 @@ export class ShakeError extends Error {
     this.plan = about.plan ?? [];
   }
 
-  /** Limits what test runners print. Vitest prints the whole cause, and an AWS SDK error references its connection. */
+  /** Returns a summary for test runners, which would otherwise print the whole `cause`, including an AWS SDK's connection. */
   toJSON(): object {
     const { name, message, stack, seed, plan, cause } = this;
     return { name, message, stack, seed, plan, ...('cause' in this && { cause: printable(cause) }) };

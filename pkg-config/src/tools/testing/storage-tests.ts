@@ -7,7 +7,9 @@ import { getValue, rangeReader } from '../../database/storage/values.js';
 
 /** A conformance test for a storage adapter. `run` rejects with a description of the violation. */
 export interface StorageTest {
+  /** The title to give your test runner. */
   readonly name: string;
+  /** Runs the test. */
   run(): Promise<void>;
 }
 

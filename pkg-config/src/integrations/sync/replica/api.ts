@@ -29,7 +29,7 @@ export interface SyncStatus {
   subscriptions: (Partition & {
     /** Whether its items have arrived, or the server has denied access. */
     state: 'loading' | 'loaded' | 'denied';
-    /** Set if it keeps its items, but they may be older than those of the current partitions. */
+    /** Set if its items may be older than those of the current partitions. */
     isStale?: boolean;
     /** Set if `authorize` returned `'read'`, so that the server will reject writes. */
     isReadOnly?: boolean;

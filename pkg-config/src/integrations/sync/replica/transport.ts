@@ -29,6 +29,7 @@ export interface LinkOptions {
   readonly transport?: SyncTransport | undefined;
 }
 
+/** HTTP headers, as an object or as pairs of name and value. */
 type HeaderList = Record<string, string | null | undefined> | Iterable<readonly [string, string]> | undefined;
 
 /** These declarations must compile without DOM types. */

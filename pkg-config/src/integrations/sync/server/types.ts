@@ -19,6 +19,7 @@ export interface SyncUser {
 
 /** The items of one partition key. */
 export interface SyncPartition {
+  /** The table's name. */
   TableName: string;
   /** The partition key only. A number that JavaScript would round is a bigint or a NumberValue. */
   Key: Attributes;
@@ -26,6 +27,7 @@ export interface SyncPartition {
 
 /** The effect of a write on one item, as `validate` receives it. */
 export interface SyncChange {
+  /** The table's name. */
   TableName: string;
   /** The item before the write, or undefined if it did not exist. */
   oldItem: Attributes | undefined;
@@ -55,10 +57,14 @@ export type SyncAction = NonNullable<TransactWriteInput['TransactItems']>[number
 /** A condition on one item, in the form of a ConditionCheck. */
 export type SyncCondition = NonNullable<SyncAction['ConditionCheck']>;
 
+/** The result of `transform`: the actions to commit, optionally with new conditions, or nothing to keep the write. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a rule may have no return statement.
 type Transformation = readonly SyncAction[] | { actions: readonly SyncAction[]; conditions?: readonly SyncCondition[] } | void;
 
-/** TypeScript widens the result of a rule to `string` if the rule is declared on its own. */
+/**
+ * The result of `authorize`. Only `'read'` and `'write'` grant access. The type allows any string, because TypeScript widens the
+ * result of a function that is declared separately.
+ */
 type Access = 'read' | 'write' | (string & {}) | false | null | undefined;
 
 /**
