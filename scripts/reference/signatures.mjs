@@ -75,22 +75,30 @@ function literalText({ signatures, children = [], indexSignatures = [] }) {
   const fields = [
     ...children.map(
       (child) =>
-        `${child.name}${child.flags.isOptional ? '?' : ''}: ${child.signatures ? literalText(child) : typeText(child.type)}`,
+        `${child.name.includes('-') ? `'${child.name}'` : child.name}${child.flags.isOptional ? '?' : ''}: ${child.signatures ? literalText(child) : typeText(child.type)}`,
     ),
     ...indexSignatures.map((index) => `[${parametersOf(index)}]: ${typeText(index.type)}`),
   ];
   return fields.length > 0 ? `{ ${fields.join('; ')} }` : '{}';
 }
 
+/** A member of a union. @param {Type} type @returns {string} */
+const operandText = (type) =>
+  type.type === 'reflection' && type.declaration.signatures ? `(${typeText(type)})` : typeText(type);
+
+/**
+ * TypeDoc prints the methods of a literal as `any`, and omits the dots of rest parameters and the parentheses of functions.
+ * @param {Type | undefined} type @returns {string}
+ */
+function rawText(type) {
+  if (type?.type === 'reflection') return literalText(type.declaration);
+  if (type?.type === 'union') return type.types.map(operandText).join(' | ');
+  return (type ? partsOf(type) : []).reduce((text, part) => text.replace(String(part), () => rawText(part)), String(type));
+}
+
 /** @param {Type | undefined} type @returns {string} */
 export function typeText(type) {
-  // TypeDoc prints the methods of a literal as `any`, and omits the dots of rest parameters.
-  const literals = flattened(type).filter((part) => part.type === 'reflection');
-  const text = literals.reduce(
-    (text, literal) => text.replace(String(literal), () => literalText(literal.declaration)),
-    String(type),
-  );
-  return text
+  return rawText(type)
     .replaceAll('"', "'")
     .replaceAll(/<ArrayBuffer(?:Like)?>/g, '')
     .replaceAll('string | number | symbol', 'PropertyKey');
@@ -125,6 +133,6 @@ export function definitionText(declaration) {
   const line = `${start} ${typeText(type)}`;
   if (line.length <= LINE_LENGTH) return line;
   const hasObjects = type?.type === 'union' && type.types.some((part) => part.type === 'reflection');
-  if (hasObjects) return [start, ...type.types.map(typeText)].join('\n  | ');
+  if (hasObjects) return [start, ...type.types.map(operandText)].join('\n  | ');
   return wrapped(line);
 }
