@@ -188,7 +188,8 @@ test('a search leads first to the section that shows how, and never to the inter
     ['transaction', 'guide/tables.html#transactions'],
     ['secondary index', 'guide/tables.html#secondary-indexes'],
     ['migration', 'guide/schema.html#data-migration'],
-    ['backup', 'guide/backup.html#'],
+    ['backup', 'guide/backup.html#backup-of-a-d'],
+    ['ttl', 'guide/tables.html#time-to-live-ttl'],
   ]) {
     await page.getByRole('searchbox').fill(query);
     await results.first().waitFor();
