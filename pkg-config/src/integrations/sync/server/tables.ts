@@ -105,7 +105,7 @@ export class Table {
 export type Tables = ReadonlyMap<unknown, Table>;
 
 /** The CreateTable request for the table that holds the server's state. */
-export const syncTable = new Table(SYNC_TABLE, ['pk', 'sk'], ['S', 'N']).definition;
+export const syncTable = /* @__PURE__ */ (() => new Table(SYNC_TABLE, ['pk', 'sk'], ['S', 'N']).definition)();
 
 export function tablesOf(template: SyncServerOptions['template']): Tables {
   expect(Array.isArray(template), 'template', template, 'an array of CreateTable requests');
