@@ -156,6 +156,25 @@ for (const [name, change] of Object.entries(CHANGES)) {
   });
 }
 
+for (const fault of ['fails', 'hangs']) {
+  test(`a server uploads although the listing of its successors ${fault}`, async (t) => {
+    const bucket = new MemoryBucket();
+    const { old, assertStarts } = await deployment(t, bucket);
+    await codes(old);
+    const { create, list } = bucket;
+    const uploaded = new Promise((resolve) => {
+      bucket.create = (key, value) => create(key, value).finally(() => key.includes('/log/') && resolve());
+    });
+    bucket.list = (prefix) => (fault === 'fails' ? Promise.reject(new Error('down')) : uploaded.then(() => list(prefix)));
+    await put(old, -1);
+    const closed = old.close();
+    await Promise.race([uploaded, closed]);
+    bucket.list = list;
+    await closed;
+    await assertStarts(2);
+  });
+}
+
 describe('after many starts', () => {
   const STARTS = Number(process.env.STARTS ?? 12);
 

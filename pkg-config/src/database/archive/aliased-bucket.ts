@@ -75,6 +75,14 @@ export class AliasedBucket extends ArchiveBucket {
   override async list(prefix: string): Promise<string[]> {
     // A restore starts with this listing, and may follow a copy into the bucket.
     if (prefix.startsWith(DATABASES)) this.#hasAlias.delete(split(prefix)[1]);
+    return this.#listBoth(prefix);
+  }
+
+  override async peekNames(prefix: string): Promise<string[]> {
+    return (await this.#listBoth(prefix)).map((key) => key.slice(prefix.length));
+  }
+
+  async #listBoth(prefix: string): Promise<string[]> {
     const keys = [...(await super.list(prefix)), ...((await this.#withAlias(prefix, (alias) => super.list(alias))) ?? [])];
     return [...new Set(keys.map(unaliased))].sort();
   }

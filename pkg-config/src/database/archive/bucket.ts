@@ -72,6 +72,11 @@ export class ArchiveBucket {
     return (await this.list(prefix)).map((key) => key.slice(prefix.length));
   }
 
+  /** Like {@link names}, but it keeps what the bucket has cached, so its failure affects no later call. */
+  peekNames(prefix: string): Promise<string[]> {
+    return this.names(prefix);
+  }
+
   async remove(keys: readonly string[]): Promise<void> {
     for (let at = 0; at < keys.length; at += DELETED_TOGETHER) {
       await this.call(keys[at]!, () => this.storage.batch(keys.slice(at, at + DELETED_TOGETHER).map((key) => ({ key }))));

@@ -1,5 +1,6 @@
 // Lets a disposable server start from the newest incarnations alone. See "Bounded starts" in docs/internals/archive.md.
 
+import { deadlineTimer } from '../../base/host-timers.js';
 import type { MasterKey } from '../storage/encryption/wrapped-key.js';
 import type { ArchiveBucket } from './bucket.js';
 import { type History, readHistories } from './histories.js';
@@ -9,8 +10,8 @@ import { type ArchiveId, ROOT_SHARD } from './types.js';
 
 /** Writers and readers of the note `overlap` must agree on it. */
 export const RECENT_MAX = 4;
-/** Background uploads share a listing for this long. Hiding one takes several starts in sequence. */
-const LISTING_MS = 5_000;
+/** The upload must fit into the time that closing allows. */
+const GUARD_MS = 1_000;
 
 /** Whether the start of the newest one has accounted for all earlier incarnations, and nothing has contradicted it since. */
 function isSettled(recent: readonly History[]): boolean {
@@ -60,20 +61,38 @@ async function addOverlapNotes(recent: readonly History[]): Promise<void> {
 
 /** Records an overlap before a disposable server uploads, because the server may be killed before its next check. */
 export class OverlapGuard {
-  #listedAt = Number.NaN;
+  #batch: number | undefined;
+  #isRunning = false;
   /** The newest incarnation at the last notes. */
   #noted: string | undefined;
 
-  async beforeUpload(bucket: ArchiveBucket, { source, incarnation: own }: ArchiveId, isAwaited: boolean): Promise<void> {
-    const now = Date.now();
-    if (!isAwaited && Math.abs(now - this.#listedAt) < LISTING_MS) return;
-    const later = (await bucket.names(databasesPrefix(source))).filter((name) => isIncarnation(name) && name > own).sort();
-    if (later.length >= RECENT_MAX && later.at(-1) !== this.#noted) {
-      const ids = later.slice(-RECENT_MAX).map((incarnation) => ({ source, incarnation }));
-      const recent = await readHistories(bucket, ids);
-      await addOverlapNotes(recent);
-      if (recent.some(({ notes }) => notes.lastNumber('overlap') >= 0)) this.#noted = later.at(-1);
-    }
-    this.#listedAt = now;
+  /** Precedes each step of the upload up to `batch`. That matters more than the note, so it continues beside a slow or failing attempt. */
+  async beforeUpload(bucket: ArchiveBucket, id: ArchiveId, batch: number): Promise<void> {
+    if (this.#isRunning || batch === this.#batch) return;
+    this.#isRunning = true;
+    this.#batch = batch;
+    await new Promise<void>((resolve) => {
+      const cancel = deadlineTimer(resolve, GUARD_MS);
+      const end = (): void => {
+        this.#isRunning = false;
+        cancel();
+        resolve();
+      };
+      this.#record(bucket, id).then(end, end);
+    });
+  }
+
+  /** Other servers may start before a failed upload is retried. */
+  reset(): void {
+    this.#batch = undefined;
+  }
+
+  async #record(bucket: ArchiveBucket, { source, incarnation: own }: ArchiveId): Promise<void> {
+    const later = (await bucket.peekNames(databasesPrefix(source))).filter((name) => isIncarnation(name) && name > own);
+    if (later.length < RECENT_MAX || later.at(-1) === this.#noted) return;
+    const ids = later.slice(-RECENT_MAX).map((incarnation) => ({ source, incarnation }));
+    const recent = await readHistories(bucket, ids);
+    await addOverlapNotes(recent);
+    if (recent.some(({ notes }) => notes.lastNumber('overlap') >= 0)) this.#noted = later.at(-1);
   }
 }

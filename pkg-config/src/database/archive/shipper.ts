@@ -258,9 +258,8 @@ export class Shipper implements LogObserver {
     try {
       const [id, { progress }] = [await this.identity(), state];
       if (!backlog.isEmpty) await this.settings.archiveHost?.beforeUpload();
-      // The upload matters more than the note, which the next check adds too.
       if (!backlog.isEmpty && this.#options.restoreIfEmpty && !this.#checks.isStarting)
-        await this.#overlaps.beforeUpload(this.#bucket, id, this.#headAt !== NEVER).catch(() => {});
+        await this.#overlaps.beforeUpload(this.#bucket, id, this.#target);
       const step = () => this.#uploader.step(id, this.#target);
       const hasBase = state.extra !== undefined || state.chains.some(({ generation }) => generation > 0);
       await (this.settings.archiveHost?.admit(hasBase ? LOG_BYTES : backlog.bytes, step) ?? step());
@@ -278,6 +277,7 @@ export class Shipper implements LogObserver {
       await backlog.save();
     } catch (error) {
       if (this.#ended !== undefined) throw this.#ended;
+      this.#overlaps.reset();
       if (isArchiveConflict(error)) await this.#diverge(error);
       else this.#noteFailure(error);
       await backlog.save();
