@@ -109,6 +109,7 @@ describe('workerd', () => {
         after: ['-xab', 111],
       });
       assert.equal(await send(`sections/close/${section}`), 'closed');
+      assert.deepEqual(await send(`sections/closeAfter/${section}`), ['a', 'ab', 'ab', 'abc', 'abcd']);
     });
   }
 

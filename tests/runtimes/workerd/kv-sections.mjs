@@ -37,6 +37,17 @@ export class Caller extends DurableObject {
     return value;
   }
 
+  async closeAfter(section) {
+    const key = `after:${section}`;
+    const outside = [this.#append(key, 'c'), this.#append(key, 'd')];
+    setTimeout(() => {});
+    const inside = await this.#within(section, () =>
+      Promise.all([this.#append(key, 'a'), this.#append(key, 'b'), this.#kv.get(key)]),
+    );
+    await this.#kv.close();
+    return [...inside, ...(await Promise.all(outside))];
+  }
+
   async #spell(key, word, between = () => this.#kv.get('another key')) {
     const calls = [];
     for (const letter of word) {

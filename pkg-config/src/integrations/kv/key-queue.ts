@@ -28,6 +28,8 @@ export class KeyQueue {
   /** The last stage of each key that has pending calls. */
   readonly #tails = new Map<string, Stage>();
   #turn: Turn | undefined;
+  /** Orders the calls that overtake held ones among themselves. */
+  #early: KeyQueue | undefined;
 
   get isIdle(): boolean {
     return this.#tails.size === 0;
@@ -82,15 +84,29 @@ export class KeyQueue {
       if (this.#tails.get(key) === stage) this.#tails.delete(key);
       stage.done?.resolve();
     };
-    try {
-      let isEarly = false;
-      if (stage.ready) {
-        stage.waiting++;
-        isEarly = (await this.#unlessHeld(stage.ready, stage)) === true;
-        // Until the last of them has started, a new call must not overtake it.
+    const { ready } = stage;
+    if (ready) {
+      stage.waiting++;
+      // Until the last of them has started, a new call must not overtake it.
+      const start = () => {
         if (--stage.waiting === 0) stage.ready = undefined;
+      };
+      if ((await this.#unlessHeld(ready, stage)) === true) {
+        // The stage outlasts the held calls, so that later calls and `close()` still find them.
+        const started = ready.then(start);
+        const leaveLater = () => void started.then(leave);
+        const overtake = (leaveEarly: () => void) =>
+          work(() => {
+            leaveEarly();
+            leaveLater();
+          }, true);
+        this.#early ??= new KeyQueue();
+        return this.#early.run(key, overtake, kind === PIPELINED ? kind : undefined).finally(leaveLater);
       }
-      return await work(leave, isEarly);
+      start();
+    }
+    try {
+      return await work(leave, false);
     } finally {
       leave();
     }
@@ -113,7 +129,10 @@ export class KeyQueue {
         // In sequence, because all have usually ended after the first read.
         confirmed = confirmed.then(() => tail.calls > 0 && Promise.race([end, read(key).catch(() => {})]));
         ends.push(confirmed);
-      } else ends.push(this.#unlessHeld(end, tail));
+      } else
+        ends.push(
+          this.#unlessHeld(end, tail).then((isHeld) => isHeld && Promise.all(this.#early?.pending(prefix, read) ?? [])),
+        );
     }
     return ends;
   }

@@ -46,7 +46,7 @@ export interface ListOptions {
  * previous one. Elsewhere, the database's exceptions apply: docs/reference/guarantees.md#request-order.
  *
  * Inside a Durable Object's `blockConcurrencyWhile()` or `transaction()`, Cloudflare holds back the responses to calls that began outside.
- * Calls on the keys of those calls then do not wait for earlier ones. They are still atomic.
+ * Calls inside then overtake them, and all stay atomic. `close()` cannot wait for them either, so those with unsent requests reject.
  *
  * Calls reject with these errors:
  *
