@@ -43,6 +43,20 @@ export function codeBlocks(md: MarkdownRenderer): void {
   };
 }
 
+function tableClass(headings: string[]): string {
+  if (/^(?:Name|Option),(?:Type,)?Description$/.test(headings.join())) return 'definitions';
+  return headings.length > 6 ? 'matrix' : 'plain';
+}
+
+/** Chooses each table's layout by its headings. */
+export function tableLayouts(md: MarkdownRenderer): void {
+  md.renderer.rules.table_open = (tokens, at) => {
+    const end = tokens.findIndex(({ type }, index) => index > at && type === 'thead_close');
+    const headings = tokens.slice(at, end).flatMap(({ type, content }) => (type === 'inline' ? content : []));
+    return `<table class="${tableClass(headings)}" tabindex="0">\n`;
+  };
+}
+
 /** Keeps Vue from evaluating double braces. */
 export function literalBraces(md: MarkdownRenderer): void {
   for (const name of ['text', 'code_inline']) {

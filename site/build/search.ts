@@ -13,8 +13,12 @@ export const search: DefaultTheme.LocalSearchOptions = {
   },
   miniSearch: {
     options: {
-      // Removes English endings, also half-typed ones, so that a noun also finds its plural and its verb.
-      processTerm: (term) => term.toLowerCase().replace(/(.{4})(?:ions?|io|ing?|ies|e[sd]?|y)$|(.{2}[^s])s$/, '$1$2'),
+      processTerm: (term) => {
+        // In a question, these words would outweigh the topic.
+        if (/^(?:an?|the|i|my|how|what|do|does|is|to|of|with)$/i.test(term)) return null;
+        // Removes English endings, also half-typed ones, so that a noun also finds its plural and its verb.
+        return term.toLowerCase().replace(/(.{4})(?:ions?|io|ing?|ies|e[sd]?|y)$|(.{2}[^s])s$/, '$1$2');
+      },
     },
     searchOptions: {
       fuzzy: (term) => (term.length > 5 ? 1 : false),

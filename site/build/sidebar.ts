@@ -13,5 +13,5 @@ function itemsOf(markdown: string, folder: string): DefaultTheme.SidebarItem[] {
 
 export function sidebar(): DefaultTheme.SidebarItem[] {
   const [, ...sections] = read('docs/index.md').split(/^## /m);
-  return sections.map((section) => ({ text: section.split('\n')[0], collapsed: false, items: itemsOf(section, '/') }));
+  return sections.map((section) => ({ text: section.split('\n')[0], items: itemsOf(section, '/') }));
 }

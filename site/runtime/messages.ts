@@ -1,5 +1,7 @@
 // The messages between a page and the worker that runs one example.
 
+export const LOAD_FAILURE = 'The engine could not be loaded. Check your connection, and run the example again.';
+
 export interface RunRequest {
   readonly code: string;
   /** The named blocks of the page, by their specifiers, such as `./shop.ts`. */

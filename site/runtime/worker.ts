@@ -1,13 +1,16 @@
 // Runs one example, and sends its output to the page as Node would print it.
 
 import { format } from 'node-inspect-extracted';
-import type { RunEvent, RunRequest } from './messages.js';
+import { LOAD_FAILURE, type RunEvent, type RunRequest } from './messages.js';
 import { moduleUrl } from './modules.js';
 
 declare const README_PROGRAM: string;
 
 const MAX_CALLS = 1_000;
 const MAX_CHARACTERS = 100_000;
+/** The package's message advises on bundlers, and the browsers' messages name a blob URL. Neither helps a reader. */
+const FAILED_DOWNLOAD =
+  /wasm module of \S+ was not found|compilation aborted|dynamically imported module|Importing a module script failed/;
 
 let calls = 0;
 let characters = 0;
@@ -35,6 +38,7 @@ function hintOf(error: Error & { hint?: string }): string | undefined {
 
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return format('Uncaught', error);
+  if (FAILED_DOWNLOAD.test(error.message)) return LOAD_FAILURE;
   const hint = hintOf(error);
   return `${error.name}: ${error.message}${hint ? `\nHint: ${hint}` : ''}`;
 }

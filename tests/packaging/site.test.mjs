@@ -15,13 +15,14 @@ const BASE = '/manual/';
 const folder = await mkdtemp(join(tmpdir(), 'snowglobe-site-'));
 const site = join(folder, BASE);
 const requested = [];
+const handlers = {};
 let server;
 let browser;
 let page;
 
 before(async () => {
   await (process.env.SITE ? cp(process.env.SITE, site, { recursive: true }) : buildSite(site, BASE));
-  server = await servePages(folder, {});
+  server = await servePages(folder, handlers);
   browser = await launchChromium({ viewport: { width: 1280, height: 900 }, reducedMotion: 'reduce' });
   browser.context.setDefaultTimeout(120_000);
   browser.context.on('request', (request) => requested.push(request.url()));
@@ -127,6 +128,30 @@ test('an example can be edited, run and left with the keyboard', async () => {
   assert.equal(await page.locator(':focus').textContent(), 'Run');
 });
 
+test('edited code survives a visit to another page, and can be copied', async () => {
+  await open('index');
+  await edit(runnable(), 'console.log(42)');
+  await page.getByRole('link', { name: 'Start the tutorial' }).click();
+  await page.locator('h1#tutorial').waitFor();
+  await page.goBack();
+  await page.evaluate(() => {
+    navigator.clipboard.writeText = async (text) => Object.assign(window, { copied: text });
+  });
+  await press(runnable(), 'Copy');
+  assert.equal(await page.evaluate(() => window.copied), 'console.log(42)');
+});
+
+test('a failed download of the engine is explained, and the next Run succeeds', async (t) => {
+  const path = `${BASE}runtime/snowglobe_wasm_bg.wasm`;
+  const program = "import { Snowglobe } from 'snowglobe'; await Snowglobe.open(); console.log('open')";
+  handlers[path] = (_, response) => response.writeHead(503).end();
+  t.after(() => delete handlers[path]);
+  await open('index');
+  assert.match(await run(program), /^The engine could not be loaded/);
+  delete handlers[path];
+  assert.equal(await run(program), 'open');
+});
+
 test('output is text, and is bounded', async () => {
   await open('index');
   assert.equal(await run("console.log('<b>one</b>'); throw new Error('<b>two</b>')"), '<b>one</b>\nError: <b>two</b>');
@@ -189,6 +214,7 @@ test('a search leads first to the section that shows how, and never to the inter
     ['secondary index', 'guide/tables.html#secondary-indexes'],
     ['migration', 'guide/schema.html#data-migration'],
     ['backup', 'guide/backup.html#backup-of-a-d'],
+    ['how do I do a transaction', 'guide/tables.html#transactions'],
     ['ttl', 'guide/tables.html#time-to-live-ttl'],
   ]) {
     await page.getByRole('searchbox').fill(query);
@@ -210,6 +236,15 @@ test('pages, the editor and the output fit a phone', async () => {
   }
   await run(`console.log('${'wide'.repeat(50)}')`);
   assert.equal(await overflow(), 0);
+});
+
+test('tables of options need no scrolling on a phone', async () => {
+  await page.setViewportSize({ width: 360, height: 740 });
+  for (const name of ['reference/api', 'reference/cli']) {
+    await open(name);
+    const tables = page.locator('table:has(th:text-is("Description"))');
+    assert.equal(await tables.evaluateAll((all) => Math.max(...all.map((one) => one.scrollWidth - one.clientWidth))), 0, name);
+  }
 });
 
 test('no page has requested anything outside the base path', () => {

@@ -1,6 +1,7 @@
 // A code block that the reader can edit. The last block of a program also has Run, Stop and the output.
 
 import type { PrismEditor } from 'prism-code-editor';
+import { useData } from 'vitepress';
 import { defineComponent, h, nextTick, onBeforeUnmount, onMounted, ref, type SetupContext, shallowRef } from 'vue';
 import { type Run, startRun } from './run.js';
 
@@ -16,6 +17,9 @@ export interface ExampleProps {
 
 /** The editable blocks of the current page. */
 const blocks = new Map<number | undefined, { file?: string; code(): string; start(): void }>();
+
+/** Edited code by page and block, so that following a link and going back loses nothing. */
+const drafts = new Map<string, string>();
 
 function noteOf({ block, parts }: ExampleProps): string {
   if (parts === undefined) return 'Other examples on this page import this file.';
@@ -40,12 +44,14 @@ const outputOf = (run?: Run) =>
 
 function setup(props: ExampleProps, { slots }: SetupContext) {
   const { block, file, parts = [], usesReadme = false } = props;
+  const draftKey = `${useData().page.value.relativePath}#${block}`;
   const original = ref<HTMLElement>();
   const editorParent = ref<HTMLElement>();
   const editor = shallowRef<PrismEditor>();
   const run = shallowRef<Run>();
   const note = ref(noteOf(props));
   const isMounted = ref(false);
+  const isCopied = ref(false);
 
   const code = () => editor.value?.value ?? original.value?.querySelector('code')?.textContent ?? '';
 
@@ -58,13 +64,28 @@ function setup(props: ExampleProps, { slots }: SetupContext) {
     });
   }
 
-  async function edit(): Promise<void> {
+  async function showEditor(value: string): Promise<void> {
     const module = await import('./editor.js').catch(() => undefined);
     if (module === undefined) note.value = 'The editor could not be loaded. Reload the page.';
     if (module === undefined || !editorParent.value) return;
-    editor.value ??= module.openEditor(editorParent.value, code(), () => blocks.get(parts.at(-1))?.start());
+    editor.value ??= module.openEditor(editorParent.value, value, () => blocks.get(parts.at(-1))?.start());
+  }
+
+  async function edit(): Promise<void> {
+    await showEditor(code());
     await nextTick();
-    editor.value.textarea.focus({ preventScroll: true });
+    editor.value?.textarea.focus({ preventScroll: true });
+  }
+
+  async function copy(): Promise<void> {
+    try {
+      await navigator.clipboard.writeText(code());
+      isCopied.value = true;
+      setTimeout(() => (isCopied.value = false), 2000);
+    } catch {
+      // Without access to the clipboard, as over plain HTTP, the reader can copy the selection.
+      editor.value?.textarea.select();
+    }
   }
 
   function reset(): void {
@@ -76,8 +97,12 @@ function setup(props: ExampleProps, { slots }: SetupContext) {
   onMounted(() => {
     blocks.set(block, { file, code, start });
     isMounted.value = true;
+    const draft = drafts.get(draftKey);
+    drafts.delete(draftKey);
+    if (draft !== undefined) void showEditor(draft);
   });
   onBeforeUnmount(() => {
+    if (editor.value) drafts.set(draftKey, code());
     blocks.delete(block);
     reset();
   });
@@ -92,6 +117,7 @@ function setup(props: ExampleProps, { slots }: SetupContext) {
         isLast && button('Stop', () => run.value?.stop(), run.value?.isAlive === true),
         button('Edit', edit, isMounted.value),
         button('Reset', reset, Boolean(editor.value || run.value)),
+        editor.value && button(isCopied.value ? 'Copied' : 'Copy', copy),
         h('span', { role: 'status' }, run.value?.status ?? note.value),
       ]),
       isLast && outputOf(run.value),

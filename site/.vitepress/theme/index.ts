@@ -5,6 +5,7 @@ import DefaultTheme from 'vitepress/theme';
 import { LiveExample } from './example.js';
 import { SampleConsole } from './sample-console.js';
 import './pages.css';
+import './tables.css';
 import './example.css';
 
 export default {

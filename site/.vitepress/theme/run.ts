@@ -2,7 +2,7 @@
 
 import { withBase } from 'vitepress';
 import { reactive } from 'vue';
-import type { Printed, RunEvent, RunRequest } from '../../runtime/messages.js';
+import { LOAD_FAILURE, type Printed, type RunEvent, type RunRequest } from '../../runtime/messages.js';
 
 export interface Run {
   status: 'Running…' | 'Finished' | 'Failed' | 'Stopped';
@@ -38,7 +38,7 @@ export function startRun(request: RunRequest): Run {
     else if (data.type === 'failed') fail(data.text);
     else run.output.push(data);
   };
-  worker.onerror = () => fail('The engine could not be loaded. Check your connection, and run the example again.');
+  worker.onerror = () => fail(LOAD_FAILURE);
   worker.postMessage(request);
   current = run;
   return run;
