@@ -2,7 +2,9 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 
-const PAGES = ['reference/performance.md', 'internals/benchmarks.md'].map((name) => new URL(`../docs/${name}`, import.meta.url));
+const PAGES = ['reference/performance.md', 'internals/benchmarks.md'].map(
+  (name) => new URL(`../docs/${name}`, import.meta.url),
+);
 let isWriting = false;
 
 export function writeTablesToPage() {
