@@ -108,7 +108,7 @@ describe('workerd', () => {
         inside: ['-', 2, '-x', 'abc'],
         after: ['-xab', 111],
       });
-      assert.equal(await send(`sections/close/${section}`), 'closed');
+      assert.deepEqual(await send(`sections/close/${section}`), ['closed', 'queued', 'DatabaseClosedError']);
       assert.deepEqual(await send(`sections/closeAfter/${section}`), ['a', 'ab', 'ab', 'abc', 'abcd']);
     });
   }

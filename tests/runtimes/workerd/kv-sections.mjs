@@ -31,10 +31,16 @@ export class Caller extends DurableObject {
 
   async close(section) {
     const key = `closing:${section}`;
-    const outside = [this.#kv.get('closing'), this.#kv.set(key, 'closed'), this.#append(`${key}:held`, 'a').catch(() => {})];
+    const held = `${key}:held`;
+    const outside = [
+      this.#kv.get('closing'),
+      this.#kv.set(key, 'closed'),
+      this.#append(held, 'a'),
+      this.#kv.set(held, 'queued'),
+    ];
     const value = await this.#within(section, () => this.#kv.close().then(() => openKv(this.env.KV).get(key)));
     await Promise.all(outside);
-    return value;
+    return [value, await openKv(this.env.KV).get(held), await this.#kv.get(key).catch(({ name }) => name)];
   }
 
   async closeAfter(section) {

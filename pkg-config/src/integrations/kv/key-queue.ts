@@ -114,10 +114,12 @@ export class KeyQueue {
 
   /**
    * The ends of the calls that a listing of the prefix must wait for. Without a prefix, those of all calls.
+   * One resolves to `true` instead if the caller's critical section holds back its calls.
    *
    * @param read confirms that the requests for a key have executed, even if a critical section holds back their responses
    */
   pending(prefix?: string, read?: (key: string) => Promise<unknown>): Promise<unknown>[] {
+    const afterEarlyCalls = () => Promise.all(this.#early?.pending(prefix, read) ?? []).then(() => true);
     const ends = [];
     let confirmed: Promise<unknown> = Promise.resolve();
     for (const [key, tail] of this.#tails) {
@@ -129,10 +131,7 @@ export class KeyQueue {
         // In sequence, because all have usually ended after the first read.
         confirmed = confirmed.then(() => tail.calls > 0 && Promise.race([end, read(key).catch(() => {})]));
         ends.push(confirmed);
-      } else
-        ends.push(
-          this.#unlessHeld(end, tail).then((isHeld) => isHeld && Promise.all(this.#early?.pending(prefix, read) ?? [])),
-        );
+      } else ends.push(this.#unlessHeld(end, tail).then((isHeld) => isHeld && afterEarlyCalls()));
     }
     return ends;
   }

@@ -127,8 +127,9 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     if (state === 'open') state = 'closing';
     for (const stop of watchers) stop();
     const earlier = queues.pending(undefined, (key) => send('get', { Key: itemKey(key), ConsistentRead: true }));
-    if (earlier.length > 0) await Promise.all(earlier);
-    state = 'closed';
+    // Calls that the caller's critical section holds back must still send their requests after it.
+    const hasHeldCalls = earlier.length > 0 && (await Promise.all(earlier)).includes(true);
+    if (!hasHeldCalls) state = 'closed';
     // Only borrowed sources open asynchronously.
     await (opened as Connection | undefined)?.owned?.close();
   }

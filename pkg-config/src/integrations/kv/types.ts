@@ -46,7 +46,7 @@ export interface ListOptions {
  * previous one. Elsewhere, the database's exceptions apply: docs/reference/guarantees.md#request-order.
  *
  * Inside a Durable Object's `blockConcurrencyWhile()` or `transaction()`, Cloudflare holds back the responses to calls that began outside.
- * Calls inside then overtake them, and all stay atomic. `close()` cannot wait for them either, so those with unsent requests reject.
+ * Calls inside then overtake them, and all stay atomic. `close()` cannot wait for them either, so they finish after the section.
  *
  * Calls reject with these errors:
  *
