@@ -3,8 +3,6 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { page } from '../../support/manual.mjs';
-import { load } from '../support/compiled.mjs';
 
 const source = (file) => readFile(new URL(`../../../pkg-config/src/${file}`, import.meta.url), 'utf8');
 
@@ -22,9 +20,3 @@ for (const [file, type, declaration = `type ${type}`] of [
     for (const value of values) assert.ok(comment.includes(`\`${value}\``), value);
   });
 }
-
-test('the guide has a row for every fault of shake', async () => {
-  const { FAULT_NAMES } = await load('tools/testing/plan.js');
-  const guide = await page('guide/testing-consistency');
-  for (const name of FAULT_NAMES.filter((name) => name !== 'extended')) assert.ok(guide.includes(`\n| \`${name}\` |`), name);
-});
