@@ -10,7 +10,7 @@ export interface StorageProblem {
   readonly table: string;
   /** The affected part: `items`, `index NAME`, `TTL index`, `stream`, `PITR history` or `backup NAME`. */
   readonly part: string;
-  /** What is wrong. */
+  /** A description of the damage. */
   readonly message: string;
 }
 

@@ -55,7 +55,7 @@ export interface StatusProblem {
   readonly severity: 'warning' | 'critical';
   /** The name of the shard that reports it. */
   readonly shard: string;
-  /** What is wrong. */
+  /** A description of the problem. */
   readonly message: string;
   /** The recommended action. */
   readonly action: string;
