@@ -6,7 +6,7 @@ import { closeSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { chargeOnExit } from './cpu-time.mjs';
-import { root, tools } from './paths.mjs';
+import { inRoot, root, tools } from './paths.mjs';
 import { StepFailed, step } from './terminal.mjs';
 
 const HEAD_LINES = 15;
@@ -21,6 +21,21 @@ export function ask(command, args, options = {}) {
 function start(command, args, { cwd = root, env, stdio }) {
   return chargeOnExit(spawn(command, args, { cwd, env: { ...process.env, ...env }, stdio }));
 }
+
+let subreaper;
+
+/** The command under subreaper.py, so that its CPU time includes its orphans. Without Linux and Python, it omits them. */
+function withOrphans(command, args) {
+  if (subreaper === undefined) {
+    const python = process.platform === 'linux' && ask('python3', ['-c', 'import ctypes, sys; print(sys.executable)']);
+    subreaper = python ? [python, '-IS', inRoot('scripts', 'lib', 'subreaper.py')] : [];
+  }
+  const [program, ...rest] = [...subreaper, command, ...args];
+  return [program, rest];
+}
+
+/** Starts a process that the caller stops, with SIGTERM or by closing its input. Its CPU time is charged when it exits. */
+export const startService = (command, args, { env } = {}) => start(...withOrphans(command, args), { env, stdio: 'pipe' });
 
 const RUST = 'install Rust 1.95 or later (https://rustup.rs), open a new terminal, and run the same command again.';
 const NODE = 'install Node with npm (https://nodejs.org), and run the same command again.';
@@ -121,7 +136,7 @@ export async function runOpen(command, args, { cwd, env } = {}) {
 
 /** Like `runOpen`, but without showing the output. `signal` terminates the command. */
 export async function runCaptured(command, args, { env, signal } = {}) {
-  const child = start(command, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = start(...withOrphans(command, args), { env, stdio: ['ignore', 'pipe', 'pipe'] });
   if (signal?.aborted) child.kill();
   signal?.addEventListener('abort', () => child.kill());
   let output = '';
