@@ -40,6 +40,7 @@ async function checkWorkloads() {
 }
 
 await runModel({
+  name: 'model',
   file: 'tests/js/model/model.test.mjs',
   canaries,
   patchErrors,

@@ -2,11 +2,11 @@
 //
 // A canary removes one safety rule, and must fail a seed. canaries/NAME.mjs exports those of a deployment, by the rule's description:
 //
-//   { file, find, replace, seed }, or { patches: [{ file, find, replace }], seed }
+//   { file, find, replace }, or { patches: [{ file, find, replace }] }
 //
 // `find` must occur once in the file; any whitespace matches any other. In `replace`, `$&` is the match, and `CANARY` is true while the
-// canary is active. `seed` is tried first. The optional lists `with` and `without` name features to switch on and off, which shortens the
-// search for another seed. The export `common` adds to the lists of all canaries in the file. With `failsWith`, only a failure whose message
+// canary is active. The optional lists `with` and `without` name features to switch on and off, which shortens the search for a seed
+// (tests/canary-seeds.txt). The export `common` adds to the lists of all canaries in the file. With `failsWith`, only a failure whose message
 // starts with that text counts.
 
 import { readFileSync } from 'node:fs';

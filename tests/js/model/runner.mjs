@@ -1,8 +1,9 @@
 // Runs the seeds and canaries that the environment selects, in the process of one deployment. The model of offline sync uses it too.
 
 import assert from 'node:assert/strict';
+import { recordedSeed, reportCatch } from '../../support/canary-seeds.mjs';
 
-/** So many seeds are searched if a canary's own seed passes. */
+/** So many seeds are searched if a canary's recorded seed passes. */
 const SEARCHED_SEEDS = 300;
 /** So many seeds of a longer list run twice, to check that they are deterministic. */
 const REPEATED_SEEDS = 2;
@@ -110,18 +111,22 @@ async function passesIntact(seed, features) {
 async function checkCanary(rule) {
   const { canaries, patchErrors } = model;
   if (patchErrors.has(rule)) return fail(`the canary "${rule}" does not apply: ${patchErrors.get(rule).message}`);
-  const { seed: hint = 0, failsWith = '' } = canaries[rule];
-  for (const seed of new Set([hint, ...seeds(SEARCHED_SEEDS)])) {
+  const { failsWith = '' } = canaries[rule];
+  const group = `${model.name}/${name}`;
+  for (const seed of new Set([recordedSeed(group, rule), ...seeds(SEARCHED_SEEDS)])) {
     const { failure } = await run(seed, canaries[rule], rule);
     if (!failure?.message.startsWith(failsWith)) continue;
     if (!(await passesIntact(seed, canaries[rule]))) return;
-    const advice = seed === hint ? '' : ` (update its seed, which is ${hint})`;
-    return console.log(`${name}: without "${rule}", seed ${seed}${advice} fails: ${failure.message.slice(0, 160)}`);
+    reportCatch(group, rule, seed);
+    return console.log(`${name}: without "${rule}", seed ${seed} fails: ${failure.message.slice(0, 160)}`);
   }
   fail(`no seed fails without "${rule}"`);
 }
 
-/** Takes `{ file, canaries, patchErrors, runSeed, checkWorkloads }`. `file` is the test that repeats a seed. */
+/**
+ * Takes `{ name, file, canaries, patchErrors, runSeed, checkWorkloads }`. `name` is the model's in tests/canary-seeds.txt, and `file` is the test
+ * that repeats a seed.
+ */
 export async function runModel(given) {
   model = given;
   const rules = Object.keys(model.canaries).filter((rule) => new RegExp(MODEL_CANARY ?? '').test(rule));

@@ -15,16 +15,13 @@ const rollouts = { with: ['rollouts'], without: ['removals', 'copies', 'faults',
 
 export const CANARIES = {
   directory: {
-    'a lost value is a gap': canary('restorable', 'survey', 'losses: gaps', 'losses: CANARY ? [] : gaps', {
-      ...removals,
-      seed: 0,
-    }),
+    'a lost value is a gap': canary('restorable', 'survey', 'losses: gaps', 'losses: CANARY ? [] : gaps', removals),
     'a replaced history keeps its latest state': canary(
       'retention',
       'retention',
       "hasEnded && ending.kind === 'destroyed'",
       '($&) || (hasEnded && CANARY)',
-      { ...intact, seed: 0 },
+      intact,
     ),
     'a deleted copy does not expire the archive': {
       patches: [
@@ -36,45 +33,44 @@ export const CANARIES = {
         { file: 'database/archive/histories.js', find: "await notes.add('live', {});", replace: '$& if (CANARY) return;' },
       ],
       ...copies,
-      seed: 5,
     },
-    'a deleted directory spares its ancestors': canary('retention', 'histories', 'heir.ending?.withAncestors', '$& || CANARY', {
-      ...intact,
-      seed: 1,
-    }),
+    'a deleted directory spares its ancestors': canary(
+      'retention',
+      'histories',
+      'heir.ending?.withAncestors',
+      '$& || CANARY',
+      intact,
+    ),
     'a destroyed heir is no copy of a continued history': canary(
       'retention',
       'retention',
       '!heir.isDestroyed',
       '($& || CANARY)',
-      { ...intact, seed: 7 },
+      intact,
     ),
-    'another live history is critical': canary('conflict', 'auditor', '!isEnded(other)', '$& && !CANARY', {
-      ...intact,
-      seed: 0,
-    }),
+    'another live history is critical': canary('conflict', 'auditor', '!isEnded(other)', '$& && !CANARY', intact),
     'a successor with a change is a rival': canary(
       'conflict',
       'histories',
       'last.header.isUnchanged === true',
       '($& || CANARY)',
-      { ...rollouts, seed: 8 },
+      rollouts,
     ),
     'a start finds an old server that has written': canary(
       'restorable',
       'recent-histories',
       "notes.lastNumber('overlap') < 0));",
       'CANARY || $&',
-      { ...rollouts, seed: 76 },
+      rollouts,
     ),
-    'a restore names an unrelated history': canary('conflict', 'discovery', 'others.length === 0', '$& || CANARY', {
-      ...intact,
-      seed: 0,
-    }),
-    'a restore ends its source': canary('false alarm', 'discovery', "pointOf('restored', chosen, cut,", '$& CANARY ? [] :', {
-      ...intact,
-      seed: 7,
-    }),
+    'a restore names an unrelated history': canary('conflict', 'discovery', 'others.length === 0', '$& || CANARY', intact),
+    'a restore ends its source': canary(
+      'false alarm',
+      'discovery',
+      "pointOf('restored', chosen, cut,",
+      '$& CANARY ? [] :',
+      intact,
+    ),
   },
   object: {
     'status() repeats a check that is a day old': canary(
@@ -82,16 +78,12 @@ export const CANARIES = {
       'checks',
       'this.#isOlderThan(DAY_MS)',
       '($& && !CANARY)',
-      {
-        ...intact,
-        seed: 0,
-      },
+      intact,
     ),
-    'a tenant is found by its name': canary('names', 'names', 'names[at] === name', '$& && !CANARY', { ...intact, seed: 1 }),
+    'a tenant is found by its name': canary('names', 'names', 'names[at] === name', '$& && !CANARY', intact),
     'a name is encrypted': canary('names', 'names', 'bytesOf(name), dataKey', 'bytesOf(name), CANARY ? undefined : dataKey', {
       with: ['encryption'],
       without: ['removals'],
-      seed: 0,
     }),
   },
   spread: {},

@@ -51,4 +51,11 @@ async function runSeed(seed, { forced, canary }) {
 
 const checkWorkloads = () => checkSeeds(seeds(Deployment.seeds), selection, 'seeds');
 
-await runModel({ file: 'tests/js/archive/model/model.test.mjs', canaries, patchErrors, runSeed, checkWorkloads });
+await runModel({
+  name: 'archive-model',
+  file: 'tests/js/archive/model/model.test.mjs',
+  canaries,
+  patchErrors,
+  runSeed,
+  checkWorkloads,
+});

@@ -11,19 +11,16 @@ export default {
     find: 'this.isReal && !isFakeDate()',
     replace: '$& && !CANARY',
     with: ['clockChanges'],
-    seed: 4,
   },
   'the log records backward steps of the clock': {
     file: 'database/archive/headers.js',
     find: 'change.time < Math.max(last, from)',
     replace: '$& && !CANARY',
     with: ['clockChanges'],
-    seed: 4,
   },
   'garbage collection keeps the unshipped journal': {
     file: 'database/archive/backlog.js',
     find: 'return group > batch',
     replace: '$& || CANARY',
-    seed: 1,
   },
 };

@@ -10,68 +10,57 @@ export default {
       },
       { file: 'hosts/directory/folder-lock.js', find: '?.version === state.version', replace: '$& || CANARY' },
     ],
-    seed: 47,
   },
   'a process id that is in use does not prove that the holder is alive': {
     file: 'hosts/directory/folder-holder.js',
     find: 'if (!host.mayBeRunning(holder.pid)) return false;',
     replace: '$& if (CANARY) return true;',
-    seed: 5,
   },
   'a mandatory lock is not kept': {
     file: 'hosts/directory/folder-lock.js',
     find: 'this.#systemLock = undefined;',
     replace: 'if (CANARY) return true; $&',
-    seed: 5,
   },
   'the lock is checked after an append': {
     file: 'hosts/directory/folder.js',
     find: 'const confirm = () =>',
     replace: '$& CANARY ? undefined :',
-    seed: 0,
   },
   'the lock is checked for a consistent read': {
     file: 'database/owner/persistence.js',
     find: 'this.#checkEpoch() :',
     replace: '$& CANARY ? undefined :',
-    seed: 0,
   },
   'a copy of the lock is not the lock': {
     file: 'hosts/directory/folder-lock.js',
     find: 'const isOriginal =',
     replace: '$& CANARY ||',
-    seed: 0,
   },
   'a successor rejects the late renames of a former owner': {
     file: 'hosts/directory/folder-staging.js',
     find: 'this.#revoke(former)',
     replace: 'CANARY || $&',
-    seed: 8,
   },
   'a file is flushed before it is renamed': {
     file: 'hosts/directory/folder-files.js',
     find: '!writesThrough && bytes.length > 0',
     replace: '!CANARY && $&',
-    seed: 2,
   },
   'a new name is flushed': {
     file: 'hosts/directory/folder-files.js',
     find: 'await handle.sync();',
     replace: 'if (!CANARY) $&',
-    seed: 2,
   },
   'a brief lock is retried': {
     file: 'hosts/directory/brief-locks.js',
     find: '!mayBeLocked(error)',
     replace: 'CANARY || $&',
-    seed: 0,
   },
   'a blocking append is flushed': {
     file: 'hosts/directory/append-file.js',
     find: 'syncFiles.fdatasyncSync(this.file.fd);',
     replace: 'CANARY || $&',
     with: ['powerFailures'],
-    seed: 3,
   },
   'a buffer is reused only after its write': {
     patches: [
@@ -82,13 +71,11 @@ export default {
         replace: 'if (CANARY && this.log.releasesBytes) recycle(action); $&',
       },
     ],
-    seed: 6,
   },
   'an append is flushed': {
     file: 'hosts/directory/append-file.js',
     find: 'await this.file.datasync()',
     replace: 'CANARY || $&',
-    seed: 2,
   },
   'a journal value may start with zeros': {
     file: 'database/owner/recovery.js',
@@ -97,7 +84,6 @@ export default {
     with: ['powerFailures'],
     without: ['encryption'],
     failsWith: 'open failed with StorageError: the stored data',
-    seed: 17,
   },
   'an encrypted journal value may start with zeros': {
     file: 'database/storage/encryption/encrypted-storage.js',
@@ -105,6 +91,5 @@ export default {
     replace: '$& !CANARY &&',
     with: ['powerFailures', 'encryption'],
     failsWith: 'open failed with StorageError: the stored data',
-    seed: 8,
   },
 };

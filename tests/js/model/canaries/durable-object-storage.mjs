@@ -6,20 +6,17 @@ export default {
     find: '&& !lease.hasUnstoredWrites',
     replace: '&& (CANARY || !lease.hasUnstoredWrites)',
     with: ['relaxed'],
-    seed: 2,
   },
   'an engine is idle only when it has stored everything': {
     file: 'hosts/durable-object/lease.js',
     find: 'this.handles.size === 1 && this.#isSaved',
     replace: 'this.handles.size === 1 && (CANARY || this.#isSaved)',
     with: ['relaxed'],
-    seed: 0,
   },
   'a write that an eviction has interrupted is not executed again': {
     file: 'hosts/durable-object/reloading-backend.js',
     find: 'error.mayHaveWritten',
     replace: '!CANARY && $&',
     without: ['relaxed'],
-    seed: 16,
   },
 };

@@ -5,41 +5,35 @@ export default {
     file: 'integrations/cloudflare/stream-trigger.js',
     find: 'this.#alarm.require(Date.now() + RECOVERY_MS);',
     replace: 'if (!CANARY) $&',
-    seed: 5,
   },
   'an alarm run sets the alarm for the next expiry': {
     file: 'integrations/cloudflare/maintenance.js',
     find: 'return Math.max(this.#deadline, this.#notBefore);',
     replace: 'if (CANARY) return NEVER; $&',
-    seed: 1,
   },
   'onAlarm() is retried after it has failed': {
     file: 'integrations/cloudflare/alarm.js',
     find: 'await this.#store(next);',
     replace: 'await this.#store(CANARY ? undefined : next);',
     with: ['alarms'],
-    seed: 3,
   },
   'an engine is dropped when its latest write was rolled back': {
     file: 'hosts/durable-object/guarded-storage.js',
     find: 'this.#epoch === this.#intactEpoch',
     replace: 'CANARY || $&',
     with: ['rollbacks'],
-    seed: 5,
   },
   'onStream() gets only committed records': {
     file: 'integrations/cloudflare/stream-trigger.js',
     find: '(await outsideTransactions(this.#storage, isCommitted))',
     replace: 'CANARY || $&',
     with: ['rollbacks'],
-    seed: 5,
   },
   'connect() does not retry a write without a token': {
     file: 'integrations/cloudflare/channel.js',
     find: "isRead(operation, request) ? 'read' : 'none'",
     replace: "CANARY ? 'read' : $&",
     with: ['lostMessages'],
-    seed: 0,
   },
   'the alarm wakes a job that is due': {
     file: 'integrations/cloudflare/alarm-waker.js',
@@ -47,6 +41,5 @@ export default {
     replace: '(CANARY && kind.slackMs) || $&',
     with: ['longSleeps'],
     failsWith: 'the secret of',
-    seed: 0,
   },
 };

@@ -11,7 +11,6 @@ export default {
     replace: '$& || CANARY',
     with: ['suspensions'],
     without: ['archive', 'upgrades', 'observers', 'checkpoints', 'outages', 'fatalOutages'],
-    seed: 18,
   },
-  [ZEROS]: { ...directory[ZEROS], with: ['crashes'], without: ['encryption', 'archive', 'suspensions'], seed: 3 },
+  [ZEROS]: { ...directory[ZEROS], with: ['crashes'], without: ['encryption', 'archive', 'suspensions'] },
 };

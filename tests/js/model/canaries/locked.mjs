@@ -35,108 +35,91 @@ export default {
     replace: 'if (!CANARY) $&',
     with: ['lastingFaults'],
     failsWith: 'a promise stays pending',
-    seed: 0,
   },
   'a full storage releases its reserve': {
     file: 'database/owner/reserve.js',
     find: 'async resize(bytes) {',
     replace: '$& if (CANARY && bytes === 0) return 0;',
     with: ['quotas'],
-    seed: 0,
   },
   'obsolete data is deleted by its deadline': {
     file: 'database/owner/cleanup.js',
     find: 'await this.owner.merge();',
     replace: 'if (CANARY) return this.job.close(); $&',
     with: ['longSleeps'],
-    seed: 2,
   },
   'a strict write is acknowledged only when it is stored': {
     file: PERSISTENCE,
     find: 'if (wait === Wait.Nothing',
     replace: "$& || (CANARY && kind === 'write' && wait > 0)",
-    seed: 0,
   },
   'a read overtakes a batch only if it shows stored data': {
     file: PERSISTENCE,
     find: 'if (wait === Wait.Nothing',
     replace: "$& || (CANARY && kind === 'read' && wait > 0)",
-    seed: 3,
   },
   'a response waits for the batch that has its revision': {
     file: DRIVER,
     find: 'whenDone(job = 0) {',
     replace: '$& if (CANARY && job) job = this.#committing ?? job;',
-    seed: 0,
   },
   'during an outage, a response shows only stored data': {
     file: PERSISTENCE,
     find: 'if (wait === Wait.Nothing',
     replace: '$& || (CANARY && wait === Wait.Rejected)',
-    seed: 3,
   },
   'a failed batch is retried before the next one': {
     file: JOURNAL,
     find: 'this.#unstored = batches;',
     replace: 'if (!CANARY) $&',
-    seed: 0,
   },
   'nothing is appended to a value that may be torn': {
     file: JOURNAL,
     find: 'this.#endValue(); throw',
     replace: 'if (!CANARY) $&',
-    seed: 0,
   },
   'close() stores relaxed writes': {
     with: ['relaxed', 'restarts'],
     file: PERSISTENCE,
     find: 'await this.save().catch(async',
     replace: 'if (!CANARY) $&',
-    seed: 2,
   },
   'a checkpoint begins a new journal value': {
     file: JOURNAL,
     find: 'checkpointed !== this.#checkpointed',
     replace: '($& && !CANARY)',
-    seed: 0,
   },
   'nothing is appended to a value that a checkpoint covers': {
     file: JOURNAL,
     find: 'number > this.#checkpointed',
     replace: '($& || CANARY)',
-    seed: 0,
   },
   'segments are stored before their root': {
     file: LOG,
     find: 'this.segments.write(location, value)',
     replace: '(CANARY ? void $&.catch(() => {}) : $&)',
-    seed: 1,
   },
   'garbage is deleted after the root is stored': {
     file: LOG,
     find: 'this.storage.put(key, value)',
     replace: '(CANARY ? $&.catch(() => {}) : $&)',
-    seed: 1,
   },
   'the journal after a retained checkpoint stays': {
     file: LOG,
     find: '?.first ?? 0) <= batch',
     replace: '$& + (CANARY ? 1 : 0)',
-    seed: 0,
   },
   'call order: a copy has all earlier writes': {
     with: ['callOrder'],
     file: 'api/copies.js',
     find: 'session.inOrder(',
     replace: '(CANARY ? { inOrder: (run) => run() } : session).inOrder(',
-    seed: 19,
   },
   'call order: flush() waits for writes that are loading': {
     with: ['callOrder', 'relaxed'],
     file: SESSION,
     find: 'await earlier;',
     replace: 'if (!CANARY) $&',
-    seed: 17,
   },
   'call order: a read that has missed sees no later write': {
     with: ['callOrder'],
@@ -144,7 +127,6 @@ export default {
     find: 'const { reader, id } = execution;',
     replace: `$& if (CANARY && execution.bytes && execution.mayRetry && session.isOpen && !session.register(Register.IsWrite))
       return this.respond(session.runCopy(execution.operation, execution.bytes), { ...execution, mayRetry: false });`,
-    seed: 0,
   },
   'call order: a write that has failed for a read is not executed': {
     with: ['callOrder'],
@@ -152,7 +134,6 @@ export default {
     find: 'const result = (error ?? reader.read(session));',
     replace: `$& if (CANARY && error?.name === 'InternalServerError' && execution.bytes)
       queueMicrotask(() => session.isOpen && session.runCopy(execution.operation, execution.bytes));`,
-    seed: 0,
   },
   'damage: a merge passes a damaged block': {
     with: ['damage'],
@@ -161,7 +142,6 @@ export default {
     // The engine then takes it for a read error, at which a merge stops.
     replace: '(CANARY && round.supply(at, NO_BYTES, true), $&)',
     failsWith: 'compact()',
-    seed: 0,
   },
   'damage: an opening does not wait for a stalled backfill': {
     with: ['damage'],
@@ -169,7 +149,6 @@ export default {
     find: 'if (stall)',
     replace: 'if (stall && !CANARY)',
     failsWith: 'open()',
-    seed: 0,
   },
   'a timer wakes a job that is due': {
     file: 'database/jobs/wakers.js',
@@ -177,7 +156,6 @@ export default {
     replace: 'if (!CANARY || job.kind.isUrgent) $&',
     with: ['longSleeps'],
     failsWith: 'the secret of',
-    seed: 2,
   },
   'health: the end of an outage keeps the warning about checkpoints': {
     ...HEALTH,
@@ -185,7 +163,6 @@ export default {
     find: 'job.fail(job.error, job.failures, 0)',
     replace: 'CANARY ? job.succeed() : $&',
     failsWith: 'status() names no problem',
-    seed: 4,
   },
   'health: a failed checkpoint is retried': {
     ...HEALTH,
@@ -193,7 +170,6 @@ export default {
     find: '!this.#hasHung &&',
     replace: '!(CANARY && this.job.failures) && $&',
     failsWith: 'status() keeps checkpointFailing',
-    seed: 4,
   },
   'health: an overlong journal makes the retry due': {
     ...HEALTH,
@@ -201,7 +177,6 @@ export default {
     find: 'isOverdue: () =>',
     replace: '$& !CANARY &&',
     failsWith: 'status() names no problem',
-    seed: 27,
   },
   'health: a client gets all faults of its owner': {
     ...HEALTH,
@@ -209,6 +184,5 @@ export default {
     find: 'const error = errorOf(',
     replace: 'if (CANARY) faults = faultsOfEvent(storage); $&',
     failsWith: '/ready differs',
-    seed: 0,
   },
 };

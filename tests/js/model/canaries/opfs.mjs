@@ -7,6 +7,5 @@ export default {
     replace: 'CANARY ? undefined : $&',
     with: ['freezes', 'pageCache'],
     without: ['relaxed', 'upgrades', 'checkpoints', 'observers'],
-    seed: 5,
   },
 };

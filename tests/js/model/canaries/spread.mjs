@@ -6,13 +6,11 @@ export default {
     find: "await session.whenStored('write');",
     replace: 'if (!CANARY) $&',
     with: ['startsSplit', 'resets', 'outages', 'fatalOutages', 'transactions'],
-    seed: 7,
   },
   "a child's handler waits for its parent's": {
     file: 'integrations/cloudflare/spread/spread.js',
     find: 'this.#handover?.mayChildrenStart() ?? true',
     replace: 'CANARY || ($&)',
     with: ['slowHandlers'],
-    seed: 0,
   },
 };

@@ -9,13 +9,11 @@ export default {
     find: 'budgetHost:',
     replace: 'budgetBytes: CANARY ? 2 ** 32 : undefined, $&',
     failsWith: 'wasm memory exceeds the limit',
-    seed: 1,
   },
   'pressure flushes the overlays of idle databases': {
     file: 'database/options/memory-budget.js',
     find: 'tenant.relieve(isUrgent)',
     replace: 'CANARY ? 0 : $&',
     failsWith: 'a tenant has failed: Not enough memory',
-    seed: 0,
   },
 };

@@ -12,21 +12,18 @@ export default {
       { file: 'database/shared-log/backend.js', find: 'this.#running.get(task) === interruption', replace: 'CANARY || $&' },
     ],
     with: ['cancellations'],
-    seed: 2,
   },
   'the writes of a cancelled commit are in doubt': {
     file: 'database/shared-log/rounds.js',
     find: 'this.#inFlight?.through ?? 0',
     replace: 'CANARY ? 0 : $&',
     with: ['cancellations'],
-    seed: 4,
   },
   'the successor has a log of its own': {
     file: 'database/shared-log/rounds.js',
     find: 'store.log.copy()',
     replace: 'CANARY ? store.log : $&',
     with: ['cancellations'],
-    seed: 2,
   },
   'a request wakes a job that is due': {
     file: 'database/shared-log/upkeep.js',
@@ -34,6 +31,5 @@ export default {
     replace: 'if (!CANARY) $&',
     with: ['longSleeps'],
     failsWith: 'the secret of Dropped is still stored after a day',
-    seed: 1,
   },
 };

@@ -2,9 +2,8 @@
 
 const PROGRESS = 'progress';
 
-const canary = (guarantee, seed, file, find, replace, features) => ({
+const canary = (guarantee, file, find, replace, features) => ({
   failsWith: guarantee === PROGRESS ? guarantee : `guarantee ${guarantee}`,
-  seed,
   file: `integrations/sync/${file}.js`,
   find,
   replace,
@@ -14,7 +13,6 @@ const canary = (guarantee, seed, file, find, replace, features) => ({
 export const CANARIES = {
   'a commit is conditional on the receipt': canary(
     1,
-    2,
     'server/records',
     "stored.through ? 'seq = :stored' : 'attribute_not_exists(seq)'",
     "($&) + (CANARY ? ' OR attribute_exists(seq)' : '')",
@@ -22,7 +20,6 @@ export const CANARIES = {
   ),
   'a receipt repeats its rejections': canary(
     1,
-    0,
     'server/records',
     'JSON.parse(rejected)',
     'CANARY ? [] : $&',
@@ -30,14 +27,12 @@ export const CANARIES = {
   ),
   'each opening has a new writer': canary(
     1,
-    1,
     'replica/capture',
     '#writer = randomId()',
     "#writer = CANARY ? 'writer' : randomId()",
   ),
   'a write is stored before it is sent': canary(
     1,
-    55,
     'replica/pusher',
     'await session.flush();',
     'if (!CANARY) $&',
@@ -45,15 +40,13 @@ export const CANARIES = {
   ),
   'a withdrawal asks the server': canary(
     1,
-    30,
     'replica/owner',
     'writes.set(id, { ...writes.get(id), isWithdrawn: true })',
     "(CANARY ? outcomes.set(id, { name: 'WithdrawnException', message: '' }) : $&)",
     'withdrawals,lostResponses',
   ),
-  'signing out stops writes': canary(1, 18, 'replica/capture', "this.outbox.times.has('signOut')", '!CANARY && $&', 'signOuts'),
+  'signing out stops writes': canary(1, 'replica/capture', "this.outbox.times.has('signOut')", '!CANARY && $&', 'signOuts'),
   'a transformed write keeps its conditions': canary(
-    1,
     1,
     'server/transform',
     'withCondition(target.input, check.input)',
@@ -62,16 +55,14 @@ export const CANARIES = {
   ),
   'a commit is conditional on the heads': canary(
     2,
-    10,
     'server/records',
     "previous ? '#token = :token' : 'attribute_not_exists(#token)'",
     "($&) + (CANARY ? ' OR attribute_exists(#token)' : '')",
     'twoServers,trustedWrites',
   ),
-  'a pull reads the heads again': canary(2, 45, 'server/pull', 'isIdle ? some', 'CANARY || $&', 'twoServers,trustedWrites'),
+  'a pull reads the heads again': canary(2, 'server/pull', 'isIdle ? some', 'CANARY || $&', 'twoServers,trustedWrites'),
   'a reload starts with a barrier': canary(
     2,
-    15,
     'server/pages',
     'await this.#barrier(page);',
     'if (!CANARY) $&',
@@ -79,7 +70,6 @@ export const CANARIES = {
   ),
   'a log entry must follow the token of the cursor': canary(
     2,
-    0,
     'server/log',
     'entry.previous !== last.token',
     '(!CANARY && $&)',
@@ -87,7 +77,6 @@ export const CANARIES = {
   ),
   'a response repeats the id of its request': canary(
     2,
-    8,
     'replica/exchange',
     'response.id === request.id',
     '(CANARY || $&)',
@@ -95,7 +84,6 @@ export const CANARIES = {
   ),
   'a rebase restores the old images': canary(
     2,
-    1,
     'replica/rebase',
     'const [, { actions }] of pending)',
     'const [, { actions }] of CANARY ? outbox.classify().open : pending)',
@@ -103,14 +91,12 @@ export const CANARIES = {
   ),
   'a rebase replays a transaction whole': canary(
     2,
-    0,
     'replica/rebase',
     'if (results.every(Boolean))',
     'if (CANARY) replayed.forEach((at, index) => results[index] ??= rows.get(targets[at].id)); $&',
   ),
   'a rebase is one commit': canary(
     2,
-    0,
     'replica/installer',
     'const finish =',
     'if (CANARY) await store.commit(() => {}, [...changes.values()].flatMap(({ rows }) => [...(rows?.values() ?? [])])); $&',
@@ -118,7 +104,6 @@ export const CANARIES = {
   ),
   'a partition that a pull omits becomes stale': canary(
     2,
-    0,
     'replica/installer',
     "typeof subscription.cursor === 'string'",
     '!CANARY && $&',
@@ -126,7 +111,6 @@ export const CANARIES = {
   ),
   'a gate hides an installation': canary(
     2,
-    8,
     'replica/installer',
     'this.#gate.hide(subscription);',
     'if (!CANARY) $&',
@@ -134,7 +118,6 @@ export const CANARIES = {
   ),
   'a resumed installation ends stale': canary(
     2,
-    28,
     'replica/installer',
     'new Map(), { isStale: true }',
     'new Map(), { isStale: !CANARY }',
@@ -142,7 +125,6 @@ export const CANARIES = {
   ),
   'an accepted write is not replayed on a pulled partition': canary(
     2,
-    22,
     'replica/rebase',
     '!isReflected(write, targets[at])',
     '(CANARY ? targets.some((one) => !isReflected(write, one)) : $&)',
@@ -150,7 +132,6 @@ export const CANARIES = {
   ),
   'a partition waits for those that share its transactions': canary(
     2,
-    1,
     'replica/round',
     'hasTies ?',
     '!CANARY && $&',
@@ -158,7 +139,6 @@ export const CANARIES = {
   ),
   'a reload waits for all loaded partitions': canary(
     2,
-    3,
     'replica/ties',
     'pages.isReset || download?.isReset',
     '(!CANARY && ($&))',
@@ -166,17 +146,15 @@ export const CANARIES = {
   ),
   'an interrupted installation completes its tied partitions': canary(
     2,
-    0,
     'replica/installer',
     'companionsOf(outbox, large, small)',
     '(CANARY ? [] : $&)',
     'partitionFaults,crashes',
   ),
-  'the server rejects dependants': canary(3, 10, 'server/push', 'this.#tainted.has(id)', '!CANARY && $&', 'validate'),
-  'the replica rejects dependants': canary(3, 1, 'replica/outbox', 'tainted.has(target.id)', '!CANARY && $&', 'validate'),
+  'the server rejects dependants': canary(3, 'server/push', 'this.#tainted.has(id)', '!CANARY && $&', 'validate'),
+  'the replica rejects dependants': canary(3, 'replica/outbox', 'tainted.has(target.id)', '!CANARY && $&', 'validate'),
   'a rejected condition check has no dependants': canary(
     3,
-    25,
     'server/push',
     'const { id } of write.written',
     'const { id } of CANARY ? write.used : write.written',
@@ -184,7 +162,6 @@ export const CANARIES = {
   ),
   'throttling is no verdict': canary(
     4,
-    190,
     'server/errors',
     "Code === 'ValidationError'",
     "$& || (CANARY && Code === 'ThrottlingError')",
@@ -192,59 +169,40 @@ export const CANARIES = {
   ),
   'the replica accepts only verdicts': canary(
     4,
-    3,
     'replica/pusher',
     'VERDICTS.includes(name)',
     '(CANARY || $&)',
     'malformedResponses',
   ),
-  'a failed batch is halved': canary(4, 8, 'server/push', 'batch.length > 1', '!CANARY && $&', 'conditions'),
+  'a failed batch is halved': canary(4, 'server/push', 'batch.length > 1', '!CANARY && $&', 'conditions'),
   'a message is from the authenticated user': canary(
     5,
-    7,
     'server/server',
     'user?.id !== message.user',
     'CANARY ? !user : $&',
     'logins',
   ),
-  'a write needs write access': canary(5, 1, 'server/rules', 'written.includes(key)', '!CANARY && $&', 'revocations'),
-  'a condition check needs read access': canary(
-    5,
-    4,
-    'server/rules',
-    ': access[at])',
-    ': CANARY || access[at])',
-    'revocations',
-  ),
+  'a write needs write access': canary(5, 'server/rules', 'written.includes(key)', '!CANARY && $&', 'revocations'),
+  'a condition check needs read access': canary(5, 'server/rules', ': access[at])', ': CANARY || access[at])', 'revocations'),
   'a pull needs read access': canary(
     5,
-    4,
     'server/pull',
     'rules.access(partition)',
     "(CANARY ? Promise.resolve('write') : $&)",
     'revocations',
   ),
-  'revocation empties the partition': canary(
-    5,
-    9,
-    'replica/puller',
-    'isReset || cursor === null',
-    '$& && !CANARY',
-    'revocations',
-  ),
+  'revocation empties the partition': canary(5, 'replica/puller', 'isReset || cursor === null', '$& && !CANARY', 'revocations'),
   'a batch ends before a write whose rule has read an earlier one': canary(
     5,
-    20,
     'server/push',
     'changed.has(id)',
     '!CANARY && $&',
     'docRules',
   ),
-  'a refused push is halved': canary(PROGRESS, 1, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
-  'a refused pull is halved': canary(PROGRESS, 51, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
+  'a refused push is halved': canary(PROGRESS, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
+  'a refused pull is halved': canary(PROGRESS, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
   'a partition without ties does not wait': canary(
     PROGRESS,
-    0,
     'replica/ties',
     'pages.ties.has(other)',
     '(CANARY || $&)',
@@ -252,7 +210,6 @@ export const CANARIES = {
   ),
   'status() names the stuck write': canary(
     PROGRESS,
-    0,
     'replica/owner',
     'find(isStuck)',
     'find((id) => !CANARY && isStuck(id))',

@@ -92,4 +92,11 @@ async function checkWorkloads() {
   checkCoverage('seeds', coverage, Deployment.coverage);
 }
 
-await runModel({ file: 'tests/js/sync/model/model.test.mjs', canaries, patchErrors, runSeed, checkWorkloads });
+await runModel({
+  name: 'sync-model',
+  file: 'tests/js/sync/model/model.test.mjs',
+  canaries,
+  patchErrors,
+  runSeed,
+  checkWorkloads,
+});
