@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { assertSize } from '../support/size-limits.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
 
-const CLIENT_BYTES_MAX = 600_000;
 const CONNECT = "import { connect } from 'snowglobe/cloudflare/client';";
 /** The imports of each client, and an expression that is 1 if it has reached the object. */
 const CLIENTS = {
@@ -42,10 +42,9 @@ before(async () => {
 after(() => workerd?.dispose());
 
 for (const name of Object.keys(CLIENTS)) {
-  test(`a Worker with only the entry ${name} is one script of less than 600 KB, and reaches an object`, async (t) => {
+  test(`a Worker with only the entry ${name} is one script within the size limit, and reaches an object`, async (t) => {
     const [bytes, ...others] = bundles[name].map(({ contents }) => Buffer.byteLength(contents));
-    t.diagnostic(`${bytes} bytes`);
-    assert.ok(bytes < CLIENT_BYTES_MAX, `${bytes} bytes`);
+    assertSize(t, 'client Worker', bytes);
     assert.deepEqual([others, await get(`${name}/`)], [[], 1]);
   });
 }

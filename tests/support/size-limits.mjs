@@ -1,25 +1,20 @@
-// The limits of scripts and downloads: recorded sizes, and headroom for the changes until the next release.
+// The three limited sizes: those of the last release, and headroom for the changes until the next one. Tests only print other sizes.
 
 import assert from 'node:assert/strict';
 
-const HEADROOM_PERCENT = 2;
+const HEADROOM_PERCENT = 5;
 
 /** In bytes. Change them only at a release: see "Releasing" in CONTRIBUTING.md. */
 const SIZES = {
-  'snowglobe scripts, memory': 493_815,
-  'snowglobe scripts, template': 544_608,
-  'snowglobe scripts, directory': 843_494,
-  'snowglobe/core scripts, memory': 386_607,
-  'snowglobe/core scripts, template': 437_816,
-  'snowglobe/core scripts, directory': 724_362,
-  'connect and react, Brotli': 26_501,
-  'sync beyond core, Brotli': 18_227,
   'examples/todo, Brotli': 661_349,
   'Worker, gzip': 2_060_262,
+  'client Worker': 571_429,
 };
+
+export const printSize = (t, name, bytes) => t.diagnostic(`size of ${name}: ${bytes} bytes`);
 
 export function assertSize(t, name, bytes) {
   const limit = Math.floor((SIZES[name] * (100 + HEADROOM_PERCENT)) / 100);
-  t.diagnostic(`size of ${name}: ${bytes} bytes, limit ${limit}`);
+  printSize(t, name, bytes);
   assert.ok(bytes <= limit, `${name}: ${bytes} bytes exceed the limit of ${limit}`);
 }

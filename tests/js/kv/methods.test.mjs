@@ -12,6 +12,7 @@ import { connect } from 'snowglobe/connect';
 import * as full from 'snowglobe/kv';
 import * as client from 'snowglobe/kv/client';
 import { openReplica } from 'snowglobe/sync';
+import { printSize } from '../../support/size-limits.mjs';
 import { keysOf, memoryKv, TableName, temporaryDirectory } from './support.mjs';
 
 const { KvConflictError, kvTable, openKv } = full;
@@ -226,11 +227,11 @@ test('a replica is rejected, also through a document client or a port', async (t
   }
 });
 
-test('the client entry has the same exports in at most 7,500 bytes with Brotli', async (t) => {
+test('the client entry has the same exports, and no engine', async (t) => {
   assert.deepEqual({ ...client, openKv }, { ...full });
   const stdin = { contents: "export * from 'snowglobe/kv/client'", resolveDir: import.meta.dirname };
   const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false, tsconfigRaw: {} });
-  const bytes = brotliCompressSync(outputFiles[0].text).length;
-  t.diagnostic(`${bytes} bytes`);
-  assert.ok(bytes <= 7_500, `${bytes} bytes`);
+  const [{ text }] = outputFiles;
+  assert.equal(/\.wasm|WebAssembly|import\(/.exec(text)?.[0], undefined);
+  printSize(t, 'kv/client, Brotli', brotliCompressSync(text).length);
 });

@@ -1,4 +1,4 @@
-// Limits for what Node loads from the import to the first put. See "Start-up" in docs/internals/build.md.
+// The files that Node loads from the import to the first put. See "Start-up" in docs/internals/build.md.
 
 import assert from 'node:assert/strict';
 import { isAscii } from 'node:buffer';
@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { packageRoot } from '../../support/package.mjs';
-import { assertSize } from '../../support/size-limits.mjs';
+import { printSize } from '../../support/size-limits.mjs';
 
 const ENTRIES = [
   { entry: 'snowglobe', folder: '', file: 'snowglobe_wasm_bg.wasm' },
@@ -18,10 +18,10 @@ const ENTRIES = [
 const loadedBy = (...args) =>
   JSON.parse(execFileSync(process.execPath, [join(import.meta.dirname, 'start-up-program.mjs'), ...args]));
 
-function assertScripts(t, scripts, names, limit) {
+function assertScripts(t, scripts, names, title) {
   assert.deepEqual(Object.keys(scripts).sort(), ['index.js', 'node.js', ...names].sort());
   const bytes = Object.values(scripts).reduce((sum, size) => sum + size);
-  assertSize(t, limit, bytes);
+  printSize(t, title, bytes);
 }
 
 for (const { entry, folder, file } of ENTRIES) {

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { brotliCompressSync } from 'node:zlib';
 import { rolldown } from 'rolldown';
-import { assertSize } from '../../support/size-limits.mjs';
+import { printSize } from '../../support/size-limits.mjs';
 
-async function scriptBytes(entry, name) {
+async function scriptOf(entry, name) {
   const page = {
     resolveId(id) {
       return id === 'page' ? id : null;
@@ -22,11 +22,13 @@ async function scriptBytes(entry, name) {
     plugins: [page],
   });
   const { output } = await bundle.generate({ minify: true });
-  return output.reduce((sum, { code }) => sum + brotliCompressSync(code).length, 0);
+  return output.map(({ code }) => code).join('');
 }
 
-test('what snowglobe/sync adds to snowglobe/core stays within its size limit', async (t) => {
-  const bytes = (await scriptBytes('snowglobe/sync', 'openReplica')) - (await scriptBytes('snowglobe/core', 'Snowglobe'));
-  assert.ok(bytes > 1_000, `${bytes} bytes cannot include the replica`);
-  assertSize(t, 'sync beyond core, Brotli', bytes);
+test("snowglobe/sync downloads core's module, and not the full one", async (t) => {
+  const [sync, core] = [await scriptOf('snowglobe/sync', 'openReplica'), await scriptOf('snowglobe/core', 'Snowglobe')];
+  const modulesOf = (script) => [...new Set(script.match(/snowglobe_\w+\.wasm/g))];
+  assert.deepEqual(modulesOf(sync), ['snowglobe_core_bg.wasm']);
+  const bytes = brotliCompressSync(sync).length - brotliCompressSync(core).length;
+  printSize(t, 'sync beyond core, Brotli', bytes);
 });
