@@ -1,11 +1,12 @@
-// The database beside an application's own use of its Durable Object, in workerd. `SEEDS=300` runs more histories, from `FIRST_SEED` on.
+// The database beside an application's own use of its Durable Object, in workerd. See seeds.mjs for more histories.
 
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
+import { after, before } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from '../connect/workers.mjs';
+import { describe, range, seededSuites, test } from './seeds.mjs';
 
-const FIRST_SEED = Number(process.env.FIRST_SEED ?? 0);
-const SEEDS = Number(process.env.SEEDS ?? 8);
+const seeded = seededSuites('application.test.mjs');
 const MISSING = /has had tables, but the journal that created them is missing/;
 const DAY_MS = 24 * 3_600_000;
 
@@ -42,8 +43,6 @@ function tenant(binding, settings = {}) {
     passDay: () => send([], DAY_MS),
   };
 }
-
-const range = (from, count) => Array.from({ length: count }, (_, at) => from + at);
 
 /** The operations that write so many items from an id on. */
 const writes = (from, count, { version = 1, bytes = 1_000, size = 25 } = {}) =>
@@ -230,6 +229,5 @@ describe('an object that has lost its journal', () => {
   });
 });
 
-describe('a seeded history loses nothing, and no request hangs', () => {
-  for (const seed of range(FIRST_SEED, SEEDS)) test(`seed ${seed}`, () => post({ seed }));
-});
+// The reduced seeds have each class of object, both layouts, encryption and an archive.
+seeded('a seeded history loses nothing, and no request hangs', scaled([0, 3, 4, 6], range(0, 8)), (seed) => post({ seed }));

@@ -1,17 +1,17 @@
-// A request that workerd terminates, as at its CPU limit, harms no later one. `SEEDS=300` runs more histories, from `FIRST_SEED` on.
+// A request that workerd terminates, as at its CPU limit, harms no later one. See seeds.mjs for more histories.
 
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
+import { after, before } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { crossingOf } from './crossings.mjs';
 import { randomOf } from './random.mjs';
+import { describe, range, requiresCoverage, seededSuites, test } from './seeds.mjs';
 
 // A closure that waits for V8's background compiler keeps its wasm instance alive, for seconds on a busy machine.
 process.env.MINIFLARE_WORKERD_V8_FLAGS = '--expose-gc --no-concurrent-recompilation';
 const { bundle, here, json, startWorkerd, worker } = await import('../connect/workers.mjs');
 
-const range = (from, count) => Array.from({ length: count }, (_, at) => from + at);
-
-const SEEDS = range(Number(process.env.FIRST_SEED ?? 0), Number(process.env.SEEDS ?? 2));
+const seeded = seededSuites('termination.test.mjs');
 const TENANTS = 3;
 const IN_WASM = ['import', 1];
 const TERMINATED = { error: 'terminated' };
@@ -152,42 +152,34 @@ test('idle neighbours keep no interrupted instance alive', async () => {
   for (const db of shared) assert.deepEqual(await db('scan'), { value: { 1: 1 } });
 });
 
-describe('a database on R2 applies each acknowledged write once', () => {
-  for (const seed of SEEDS) {
-    test(`writes of seed ${seed}`, async () => {
-      const [random, db] = [randomOf(seed), database('r2')];
-      const acknowledged = [];
-      if (random.chance(0.7)) await db('scan');
-      for (const step of range(0, 3)) {
-        const ids = range(step * 10, 1 + random.below(4));
-        const isOwn = random.chance(0.7);
-        const writes = ids.map((id, at) => db('add', { id, crossing: isOwn && at === 0 && crossingOf(random) }));
-        if (!isOwn) await terminateTenant();
-        for (const [at, { error }] of (await Promise.all(writes)).entries()) {
-          if (error === undefined) acknowledged.push(ids[at]);
-          else assert.match(error, /^(terminated|InternalServerError)/);
-        }
-        assert.deepEqual(await db('add', { id: step * 10 + 9 }), {});
-        acknowledged.push(step * 10 + 9);
-      }
-      for (const _ of ['as it is', 'reopened']) {
-        const { value } = await db('scan');
-        for (const id of [...acknowledged, ...Object.keys(value)]) assert.equal(value[id], 1, `item ${id}`);
-        assert.deepEqual(await db('close'), {});
-      }
-    });
+seeded('a database on R2 applies each acknowledged write once', [0, 1], async (seed) => {
+  const [random, db] = [randomOf(seed), database('r2')];
+  const acknowledged = [];
+  if (random.chance(0.7)) await db('scan');
+  for (const step of range(0, 3)) {
+    const ids = range(step * 10, 1 + random.below(4));
+    const isOwn = random.chance(0.7);
+    const writes = ids.map((id, at) => db('add', { id, crossing: isOwn && at === 0 && crossingOf(random) }));
+    if (!isOwn) await terminateTenant();
+    for (const [at, { error }] of (await Promise.all(writes)).entries()) {
+      if (error === undefined) acknowledged.push(ids[at]);
+      else assert.match(error, /^(terminated|InternalServerError)/);
+    }
+    assert.deepEqual(await db('add', { id: step * 10 + 9 }), {});
+    acknowledged.push(step * 10 + 9);
+  }
+  for (const _ of ['as it is', 'reopened']) {
+    const { value } = await db('scan');
+    for (const id of [...acknowledged, ...Object.keys(value)]) assert.equal(value[id], 1, `item ${id}`);
+    assert.deepEqual(await db('close'), {});
   }
 });
 
-describe('seeded histories of several tenants lose nothing', () => {
-  for (const seed of SEEDS) {
-    test(`seed ${seed}`, async (t) => {
-      const { created } = await post('instances');
-      await Promise.all(range(seed * TENANTS, TENANTS).map((seed) => post('', { seed, hasTerminations: true })));
-      await assertOneInstance();
-      const interrupted = (await post('instances')).created - created;
-      t.diagnostic(`${interrupted} instances were interrupted`);
-      assert.ok(interrupted > 0);
-    });
-  }
+seeded('seeded histories of several tenants lose nothing', scaled([0], [0, 1]), async (seed, t) => {
+  const { created } = await post('instances');
+  await Promise.all(range(seed * TENANTS, TENANTS).map((seed) => post('', { seed, hasTerminations: true })));
+  await assertOneInstance();
+  const interrupted = (await post('instances')).created - created;
+  t.diagnostic(`${interrupted} instances were interrupted`);
+  if (requiresCoverage) assert.ok(interrupted > 0);
 });

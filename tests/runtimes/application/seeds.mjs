@@ -1,0 +1,28 @@
+// Selects the tests of a run. `SEEDS=300` runs so many seeds. With `FIRST_SEED`, they start there, and are the only tests.
+
+import * as runner from 'node:test';
+
+const { FIRST_SEED, SEEDS } = process.env;
+
+export const range = (from, count) => Array.from({ length: count }, (_, at) => from + at);
+
+/** Whether the run has the default seeds, which must reach certain states. */
+export const requiresCoverage = FIRST_SEED === undefined && SEEDS === undefined;
+
+/** These register the tests without a seed. */
+export const { describe, test } = FIRST_SEED === undefined ? runner : { describe() {}, test() {} };
+
+/** Returns a function that registers a suite of `file`, with a test for each seed. */
+export const seededSuites = (file) => (title, defaults, run) =>
+  runner.describe(title, () => {
+    for (const seed of requiresCoverage ? defaults : range(Number(FIRST_SEED ?? 0), Number(SEEDS ?? defaults.length))) {
+      runner.test(`seed ${seed}`, async (t) => {
+        try {
+          await run(seed, t);
+        } catch (error) {
+          console.log(`repeat with: FIRST_SEED=${seed} SEEDS=1 node tests/runtimes/application/${file}`);
+          throw error;
+        }
+      });
+    }
+  });
