@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { inEachBrowser, PAGE } from '../support/browsers.mjs';
+import { inAllEngines, PAGE } from '../support/browsers.mjs';
 import { attribute, key } from '../support/definitions.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { packedProject } from '../support/packed.mjs';
@@ -52,7 +52,7 @@ async function load(module) {
     new Promise((resolve, reject) => db.live({ TableName: 'Note' }, ({ Count }) => resolve(Count), reject));
 }
 
-inEachBrowser('handles', (browser) => {
+inAllEngines('handles', (browser) => {
   async function open(t, module, pages = PAGES) {
     const site = await servePages(packageRoot, pages);
     t.after(() => site.stop());

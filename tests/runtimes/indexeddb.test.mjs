@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { storageTests } from 'snowglobe/testing';
 import { compiled } from '../../scripts/lib/paths.mjs';
-import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, serveSite } from '../support/browsers.mjs';
 
 /** Runs in a page: opens `store`, and notes its `connections`. */
 async function openStore() {
@@ -50,7 +50,7 @@ async function openStore() {
 
 const TAKEN = [true, 'StorageError', 'taken'];
 
-inEachBrowser('IndexedDB', (browser) => {
+inAllEngines('IndexedDB', (browser) => {
   const inPage = (title, body) =>
     browser.test(title, async (t) => {
       const page = await browser.open((await serveSite(t, {}, compiled)).address);

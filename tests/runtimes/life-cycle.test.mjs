@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { inEachBrowser, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, PAGE, serveSite } from '../support/browsers.mjs';
 import { movieSample } from '../support/movie-sample.mjs';
 import { movieStepCount } from './movie-workload.mjs';
 
@@ -95,7 +95,7 @@ async function idsAfterReload(tab) {
   return ids(tab);
 }
 
-inEachBrowser('the life cycle', (browser) => {
+inAllEngines('the life cycle', (browser) => {
   /** Goes back, and returns whether the page was restored. WebKit caches a page that holds locks; the others may load it again. */
   async function back(tab) {
     await tab.back();

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { compiled } from '../../scripts/lib/paths.mjs';
 import { Tab } from '../support/browsers/tab.mjs';
-import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, serveSite } from '../support/browsers.mjs';
 import { launchChromium } from '../support/chromium.mjs';
 import { attribute, key } from '../support/definitions.mjs';
 
@@ -77,7 +77,7 @@ async function siteOf(t, root) {
   return (await serveSite(t, { '/worker.js': worker }, root)).address;
 }
 
-inEachBrowser('OPFS', (browser) => {
+inAllEngines('OPFS', (browser) => {
   browser.test('a page is told to use a worker', async (t) => {
     const tab = await browser.open(await siteOf(t));
     const opening = tab.evaluate(async () => (await import('snowglobe')).Snowglobe.open({ storage: 'opfs' }));

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { compiled } from '../../scripts/lib/paths.mjs';
-import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, serveSite } from '../support/browsers.mjs';
 
 const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
 
@@ -116,4 +116,4 @@ function defineTests(browser) {
   });
 }
 
-inEachBrowser('A quota of 10 MiB', defineTests, { quotaBytes: 10 * 1024 * 1024 });
+inAllEngines('A quota of 10 MiB', defineTests, { quotaBytes: 10 * 1024 * 1024 });

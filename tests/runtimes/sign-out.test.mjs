@@ -1,7 +1,7 @@
 // Signing out in every browser, with `Clear-Site-Data` or with `Snowglobe.delete()`: the next user gets none of the data.
 
 import assert from 'node:assert/strict';
-import { inEachBrowser, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, PAGE, serveSite } from '../support/browsers.mjs';
 import { NOTES } from '../support/life-cycle.mjs';
 import { files } from '../support/web-guide.mjs';
 
@@ -59,7 +59,7 @@ async function deleteUntilReloaded(tab, storage) {
   await tab.waitFor(() => globalThis.db === undefined);
 }
 
-inEachBrowser('signing out', (browser) => {
+inAllEngines('signing out', (browser) => {
   const withTwoTabs = (title, path, body) =>
     browser.test(title, async (t) => {
       const { address } = await serveSite(t, PAGES);

@@ -1,7 +1,7 @@
 // Upgrades, deletion and persistent storage in every browser.
 
 import assert from 'node:assert/strict';
-import { inEachBrowser, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, PAGE, serveSite } from '../support/browsers.mjs';
 import { indexedNotes, NOTES } from '../support/life-cycle.mjs';
 
 /** Runs in a page: starts to open the database. Its upgrade writes an item, and with `isHeld` never ends. */
@@ -43,7 +43,7 @@ const WORKER = `
   db.on('versionchange', () => {});
   db.serve(globalThis);`;
 
-inEachBrowser('upgrades and deletion', (browser) => {
+inAllEngines('upgrades and deletion', (browser) => {
   browser.test('tabs upgrade once, repeat an interrupted upgrade, and are closed by a deletion', async (t) => {
     const { address } = await serveSite(t);
     const [a, b, c] = [await browser.open(address), await browser.open(address), await browser.open(address)];

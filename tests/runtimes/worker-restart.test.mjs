@@ -1,7 +1,7 @@
 // A page with a worker in the back/forward cache. Of the tested browsers, only WebKit caches a page whose worker holds locks.
 
 import assert from 'node:assert/strict';
-import { inEachBrowser, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, PAGE, serveSite } from '../support/browsers.mjs';
 import { NOTES } from '../support/life-cycle.mjs';
 
 /** After the message `hold`, it has a transaction that never ends. After `stall`, it stores relaxed writes only in a flush. */
@@ -52,7 +52,7 @@ const add = (tab) => tab.evaluate(() => add());
 /** The write is queued while the new worker starts. */
 const addOnReturn = (tab) => tab.evaluate(() => addEventListener('pageshow', () => (globalThis.queued = add())));
 
-inEachBrowser('a worker in the back/forward cache', (browser) => {
+inAllEngines('a worker in the back/forward cache', (browser) => {
   if (browser.name !== 'WebKit') return;
 
   async function open(t, options = {}) {

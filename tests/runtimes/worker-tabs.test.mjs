@@ -1,7 +1,7 @@
 // The same worker in several tabs, on IndexedDB and OPFS. WebKitGTK has no OPFS.
 
 import assert from 'node:assert/strict';
-import { inEachBrowser, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, PAGE, serveSite } from '../support/browsers.mjs';
 import { NOTES } from '../support/life-cycle.mjs';
 
 /** Its name has the options. `block()` stops its event loop until the test opens the gate. */
@@ -53,7 +53,7 @@ async function assertClosed(tabs, newVersion) {
   for (const tab of tabs) assert.deepEqual(await tab.waitFor(() => events.length > 0 && events), [newVersion]);
 }
 
-inEachBrowser('a worker in each tab', (browser) => {
+inAllEngines('a worker in each tab', (browser) => {
   /** The first tab is the leader, and the others are queued in their order. */
   async function siteOf(t, count, options, prepare = () => {}) {
     const gate = { body: 'closed' };

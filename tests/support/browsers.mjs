@@ -1,6 +1,7 @@
-// Runs the same tests in Chromium, Firefox and WebKit. `BROWSERS=firefox,webkit` selects some of them.
+// Runs the same tests in several browsers. `inEachBrowser` uses only Chromium, and `inAllEngines` also Firefox and WebKit: it is for tests
+// of storage, locks and the page life cycle. `TEST_SCALE=full` runs both in all three, and `BROWSERS=firefox,webkit` in the named ones.
 //
-//   inEachBrowser('reloading', (browser) => {
+//   inAllEngines('reloading', (browser) => {
 //     browser.test('keeps an item', async (t) => {
 //       const site = await serveSite(t);
 //       const tab = await browser.open(site.address);
@@ -11,12 +12,14 @@
 import { after, describe, test } from 'node:test';
 import { BROWSER_NAMES, browsersAreRequired, findBrowser, missingBrowser } from '../../scripts/setup/browser.mjs';
 import { PendingCalls, section } from './browsers/evidence.mjs';
-import { launchChromium, launchFirefox } from './browsers/puppeteer.mjs';
+import { launchFirefox } from './browsers/firefox-profile.mjs';
+import { launchChromium } from './browsers/puppeteer.mjs';
 import { startSink } from './browsers/sink.mjs';
 import { Tab } from './browsers/tab.mjs';
 import { launchWebKit } from './browsers/webkit.mjs';
 import { packageRoot } from './package.mjs';
 import { servePages } from './page-server.mjs';
+import { scaled } from './scale.mjs';
 
 const LAUNCHERS = { Chromium: launchChromium, Firefox: launchFirefox, WebKit: launchWebKit };
 const TEST_TIMEOUT_MS = 300_000;
@@ -118,13 +121,17 @@ class Browser {
   }
 }
 
-/** Calls `define` with each browser, inside a suite of its own. Define the tests with `browser.test`. WebKit ignores `options.quotaBytes`. */
-export function inEachBrowser(title, define, options = {}) {
+/** The browsers that BROWSERS names, or else `defaults`. */
+function selectedBrowsers(defaults) {
   const selected = process.env.BROWSERS?.toLowerCase().split(',');
-  const unknown = selected?.find((name) => !BROWSER_NAMES.some((known) => known.toLowerCase() === name));
+  if (selected === undefined) return defaults;
+  const unknown = selected.find((name) => !BROWSER_NAMES.some((known) => known.toLowerCase() === name));
   if (unknown !== undefined) throw new Error(`BROWSERS has "${unknown}". Choose from ${BROWSER_NAMES.join(', ')}`);
-  for (const name of BROWSER_NAMES) {
-    if (selected?.includes(name.toLowerCase()) === false) continue;
+  return BROWSER_NAMES.filter((name) => selected.includes(name.toLowerCase()));
+}
+
+function inBrowsers(defaults, title, define, options = {}) {
+  for (const name of selectedBrowsers(defaults)) {
     describe(`${title} in ${name}`, () => {
       const browser = new Browser(name, options);
       after(() => browser.quit());
@@ -132,3 +139,10 @@ export function inEachBrowser(title, define, options = {}) {
     });
   }
 }
+
+/** Calls `define` with each browser, inside a suite of its own. Define the tests with `browser.test`. WebKit ignores `options.quotaBytes`. */
+export const inAllEngines = (title, define, options) => inBrowsers(BROWSER_NAMES, title, define, options);
+
+/** Like `inAllEngines` at full scale. Otherwise it uses only Chromium. */
+export const inEachBrowser = (title, define, options) =>
+  inBrowsers(scaled(['Chromium'], BROWSER_NAMES), title, define, options);

@@ -1,10 +1,6 @@
 // Headless Chromium and Firefox, driven by Puppeteer.
 
-import { rmSync } from 'node:fs';
-import { cp, mkdtemp } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
 import { OMNIBOX_FEATURES, QUIET } from '../../../scripts/lib/chromium.mjs';
 import { LOG_LINES_MAX } from './evidence.mjs';
 
@@ -63,16 +59,6 @@ export const launchChromium = ({ CHROMIUM }, sinkPort, { quotaBytes }) =>
     },
     quotaBytes && ((browser, url) => overrideQuota(browser, url, quotaBytes)),
   );
-
-/** Starts on a copy of FIREFOX_PROFILE, if the test command has created one. */
-export async function launchFirefox(programs, sinkPort, options) {
-  const { FIREFOX_PROFILE } = process.env;
-  if (FIREFOX_PROFILE === undefined) return startFirefox(programs, sinkPort, options);
-  const userDataDir = await mkdtemp(join(tmpdir(), 'snowglobe-firefox-'));
-  process.once('exit', () => rmSync(userDataDir, { recursive: true, force: true, maxRetries: 20 }));
-  await cp(FIREFOX_PROFILE, userDataDir, { recursive: true, filter: (path) => basename(path) !== 'lock' });
-  return startFirefox(programs, sinkPort, { ...options, userDataDir });
-}
 
 export const startFirefox = ({ FIREFOX }, sinkPort, { quotaBytes, userDataDir }) =>
   launch({
