@@ -1,7 +1,10 @@
 // Makes the reads of segments complete in random order, fail, or never settle. patches.mjs puts it between the read deadline and any adapter.
 
 import { DiskError } from './disk.mjs';
+import { host } from './host.mjs';
 
+/** The default of `readTimeoutMs`. */
+export const READ_TIMEOUT_MS = 30_000;
 /** Far more than the calls of a burst need. */
 const READS_MAX = 10_000;
 const SEGMENT_KEY = /\/segment\/\w+-\w+-/;
@@ -45,13 +48,20 @@ export class ReadFaults {
       this.hung += 1;
       world.count('hung reads');
       world.detail(`a read of ${key} never settles`);
+      this.#noteInFlight(world.options.readTimeoutMs ?? READ_TIMEOUT_MS);
       return new Promise(() => {});
     }
+    const ms = world.random.next() ** 3 * delayMs;
+    this.#noteInFlight(ms);
     // The delay comes first, so that a segment that is deleted too early is missing.
-    await pause(world.random.next() ** 3 * delayMs);
+    await pause(ms);
     if (!world.chance(failures)) return start();
     this.failed += 1;
     world.detail(`a read of ${key} fails`);
     throw new DiskError('the read failed');
+  }
+
+  #noteInFlight(ms) {
+    this.#world.faultyReadsEndMs = Math.max(this.#world.faultyReadsEndMs, host.elapsed + ms);
   }
 }

@@ -3,7 +3,7 @@
 import { audit } from './audit.mjs';
 import { host } from './host.mjs';
 import { switches } from './patches.mjs';
-import { ReadFaults } from './read-faults.mjs';
+import { READ_TIMEOUT_MS, ReadFaults } from './read-faults.mjs';
 import { tick } from './register.mjs';
 import { Client } from './requests.mjs';
 import { addReplica, toggle } from './schema.mjs';
@@ -12,8 +12,6 @@ export const MB = 1024 * 1024;
 /** `Blobs` has so many items of this size. */
 export const BLOBS = 40;
 export const BLOB_BYTES = 50_000;
-/** The default of `readTimeoutMs`. */
-const READ_TIMEOUT_MS = 30_000;
 
 const range = (count, first = 0) => Array.from({ length: count }, (_, at) => first + at);
 const busyTables = (world) => world.tables.filter(({ name }) => name !== 'Blobs');

@@ -51,6 +51,8 @@ export class World {
   callsUntilCrash = Number.POSITIVE_INFINITY;
   /** Whether reads are failing, or may still time out. */
   hasReadFaults = false;
+  /** When the last read that was delayed, failed or hung by read-faults.mjs ends or times out. */
+  faultyReadsEndMs = Number.NEGATIVE_INFINITY;
   isStopped = false;
   trace = [];
   /** How often the run has reached each situation that it is meant to test. */

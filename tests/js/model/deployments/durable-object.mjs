@@ -9,8 +9,8 @@ import { clientOf } from '../steps.mjs';
 
 export default class DurableObject extends ObjectDeployment {
   static seeds = 15;
-  /** A reload fails while `onStream()` waits for it. A transaction is rolled back between a check and its write. */
-  static regressionSeeds = [1009, 2004];
+  /** A checkpoint meets a lasting read fault. A reload fails while `onStream()` waits for it. A transaction is rolled back between a check and its write. */
+  static regressionSeeds = [126, 1009, 2004];
   static capabilities = [
     ...super.capabilities,
     ...capabilitiesOf('object', {
@@ -44,8 +44,8 @@ export default class DurableObject extends ObjectDeployment {
 
   check(object) {
     super.check(object);
-    // The stream handler retries a failed read on a short timer.
-    if (host.elapsed - this.faults.storageFaultMs <= 250) return;
+    // A read in flight has a deadline, and may belong to a checkpoint instead of a request. The stream handler retries it on a short timer.
+    if (host.elapsed - Math.max(this.faults.storageFaultMs, this.world.faultyReadsEndMs) <= 250) return;
     // Injected delays of reads and aborts use the object's timers.
     if (this.world.has.callOrder || this.world.hasReadFaults) return;
     // A write that hangs has a deadline.
