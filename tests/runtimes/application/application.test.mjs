@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before } from 'node:test';
 import { scaled } from '../../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from '../connect/workers.mjs';
-import { describe, range, seededSuites, test } from './seeds.mjs';
+import { describe, range, requiresCoverage, seededSuites, test } from './seeds.mjs';
 
 const seeded = seededSuites('application.test.mjs');
 const MISSING = /has had tables, but the journal that created them is missing/;
@@ -13,7 +13,10 @@ const DAY_MS = 24 * 3_600_000;
 let workerd;
 before(async () => {
   const modules = await bundle({ entryPoints: [here('../application/worker.mjs')] });
-  const options = worker(modules, ['Shop', 'Plain', 'Gate'], { r2Buckets: ['ARCHIVE'] });
+  const options = worker(modules, ['Shop', 'Plain', 'Gate', 'Store'], {
+    r2Buckets: ['ARCHIVE'],
+    compatibilityFlags: ['nodejs_als'],
+  });
   options.durableObjects.LEGACY = { className: 'Legacy' };
   workerd = startWorkerd(options);
 });
@@ -231,3 +234,27 @@ describe('an object that has lost its journal', () => {
 
 // The reduced seeds have each class of object, both layouts, encryption and an archive.
 seeded('a seeded history loses nothing, and no request hangs', scaled([0, 3, 4, 6], range(0, 8)), (seed) => post({ seed }));
+
+const STORE_STATES = [
+  'a call beside a held one',
+  'a listing beside a held call',
+  'a close beside a held call',
+  'an overtaking call',
+  'a reset of the caller',
+  'a failed call',
+];
+const reached = [];
+
+seeded("another object's store keeps its order, and no call hangs", range(0, scaled(8, 40)), async (seed) => {
+  reached.push(...(await post({ seed, isStoreOnly: true })));
+});
+
+if (requiresCoverage) {
+  test("the store's histories reach each state", (t) => {
+    for (const state of STORE_STATES) {
+      const rounds = reached.filter((other) => other === state).length;
+      t.diagnostic(`${state}: ${rounds} rounds`);
+      assert.ok(rounds > 0, `no round has ${state}`);
+    }
+  });
+}

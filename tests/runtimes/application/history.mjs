@@ -4,8 +4,10 @@ import { connect } from 'snowglobe/cloudflare';
 import { crossingOf } from './crossings.mjs';
 import { configure, REQUESTS, restart, world } from './objects.mjs';
 import { randomOf } from './random.mjs';
+import { StoreRounds } from './store-rounds.mjs';
 
 const STEPS = 14;
+const STORE_STEPS = 12;
 const LANES = 3;
 const ITEMS = 900;
 const BATCH = 25;
@@ -46,7 +48,9 @@ export class History {
       isEncrypted: random.chance(0.3),
       hasArchive: binding !== 'PLAIN' && random.chance(0.25),
       cacheBytes: random.pick(64 * 1024, 2 ** 20, undefined),
+      store: this.name,
     };
+    this.store = new StoreRounds(env, this.name, seed);
     for (const name of [this.name, `${this.name}-copy`]) configure(this.namespace, name, this.settings);
     this.log.push(`${binding} ${JSON.stringify(this.settings)}`);
   }
@@ -219,6 +223,7 @@ export class History {
     for (const request of requests)
       if (request.at) request.operations = request.operations.filter(([name]) => name !== 'sleep');
     last.isAlarm = event === 'alarm' && this.binding !== 'PLAIN' && last.within !== 'client';
+    this.store.addTo(requests);
     await this.#sendAll(requests, event === 'reset');
     if (event === 'reset') await restart(this.namespace, this.name);
   }
@@ -229,6 +234,7 @@ export class History {
     this.log.push('terminate');
     const requests = Array.from({ length: 1 + random.below(LANES) }, (_, lane) => this.#request(lane, undefined));
     Object.assign(requests.at(-1), { within: 'reset', end: undefined, at: [0, 0], crossing: crossingOf(random) });
+    this.store.addTo(requests);
     await this.#sendAll(requests, true);
     await restart(this.namespace, this.name);
     if (random.chance(0.3)) {
@@ -241,13 +247,17 @@ export class History {
   }
 
   async #sendAll(requests, isReset = false) {
-    for (const { operations, ...request } of requests)
+    for (const { operations, earlierCalls, ...request } of requests)
       this.log.push(
         `  ${JSON.stringify(request)} ${operations
           .map(([name]) => name)
           .join(' ')
           .replace(/(write )(write )+/g, 'writes ')}`,
       );
+    await this.store.during(() => this.#sendAndApply(requests, isReset));
+  }
+
+  async #sendAndApply(requests, isReset) {
     const outcomes = await Promise.allSettled(requests.map((request) => this.#send(request)));
     for (const [at, { status, value, reason }] of outcomes.entries()) {
       check(status === 'fulfilled' || (isReset && !/waited for too long/.test(reason)), `lane ${at} has failed: ${reason}`);
@@ -288,9 +298,26 @@ export class History {
     await this.namespace.getByName(`${this.name}-copy`).destroy({ archive: 'delete' });
   }
 
+  async #storeStep() {
+    const isReset = this.random.chance(0.1);
+    await this.#sendAll(this.store.requests(isReset), isReset);
+    if (isReset) await restart(this.namespace, this.name);
+  }
+
+  /** A history of the store alone, which has many more calls and sections in the same time. */
+  async runStore() {
+    for (let step = 0; step < STORE_STEPS; step += 1) await unlessHung(this.#storeStep());
+    await this.#destroy();
+  }
+
   async run() {
     for (let step = 0; step < STEPS; step += 1) await unlessHung(this.#step(step === 0));
     await unlessHung(this.#finish());
+    await this.#destroy();
+  }
+
+  async #destroy() {
+    await this.store.destroy();
     if (this.binding !== 'PLAIN') await this.#object.destroy(this.settings.hasArchive ? { archive: 'delete' } : undefined);
   }
 }

@@ -5,6 +5,7 @@ import { DurableObjectStorage, R2Storage, Snowglobe } from 'snowglobe';
 import { SnowglobeObject } from 'snowglobe/cloudflare';
 import { attribute, key } from '../../support/definitions.mjs';
 import { terminateAt } from './crossings.mjs';
+import { StoreCaller } from './store-caller.mjs';
 
 export const TableName = 'Orders';
 export const TABLE = {
@@ -134,13 +135,14 @@ class Application {
   #onWrite;
 
   /** Call it before the database sees `ctx`. */
-  constructor(ctx, hasSqlite) {
+  constructor(ctx, env, hasSqlite) {
     const { storage } = ctx;
     Object.assign(this, { ctx, storage, hasSqlite });
     // It fails while the file is locked: see `restart`.
     if (hasSqlite) storage.kv.put('started', Math.random());
     else ctx.blockConcurrencyWhile(() => storage.put('started', Math.random()));
-    const { loadCrossings, isKept } = settings.get(String(ctx.id));
+    const { loadCrossings, isKept, store } = settings.get(String(ctx.id));
+    this.caller = new StoreCaller(env, store, ctx);
     // The host may evict an idle object at any time.
     if (isKept) world.kept.push(this);
     if (loadCrossings?.length > 0) terminateAt(loadCrossings.pop(), () => ctx.abort('terminated by the test'));
@@ -181,6 +183,8 @@ class Application {
         return [...(await storage.list({ prefix: 'note/' })).keys()].map((key) => Number(key.slice('note/'.length)));
       case 'errors':
         return world.errors.splice(0);
+      case 'store':
+        return this.caller.perform(argument);
       case 'sleep':
         return scheduler.wait(argument);
       case 'compact':
@@ -230,7 +234,7 @@ class Application {
   async #transact({ operations, end, at }) {
     let [results, isInterrupted] = [undefined, false];
     const failure = new Error('rolled back by the test');
-    const transaction = this.storage.transaction(async (handle) => {
+    const transaction = this.caller.within('transaction', async (handle) => {
       const interruption = at && this.#after(at);
       results = this.#performAll(operations, () => isInterrupted);
       await (at ? Promise.race([results, interruption]) : results);
@@ -244,12 +248,20 @@ class Application {
     return results;
   }
 
+  /** The store's `earlierCalls` begin outside the request's critical section. */
+  async run(request) {
+    void this.caller.perform(request.earlierCalls ?? []);
+    const results = await this.#runWithin(request);
+    if (request.operations.some(([name]) => name === 'store')) await this.caller.settle();
+    return results;
+  }
+
   /** Runs the operations of one request, inside what `within` names. */
-  run(request) {
+  #runWithin(request) {
     const { within, operations, at, crossing } = request;
     if (crossing) terminateAt(crossing, () => this.ctx.abort('terminated by the test'));
     if (within === 'transaction') return this.#transact(request);
-    if (within === 'block') return this.ctx.blockConcurrencyWhile(() => this.#performAll(operations));
+    if (within === 'block') return this.caller.within('block', () => this.#performAll(operations));
     if (within !== 'reset') return this.#performAll(operations);
     return Promise.race([this.#after(at), this.#performAll(operations)]).then(() => this.ctx.abort('reset by the test'));
   }
@@ -262,7 +274,7 @@ export class Shop extends SnowglobeObject {
   #application;
 
   constructor(ctx, env) {
-    const application = new Application(ctx, new.target.hasSqlite);
+    const application = new Application(ctx, env, new.target.hasSqlite);
     Shop.storageLayout = settings.get(String(ctx.id)).layout;
     super(ctx, env);
     this.#application = Object.assign(application, { object: this });
@@ -316,7 +328,7 @@ export class Plain extends DurableObject {
 
   constructor(ctx, env) {
     super(ctx, env);
-    this.#application = Object.assign(new Application(ctx, true), { object: this });
+    this.#application = Object.assign(new Application(ctx, env, true), { object: this });
     ctx.blockConcurrencyWhile(async () => {
       this.db = await Snowglobe.open({ ...optionsOf(ctx, env), storage: new DurableObjectStorage(ctx.storage) });
       this.doc = this.db.documentClient();

@@ -1,5 +1,6 @@
 // The Worker of termination.test.mjs. It adds clients and databases that outlive its requests, which `process.exit()` terminates.
 
+import './store-timers.mjs';
 import process from 'node:process';
 import { R2Storage, Snowglobe } from 'snowglobe';
 import { connect } from 'snowglobe/cloudflare';
@@ -8,6 +9,7 @@ import { configure, TABLE, TableName } from './objects.mjs';
 import application from './worker.mjs';
 
 export { Gate, Legacy, Plain, Shop } from './objects.mjs';
+export { Store } from './store-caller.mjs';
 
 watchCrossings();
 

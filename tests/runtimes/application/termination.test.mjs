@@ -19,7 +19,10 @@ const TERMINATED = { error: 'terminated' };
 let workerd;
 before(async () => {
   const modules = await bundle({ entryPoints: [here('../application/termination-worker.mjs')] });
-  const options = worker(modules, ['Shop', 'Plain', 'Gate'], { r2Buckets: ['ARCHIVE'], compatibilityFlags: ['nodejs_compat'] });
+  const options = worker(modules, ['Shop', 'Plain', 'Gate', 'Store'], {
+    r2Buckets: ['ARCHIVE'],
+    compatibilityFlags: ['nodejs_compat'],
+  });
   options.durableObjects.LEGACY = { className: 'Legacy' };
   workerd = startWorkerd(options);
 });

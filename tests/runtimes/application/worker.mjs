@@ -1,24 +1,27 @@
 // The Worker of application.test.mjs. A request has a seed, or the calls of a scenario.
 
+import './store-timers.mjs';
 import { History } from './history.mjs';
 import { configure, restart, world } from './objects.mjs';
 
 export { Gate, Legacy, Plain, Shop } from './objects.mjs';
+export { Store } from './store-caller.mjs';
 
-async function runHistory(env, seed, hasTerminations) {
+async function runHistory(env, { seed, hasTerminations, isStoreOnly }) {
   const history = new History(env, seed, hasTerminations);
   try {
-    await history.run();
-    return new Response('null');
+    await (isStoreOnly ? history.runStore() : history.run());
+    return Response.json(history.store.reached);
   } catch (error) {
-    return new Response([error.message, ...history.log].join('\n'), { status: 500 });
+    return new Response([error.message, ...history.log, ...history.store.log].join('\n'), { status: 500 });
   }
 }
 
 export default {
   async fetch(request, env) {
-    const { seed, hasTerminations, binding, name, settings, aheadMs = 0, calls } = await request.json();
-    if (seed !== undefined) return runHistory(env, seed, hasTerminations);
+    const body = await request.json();
+    if (body.seed !== undefined) return runHistory(env, body);
+    const { binding, name, settings, aheadMs = 0, calls } = body;
     configure(env[binding], name, settings);
     world.aheadMs += aheadMs;
     if (calls === undefined) return Response.json(await restart(env[binding], name));
