@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before } from 'node:test';
 import { scaled } from '../../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from '../connect/workers.mjs';
-import { describe, range, requiresCoverage, seededSuites, test } from './seeds.mjs';
+import { describe, range, requiresCoverage, seededSuites, steps, test } from './seeds.mjs';
 
 const seeded = seededSuites('application.test.mjs');
 const MISSING = /has had tables, but the journal that created them is missing/;
@@ -87,7 +87,7 @@ for (const [title, binding, settings] of KINDS) {
       const object = tenant(binding, settings);
       await object.perform(['errors'], ...writes(0, 50), ['compact'], ...writes(0, 50, { version: 2, size: 10 }));
       for (let step = 1, isInterrupted = true; isInterrupted; step += 1) {
-        for (const delay of [0, 7]) {
+        for (const delay of scaled([7 * (step % 2)], [0, 7])) {
           const request = { within: 'transaction', end: 'rollback', at: [step, delay] };
           const results = await object.call('run', { ...request, operations: [...writes(0, 25, { version: 2 }), ['compact']] });
           isInterrupted = results.at(-1).isLate;
@@ -103,9 +103,9 @@ for (const [title, binding, settings] of KINDS) {
 }
 
 describe('a critical section does not hang', () => {
-  async function large(binding, settings) {
+  async function large(binding, settings, items = 1_000) {
     const object = tenant(binding, { cacheBytes: 64 * 1024, ...settings });
-    await object.perform(...writes(0, 1_000, { bytes: 6_000 }), ['compact']);
+    await object.perform(...writes(0, items, { bytes: 6_000 }), ['compact']);
     await object.reset();
     return object;
   }
@@ -113,8 +113,10 @@ describe('a critical section does not hang', () => {
 
   for (const binding of ['SHOP', 'PLAIN', 'LEGACY']) {
     test(`beside cache misses, a verification or a timer of the application: ${binding}`, async () => {
-      const object = await large(binding);
-      const use = [['get', range(500, 100)], ...writes(0, 25), ['scan']];
+      // A verification pauses after 2 MB.
+      const items = scaled(400, 1_000);
+      const object = await large(binding, {}, items);
+      const use = [['get', range(scaled(300, 500), 100)], ...writes(0, 25), ['scan']];
       for (const within of ['transaction', 'block']) {
         await object.run({ operations: [['get', range(0, 300)], ['scan']] }, inside(within, ['sleep', 1], ...use));
         await object.run({ operations: [['verify']] }, inside(within, ['sleep', 1], ...use, ['verify']));
@@ -129,7 +131,7 @@ describe('a critical section does not hang', () => {
           inside(within, ...use, ['verify']),
         );
       }
-      await assertItems(object, 1_000);
+      await assertItems(object, items);
     });
   }
 
@@ -142,8 +144,8 @@ describe('a critical section does not hang', () => {
   });
 
   test('and other requests run during a verification', async () => {
-    const object = await large('SHOP');
-    await object.perform(...writes(1_000, 2_000, { bytes: 6_000 }));
+    const object = await large('SHOP', {}, scaled(400, 1_000));
+    await object.perform(...writes(1_000, scaled(800, 2_000), { bytes: 6_000 }));
     const [[, notes]] = await object.run({ operations: [['verify'], ['notes']] }, { operations: [['note', 7]] });
     assert.deepEqual(notes, [7]);
   });
@@ -233,7 +235,9 @@ describe('an object that has lost its journal', () => {
 });
 
 // The reduced seeds have each class of object, both layouts, encryption and an archive.
-seeded('a seeded history loses nothing, and no request hangs', scaled([0, 3, 4, 6], range(0, 8)), (seed) => post({ seed }));
+seeded('a seeded history loses nothing, and no request hangs', scaled([0, 3, 4, 6], range(0, 8)), (seed) =>
+  post({ seed, steps }),
+);
 
 const STORE_STATES = [
   'a call beside a held one',

@@ -6,7 +6,6 @@ import { configure, REQUESTS, restart, world } from './objects.mjs';
 import { randomOf } from './random.mjs';
 import { StoreRounds } from './store-rounds.mjs';
 
-const STEPS = 14;
 const STORE_STEPS = 12;
 const LANES = 3;
 const ITEMS = 900;
@@ -310,8 +309,8 @@ export class History {
     await this.#destroy();
   }
 
-  async run() {
-    for (let step = 0; step < STEPS; step += 1) await unlessHung(this.#step(step === 0));
+  async run(steps) {
+    for (let step = 0; step < steps; step += 1) await unlessHung(this.#step(step === 0));
     await unlessHung(this.#finish());
     await this.#destroy();
   }

@@ -1,6 +1,7 @@
 // Selects the tests of a run. `SEEDS=300` runs so many seeds. With `FIRST_SEED`, they start there, and are the only tests.
 
 import * as runner from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 
 const { FIRST_SEED, SEEDS } = process.env;
 
@@ -8,6 +9,9 @@ export const range = (from, count) => Array.from({ length: count }, (_, at) => f
 
 /** Whether the run has the default seeds, which must reach certain states. */
 export const requiresCoverage = FIRST_SEED === undefined && SEEDS === undefined;
+
+/** The length of a history. A shorter one is a prefix of the same steps, so the printed command still repeats it. */
+export const steps = requiresCoverage ? scaled(8, 14) : 14;
 
 /** These register the tests without a seed. */
 export const { describe, test } = FIRST_SEED === undefined ? runner : { describe() {}, test() {} };

@@ -5,7 +5,7 @@ import { after, before } from 'node:test';
 import { scaled } from '../../support/scale.mjs';
 import { crossingOf } from './crossings.mjs';
 import { randomOf } from './random.mjs';
-import { describe, range, requiresCoverage, seededSuites, test } from './seeds.mjs';
+import { describe, range, requiresCoverage, seededSuites, steps, test } from './seeds.mjs';
 
 // A closure that waits for V8's background compiler keeps its wasm instance alive, for seconds on a busy machine.
 process.env.MINIFLARE_WORKERD_V8_FLAGS = '--expose-gc --no-concurrent-recompilation';
@@ -180,7 +180,7 @@ seeded('a database on R2 applies each acknowledged write once', [0, 1], async (s
 
 seeded('seeded histories of several tenants lose nothing', scaled([0], [0, 1]), async (seed, t) => {
   const { created } = await post('instances');
-  await Promise.all(range(seed * TENANTS, TENANTS).map((seed) => post('', { seed, hasTerminations: true })));
+  await Promise.all(range(seed * TENANTS, TENANTS).map((seed) => post('', { seed, steps, hasTerminations: true })));
   await assertOneInstance();
   const interrupted = (await post('instances')).created - created;
   t.diagnostic(`${interrupted} instances were interrupted`);

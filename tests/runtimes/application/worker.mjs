@@ -7,10 +7,10 @@ import { configure, restart, world } from './objects.mjs';
 export { Gate, Legacy, Plain, Shop } from './objects.mjs';
 export { Store } from './store-caller.mjs';
 
-async function runHistory(env, { seed, hasTerminations, isStoreOnly }) {
+async function runHistory(env, { seed, steps, hasTerminations, isStoreOnly }) {
   const history = new History(env, seed, hasTerminations);
   try {
-    await (isStoreOnly ? history.runStore() : history.run());
+    await (isStoreOnly ? history.runStore() : history.run(steps));
     return Response.json(history.store.reached);
   } catch (error) {
     return new Response([error.message, ...history.log, ...history.store.log].join('\n'), { status: 500 });
