@@ -19,11 +19,14 @@ import { Tab } from './browsers/tab.mjs';
 import { launchWebKit } from './browsers/webkit.mjs';
 import { packageRoot } from './package.mjs';
 import { servePages } from './page-server.mjs';
-import { scaled } from './scale.mjs';
+import { isFullScale } from './scale.mjs';
 
 const LAUNCHERS = { Chromium: launchChromium, Firefox: launchFirefox, WebKit: launchWebKit };
 const TEST_TIMEOUT_MS = 300_000;
 const EVIDENCE_TIMEOUT_MS = 10_000;
+
+/** The option of a test in `inAllEngines` that does not depend on the engine. */
+export const ONLY_CHROMIUM = { engines: ['Chromium'] };
 
 /** An empty page that can `import('snowglobe')`. */
 export const PAGE = `<!doctype html><link rel="icon" href="data:,">
@@ -51,11 +54,16 @@ class Browser {
     this.name = name;
   }
 
-  /** Like `test` of node:test. The test's tabs are closed when it ends. If it fails or times out, it first reports their state. */
+  /**
+   * Like `test` of node:test. The test's tabs are closed when it ends. If it fails or times out, it first reports their state. The option
+   * `engines` lists the browsers that run it by default.
+   */
   test(title, ...rest) {
     const body = rest.pop();
+    const { engines = BROWSER_NAMES, ...given } = rest[0] ?? {};
+    if (!selectedBrowsers(engines).includes(this.name)) return;
     const isSkipped = findBrowser(this.name) === undefined && !browsersAreRequired();
-    const options = { timeout: TEST_TIMEOUT_MS, ...rest[0], ...(isSkipped && { skip: `${this.name} is not installed` }) };
+    const options = { timeout: TEST_TIMEOUT_MS, ...given, ...(isSkipped && { skip: `${this.name} is not installed` }) };
     test(title, options, async (t) => {
       let hasPassed = false;
       t.after(async () => {
@@ -121,10 +129,10 @@ class Browser {
   }
 }
 
-/** The browsers that BROWSERS names, or else `defaults`. */
+/** The browsers that BROWSERS names. Without it, all of them at full scale, or else `defaults`. */
 function selectedBrowsers(defaults) {
   const selected = process.env.BROWSERS?.toLowerCase().split(',');
-  if (selected === undefined) return defaults;
+  if (selected === undefined) return isFullScale ? BROWSER_NAMES : defaults;
   const unknown = selected.find((name) => !BROWSER_NAMES.some((known) => known.toLowerCase() === name));
   if (unknown !== undefined) throw new Error(`BROWSERS has "${unknown}". Choose from ${BROWSER_NAMES.join(', ')}`);
   return BROWSER_NAMES.filter((name) => selected.includes(name.toLowerCase()));
@@ -143,6 +151,6 @@ function inBrowsers(defaults, title, define, options = {}) {
 /** Calls `define` with each browser, inside a suite of its own. Define the tests with `browser.test`. WebKit ignores `options.quotaBytes`. */
 export const inAllEngines = (title, define, options) => inBrowsers(BROWSER_NAMES, title, define, options);
 
-/** Like `inAllEngines` at full scale. Otherwise it uses only Chromium. */
+/** Like `inAllEngines`, but by default only in Chromium, for which it prefers the headless shell. */
 export const inEachBrowser = (title, define, options) =>
-  inBrowsers(scaled(['Chromium'], BROWSER_NAMES), title, define, options);
+  inBrowsers(['Chromium'], title, define, { prefersShell: true, ...options });

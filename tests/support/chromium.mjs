@@ -1,10 +1,15 @@
 // Headless Chromium by Playwright: the one that the set-up found, kept from talking to anybody but the test.
 
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { chromium } from 'playwright-core';
 import { chromiumPath, OMNIBOX_FEATURES, QUIET } from '../../scripts/lib/chromium.mjs';
+import { preferShell } from './browsers/headless-shell.mjs';
+import { isFullScale } from './scale.mjs';
+
+// An `import` would first scan Playwright's bundle for exports, which doubles the time to load it.
+const { chromium } = createRequire(import.meta.url)('playwright-core');
 
 /** Chromium reads only the last `--disable-features`, so this list repeats those of Playwright's that apply to it. */
 const DISABLED_FEATURES = [
@@ -38,4 +43,10 @@ export async function launchChromium({ preferences, args = QUIET, ...options } =
       await rm(profile, { recursive: true, force: true, maxRetries: 20 });
     },
   };
+}
+
+/** For tests of a user interface. Except at full scale, all pages share one renderer process, so none of them may crash or block. */
+export function launchLightChromium(options) {
+  const oneRenderer = isFullScale ? [] : ['--renderer-process-limit=1', '--disable-site-isolation-trials'];
+  return launchChromium({ executablePath: preferShell(chromiumPath()), args: [...QUIET, ...oneRenderer], ...options });
 }

@@ -2,7 +2,9 @@
 
 import { createRequire } from 'node:module';
 import { OMNIBOX_FEATURES, QUIET } from '../../../scripts/lib/chromium.mjs';
+import { scaled } from '../scale.mjs';
 import { LOG_LINES_MAX } from './evidence.mjs';
+import { preferShell } from './headless-shell.mjs';
 
 const TIMEOUT_MS = 180_000;
 
@@ -22,7 +24,12 @@ function recordLog(page) {
 
 async function launch(options, prepare) {
   const puppeteer = createRequire(new URL('../../runtimes/', import.meta.url))('puppeteer-core');
-  const browser = await puppeteer.launch({ timeout: TIMEOUT_MS, protocolTimeout: 2 * TIMEOUT_MS, ...options });
+  const browser = await puppeteer.launch({
+    timeout: TIMEOUT_MS,
+    protocolTimeout: 2 * TIMEOUT_MS,
+    networkEnabled: false,
+    ...options,
+  });
   return {
     async newPage(url) {
       const page = await browser.newPage();
@@ -51,10 +58,10 @@ async function overrideQuota(browser, url, quotaSize) {
 }
 
 /** Chromium bypasses the proxy for loopback addresses. */
-export const launchChromium = ({ CHROMIUM }, sinkPort, { quotaBytes }) =>
+export const launchChromium = ({ CHROMIUM }, sinkPort, { quotaBytes, prefersShell }) =>
   launch(
     {
-      executablePath: CHROMIUM,
+      executablePath: prefersShell ? preferShell(CHROMIUM) : CHROMIUM,
       args: [...QUIET, `--disable-features=${OMNIBOX_FEATURES}`, `--proxy-server=127.0.0.1:${sinkPort}`],
     },
     quotaBytes && ((browser, url) => overrideQuota(browser, url, quotaBytes)),
@@ -65,6 +72,7 @@ export const startFirefox = ({ FIREFOX }, sinkPort, { quotaBytes, userDataDir })
     browser: 'firefox',
     executablePath: FIREFOX,
     userDataDir,
+    defaultViewport: null,
     extraPrefsFirefox: {
       // For all sites together.
       ...(quotaBytes && { 'dom.quotaManager.temporaryStorage.fixedLimit': quotaBytes / 1024 }),
@@ -73,6 +81,9 @@ export const startFirefox = ({ FIREFOX }, sinkPort, { quotaBytes, userDataDir })
       'fission.bfcacheInParent': true,
       // Spare content processes cost CPU time, and most are never used.
       'dom.ipc.processPrelaunch.enabled': false,
+      // A new tab reuses the process of a closed one, and the browser's own window is drawn less often.
+      ...scaled({ 'dom.ipc.processReuse.unusedGraceMs': 30_000, 'layout.frame_rate': 10, 'ui.prefersReducedMotion': 1 }, {}),
+      'places.history.enabled': false,
       'network.proxy.type': 1,
       'network.proxy.failover_direct': false,
       'network.proxy.allow_bypass': false,
