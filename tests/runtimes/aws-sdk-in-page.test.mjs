@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchLightChromium } from '../support/chromium.mjs';
 import { startServer } from '../support/server.mjs';
 
 const sdk = createRequire(import.meta.url).resolve('aws-sdk/dist/aws-sdk.min.js');
@@ -13,7 +13,7 @@ describe('the version 2 SDK in a page', () => {
   let browser;
   before(async () => {
     server = await startServer('--memory');
-    browser = await launchChromium();
+    browser = await launchLightChromium();
   });
   after(async () => {
     await browser?.close();

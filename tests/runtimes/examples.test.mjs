@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { AxeBuilder } from '@axe-core/playwright';
 import { inRoot } from '../../scripts/lib/paths.mjs';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchLightChromium } from '../support/chromium.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { openTable } from '../support/console-panel.mjs';
 import { startProxy } from '../support/console-proxy.mjs';
@@ -20,7 +20,8 @@ const GENERATED = /^(?:node_modules|\.wrangler|links\.sqlite.*)$/;
 const copyExample = (name, project) =>
   cp(inRoot('examples', name), project, { recursive: true, filter: (path) => !GENERATED.test(basename(path)) });
 
-describe('examples/cloudflare', () => {
+// Each test has its own boards, and two of them mostly wait for alarms.
+describe('examples/cloudflare', { concurrency: true }, () => {
   let app;
   let server;
   let browser;
@@ -30,7 +31,7 @@ describe('examples/cloudflare', () => {
     const flags = ['--ip', '127.0.0.1', '--port', '0', '--inspector-port', '0', '--var', 'KEEP_DONE_SECONDS:5'];
     flags.push('--var', 'ADMIN_SECRET:local');
     server = await serve('npm', ['run', 'dev', '--', ...flags], app.project, app.environment);
-    browser = await launchChromium();
+    browser = await launchLightChromium();
     // TTL alarms can be 30 seconds apart.
     browser.context.setDefaultTimeout(90_000);
   });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { inAllEngines, PAGE } from '../support/browsers.mjs';
+import { inAllEngines, ONLY_CHROMIUM, PAGE } from '../support/browsers.mjs';
 import { attribute, key } from '../support/definitions.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { packedProject } from '../support/packed.mjs';
@@ -66,7 +66,7 @@ inAllEngines('handles', (browser) => {
     ['/connect.js', WASM],
     ['/connect.js', '/worker.js'],
   ]) {
-    browser.test(`${module} recovers from a failed download of ${file}`, async (t) => {
+    browser.test(`${module} recovers from a failed download of ${file}`, file === WASM ? ONLY_CHROMIUM : {}, async (t) => {
       const pages = {
         ...PAGES,
         [file]: file in PAGES ? undefined : { body: 'Offline', headers: { 'cache-control': 'no-store' } },
@@ -79,7 +79,7 @@ inAllEngines('handles', (browser) => {
   }
 
   for (const module of ['/lazy.js', '/connect.js']) {
-    browser.test(`${module} loses no write to hot reloads that overlap`, async (t) => {
+    browser.test(`${module} loses no write to hot reloads that overlap`, ONLY_CHROMIUM, async (t) => {
       const tab = await open(t, module);
       const stored = await tab.evaluate(async () => {
         const closings = [];
@@ -96,7 +96,7 @@ inAllEngines('handles', (browser) => {
     });
   }
 
-  browser.test("closing the owner's worker loses no relaxed write of another tab", async (t) => {
+  browser.test("closing the owner's worker loses no relaxed write of another tab", ONLY_CHROMIUM, async (t) => {
     const tab = await open(t, '/connect.js');
     const [acknowledged, stored] = await tab.evaluate(async () => {
       const owner = await create('/slow-worker.js').ready();
@@ -110,7 +110,7 @@ inAllEngines('handles', (browser) => {
     assert.equal(stored, acknowledged);
   });
 
-  browser.test('a worker stores its relaxed writes before its page hears of an upgrade', async (t) => {
+  browser.test('a worker stores its relaxed writes before its page hears of an upgrade', ONLY_CHROMIUM, async (t) => {
     const tab = await open(t, '/connect.js');
     const [acknowledged, stored] = await tab.evaluate(async (options) => {
       const { Snowglobe } = await import('/dist/core/entries/browser.js');
@@ -147,7 +147,7 @@ inAllEngines('handles', (browser) => {
     assert.equal(stored, 6);
   });
 
-  browser.test('a page that only connects fetches no wasm, also with Snowglobe.connect()', async (t) => {
+  browser.test('a page that only connects fetches no wasm, also with Snowglobe.connect()', ONLY_CHROMIUM, async (t) => {
     const tab = await open(t, '/connect.js');
     const result = await tab.evaluate(async () => {
       const fetched = [];

@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { launchChromium } from '../support/chromium.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { servePages } from '../support/page-server.mjs';
+import { scaled } from '../support/scale.mjs';
 import { until } from '../support/storage.mjs';
 
 const PAGE = `<!doctype html><link rel="icon" href="data:,">
@@ -101,7 +102,7 @@ describe('a page that ends while it writes', () => {
       test(`${end}, ${durability}: every acknowledged write is stored, or was submitted in time`, async () => {
         const name = `${end} ${durability}`;
         const answered = [];
-        for (let life = 0; life < 2; life += 1) {
+        for (let life = 0; life < scaled(1, 2); life += 1) {
           const page = await browser.context.newPage();
           const enough = new Promise((resolve) => {
             void page.exposeFunction('answered', (id) => {

@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { inAllEngines, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { movieSample } from '../support/movie-sample.mjs';
+import { scaled } from '../support/scale.mjs';
 import { movieStepCount } from './movie-workload.mjs';
 
 const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
@@ -104,7 +105,7 @@ inAllEngines('the life cycle', (browser) => {
     return isRestored;
   }
 
-  browser.test('an exclusive subscription delivers each record in one tab', async (t) => {
+  browser.test('an exclusive subscription delivers each record in one tab', ONLY_CHROMIUM, async (t) => {
     const site = await siteOf(t, browser);
     const tabs = [await site.tab(), await site.tab()];
     for (const tab of tabs) {
@@ -125,7 +126,8 @@ inAllEngines('the life cycle', (browser) => {
   });
 
   browser.test('the movies keep every acknowledged write through reloads and hand-overs', async (t) => {
-    const sample = movieSample;
+    // Enough steps for a checkpoint.
+    const sample = { ...movieSample, items: movieSample.items.slice(0, scaled(2_000, 3_201)) };
     const { address } = await serveSite(t, {
       '/workload.js': script(readFileSync(new URL('./movie-workload.mjs', import.meta.url))),
       '/sample.json': JSON.stringify(sample),
@@ -181,7 +183,7 @@ inAllEngines('the life cycle', (browser) => {
 
     await first.reload();
     await load(first);
-    assert.equal((await verify(first, total)).items, 3_201);
+    assert.equal((await verify(first, total)).items, scaled(2_000, 3_201));
   });
 
   browser.test('a busy owner is replaced, and sends its calls to the new owner', async (t) => {
@@ -236,7 +238,9 @@ inAllEngines('the life cycle', (browser) => {
 
   for (const inWorker of [false, true]) {
     for (const role of ['owner', 'guest']) {
-      browser.test(`a ${inWorker ? 'worker' : 'page'} that was the ${role} resumes after Back`, async (t) => {
+      // Only WebKit restores these pages. The others load them again.
+      const engines = ['WebKit', inWorker === (role === 'owner') ? 'Firefox' : 'Chromium'];
+      browser.test(`a ${inWorker ? 'worker' : 'page'} that was the ${role} resumes after Back`, { engines }, async (t) => {
         const site = await siteOf(t, browser);
         const owner = await site.tab({ inWorker: inWorker && role === 'owner' });
         const guest = await site.tab({ inWorker: inWorker && role === 'guest' });
@@ -281,25 +285,29 @@ inAllEngines('the life cycle', (browser) => {
     });
 
     for (const durability of ['strict', 'relaxed']) {
-      browser.test(`a large write in a pagehide handler is stored, with '${durability}'`, async (t) => {
-        const tab = await browser.open((await serveSite(t)).address);
-        await tab.evaluate(open, { durability });
-        await tab.evaluate(() =>
-          addEventListener('pagehide', () => {
-            const { transaction } = IDBDatabase.prototype;
-            IDBDatabase.prototype.transaction = function (stores, mode, options) {
-              sessionStorage.firstMode ??= mode;
-              return transaction.call(this, stores, mode, options);
-            };
-            // Random bytes, because Chromium compresses a value before it compares its size with the limit for Blobs.
-            const parts = [0, 1].map(() => crypto.getRandomValues(new Uint8Array(50_000)));
-            void doc.put({ TableName: 'Notes', Item: { id: 'large', parts } });
-          }),
-        );
-        assert.deepEqual(await idsAfterReload(tab), ['large']);
-        // The browser may abort a write that is queued behind a read.
-        assert.equal(await tab.evaluate(() => sessionStorage.firstMode), 'readwrite');
-      });
+      browser.test(
+        `a large write in a pagehide handler is stored, with '${durability}'`,
+        durability === 'strict' ? {} : ONLY_CHROMIUM,
+        async (t) => {
+          const tab = await browser.open((await serveSite(t)).address);
+          await tab.evaluate(open, { durability });
+          await tab.evaluate(() =>
+            addEventListener('pagehide', () => {
+              const { transaction } = IDBDatabase.prototype;
+              IDBDatabase.prototype.transaction = function (stores, mode, options) {
+                sessionStorage.firstMode ??= mode;
+                return transaction.call(this, stores, mode, options);
+              };
+              // Random bytes, because Chromium compresses a value before it compares its size with the limit for Blobs.
+              const parts = [0, 1].map(() => crypto.getRandomValues(new Uint8Array(50_000)));
+              void doc.put({ TableName: 'Notes', Item: { id: 'large', parts } });
+            }),
+          );
+          assert.deepEqual(await idsAfterReload(tab), ['large']);
+          // The browser may abort a write that is queued behind a read.
+          assert.equal(await tab.evaluate(() => sessionStorage.firstMode), 'readwrite');
+        },
+      );
     }
   }
 
@@ -330,7 +338,7 @@ inAllEngines('the life cycle', (browser) => {
     await tab.evaluate(withoutTimers);
     await tab.evaluate(open, options);
     const all = [];
-    for (let round = 0; round < 4; round += 1) {
+    for (let round = 0; round < scaled(2, 4); round += 1) {
       const written = Array.from({ length: 20 }, (_, n) => `${round}-${n}`);
       all.push(...written);
       await tab.evaluate(

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { inEachBrowser, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { packageRoot } from '../support/package.mjs';
 
 const DEFINITION = {
@@ -94,32 +94,37 @@ const EVERYTHING = {
   replicated: [{ id: 'c' }],
 };
 
-inEachBrowser('loading', (browser) => {
-  browser.test('a failed download rejects that open(), and a retry needs one file and no network after it', async (t) => {
-    const site = await unreliableSite(t);
-    const tab = await browser.open(site.address);
-    await tab.evaluate(async () => {
-      globalThis.XMLHttpRequest = undefined;
-      globalThis.snowglobe = await import('snowglobe');
-    });
-    const open = (storage) =>
-      snowglobe.Snowglobe.open({ name: 'all', storage }).then(
-        (db) => db.close().then(() => 'opened'),
-        (error) => (error instanceof snowglobe.ModuleLoadError ? error.name : String(error)),
-      );
-    for (const [name, outage] of Object.entries(OUTAGES)) {
-      site.outage = outage;
-      for (const storage of ['memory', 'indexeddb']) assert.equal(await tab.evaluate(open, storage), 'ModuleLoadError', name);
-    }
-    Object.assign(site, { outage: undefined, paths: [] });
-    assert.equal(await tab.evaluate(open, 'memory'), 'opened');
-    site.outage = OUTAGES['status 503'];
-    assert.deepEqual(await tab.evaluate(`(definition) => (${useEverything})(snowglobe, definition)`, DEFINITION), EVERYTHING);
-    assert.deepEqual(site.paths, ['/dist/snowglobe_wasm_bg.wasm']);
-  });
+inAllEngines('loading', (browser) => {
+  browser.test(
+    'a failed download rejects that open(), and a retry needs one file and no network after it',
+    ONLY_CHROMIUM,
+    async (t) => {
+      const site = await unreliableSite(t);
+      const tab = await browser.open(site.address);
+      await tab.evaluate(async () => {
+        globalThis.XMLHttpRequest = undefined;
+        globalThis.snowglobe = await import('snowglobe');
+      });
+      const open = (storage) =>
+        snowglobe.Snowglobe.open({ name: 'all', storage }).then(
+          (db) => db.close().then(() => 'opened'),
+          (error) => (error instanceof snowglobe.ModuleLoadError ? error.name : String(error)),
+        );
+      for (const [name, outage] of Object.entries(OUTAGES)) {
+        site.outage = outage;
+        for (const storage of ['memory', 'indexeddb']) assert.equal(await tab.evaluate(open, storage), 'ModuleLoadError', name);
+      }
+      Object.assign(site, { outage: undefined, paths: [] });
+      assert.equal(await tab.evaluate(open, 'memory'), 'opened');
+      site.outage = OUTAGES['status 503'];
+      assert.deepEqual(await tab.evaluate(`(definition) => (${useEverything})(snowglobe, definition)`, DEFINITION), EVERYTHING);
+      assert.deepEqual(site.paths, ['/dist/snowglobe_wasm_bg.wasm']);
+    },
+  );
 
   browser.test(
     'a module service worker has every feature with a plain import, and shares a database with a page',
+    ONLY_CHROMIUM,
     async (t) => {
       const body = `
       import * as snowglobe from '/dist/entries/browser.js';

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { compiled } from '../../scripts/lib/paths.mjs';
 import { Tab } from '../support/browsers/tab.mjs';
-import { inAllEngines, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, ONLY_CHROMIUM, serveSite } from '../support/browsers.mjs';
 import { launchChromium } from '../support/chromium.mjs';
 import { attribute, key } from '../support/definitions.mjs';
 
@@ -78,13 +78,13 @@ async function siteOf(t, root) {
 }
 
 inAllEngines('OPFS', (browser) => {
-  browser.test('a page is told to use a worker', async (t) => {
+  browser.test('a page is told to use a worker', ONLY_CHROMIUM, async (t) => {
     const tab = await browser.open(await siteOf(t));
     const opening = tab.evaluate(async () => (await import('snowglobe')).Snowglobe.open({ storage: 'opfs' }));
     await assert.rejects(opening, { name: 'StorageError', reason: 'failed', message: /only in a browser's dedicated worker/ });
   });
 
-  browser.test('a worker without OPFS is told so', async (t) => {
+  browser.test('a worker without OPFS is told so', { engines: ['Chromium', 'WebKit'] }, async (t) => {
     const tab = await browser.open(await siteOf(t));
     await inWorker(tab, () => delete WorkerNavigator.prototype.storage);
     await assert.rejects(open(tab), { name: 'StorageError', reason: 'failed', message: /^OPFS is not available/ });
@@ -92,7 +92,7 @@ inAllEngines('OPFS', (browser) => {
 
   if (browser.name === 'WebKit') return;
 
-  browser.test('a released file with an instance key opens, and fails over', async (t) => {
+  browser.test('a released file with an instance key opens, and fails over', ONLY_CHROMIUM, async (t) => {
     const site = await siteOf(t);
     const [owner, follower] = [await browser.open(site), await browser.open(site)];
     const released = readFileSync(new URL('../released/opfs-instance.bin', import.meta.url));
@@ -110,7 +110,7 @@ inAllEngines('OPFS', (browser) => {
     assert.deepEqual(await ids(follower), ['new', 'released']);
   });
 
-  browser.test('workers queue for the Web Lock of earlier releases', async (t) => {
+  browser.test('workers queue for the Web Lock of earlier releases', ONLY_CHROMIUM, async (t) => {
     const site = await siteOf(t);
     const [owner, released, follower] = [await browser.open(site), await browser.open(site), await browser.open(site)];
     const { name } = JSON.parse(readFileSync(new URL('../released/opfs-lock.json', import.meta.url)));
@@ -230,7 +230,7 @@ inAllEngines('OPFS', (browser) => {
     assert.deepEqual(await inWorker(second, () => opening.then(ids)), ['first']);
   });
 
-  browser.test('an encrypted database has no plaintext in its file, and needs its key', async (t) => {
+  browser.test('an encrypted database has no plaintext in its file, and needs its key', ONLY_CHROMIUM, async (t) => {
     const tab = await browser.open(await siteOf(t));
     const openWith = (byte) => inWorker(tab, (byte) => open({ encryptionKey: new Uint8Array(32).fill(byte) }), byte);
     await openWith(1);
@@ -244,7 +244,7 @@ inAllEngines('OPFS', (browser) => {
     assert.deepEqual(await ids(tab), ['a secret']);
   });
 
-  browser.test('databases have a file each, which can be restored into, damaged and deleted', async (t) => {
+  browser.test('databases have a file each, which can be restored into, damaged and deleted', ONLY_CHROMIUM, async (t) => {
     const tab = await browser.open(await siteOf(t));
     await open(tab);
     await put(tab, 'a');

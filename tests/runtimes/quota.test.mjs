@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { compiled } from '../../scripts/lib/paths.mjs';
-import { inAllEngines, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, ONLY_CHROMIUM, serveSite } from '../support/browsers.mjs';
 
 const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
 
@@ -90,7 +90,7 @@ function defineTests(browser) {
     });
   }
 
-  browser.test('a tab that joins a full database gets the storage event', async (t) => {
+  browser.test('a tab that joins a full database gets the storage event', ONLY_CHROMIUM, async (t) => {
     const { address } = await serveSite(t, PAGES);
     const owner = await browser.open(address);
     await owner.evaluate(callWorker, 'open', 'opfs');

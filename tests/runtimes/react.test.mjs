@@ -10,7 +10,7 @@ import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
 import { Snowglobe } from 'snowglobe';
 import { useItem, useQuery } from 'snowglobe/react';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchLightChromium } from '../support/chromium.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { servePages } from '../support/page-server.mjs';
 
@@ -102,7 +102,7 @@ describe('React', () => {
       '/': `<!doctype html><link rel="icon" href="data:,">${IMPORTS}<div id="app"></div><script type="module" src="/hooks.js"></script>`,
       '/hooks.js': await bundled({ stdin: { contents: HOOKS, loader: 'jsx', resolveDir: here } }),
     });
-    browser = await launchChromium();
+    browser = await launchLightChromium();
   });
   after(async () => {
     await browser?.close();

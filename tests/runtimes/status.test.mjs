@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { codesOf } from '../js/health/support.mjs';
-import { inAllEngines, serveSite } from '../support/browsers.mjs';
+import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { ID_TABLE } from '../support/storage.mjs';
 
-inAllEngines('status()', (browser) => {
+inEachBrowser('status()', (browser) => {
   browser.test('a follower reports the status of the leader, and its own after a failover', async (t) => {
     const site = await serveSite(t);
     const [leader, follower] = [await browser.open(site.address), await browser.open(site.address)];

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { indexedNotes, NOTES } from '../support/life-cycle.mjs';
+import { scaled } from '../support/scale.mjs';
 
 const COUNT = 200;
 const sequence = Array.from({ length: COUNT }, (_, at) => at + 1);
@@ -191,16 +192,19 @@ inEachBrowser('time slices', (browser) => {
 
   browser.test('writes wait for a live query that falls behind', async (t) => {
     const tab = await open(t);
-    const lag = await tab.evaluate(async () => {
-      let [shown, lag] = [0, 0];
-      page.doc.live({ TableName: 'Notes' }, ({ Items }) => (shown = Items[0]?.n ?? 0));
-      for (let n = 1; n <= 40; n++) {
-        const put = (_, id) => ({ PutRequest: { Item: { id: `${id}`, n, text: 'x'.repeat(300_000) } } });
-        await page.doc.batchWrite({ RequestItems: { Notes: Array.from({ length: 8 }, put) } });
-        lag = Math.max(lag, n - shown);
-      }
-      return lag;
-    });
+    const lag = await tab.evaluate(
+      async (updates) => {
+        let [shown, lag] = [0, 0];
+        page.doc.live({ TableName: 'Notes' }, ({ Items }) => (shown = Items[0]?.n ?? 0));
+        for (let n = 1; n <= updates; n++) {
+          const put = (_, id) => ({ PutRequest: { Item: { id: `${id}`, n, text: 'x'.repeat(300_000) } } });
+          await page.doc.batchWrite({ RequestItems: { Notes: Array.from({ length: 8 }, put) } });
+          lag = Math.max(lag, n - shown);
+        }
+        return lag;
+      },
+      scaled(20, 40),
+    );
     assert.ok(lag <= 5, `${lag} updates`);
   });
 

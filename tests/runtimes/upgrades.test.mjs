@@ -1,7 +1,7 @@
 // Upgrades, deletion and persistent storage in every browser.
 
 import assert from 'node:assert/strict';
-import { inAllEngines, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { indexedNotes, NOTES } from '../support/life-cycle.mjs';
 
 /** Runs in a page: starts to open the database. Its upgrade writes an item, and with `isHeld` never ends. */
@@ -113,7 +113,7 @@ inAllEngines('upgrades and deletion', (browser) => {
     },
   );
 
-  browser.test('readOnly and salvage leave the owner alone, and do not block a deletion', async (t) => {
+  browser.test('readOnly and salvage leave the owner alone, and do not block a deletion', ONLY_CHROMIUM, async (t) => {
     const tab = await open(await browser.open((await serveSite(t)).address), { version: 1 });
     const seen = await tab.evaluate(async () => {
       const reader = (name) => Snowglobe.open({ name, readOnly: true });

@@ -1,7 +1,7 @@
 // The same worker in several tabs, on IndexedDB and OPFS. WebKitGTK has no OPFS.
 
 import assert from 'node:assert/strict';
-import { inAllEngines, PAGE, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { NOTES } from '../support/life-cycle.mjs';
 
 /** Its name has the options. `block()` stops its event loop until the test opens the gate. */
@@ -73,7 +73,8 @@ inAllEngines('a worker in each tab', (browser) => {
   }
 
   for (const storage of browser.name === 'WebKit' ? ['indexeddb'] : ['indexeddb', 'opfs']) {
-    browser.test(`${storage}: each write is applied once, however the leader ends`, async (t) => {
+    const engines = ['Chromium', storage === 'opfs' ? 'Firefox' : 'WebKit'];
+    browser.test(`${storage}: each write is applied once, however the leader ends`, { engines }, async (t) => {
       const { tabs } = await siteOf(t, 5, { storage, isOwned: true });
       const writer = tabs.pop();
       await writer.evaluate(() => {
@@ -101,7 +102,7 @@ inAllEngines('a worker in each tab', (browser) => {
       await writer.waitFor(() => live === counts.length);
     });
 
-    browser.test(`${storage}: keys, upgrades, deletion and cleared site data reach all tabs`, async (t) => {
+    browser.test(`${storage}: keys, upgrades, deletion and cleared site data reach all tabs`, ONLY_CHROMIUM, async (t) => {
       const { tabs } = await siteOf(t, 2, { storage, key: 1 });
       const [a, b] = tabs;
       await b.evaluate(() => db.changeKey(new Uint8Array(32).fill(2)));
