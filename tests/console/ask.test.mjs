@@ -1,11 +1,11 @@
 // The line to ask with.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loadSample } from '../../scripts/sample/load.mjs';
 import { startServer } from '../support/server.mjs';
 import { documents, filmOf, open, shot } from './support/console.mjs';
 import { ask, column, found, grid, line, rows, said, setOption, withTable } from './support/items.mjs';
 import { asks, hold } from './support/late.mjs';
+import { postSample } from './support/sample.mjs';
 
 /** The console at the films, for one test. */
 async function films(t, query = '', options) {
@@ -182,7 +182,7 @@ test('C8: another index takes along what is asked, in its own way', async (t) =>
 
 test('C10: a server that has come back empty shows one truth', async (t) => {
   const first = await startServer('--memory', '--control');
-  await loadSample(first.endpoint);
+  await postSample(first.endpoint);
   // While it is away, nobody answers.
   const page = await films(t, '', { from: first, expected: /net::ERR_|EventSource/ });
   await said(page, /250 of 3,201 scanned/);

@@ -1,18 +1,19 @@
 // The console in every browser. On a plain web server, the region runs in the page, and each request goes through `db.fetch()`.
+// The other files cover Chromium.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { moviesTable } from '../../scripts/sample/movies.mjs';
-import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, serveSite } from '../support/browsers.mjs';
 import { startServer } from '../support/server.mjs';
 
 const dist = fileURLToPath(new URL('../../www/dist/', import.meta.url));
 
 const shows = (text) => document.body.innerText.includes(text);
 
-inEachBrowser('the console', (browser) => {
-  browser.test('loads the sample, and shows its items after a reload', async (t) => {
+inAllEngines('the console', (browser) => {
+  browser.test('loads the sample, and shows its items after a reload', { engines: ['WebKit'] }, async (t) => {
     const site = await serveSite(t, { '/': await readFile(`${dist}index.html`, 'utf8') }, dist);
     const tab = await browser.open(site.address);
     await tab.waitFor(() => {
@@ -42,7 +43,7 @@ inEachBrowser('the console', (browser) => {
     await tab.waitFor(shows, 'Recording');
   });
 
-  browser.test('samples the items of an endpoint by a live query', async (t) => {
+  browser.test('samples the items of an endpoint by a live query', { engines: ['Firefox', 'WebKit'] }, async (t) => {
     const { endpoint, stop } = await startServer('--memory');
     t.after(() => stop());
     const client = new DynamoDB({ endpoint, region: 'local-1', credentials: { accessKeyId: 'any', secretAccessKey: 'any' } });

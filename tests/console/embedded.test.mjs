@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { openConsole } from 'snowglobe/console';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchLightChromium } from '../support/chromium.mjs';
 import { NOTES, openTable, panelOf, saveScreenshots, visitAllViews } from '../support/console-panel.mjs';
 
 const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
@@ -105,7 +105,7 @@ describe('the panel and its application', () => {
   let browser;
   const errors = [];
   before(async () => {
-    browser = await launchChromium({ viewport: { width: 1280, height: 860 } });
+    browser = await launchLightChromium({ viewport: { width: 1280, height: 860 } });
     browser.context.setDefaultTimeout(120_000);
   });
   after(async () => {

@@ -1,8 +1,10 @@
 // The grid of a table's items.
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CreateTableCommand, ListBackupsCommand } from '@aws-sdk/client-dynamodb';
 import { kvTable, openKv } from 'snowglobe/kv/client';
+import { scaled } from '../support/scale.mjs';
 import { documents, filmOf, open, shot } from './support/console.mjs';
 import { ask, column, found, grid, line, rows, said, setOption, withTable } from './support/items.mjs';
 import { asks, holdEffects } from './support/late.mjs';
@@ -21,17 +23,18 @@ test('shows keys first, with their types, and reads on while one scrolls', async
   await shot(page, 'items');
 });
 
-test('C12: of ten thousand items only the rows in sight exist', async (t) => {
-  const items = numbers(0, 10_000).map((n) => ({ id: 'one', n, text: `Item ${n}`, half: n / 2 }));
+test('C12: of thousands of items only the rows in sight exist', async (t) => {
+  const count = scaled(2_000, 10_000);
+  const items = numbers(0, count).map((n) => ({ id: 'one', n, text: `Item ${n}`, half: n / 2 }));
   const page = await withTable(t, 'Many', items, {
     keys: [{ AttributeName: 'n', KeyType: 'RANGE' }],
     attributes: [{ AttributeName: 'n', AttributeType: 'N' }],
     query: '?sort=half',
   });
-  await said(page, /10,000 items/);
-  assert.equal(await found(page), 10_000);
+  await said(page, new RegExp(`${count.toLocaleString('en')} items`));
+  assert.equal(await found(page), count);
   for (const [key, text] of [
-    ['End', 'Item 9999'],
+    ['End', `Item ${count - 1}`],
     ['Home', 'Item 0'],
   ]) {
     await grid(page).press(key);
@@ -39,8 +42,8 @@ test('C12: of ten thousand items only the rows in sight exist', async (t) => {
     assert.ok((await rows(page).count()) < 80);
   }
   // What is above a row does not depend on the rows that are there.
-  await grid(page).evaluate((element) => element.scrollTo(0, 26 * 5_000));
-  const row = rows(page).filter({ hasText: 'Item 5000' });
+  await grid(page).evaluate((element, index) => element.scrollTo(0, 26 * index), count / 2);
+  const row = rows(page).filter({ hasText: `Item ${count / 2}` });
   await row.waitFor();
   assert.equal((await row.boundingBox()).height, 26);
 });

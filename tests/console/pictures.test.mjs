@@ -1,7 +1,9 @@
-// What the console looks like: each address, on a desk and on a phone, in light and dark. All pictures go to .tools/screenshots.
+// What the console looks like: each address, on a desk and on a phone, in light and dark. The pictures go to .tools/screenshots.
+// The variants that are not compared are only taken at full scale.
 //
 // References are compared in two of the four variants, which have both sizes and both sets of colours. They are of one Chromium, because
 // another one draws letters otherwise. `RENEW_PICTURES=1` makes them anew.
+
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -11,6 +13,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { QUIET } from '../../scripts/lib/chromium.mjs';
 import { launchChromium } from '../support/chromium.mjs';
+import { isFullScale } from '../support/scale.mjs';
 import { compare, referenceOf } from './support/likeness.mjs';
 import { troubledStatus } from './support/status.mjs';
 import { liveHalfAnHour, liveTwoMinutes, openStillRegion } from './support/still.mjs';
@@ -125,8 +128,10 @@ async function look(page, canvas, name, size) {
   } else if (isCompared) {
     fault = await differs(page, canvas, reference, { picture: file(compared), difference: file(compared, '-difference') });
   } else await writeFile(file(compared), await shoot(page));
-  await page.emulateMedia({ colorScheme: other });
-  await writeFile(file(other), await shoot(page));
+  if (isFullScale) {
+    await page.emulateMedia({ colorScheme: other });
+    await writeFile(file(other), await shoot(page));
+  }
   return fault;
 }
 

@@ -6,7 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { sharedDirectory } from '../js/followers/support.mjs';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchLightChromium } from '../support/chromium.mjs';
 import { NOTES, openTable, saveScreenshots, visitAllViews } from '../support/console-panel.mjs';
 import { startProxy } from '../support/console-proxy.mjs';
 import { cli } from '../support/package.mjs';
@@ -17,7 +17,7 @@ const OPERATIONS = ['ListTables', 'DescribeTable', 'Scan', 'Query', 'GetItem', '
 let browser;
 const errors = [];
 before(async () => {
-  browser = await launchChromium({ viewport: { width: 1280, height: 720 } });
+  browser = await launchLightChromium({ viewport: { width: 1280, height: 720 } });
   browser.context.setDefaultTimeout(120_000);
   browser.context.on('weberror', (event) => errors.push(event.error().stack));
   await browser.context.clock.install();

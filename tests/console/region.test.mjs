@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startServer } from '../support/server.mjs';
-import { documents, open, press, shot } from './support/console.mjs';
+import { documents, open, press, shot, withMotion } from './support/console.mjs';
 import { source } from './support/source.mjs';
 
 const replica = (page, name) => page.getByRole('button', { name });
@@ -39,7 +39,7 @@ for (const kind of ['endpoint', 'browser']) {
 }
 
 test('logs are drawn where the replicas are, also after the window has changed', async () => {
-  const page = await open();
+  const page = await open('/region', { preparation: withMotion });
   await replica(page, /^Movie, zone c/).waitFor();
   /** Whether the newest entry of a log is where it belongs: in the lower right corner of its replica. */
   const isInPlace = () => {
@@ -162,7 +162,7 @@ test('a control stays where it was put while the region tells of other things', 
 });
 
 test('a stale read is told of where the network is slow', async () => {
-  const page = await open();
+  const page = await open('/region', { preparation: withMotion });
   await letItSnow(page);
   await page.getByRole('slider', { name: 'Latency', disabled: false }).focus();
   for (let step = 0; step < 20; step += 1) await page.keyboard.press('ArrowRight');

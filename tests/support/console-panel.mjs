@@ -1,6 +1,7 @@
 // Drives a console through its DOM, in a page of its own or in the panel of `snowglobe/console`.
 
 import { fileURLToPath } from 'node:url';
+import { isFullScale } from './scale.mjs';
 
 export const NOTES = {
   TableName: 'Note',
@@ -29,8 +30,9 @@ export async function visitAllViews(view, table) {
   return [...links].map((href) => href.split('?')[0].split('/').at(-1));
 }
 
-/** Saves pictures at desktop and phone width to .tools/screenshots. */
+/** At full scale, saves pictures at desktop and phone width to .tools/screenshots. */
 export async function saveScreenshots(page, name) {
+  if (!isFullScale) return;
   const desktop = page.viewportSize();
   for (const [device, size] of Object.entries({ phone: { width: 390, height: 780 }, desktop })) {
     await page.setViewportSize(size);

@@ -1,5 +1,7 @@
 // Accessibility checks in both sizes and both colour schemes.
+
 import { createRequire } from 'node:module';
+import { scaled } from '../../support/scale.mjs';
 
 const axe = createRequire(import.meta.resolve('@axe-core/playwright')).resolve('axe-core/axe.min.js');
 
@@ -22,12 +24,22 @@ const faultsIn = (page, exclude, rules) =>
 
 /** Colours are all that differs between light and dark. */
 const COLOURS = ['color-contrast'];
-const VARIANTS = [
-  { colorScheme: 'light', width: 1440, height: 900 },
-  { colorScheme: 'dark', width: 1440, height: 900, rules: COLOURS },
-  { colorScheme: 'light', width: 390, height: 844 },
-  { colorScheme: 'dark', width: 390, height: 844, rules: COLOURS },
+const [DESKTOP, PHONE] = [
+  { width: 1440, height: 900 },
+  { width: 390, height: 844 },
 ];
+const VARIANTS = scaled(
+  [
+    { colorScheme: 'light', ...DESKTOP },
+    { colorScheme: 'dark', ...PHONE },
+  ],
+  [
+    { colorScheme: 'light', ...DESKTOP },
+    { colorScheme: 'dark', ...DESKTOP, rules: COLOURS },
+    { colorScheme: 'light', ...PHONE },
+    { colorScheme: 'dark', ...PHONE, rules: COLOURS },
+  ],
+);
 
 /** The violations on a page. `exclude` lists selectors. */
 export async function violationsIn(page, exclude = []) {

@@ -1,16 +1,19 @@
 // The console in headless Chromium, as `snowglobe serve` serves it, with the sample table loaded: one for each file of tests that imports
-// this. Pictures of what it looked like go to .tools/screenshots.
+// this. At full scale, screenshots go to .tools/screenshots.
 
 import assert from 'node:assert/strict';
-import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
-import { loadSample } from '../../../scripts/sample/load.mjs';
-import { launchChromium } from '../../support/chromium.mjs';
+import { launchLightChromium } from '../../support/chromium.mjs';
+import { isFullScale, scaled } from '../../support/scale.mjs';
 import { startServer } from '../../support/server.mjs';
+import { postSample } from './sample.mjs';
+
+// The SDK's version is pinned.
+process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
 
 const screenshots = fileURLToPath(new URL('../../../.tools/screenshots/', import.meta.url));
 const FILMS = 3_201;
@@ -24,11 +27,14 @@ const complaints = [];
 const SLOWNESS = Number(process.env.SLOW ?? 1);
 
 before(async () => {
-  await mkdir(screenshots, { recursive: true });
-  const opening = launchChromium({ viewport: { width: 1440, height: 900 } });
+  // Drawing animations without a GPU would keep a core busy. `withMotion` turns them on for a page.
+  const opening = launchLightChromium({
+    viewport: { width: 1440, height: 900 },
+    reducedMotion: scaled('reduce', 'no-preference'),
+  });
   try {
     server = await startServer('--memory', '--region', 'local-1', '--control');
-    assert.equal(await loadSample(server.endpoint), FILMS);
+    assert.equal(await postSample(server.endpoint), FILMS);
     documents = documentsOf(server);
   } finally {
     browser = await opening;
@@ -90,13 +96,20 @@ export async function open(path = '/region', { kind = 'endpoint', from = server,
   return page;
 }
 
+/** A `preparation` for a test of animations. */
+export const withMotion = (page) => page.emulateMedia({ reducedMotion: 'no-preference' });
+
 /** Presses a button by the keyboard, once it can be pressed. */
 export async function press(page, name) {
   await page.getByRole('button', { name, exact: true, disabled: false }).focus();
   await page.keyboard.press('Enter');
 }
 
-// A busy machine may draw a page late: how long that takes is no part of what is tested.
-export const shot = (page, name) => page.screenshot({ path: join(screenshots, `${name}.png`), timeout: 120_000 });
+/** Saves a screenshot for people to look at. No test compares it. */
+export async function shot(page, name) {
+  // A busy machine may draw a page late: how long that takes is no part of what is tested.
+  if (isFullScale) await page.screenshot({ path: join(screenshots, `${name}.png`), timeout: 120_000 });
+}
+
 export const filmOf = async (year, title) =>
   (await documents.get({ TableName: 'Movie', Key: { year, title }, ConsistentRead: true })).Item;
