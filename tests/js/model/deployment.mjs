@@ -3,6 +3,7 @@
 //
 // An instance (instance.mjs) is whatever holds a `db`: a process, a tab, an isolate, or a client of a Durable Object.
 
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { host } from './host.mjs';
 
@@ -19,9 +20,13 @@ export const bytesOf = (values) => [...values].reduce((sum, value) => sum + (val
 
 export class Deployment {
   /** The number of seeds that CI runs. */
-  static seeds = 20;
-  /** The same for the call order workload. It is 0 if the deployment does not promise call order. */
-  static callOrderSeeds = 2;
+  static seeds = scaled(10, 20);
+  /** Later seeds that CI also runs, because they reach a situation in `scenarioCoverage`. */
+  static coverageSeeds = [];
+  /** The same for seeds that have found a bug. */
+  static regressionSeeds = [];
+  /** The number of seeds for the call order workload. It is 0 if the deployment does not promise call order. */
+  static callOrderSeeds = scaled(1, 2);
   /** The situations that those seeds must reach, by the names given to `world.count()`. */
   static coverage = ['overtaking requests'];
   /** The scenarios that only `MODEL_WITH` selects. */

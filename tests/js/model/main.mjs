@@ -1,14 +1,15 @@
 // The process of one deployment: `node main.mjs NAME` runs its seeds and canaries.
 
 import { existsSync } from 'node:fs';
+import { scaled } from '../../support/scale.mjs';
 import { PERIODIC_FEATURES, SCENARIOS } from './config.mjs';
 import { host } from './host.mjs';
 import { imports, installPatches } from './patches.mjs';
 import { countOvertaking, runSeed } from './run.mjs';
-import { checkCoverage, checkPart, checkSeeds, isQuick, name, runModel, seeds, selection } from './runner.mjs';
+import { checkCoverage, checkSeeds, isQuick, mainSeeds, name, runModel, seeds, selection } from './runner.mjs';
 
-const { MODEL_SEEDS, MODEL_BUILD } = process.env;
-const DAMAGE_SEEDS = 4;
+const { MODEL_BUILD } = process.env;
+const DAMAGE_SEEDS = scaled(2, 4);
 
 const canaryFile = new URL(`canaries/${name}.mjs`, import.meta.url);
 const { default: canaries = {}, common } = existsSync(canaryFile) ? await import(canaryFile) : {};
@@ -24,8 +25,7 @@ await host.until(countOvertaking(Deployment.entry));
 
 async function checkWorkloads() {
   if (!selection.with?.includes('callOrder')) {
-    const regressions = (MODEL_SEEDS === undefined && Deployment.regressionSeeds) || [];
-    const coverage = await checkPart([...seeds(Deployment.seeds), ...regressions], Deployment.scenarioCoverage);
+    const coverage = await checkSeeds(mainSeeds(Deployment), selection, 'seeds');
     checkCoverage('seeds', coverage, Deployment.scenarioCoverage);
   }
   if (selection.with?.includes('damage')) return;

@@ -45,7 +45,7 @@ export async function countOvertaking({ Snowglobe }) {
 }
 
 /** Returns `{ failure, config, trace, coverage }`. `failure` is undefined if all checks held. */
-export async function runSeed(Deployment, seed, { forced, canary }) {
+export async function runSeed(Deployment, seed, { forced, canary, linesMax }) {
   host.reset(seed);
   switches.digests.clear();
   const world = new World(Deployment, seed, forced);
@@ -66,7 +66,7 @@ export async function runSeed(Deployment, seed, { forced, canary }) {
     });
   void watch(world);
   await host
-    .run(() => isDone || world.failure !== undefined)
+    .run(() => isDone || world.failure !== undefined || world.trace.length > linesMax)
     .catch((error) => world.report(`a timer threw: ${error.message}`, error));
   const { failure, config, coverage } = world;
   const trace = world.trace.slice(0, failure?.traced);

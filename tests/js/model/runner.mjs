@@ -2,13 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { recordedSeed, reportCatch } from '../../support/canary-seeds.mjs';
+import { isFullScale, scaled } from '../../support/scale.mjs';
 
 /** So many seeds are searched if a canary's recorded seed passes. */
 const SEARCHED_SEEDS = 300;
-/** So many seeds of a longer list run twice, to check that they are deterministic. */
-const REPEATED_SEEDS = 2;
-/** `npm test` runs so many seeds of the main workload, and `npm run test:extended` everything else. */
+/** `MODEL_PART=quick`, as in `npm test`, runs only so many seeds of the main workload. */
 const QUICK_SEEDS = 2;
+/** So many seeds of a longer list than that run twice, to check that they are deterministic. */
+const REPEATED_SEEDS = scaled(1, 2);
 
 export const [name] = process.argv.slice(2);
 const { MODEL_SEED, MODEL_SEEDS, MODEL_CANARY, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD, MODEL_PART } = process.env;
@@ -23,10 +24,12 @@ process.channel?.unref();
 
 /** The argument of `runModel()`. */
 let model;
+/** Of this process's canaries in tests/canary-seeds.txt. */
+const group = () => `${model.name}/${name}`;
 
-function run(seed, { with: on = [], without: off = [] } = selection, canary = undefined) {
+function run(seed, { with: on = [], without: off = [] } = selection, canary = undefined, linesMax = Number.POSITIVE_INFINITY) {
   const forced = Object.fromEntries([...off, ...on].map((feature) => [feature, on.includes(feature)]));
-  return model.runSeed(seed, { forced, canary });
+  return model.runSeed(seed, { forced, canary, linesMax });
 }
 
 export function seeds(count) {
@@ -36,18 +39,24 @@ export function seeds(count) {
   return Array.from({ length: end - first }, (_, at) => first + at);
 }
 
+/** The seeds of the main workload. `MODEL_SEEDS` replaces all of them. */
+export function mainSeeds({ seeds: count, coverageSeeds = [], regressionSeeds = [] }) {
+  const all = new Set([...seeds(count), ...(MODEL_SEEDS === undefined ? [...coverageSeeds, ...regressionSeeds] : [])]);
+  return [...all].slice(0, isQuick ? QUICK_SEEDS : undefined);
+}
+
 function fail(message) {
   console.error(`${name}: ${message}`);
   process.exitCode = 1;
 }
 
-function failSeed(seed, message, features = selection) {
+function failSeed(seed, message, features = selection, which = { MODEL_SEED: String(seed) }) {
   const variables = Object.entries({
     MODEL_BUILD,
     MODEL_WITH: features.with?.join(),
     MODEL_WITHOUT: features.without?.join(),
     MODEL_DEPLOYMENT: name,
-    MODEL_SEED: String(seed),
+    ...which,
   });
   const assignments = variables.filter(([, value]) => value).map((pair) => pair.join('='));
   fail(`seed ${seed}: ${message}\n  repeat with: ${assignments.join(' ')} node ${model.file}`);
@@ -67,13 +76,15 @@ export async function checkSeeds(all, features, title) {
   for (const seed of all) {
     const { failure, trace, coverage } = await run(seed, features);
     if (failure) failSeed(seed, failure.message, features);
-    else if (traces.size < REPEATED_SEEDS && all.length > REPEATED_SEEDS) traces.set(seed, trace);
+    else if (traces.size < REPEATED_SEEDS && all.length > QUICK_SEEDS) traces.set(seed, trace);
     for (const [situation, count] of Object.entries(coverage)) total[situation] = (total[situation] ?? 0) + count;
   }
   for (const [seed, first] of traces) {
     const { trace } = await run(seed, features);
     const at = first.findIndex((line, index) => line !== trace[index]);
-    if (at >= 0) failSeed(seed, `a second run differs in line ${at}:\n  ${first[at]}\n  ${trace[at]}`, features);
+    if (at < 0) continue;
+    // A single seed runs only once, and the cause may be what the seeds in between have left behind.
+    failSeed(seed, `a second run differs in line ${at}:\n  ${first[at]}\n  ${trace[at]}`, selection, { MODEL_SEEDS });
   }
   const { user, system } = process.cpuUsage(start);
   const counts = Object.keys(total)
@@ -83,49 +94,50 @@ export async function checkSeeds(all, features, title) {
   return total;
 }
 
-/** Checks those seeds of the main workload that belong to `MODEL_PART`, and returns their coverage. */
-export async function checkPart(all, expected) {
-  const [quick, extended] = [all.slice(0, QUICK_SEEDS), all.slice(QUICK_SEEDS)];
-  const coverage = await checkSeeds({ quick, extended }[MODEL_PART] ?? all, selection, 'seeds');
-  if (MODEL_PART !== 'extended' || expected.every((situation) => situation in coverage)) return coverage;
-  // Coverage is required of both parts together.
-  return { ...(await checkSeeds(quick, selection, 'quick seeds')), ...coverage };
-}
-
 export function checkCoverage(title, coverage, expected) {
   const missed = expected.filter((situation) => !(situation in coverage));
   if (isDefaultRun && missed.length > 0) fail(`the ${title} have no ${missed.join(', no ')}`);
 }
 
-const controls = new Map();
-
-/** A failure counts only if the same run passes with the rule in place. Many canaries share that run. */
-async function passesIntact(seed, features) {
-  const key = `${seed} ${features.with} ${features.without}`;
-  if (!controls.has(key)) controls.set(key, (await run(seed, features)).failure?.message);
-  const message = controls.get(key);
-  if (message !== undefined) failSeed(seed, message, features);
-  return message === undefined;
-}
-
-async function checkCanary(rule) {
+/** Returns the first run that fails without a rule, if there is one. */
+async function catchCanary(rule) {
   const { canaries, patchErrors } = model;
   if (patchErrors.has(rule)) return fail(`the canary "${rule}" does not apply: ${patchErrors.get(rule).message}`);
-  const { failsWith = '' } = canaries[rule];
-  const group = `${model.name}/${name}`;
-  for (const seed of new Set([recordedSeed(group, rule), ...seeds(SEARCHED_SEEDS)])) {
-    const { failure } = await run(seed, canaries[rule], rule);
-    if (!failure?.message.startsWith(failsWith)) continue;
-    if (!(await passesIntact(seed, canaries[rule]))) return;
-    reportCatch(group, rule, seed);
-    return console.log(`${name}: without "${rule}", seed ${seed} fails: ${failure.message.slice(0, 160)}`);
+  const features = canaries[rule];
+  const recorded = recordedSeed(group(), rule);
+  for (const seed of new Set([recorded, ...seeds(SEARCHED_SEEDS)])) {
+    const { failure, trace } = await run(seed, features, rule);
+    if (!failure?.message.startsWith(features.failsWith ?? '')) continue;
+    // If the package lost the rule, or failed for another reason, the control run would fail in the same line.
+    const lines = seed === recorded && !isFullScale ? trace.length : Number.POSITIVE_INFINITY;
+    return { rule, seed, features, message: failure.message, lines };
   }
-  fail(`no seed fails without "${rule}"`);
+  return fail(`no seed fails without "${rule}"`);
+}
+
+/** A failure counts only if the control run passes, which has the rule in place. Canaries with the same seed and features share one. */
+async function checkCanaries(rules) {
+  const byControl = new Map();
+  for (const rule of rules) {
+    const caught = await catchCanary(rule);
+    if (caught === undefined) continue;
+    const key = `${caught.seed} ${[...new Set(caught.features.with)].sort()} ${[...new Set(caught.features.without)].sort()}`;
+    byControl.set(key, [...(byControl.get(key) ?? []), caught]);
+  }
+  for (const catches of byControl.values()) {
+    const [{ seed, features }] = catches;
+    const { failure } = await run(seed, features, undefined, Math.max(...catches.map(({ lines }) => lines)));
+    if (failure) failSeed(seed, failure.message, features);
+    for (const { rule, message } of failure ? [] : catches) {
+      console.log(`${name}: without "${rule}", seed ${seed} fails: ${message.slice(0, 160)}`);
+      reportCatch(group(), rule, seed);
+    }
+  }
 }
 
 /**
  * Takes `{ name, file, canaries, patchErrors, runSeed, checkWorkloads }`. `name` is the model's in tests/canary-seeds.txt, and `file` is the test
- * that repeats a seed.
+ * that repeats a seed. `runSeed(seed, { forced, canary, linesMax })` ends without a failure once its trace has more than `linesMax` lines.
  */
 export async function runModel(given) {
   model = given;
@@ -135,6 +147,6 @@ export async function runModel(given) {
     // Stack traces are slow to capture, and are printed only for a single seed.
     Error.stackTraceLimit = 1;
     if (MODEL_CANARY === undefined) await model.checkWorkloads();
-    if (MODEL_CANARY !== undefined || isDefaultRun) for (const rule of rules) await checkCanary(rule);
+    if (MODEL_CANARY !== undefined || isDefaultRun) await checkCanaries(rules);
   }
 }

@@ -3,7 +3,7 @@
 import { host } from '../../model/host.mjs';
 import { imports, installPatches, switches } from '../../model/patches.mjs';
 import { intercept } from '../../model/run.mjs';
-import { checkSeeds, name, runModel, seeds, selection } from '../../model/runner.mjs';
+import { checkSeeds, mainSeeds, name, runModel, selection } from '../../model/runner.mjs';
 import { load } from '../../support/compiled.mjs';
 import { CANARIES } from './canaries.mjs';
 import { play } from './operator.mjs';
@@ -26,7 +26,7 @@ const product = { ...(await load('entries/node.js')), ...(await load('tools/cli/
 for (const module of imports) await module;
 await host.until(product.Snowglobe.open({ storage: 'memory' }).then((db) => db.close()));
 
-async function runSeed(seed, { forced, canary }) {
+async function runSeed(seed, { forced, canary, linesMax }) {
   host.reset(seed);
   switches.digests.clear();
   const world = new World(product, Deployment, seed, forced);
@@ -35,21 +35,22 @@ async function runSeed(seed, { forced, canary }) {
   Object.assign(switches, { canary, journalDivisor: config.journalDivisor, bucket: world.bucket.adapter() });
   const restore = intercept(world);
   let isDone = false;
+  const hasEnded = () => isDone || world.trace.length > linesMax;
   play(world).then(
     () => (isDone = true),
     (error) => world.report(error.message, error),
   );
   await host
-    .run(() => isDone || world.failure || Date.now() > world.deadline)
+    .run(() => hasEnded() || world.failure || Date.now() > world.deadline)
     .catch((error) => world.report(`a timer threw ${error}`, error));
-  if (!isDone) world.report('a step hangs');
+  if (!hasEnded()) world.report('a step hangs');
   const [{ failure }, trace] = [world, [...world.trace]];
   await host.until(world.stop());
   restore();
   return { failure, config, trace, coverage };
 }
 
-const checkWorkloads = () => checkSeeds(seeds(Deployment.seeds), selection, 'seeds');
+const checkWorkloads = () => checkSeeds(mainSeeds(Deployment), selection, 'seeds');
 
 await runModel({
   name: 'archive-model',

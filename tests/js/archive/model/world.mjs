@@ -161,6 +161,7 @@ export class World {
 
   /** Frees the memory of the databases. */
   async stop() {
+    this.report('the run has ended');
     for (const { server } of this.sites) server.lose();
     await host.sleep(10_000);
   }

@@ -1,10 +1,12 @@
 // The application's own Durable Object with the option `archive`. It has no alarm, and its engine is evicted during uploads.
 
+import { scaled } from '../../../support/scale.mjs';
 import { ArchiveModel } from '../archive.mjs';
 import OwnClass from './durable-object-storage.mjs';
 
 export default class ArchivedObject extends OwnClass {
-  static seeds = 2;
+  static seeds = scaled(1, 2);
+  static coverageSeeds = [];
   static regressionSeeds = [];
   static callOrderSeeds = 0;
   static scenarioCoverage = ['restores'];

@@ -1,11 +1,13 @@
 // A directory with the option `archive`.
 
+import { scaled } from '../../../support/scale.mjs';
 import { ArchiveModel } from '../archive.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import Directory from './directory.mjs';
 
 export default class Archived extends Directory {
-  static seeds = 8;
+  static seeds = scaled(4, 8);
+  static coverageSeeds = [];
   static callOrderSeeds = 0;
   static scenarioCoverage = ['rejections for space', 'restores', 'restores during faults'];
   /** Deleted items stay in the directory until they are uploaded. */

@@ -1,5 +1,6 @@
 // The published bundle of `snowglobe/core`, on a storage with or without a lock.
 
+import { scaled } from '../../../support/scale.mjs';
 import { ID_TABLE } from '../../../support/storage.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { DiskDeployment } from '../disk-deployment.mjs';
@@ -10,7 +11,8 @@ host.installImmediates();
 const core = await import('snowglobe/core');
 
 export default class Core extends DiskDeployment {
-  static seeds = 10;
+  static seeds = scaled(5, 10);
+  static coverageSeeds = [7];
   static capabilities = capabilitiesOf('core');
   static entry = core;
 

@@ -2,6 +2,7 @@
 
 import { Machine } from '../../../support/fake-machine.mjs';
 import { systemError, Volume } from '../../../support/fake-volume.mjs';
+import { scaled } from '../../../support/scale.mjs';
 import { load } from '../../support/compiled.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
@@ -14,7 +15,8 @@ const ROOT = '/data';
 const NEEDS_SPACE = ['write', 'writeFile', 'mkdir'];
 
 export default class Directory extends Deployment {
-  static seeds = 12;
+  static seeds = scaled(6, 12);
+  static coverageSeeds = [7];
   static scenarioCoverage = [...Deployment.scenarioCoverage, 'torn writes', 'failed flushes'];
   static capabilities = capabilitiesOf('directory');
   static features = { takeovers: 0.8, powerFailures: 0.6, regions: 0.15, relaxed: 0.15, checkpoints: 0.1, manyItems: 0.02 };

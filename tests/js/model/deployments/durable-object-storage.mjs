@@ -1,6 +1,7 @@
 // `Snowglobe.open()` on a `DurableObjectStorage`, in the application's own class. Its engine is evicted at any moment, while its clients, live
 // queries and subscriptions stay valid.
 
+import { scaled } from '../../../support/scale.mjs';
 import { never } from '../../cloudflare/simulated-instance.mjs';
 import { currentBuild } from '../../cloudflare/simulated-isolate.mjs';
 import { SimulatedObject } from '../../cloudflare/simulated-object.mjs';
@@ -16,7 +17,8 @@ const { DurableObjectStorage, Snowglobe } = await load('index.js');
 const build = { ...currentBuild, ObjectHost: { start() {} }, watchRemovals() {} };
 
 export default class OwnClass extends Deployment {
-  static seeds = 8;
+  static seeds = scaled(4, 8);
+  static coverageSeeds = [7];
   /** 143 evicts the engine between the start of a journal write and that of a checkpoint. In 172, the reload for a TTL fails. */
   static regressionSeeds = [143, 172];
   static capabilities = [

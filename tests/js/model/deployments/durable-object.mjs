@@ -1,5 +1,6 @@
 // A `SnowglobeObject` without `spread`.
 
+import { scaled } from '../../../support/scale.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { host } from '../host.mjs';
 import { ObjectDeployment } from '../objects/object-deployment.mjs';
@@ -8,7 +9,7 @@ import { switches } from '../patches.mjs';
 import { clientOf } from '../steps.mjs';
 
 export default class DurableObject extends ObjectDeployment {
-  static seeds = 15;
+  static seeds = scaled(8, 15);
   /** A checkpoint meets a lasting read fault. A reload fails while `onStream()` waits for it. A transaction is rolled back between a check and its write. */
   static regressionSeeds = [126, 1009, 2004];
   static capabilities = [

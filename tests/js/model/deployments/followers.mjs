@@ -4,6 +4,7 @@
 import { Machine } from '../../../support/fake-machine.mjs';
 import { Network } from '../../../support/fake-sockets.mjs';
 import { systemError, Volume } from '../../../support/fake-volume.mjs';
+import { scaled } from '../../../support/scale.mjs';
 import { load } from '../../support/compiled.mjs';
 import { ArchiveModel } from '../archive.mjs';
 import { capabilitiesOf } from '../config.mjs';
@@ -21,7 +22,7 @@ const SETTLE_MS = 15_000;
 const hosts = new Map();
 
 export default class Followers extends Deployment {
-  static seeds = 7;
+  static seeds = scaled(4, 7);
   static regressionSeeds = [72];
   static scenarioCoverage = ['killed owners', 'displaced owners', 'restores', 'torn writes', 'failed flushes'];
   static optInScenarios = ['longSleeps', 'hotRows', 'bursts'];

@@ -1,9 +1,10 @@
 // Handles of `Snowglobe.lazy()`. With `queues`, the workload starts while the database is still opening.
 
+import { scaled } from '../../../support/scale.mjs';
 import { DiskDeployment } from '../disk-deployment.mjs';
 
 export default class Lazy extends DiskDeployment {
-  static seeds = 12;
+  static seeds = scaled(6, 12);
   /** `db.cluster` is synchronous, and needs an open database. */
   static capabilities = DiskDeployment.capabilities.filter((name) => name !== 'regions' && name !== 'cluster');
   static features = { ...super.features, queues: 0.8 };

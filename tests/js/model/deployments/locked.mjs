@@ -1,11 +1,12 @@
 // A storage with a lock: one process at a time.
 
+import { scaled } from '../../../support/scale.mjs';
 import { DiskDeployment } from '../disk-deployment.mjs';
 
 export default class Locked extends DiskDeployment {
-  static seeds = 64;
+  static seeds = scaled(16, 64);
   static optInFeatures = ['damage'];
-  static callOrderSeeds = 12;
+  static callOrderSeeds = scaled(3, 12);
   static coverage = [...super.coverage, 'failed writes', 'timeouts', 'dropped writes', 'crashes that lost writes'];
 
   constructor(world) {

@@ -1,11 +1,12 @@
 // The workers of one site on OPFS, in the fake browser. A frozen leader keeps the file, unless its page has notified it in time.
 
+import { scaled } from '../../../support/scale.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { host } from '../host.mjs';
 import Tabs from './tabs.mjs';
 
 export default class Opfs extends Tabs {
-  static seeds = 12;
+  static seeds = scaled(6, 12);
   static capabilities = capabilitiesOf('opfs', { untested: ['regions', 'cluster', 'keyChanges', 'clockChanges'] });
   static features = { ...Tabs.features, webLocks: 1 };
   static optInFeatures = [];

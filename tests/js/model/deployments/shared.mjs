@@ -1,5 +1,6 @@
 // Processes or Lambda environments that share a database in S3, R2, Deno KV or a custom storage.
 
+import { scaled } from '../../../support/scale.mjs';
 import { ID_TABLE } from '../../../support/storage.mjs';
 import { Lambda, Process } from '../../shared/hosts/compute.mjs';
 import { capabilitiesOf } from '../config.mjs';
@@ -14,7 +15,7 @@ const DIVISOR = 32;
 const SLOTS_MAX = 2 * ((2 * LOG_SLOTS) / DIVISOR + 1);
 
 export default class Shared extends SharedDeployment {
-  static seeds = 24;
+  static seeds = scaled(12, 24);
   static capabilities = capabilitiesOf('shared', {
     untested: ['regions', 'cluster', 'upgrades', 'clockChanges', 'namedSubscriptions'],
   });

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { currentTab } from '../../../support/fake-browser.mjs';
+import { scaled } from '../../../support/scale.mjs';
 import { switches } from '../patches.mjs';
 import Tabs from './tabs.mjs';
 
@@ -12,7 +13,7 @@ const instantiate = new Function(
 );
 
 export default class Sliced extends Tabs {
-  static seeds = 12;
+  static seeds = scaled(6, 12);
   /** A tab loses the database while it opens it; another leads after the browser has dropped its locks. */
   static regressionSeeds = [8107, 8318];
   static optInFeatures = [];

@@ -1,5 +1,6 @@
 // A `SnowglobeObject` with `static spread`, whose shards split at a few KB.
 
+import { scaled } from '../../../support/scale.mjs';
 import { audit } from '../audit.mjs';
 import { host } from '../host.mjs';
 import { ObjectDeployment } from '../objects/object-deployment.mjs';
@@ -10,7 +11,8 @@ import { administer, clientOf, STEPS } from '../steps.mjs';
 const ROLLED_BACK = 'rolled back';
 
 export default class Spread extends ObjectDeployment {
-  static seeds = 10;
+  static seeds = scaled(5, 10);
+  static coverageSeeds = [7, 9];
   /** They lose stream records if a table is ACTIVE before all shards have its change. */
   static regressionSeeds = [18, 29, 140, 179, 8105];
   static callOrderSeeds = 0;

@@ -1,6 +1,7 @@
 // The tabs and workers of one site on IndexedDB, in the fake browser. Each seed ends with a sign-out.
 
 import { browserOf, install } from '../../../support/fake-browser.mjs';
+import { scaled } from '../../../support/scale.mjs';
 import { load } from '../../support/compiled.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
@@ -20,7 +21,7 @@ const LEASE_MS = 2_000;
 const UPGRADE_FAILURE = new Error('the upgrade fails');
 
 export default class Tabs extends Deployment {
-  static seeds = 30;
+  static seeds = scaled(15, 30);
   static capabilities = capabilitiesOf('browser', { untested: ['regions', 'cluster', 'keyChanges', 'clockChanges'] });
   static features = {
     webLocks: 0.8,

@@ -1,6 +1,7 @@
 // A storage with a lock, in a process whose other databases need more than its memory limit. Whatever happens to the model's database,
 // none of their requests may fail.
 
+import { scaled } from '../../../support/scale.mjs';
 import { ID_TABLE } from '../../../support/storage.mjs';
 import { load } from '../../support/compiled.mjs';
 import { TenantStorage } from '../../support/tenant-storage.mjs';
@@ -19,7 +20,7 @@ const ITEM_BYTES = 100_000;
 const WRITES = 4;
 
 export default class Tenants extends DiskDeployment {
-  static seeds = 2;
+  static seeds = scaled(1, 2);
   static callOrderSeeds = 0;
   static optInScenarios = Object.keys(SCENARIOS);
   static scenarioCoverage = ['tenant requests'];
@@ -90,6 +91,12 @@ export default class Tenants extends DiskDeployment {
       this.world.check(data.length === bytes && data.at(-1) === version, `a tenant has lost version ${version} of item ${id}`);
       this.world.count('tenant requests');
     }
+    this.#checkMemory();
+  }
+
+  #checkMemory() {
+    const { byteLength } = this.#memory.buffer;
+    this.world.check(byteLength <= memoryLimitBytes, `wasm memory exceeds the limit: ${byteLength} bytes`);
   }
 
   async #write({ db, items }) {
@@ -102,8 +109,7 @@ export default class Tenants extends DiskDeployment {
   async finish() {
     this.#visitAll((tenant) => this.#read(tenant));
     await this.#traffic;
-    const { byteLength } = this.#memory.buffer;
-    this.world.check(byteLength <= memoryLimitBytes, `wasm memory exceeds the limit: ${byteLength} bytes`);
+    this.#checkMemory();
   }
 
   stop() {

@@ -1,5 +1,6 @@
 // Worker isolates that share a database in R2 or S3. Each call is a request of its own, which may be cancelled at any time.
 
+import { scaled } from '../../../support/scale.mjs';
 import { Isolate } from '../../shared/hosts/compute.mjs';
 import { capabilitiesOf } from '../config.mjs';
 import { SharedDeployment } from '../shared-deployment.mjs';
@@ -7,7 +8,8 @@ import { SharedDeployment } from '../shared-deployment.mjs';
 await Isolate.install();
 
 export default class Worker extends SharedDeployment {
-  static seeds = 10;
+  static seeds = scaled(5, 10);
+  static coverageSeeds = [7];
   static capabilities = capabilitiesOf('worker', { untested: ['regions', 'cluster', 'upgrades', 'clockChanges'] });
   static features = { ...SharedDeployment.features, cancellations: 0.8, observers: 0 };
   /** Waiting requests poll, which makes these expensive. */

@@ -3,7 +3,7 @@
 import { host } from '../../model/host.mjs';
 import { imports, installPatches, switches } from '../../model/patches.mjs';
 import { intercept } from '../../model/run.mjs';
-import { checkCoverage, checkPart, checkSeeds, isDefaultRun, name, runModel, seeds, selection } from '../../model/runner.mjs';
+import { checkCoverage, checkSeeds, isDefaultRun, mainSeeds, name, runModel, selection } from '../../model/runner.mjs';
 import { load } from '../../support/compiled.mjs';
 import { templateOf } from './application.mjs';
 import { CANARIES } from './canaries.mjs';
@@ -11,7 +11,6 @@ import { World } from './world.mjs';
 
 /** A run that takes longer hangs. */
 const TIMEOUT_MS = 60 * 60_000;
-const FURTHER_SEEDS = 16;
 const COVERAGE_SEEDS_MAX = 256;
 
 /** They apply to every seed. */
@@ -57,7 +56,7 @@ const product = {
 for (const module of imports) await module;
 await host.until(product.Snowglobe.open({ storage: 'memory', template: templateOf(1) }).then((db) => db.close()));
 
-async function runSeed(seed, { forced, canary }) {
+async function runSeed(seed, { forced, canary, linesMax }) {
   host.reset(seed);
   const world = new World(product, Deployment, seed, forced);
   const { deployment, config, trace, coverage } = world;
@@ -75,7 +74,9 @@ async function runSeed(seed, { forced, canary }) {
       (error) => world.report(String(error), error),
     );
   void host.sleep(TIMEOUT_MS).then(() => world.report(`the run hangs in: ${world.requestsInFlight()}`));
-  await host.run(() => isDone || world.failure).catch((error) => world.report(`a timer threw ${error}`, error));
+  await host
+    .run(() => isDone || world.failure || trace.length > linesMax)
+    .catch((error) => world.report(`a timer threw ${error}`, error));
   const { failure } = world;
   await host.until(deployment.run(() => world.stop())).catch(() => {});
   restore();
@@ -83,11 +84,12 @@ async function runSeed(seed, { forced, canary }) {
 }
 
 async function checkWorkloads() {
-  const coverage = await checkPart(seeds(Deployment.seeds), Deployment.coverage);
+  const all = mainSeeds(Deployment);
+  const coverage = await checkSeeds(all, selection, 'seeds');
   // A change of the package's timing changes what the seeds reach, so a rare situation may need further ones.
   const isCovered = () => Deployment.coverage.every((situation) => situation in coverage);
-  for (let seed = Deployment.seeds; isDefaultRun && !isCovered() && seed < COVERAGE_SEEDS_MAX; seed += FURTHER_SEEDS) {
-    Object.assign(coverage, await checkSeeds(seeds(seed + FURTHER_SEEDS).slice(seed), selection, 'further seeds'));
+  for (let seed = 0; isDefaultRun && !isCovered() && seed < COVERAGE_SEEDS_MAX; seed += 1) {
+    if (!all.includes(seed)) Object.assign(coverage, await checkSeeds([seed], selection, `further seed (${seed})`));
   }
   checkCoverage('seeds', coverage, Deployment.coverage);
 }

@@ -1,5 +1,6 @@
 // Each replica is one process on a custom storage adapter.
 
+import { scaled } from '../../../../support/scale.mjs';
 import { Disk } from '../../../model/disk.mjs';
 import { OBSTACLES } from '../obstacles.mjs';
 import { STEPS } from '../steps.mjs';
@@ -72,7 +73,8 @@ class Device {
 }
 
 export default class Adapter {
-  static seeds = 64;
+  static seeds = scaled(32, 64);
+  static coverageSeeds = [47];
   static features = { relaxed: 0.2, clones: 0.3 };
   static periodicFeatures = (seed) => seed % 32 === 31 && { quotas: true, revocations: false, subscriptionChanges: false };
   /** What those seeds must reach, by the names given to `world.count()`. */

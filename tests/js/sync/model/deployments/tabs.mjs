@@ -1,12 +1,14 @@
 // Each replica is an IndexedDB database of the fake browser, shared by several tabs. adapter.mjs has the same interface.
 
 import { browserOf, install } from '../../../../support/fake-browser.mjs';
+import { scaled } from '../../../../support/scale.mjs';
 import { host } from '../../../model/host.mjs';
 
 install();
 
 export default class Tabs {
-  static seeds = 16;
+  static seeds = scaled(8, 16);
+  static coverageSeeds = [12];
   static features = { tabs: 1, freezes: 0.5, crashes: 0.9 };
   static coverage = [
     'openTab',
