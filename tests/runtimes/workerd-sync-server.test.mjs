@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Miniflare } from 'miniflare';
 import { add, message, partition, pushOf, range, template, verdicts } from '../js/sync/server-support.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
+import { Miniflare } from './miniflare.mjs';
 
 const WORKER = `import { Snowglobe } from 'snowglobe';
   import { createSyncServer, syncTable } from 'snowglobe/sync/server';

@@ -1,7 +1,6 @@
 // The package as users get it: packed, and installed into a project of its own.
 
 import { execFile } from 'node:child_process';
-import { cpSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -38,7 +37,8 @@ export async function packedProject() {
   const root = await mkdtemp(join(tmpdir(), 'snowglobe-packed-'));
   const project = join(root, 'project');
   if (SNOWGLOBE_INSTALLED === undefined) await install(root);
-  else cpSync(SNOWGLOBE_INSTALLED, root, { recursive: true, verbatimSymlinks: true });
+  // Node's own copy takes four times as long.
+  else await run('cp', ['-RPp', join(SNOWGLOBE_INSTALLED, 'project'), project]);
   return {
     project,
     installed: join(project, 'node_modules', 'snowglobe'),
