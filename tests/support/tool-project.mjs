@@ -20,7 +20,8 @@ export const ANY_PORT = ['--host', '127.0.0.1', '--port', '0'];
 /** What a tool is run in: nothing of the test runner around it, and nobody is told of it. */
 function environment() {
   const env = { ...process.env, NO_COLOR: '1', NEXT_TELEMETRY_DISABLED: '1', CI: 'true' };
-  for (const name of ['NODE_OPTIONS', 'NODE_TEST_CONTEXT', 'NODE_ENV']) delete env[name];
+  // No tool downloads anything, and Node would parse the certificates at every start.
+  for (const name of ['NODE_OPTIONS', 'NODE_TEST_CONTEXT', 'NODE_ENV', 'NODE_EXTRA_CA_CERTS']) delete env[name];
   return env;
 }
 
