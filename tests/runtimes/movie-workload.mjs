@@ -171,9 +171,17 @@ function sameEntries(found, expected, what) {
   for (const id of new Set([...Object.keys(expected), ...Object.keys(found)])) same(found[id], expected[id], `${what}: ${id}`);
 }
 
+const isObject = (value) => typeof value === 'object' && value !== null;
+
+/** Compares JSON values. The order of fields does not matter. */
+function isEqual(a, b) {
+  if (!isObject(a) || !isObject(b)) return a === b;
+  const names = Object.keys(a);
+  if (Array.isArray(a) !== Array.isArray(b) || names.length !== Object.keys(b).length) return false;
+  return names.every((name) => Object.hasOwn(b, name) && isEqual(a[name], b[name]));
+}
+
 function same(found, expected, what) {
-  const sorted = (_name, value) =>
-    value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
-  const [a, b] = [found, expected].map((value) => JSON.stringify(value, sorted));
-  if (a !== b) throw new Error(`${what}: found ${a}, expected ${b}`);
+  if (!isEqual(found, expected))
+    throw new Error(`${what}: found ${JSON.stringify(found)}, expected ${JSON.stringify(expected)}`);
 }
