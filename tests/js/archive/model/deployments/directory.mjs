@@ -2,7 +2,6 @@
 
 import { Machine } from '../../../../support/fake-machine.mjs';
 import { Volume } from '../../../../support/fake-volume.mjs';
-import { scaled } from '../../../../support/scale.mjs';
 import { ID_TABLE } from '../../../../support/storage.mjs';
 import { load } from '../../../support/compiled.mjs';
 import { TENANT } from '../world.mjs';
@@ -83,7 +82,7 @@ class Server {
 }
 
 export default class Directory {
-  static seeds = scaled(2, 4);
+  static seeds = 4;
   id = TENANT;
   sitesMax = 2;
   isDirectory = true;
