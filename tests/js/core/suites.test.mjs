@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
-import { test } from 'node:test';
+import { before, test } from 'node:test';
 import { inRoot } from '../../../scripts/lib/paths.mjs';
 import { NEEDS_MODULE } from './support.mjs';
 
@@ -37,23 +37,40 @@ const DIFFERENCES = {
   'a token makes a transaction happen once, for ten minutes': /Missing expected rejection \(IdempotentParameterMismatch/,
 };
 
-function runOnCore(file) {
-  const helper = (name) => new URL(`rerun/${name}.mjs`, import.meta.url);
-  const flags = [`--import=${helper('register')}`, `--test-reporter=${helper('reporter')}`];
+const hasFailed = ({ failure }) => failure !== undefined;
+
+/** Returns the results of each file's tests. */
+function runOnCore() {
+  const reporter = `--test-reporter=${new URL('rerun/reporter.mjs', import.meta.url)}`;
   // With NODE_TEST_CONTEXT, the child would ignore the reporter.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, SNOWGLOBE_TEST_ENTRY: 'snowglobe/core' };
-  const path = inRoot('tests', 'js', `${file}.test.mjs`);
-  const { status, stdout, stderr } = spawnSync(process.execPath, [...flags, path], { env, encoding: 'utf8', timeout: 600_000 });
+  const args = [reporter, inRoot('tests', 'js', 'core', 'rerun', 'main.mjs'), ...FILES];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+    env,
+    encoding: 'utf8',
+    timeout: 600_000,
+    maxBuffer: 2 ** 26,
+  });
   assert.match(stdout, /^\[\{/, `no test has run: ${stderr}`);
-  const failed = JSON.parse(stdout).filter(({ failure }) => failure !== undefined);
-  assert.equal(status, failed.length > 0 ? 1 : 0, stderr);
-  return failed;
+  const results = JSON.parse(stdout);
+  assert.equal(status, results.some(hasFailed) ? 1 : 0, stderr);
+  const byFile = Object.fromEntries(FILES.map((file) => [file, []]));
+  let file;
+  for (const result of results) {
+    if (FILES.includes(result.name)) file = result.name;
+    else byFile[file].push(result);
+  }
+  return byFile;
 }
+
+let resultsByFile;
+before(() => (resultsByFile = NEEDS_MODULE.skip ? {} : runOnCore()));
 
 for (const file of FILES) {
   test(`${file} passes on core, apart from the features that it rejects`, NEEDS_MODULE, () => {
+    assert.ok(resultsByFile[file].length > 0, 'no test has run');
     const rejected = new Set();
-    for (const { name, failure } of runOnCore(file)) {
+    for (const { name, failure } of resultsByFile[file].filter(hasFailed)) {
       // The panic of a debug build has the same message as the rejection.
       assert.doesNotMatch(failure, /EngineFailedError|RuntimeError/);
       const [, feature] = /snowglobe\/core does not include (.*?):/.exec(failure) ?? [];

@@ -1,5 +1,0 @@
-// For `node --import`.
-
-import { register } from 'node:module';
-
-register('./resolve.mjs', import.meta.url);
