@@ -18,6 +18,7 @@ import { ShardWriter } from '../../../target/js/database/archive/shard-writer.js
 import { ArchiveValue, encodeValue } from '../../../target/js/database/archive/value.js';
 import { verifyArchive } from '../../../target/js/database/archive/verification.js';
 import { wrapKey } from '../../../target/js/database/storage/encryption/wrapped-key.js';
+import { scaled } from '../../support/scale.mjs';
 import { generator } from '../support/random.mjs';
 
 const DAY = 86_400_000;
@@ -155,8 +156,9 @@ function expectedCut(shards, at) {
 }
 
 test('cuts are the latest consistent ones, and retention keeps them and the backups', async () => {
+  const seeds = scaled(8, 32);
   let [retreats, deleted] = [0, 0];
-  for (let seed = 1; seed <= 32; seed += 1) {
+  for (let seed = 1; seed <= seeds; seed += 1) {
     const { below, pick } = generator(seed);
     const { bucket } = memoryBucket();
     const shards = [await rootOf(bucket, 0)];
@@ -194,7 +196,7 @@ test('cuts are the latest consistent ones, and retention keeps them and the back
     assert.deepEqual((await verifyArchive(archive)).problems, [], `seed ${seed}`);
     await restore(bucket, { at: (await archive.window()).earliest });
   }
-  assert.ok(retreats > 100 && deleted > 1000, `${retreats} retreats, ${deleted} deletions`);
+  assert.ok(retreats > (100 * seeds) / 32 && deleted > (1000 * seeds) / 32, `${retreats} retreats, ${deleted} deletions`);
 });
 
 test('a missing or damaged value gives the right state, or its name and a restorable time', async () => {
@@ -210,12 +212,12 @@ test('a missing or damaged value gives the right state, or its name and a restor
   for (const { writer } of shards)
     await Promise.all([writer.markHead(), writer.putKey(await wrapKey({ key: dataKey }, keys[1]))]);
   await assert.rejects(restore(bucket, { keys: [keys[0]] }), { reason: 'key' });
-  let failures = 0;
+  let [failures, turn] = [0, 0];
   for (const [key, value] of [...values]) {
     for (const damaged of [undefined, value.with(40, ~value[40]), value.with(-1, ~value.at(-1))]) {
       if (damaged === undefined) values.delete(key);
       else values.set(key, damaged);
-      for (const at of [undefined, 25, 45, 75]) {
+      for (const at of scaled([undefined, [25, 45, 75, 45][turn++ % 4]], [undefined, 25, 45, 75])) {
         const outcome = await restore(bucket, { at, keys }).catch((error) => error);
         const time = outcome.latestRestorableTime?.getTime();
         if (outcome instanceof Error) assert.ok(outcome.message.includes(`"${key}"`), outcome);
@@ -233,7 +235,7 @@ test('a missing or damaged value gives the right state, or its name and a restor
     }
     values.set(key, value);
   }
-  assert.ok(failures > 100, `${failures}`);
+  assert.ok(failures > scaled(50, 100), `${failures}`);
 });
 
 test('a time in a gap is rejected, and a base that adds one batch is no gap', async () => {

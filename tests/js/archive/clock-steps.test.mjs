@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
 import { CLOCK_READINGS, CLOCK_STEPS, CLOCK_WINDOW, minute } from '../../released/clock-steps.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { load } from '../support/compiled.mjs';
@@ -84,7 +85,7 @@ class Subject extends Site {
   }
 }
 
-for (const mode of ['one opening', 'restarts', 'checkpoints', 'restarts and checkpoints']) {
+for (const mode of ['one opening', ...scaled([], ['restarts', 'checkpoints']), 'restarts and checkpoints']) {
   describe(`with ${mode}`, () => {
     for (const request of ['goTo', 'write']) {
       test(`writes have their true times after a ${request === 'write' ? 'write' : 'read'} on a clock that was ahead`, async (t) => {
@@ -417,7 +418,7 @@ test('the upload lag grows after the clock was set back', async (t) => {
   assert.equal((await site.db.status()).shards[0].oldestMs.unshippedCommit, 600_000);
 });
 
-for (const seed of [1, 2, 3]) {
+for (const seed of scaled([1], [1, 2, 3])) {
   test(`instances of a shared store lose nothing while their clocks disagree by hours, seed ${seed}`, async () => {
     const [store, random] = [new Store(), generator(seed)];
     const open = () => Snowglobe.open({ storage: store.adapter(), template: ID_TABLE, history: 35 });

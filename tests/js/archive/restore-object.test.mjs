@@ -4,13 +4,14 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { ArchivedShop } from '../cloudflare/archive-support.mjs';
 import { sleep, time } from '../cloudflare/simulated-object.mjs';
 import { load } from '../support/compiled.mjs';
 import { assertOrders, damageLog, ORDERS, order, TableName, ttlStatus, writeOrders } from './restore-support.mjs';
 
 const { splitmix32 } = await load('base/random.js');
-const SEEDS = Number(process.env.RESTORE_SEEDS ?? 3);
+const SEEDS = Number(process.env.RESTORE_SEEDS ?? scaled(1, 3));
 const KINDS = { 'one object': undefined, spread: 5_000 };
 const RESTORING = { name: 'ServiceUnavailable', message: /being restored/ };
 
@@ -117,7 +118,7 @@ for (const [kind, splitBytes] of Object.entries(KINDS)) {
 
   test(`${kind}: a write that races with restore() is kept or rejected`, async () => {
     const outcomes = new Set();
-    for (const steps of [0, 2, 4, 6, 9, 99]) {
+    for (const steps of scaled([0, 4, 99], [0, 2, 4, 6, 9, 99])) {
       const site = new Site(source.bucket, { splitBytes });
       for (const Item of source.items) await site.wait(site.doc.put({ TableName, Item }));
       await site.root.advance(5_000);
@@ -139,7 +140,7 @@ for (const [kind, splitBytes] of Object.entries(KINDS)) {
 }
 
 test('one object: a reset at any write, and only the alarm resumes', async () => {
-  for (let step = 0, left = -1; left < 0; step += 1) {
+  for (let step = 0, left = -1; left < 0; step += scaled(3, 1)) {
     const site = new Site(source.bucket, { splitBytes: undefined });
     await site.wait(site.db.listTables({}));
     left = step;

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { withExchanges } from '../../support/region.mjs';
+import { isFullScale, scaled } from '../../support/scale.mjs';
 
 const key = { id: { S: 'a' } };
 const TableName = 'Bad';
@@ -137,7 +138,8 @@ withExchanges('bodies', (region) => {
     });
 
     test(`${operation}: every member of another type`, async () => {
-      for (const { path, value } of mutations(right)) {
+      // The stride has no factor in common with the number of wrong values, so each place gets other ones.
+      for (const { path, value } of [...mutations(right)].filter((_, at) => at % scaled(3, 1) === 0)) {
         const body = replaced(right, path, value);
         const answer = await region.exchange({ operation, body });
         const what = `${operation} ${JSON.stringify(body)}`;
@@ -168,7 +170,8 @@ withExchanges('bodies', (region) => {
         `{"Limit":${'9'.repeat(5_000)}}`,
         `{"Limit":1e${'9'.repeat(50)}}`,
       ];
-      for (const body of bodies) {
+      const turn = Object.keys(RIGHT).indexOf(operation) % 4;
+      for (const body of bodies.filter((_, at) => isFullScale || operation === 'PutItem' || at % 4 === turn)) {
         const answer = await region.exchange({ operation, body });
         if (answer.status !== 200) assertRefusal(answer, `${operation} ${body.slice(0, 60)}`);
       }

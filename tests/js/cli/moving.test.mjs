@@ -11,6 +11,7 @@ import { after, before, test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { Snowglobe } from 'snowglobe';
 import { cli } from '../../support/package.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { startServer } from '../../support/server.mjs';
 
 let folder;
@@ -55,21 +56,22 @@ const place = async (name, content) => {
 const sorted = (text) => text.trimEnd().split('\n').sort();
 
 test('a table goes through each format and is the same', async () => {
+  const count = scaled(100, 500);
   const lines = Array.from(
-    { length: 500 },
+    { length: count },
     (_, n) =>
       `{"year":${1900 + (n % 100)},"title":"${n}","rating":${n / 8},"tags":{"SS":["a"]},"bytes":[{"B":"+AEC"},{"BS":["AA=="]}]}`,
   );
   const file = await place('movies.jsonl.gz', gzipSync(lines.join('\n')));
   const imported = await run(['import', file, '--table', 'Movie', '--data', data]);
-  assert.deepEqual(imported, { code: 0, stdout: `Imported 500 items from ${file} into Movie\n`, stderr: '' });
+  assert.deepEqual(imported, { code: 0, stdout: `Imported ${count} items from ${file} into Movie\n`, stderr: '' });
   for (const format of ['json', 'jsonl', 'dynamodb', 'csv']) {
     const out = join(folder, `out.${format}`);
     const exported = await run(['export', '--table', 'Movie', '--data', data, '--format', format, '--out', out]);
-    assert.deepEqual(exported, { code: 0, stdout: `Exported 500 items from Movie to ${out}\n`, stderr: '' });
+    assert.deepEqual(exported, { code: 0, stdout: `Exported ${count} items from Movie to ${out}\n`, stderr: '' });
     const { code, stdout } = await run(['import', out, '--table', 'Copy', '--data', data]);
     assert.equal(code, 0);
-    if (format === 'csv') assert.match(stdout, /^numeric columns: year, rating\nImported 500/);
+    if (format === 'csv') assert.match(stdout, new RegExp(`^numeric columns: year, rating\nImported ${count}`));
     assert.deepEqual(sorted((await run(['export', '--table', 'Copy', '--data', data])).stdout), [...lines].sort());
   }
 });

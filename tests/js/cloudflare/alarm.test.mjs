@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { attribute, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { SimulatedObject, sleep, time } from './simulated-object.mjs';
 
@@ -189,7 +190,7 @@ test('an alarm that is years away fires on time', async () => {
 test('an upgrade that is interrupted at any storage call completes at the next wake', async () => {
   const { TimeToLiveSpecification, StreamSpecification, PointInTimeRecoverySpecification, ...plain } = template;
   const index = (IndexName) => ({ IndexName, KeySchema: [key('id')], Projection: { ProjectionType: 'ALL' } });
-  for (let calls = 0, isInterrupted = true; isInterrupted; calls += 1) {
+  for (let calls = 0, isInterrupted = true; isInterrupted; calls += scaled(3, 1)) {
     const members = { template: plain };
     const object = objectOf(members);
     await put(object, { id: 1 });

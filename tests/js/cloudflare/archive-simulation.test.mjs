@@ -2,13 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { History } from './archive-simulation.mjs';
 import { running } from './simulated-isolate.mjs';
 
 const { Timeline } = await load('database/archive/timeline.js');
 
-const { SEED, SEEDS = SEED === undefined ? 5 : 1 } = process.env;
+const { SEED, SEEDS = SEED === undefined ? scaled(3, 5) : 1 } = process.env;
 const seeds = Array.from({ length: Number(SEEDS) }, (_, n) => Number(SEED ?? 1) + n);
 const seen = new Set();
 

@@ -6,6 +6,7 @@ import { Snowglobe } from 'snowglobe';
 import { partitionHash } from '../../../target/js/integrations/cloudflare/partition-hash.js';
 import { FlatView, JsonView } from '../../../target/js/integrations/cloudflare/request-view.js';
 import { attribute, KEYS_ONLY, key } from '../../support/definitions.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { writeValue } from '../support/flat.mjs';
 import { generator, randomText } from '../support/random.mjs';
 
@@ -44,7 +45,7 @@ for (const [seed, types] of ['S', 'N', 'B', 'NS', 'SNBN'].entries()) {
     });
     const random = generator(seed);
     const hashes = [];
-    for (let id = 0; id < 600; id += 1) {
+    for (let id = 0; id < scaled(150, 600); id += 1) {
       const values = names.map((name) => VALUES[name[0]](random));
       hashes.push(partitionHash(values.map(flat)));
       const base64 = values.map((value) => (value.B === undefined ? value : { B: Buffer.from(value.B).toString('base64') }));

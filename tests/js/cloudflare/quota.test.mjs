@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { beforeEach, test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { OUTAGES, Quota } from '../../support/storage-quota.mjs';
 import { Instance } from './simulated-instance.mjs';
 import { PLAIN, range, Shop, TableName } from './spread-support.mjs';
@@ -31,13 +32,16 @@ const database = (shop, method) => shop.inside(shop.root, ({ instance }) => inst
 /** Wakes the object by `work`, with an outage from each storage call in turn. `check` runs after the outage. */
 async function atEachCall(shop, outage, work, check) {
   const bookmark = shop.root.bookmark();
-  for (let at = 0; ; at += 1) {
+  // At the reduced scale, the outages take turns.
+  const stride = scaled(Object.keys(OUTAGES).length, 1);
+  const first = Object.keys(OUTAGES).indexOf(outage) % stride;
+  for (let at = first; ; at += stride) {
     shop.root.restore(bookmark);
     quota.begin(outage, at);
     const failure = await work().catch((error) => error);
     const { problems } = await shop.wait(shop.db.status());
     const [call, { instance }] = [quota.end()[at], shop.root];
-    if (call === undefined) return assert.ok(at > 0 && failure === undefined, failure);
+    if (call === undefined) return assert.ok(at > first && failure === undefined, failure);
     try {
       assert.doesNotMatch(`${failure} ${JSON.stringify(problems)}`, /missing|damaged|full|SQLite|NotFound/i);
       await check();

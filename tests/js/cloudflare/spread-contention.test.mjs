@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { time } from './simulated-object.mjs';
 import { range, Shop, TableName } from './spread-support.mjs';
 
@@ -25,11 +26,11 @@ async function spreadShop() {
 }
 
 /** Each client repeats its request. Returns the number of responses for each, and their rate. No request may fail. */
-async function repeat(shop, clients) {
+async function repeat(shop, clients, durationMs = DURATION_MS) {
   const start = time.now;
   const run = async (request) => {
     let count = 0;
-    for (; time.now < start + DURATION_MS; count += 1) await request();
+    for (; time.now < start + durationMs; count += 1) await request();
     return count;
   };
   const counts = await shop.wait(Promise.all(clients.map(run)));
@@ -49,7 +50,7 @@ for (const [name, itemsOf] of Object.entries(PATTERNS)) {
     const { shop, ids } = await spreadShop();
     const clients = range(0, 32).map((client) => writer(shop, itemsOf(ids, client)));
     const one = await repeat(shop, clients.slice(0, 1));
-    const all = await repeat(shop, clients);
+    const all = await repeat(shop, clients, scaled(700, DURATION_MS));
     t.diagnostic(`ratio ${(all.rate / one.rate).toFixed(2)}`);
     assert.ok(all.rate >= one.rate / 2, `${all.rate} against ${one.rate}`);
     const { Item } = await shop.wait(shop.doc.get({ TableName, Key: { id: itemsOf(ids, 0).at(-1) } }));

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
+import { scaled } from '../../support/scale.mjs';
 
-const SEEDS = 60;
+const SEEDS = scaled(24, 60);
 const REQUESTS = 20;
 const TableName = 'Registers';
 

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { marshall, unmarshall } from '@aws-sdk/util-dynamodb';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { writeTree } from '../support/flat.mjs';
 import { generator, randomItem, randomNumber } from '../support/random.mjs';
@@ -36,7 +37,7 @@ test('items are read as the AWS client unmarshalls them, by one decoder in a row
   const random = generator(3);
   const read = native();
   const json = decoder('json');
-  for (let round = 0; round < 500; round++) {
+  for (let round = 0; round < scaled(100, 500); round++) {
     const item = marshall(randomItem(random, 2));
     assert.deepEqual(read(item), unmarshall(item));
     assert.deepEqual(json({ m: { Item: { attributes: item } } }).Item, item);
@@ -63,7 +64,7 @@ test('numbers are read as the AWS client reads them', () => {
     '1e21',
     '0.1234567890123456789',
   ];
-  const texts = [...edges, ...Array.from({ length: 20_000 }, () => String(randomNumber(random)))];
+  const texts = [...edges, ...Array.from({ length: scaled(5_000, 20_000) }, () => String(randomNumber(random)))];
   for (const text of texts) {
     const item = { n: { N: text }, s: { NS: [text] } };
     const outcome = (operation) => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { marshall, NumberValueImpl } from '@aws-sdk/util-dynamodb';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { read } from '../support/flat.mjs';
 import { generator, randomItem, randomNumber } from '../support/random.mjs';
@@ -51,7 +52,7 @@ const text = (operation) => {
 
 test('items are written as the AWS client marshalls them', () => {
   const random = generator(1);
-  for (let round = 0; round < 1500; round++) {
+  for (let round = 0; round < scaled(250, 1500); round++) {
     const value = randomItem(random);
     const top = { convertTopLevelContainer: true };
     const expected = Object.fromEntries(Object.entries(value).map(([name, v]) => [name, marshall(v, top)]));
@@ -62,7 +63,7 @@ test('items are written as the AWS client marshalls them', () => {
 test('numbers are written as JavaScript writes them', () => {
   const random = generator(2);
   const wide = { allowImpreciseNumbers: true };
-  for (let round = 0; round < 20_000; round++) {
+  for (let round = 0; round < scaled(5_000, 20_000); round++) {
     const number = randomNumber(random);
     assert.deepEqual(attribute(number, wide), { N: String(number) });
   }

@@ -8,6 +8,7 @@ import * as every from '../../oracle/requests/every.mjs';
 import { random } from '../../oracle/requests/random.mjs';
 import { TABLES } from '../../oracle/requests/tables.mjs';
 import * as transactions from '../../oracle/requests/transactions.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { NEEDS_MODULE, NOTES } from './support.mjs';
 
 const HOUR_MS = 3_600_000;
@@ -43,12 +44,13 @@ test('random requests get the responses of the full entry', NEEDS_MODULE, async 
   const { send, pass } = await openBoth(t);
   for (const table of TABLES) await send('CreateTable', table);
   const r = random(1);
+  const requests = scaled(600, 1500);
   let successes = 0;
-  for (let n = 1; n <= 1500; n += 1) {
+  for (let n = 1; n <= requests; n += 1) {
     if (await send(...r.pick([every, every, transactions]).request(r))) successes += 1;
     if (n % 100 === 0) await pass(r.below(48 * HOUR_MS));
   }
-  assert.ok(successes > 500, `${successes} requests succeeded`);
+  assert.ok(successes > requests / 3, `${successes} requests succeeded`);
 });
 
 test('table settings change as in the full entry', NEEDS_MODULE, async (t) => {

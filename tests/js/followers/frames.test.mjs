@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { mock, test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
 
@@ -12,7 +13,7 @@ const { encodeFrame, FrameReader } = await load('hosts/followers/frames.js');
 const { Link } = await load('hosts/followers/link.js');
 fakeTimeout.mock.restore();
 
-const SEEDS = Number(process.env.FRAME_SEEDS ?? 2_000);
+const SEEDS = Number(process.env.FRAME_SEEDS ?? scaled(500, 2_000));
 const SCALARS = [undefined, null, true, 0, -1.5, 2 ** 53, NaN, -Infinity, 5n, '', 'bytes', 'é\ud800😀', new Date(1)];
 
 function randomValue(random, depth = 0) {

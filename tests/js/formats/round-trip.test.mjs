@@ -1,13 +1,14 @@
 // An export followed by an import returns every item, in every format. ROUND_TRIP_SEEDS sets the number of random tables.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { readAll, tableWith, writeAll } from '../support/item-files.mjs';
 import { generator } from '../support/random.mjs';
 
 const { CsvParser } = await load('base/formats/csv-parser.js');
 
-const SEEDS = Number(process.env.ROUND_TRIP_SEEDS ?? 250);
+const SEEDS = Number(process.env.ROUND_TRIP_SEEDS ?? scaled(50, 250));
 const FORMATS = ['csv', 'json', 'jsonl', 'dynamodb'];
 
 /** Names that resemble type descriptors, wrappers, other names, or syntax. */

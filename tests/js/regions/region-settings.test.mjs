@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { scaled } from '../../support/scale.mjs';
 
 const EUROPE = 'eu-west-1';
 const AMERICA = 'us-east-1';
@@ -336,7 +337,7 @@ describe('lost writes', () => {
 
   test('as many writes are lost as were not known to those that won, whatever is cut and restarted: by seeds', async () => {
     const names = [EUROPE, AMERICA, ASIA];
-    for (let seed = 1; seed <= 15; seed += 1) {
+    for (let seed = 1; seed <= scaled(5, 15); seed += 1) {
       const options = { storage: new MemoryStorage(), name: 'shop', clock: 'virtual', seed };
       let regions = await Snowglobe.openRegions(names, options);
       await regions.get(EUROPE).createTable(TABLE);

@@ -8,6 +8,7 @@ import { describe, test } from 'node:test';
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { scaled } from '../../support/scale.mjs';
 import { startServer } from '../../support/server.mjs';
 
 const EUROPE = 'eu-west-1';
@@ -153,7 +154,7 @@ describe('regions', () => {
 
   test('all replicas become equal, whatever is written, cut, made, dropped and restarted: by seeds', async () => {
     const names = [EUROPE, AMERICA, ASIA];
-    for (let seed = 1; seed <= 10; seed += 1) {
+    for (let seed = 1; seed <= scaled(3, 10); seed += 1) {
       const options = { clock: 'virtual', seed, storage: new MemoryStorage(), name: 'shop' };
       const start = async () => {
         const opened = await Snowglobe.openRegions(names, options);

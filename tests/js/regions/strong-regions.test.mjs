@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { scaled } from '../../support/scale.mjs';
 
 const IRELAND = 'eu-west-1';
 const LONDON = 'eu-west-2';
@@ -149,7 +150,7 @@ describe('a table that is strong in all regions', () => {
 
     test(`${kind}: requests are as if there were one region, whatever is cut: by seeds`, async () => {
       const met = new Set();
-      for (let seed = 1; seed <= 6; seed += 1) {
+      for (let seed = 1; seed <= scaled(3, 6); seed += 1) {
         const within = [
           [0, 0],
           [1, 12],

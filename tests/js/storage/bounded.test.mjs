@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { CrashingStorage, ID_TABLE } from '../../support/storage.mjs';
 
 // The peak depends on when checkpoints start, so time stands still for the package, which captures these functions when it is loaded.
@@ -48,7 +49,7 @@ for (const [together, factor] of [
   [100, 3.5],
 ]) {
   test(`steady overwrites, ${together} at a time, keep the storage within ${factor} times the data`, async () => {
-    const [items, itemBytes, passes] = [600, 32_000, 5];
+    const [items, itemBytes, passes] = [600, 32_000, scaled(3, 5)];
     const storage = new MeasuredStorage();
     const db = await Snowglobe.open({ storage });
     await db.createTable(ID_TABLE);
@@ -85,7 +86,7 @@ test('close() completes a checkpoint, so short openings leave no segments behind
   assert.ok(storage.peak < 11 * MB, `${storage.peak / MB} MB`);
 });
 
-for (const changes of [1, 2, 4, 9]) {
+for (const changes of scaled([2, 9], [1, 2, 4, 9])) {
   test(`owners that crash ${changes} changes after their first write leave a bounded storage`, async (t) => {
     t.mock.method(console, 'error', () => {});
     let storage = await filled();

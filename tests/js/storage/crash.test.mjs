@@ -6,6 +6,7 @@ import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { pretendPage } from '../../support/pretend-page.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { AppendingStorage, CrashingStorage, isCloseMarker, isRoot, until } from '../../support/storage.mjs';
 
 const TableName = 'Things';
@@ -124,20 +125,21 @@ async function stored(storage) {
   }
 }
 
-for (const [what, steps, maxValueBytes, Storage] of [
+// With a stride of three, each change fails with one of the tears.
+for (const [what, steps, maxValueBytes, Storage, stride = 1] of [
   ['short values', small, 400, CrashingStorage],
   ['whole values', small, 8 * 1024 * 1024, CrashingStorage],
   ['values that grow', small, 8 * 1024 * 1024, AppendingStorage],
-  ['a checkpoint', large, 8 * 1024 * 1024, CrashingStorage],
+  ['a checkpoint', large, 8 * 1024 * 1024, CrashingStorage, scaled(3, 1)],
 ]) {
-  for (const tear of ['nothing', 'part', 'all']) {
+  for (const [offset, tear] of ['nothing', 'part', 'all'].entries()) {
     test(`power fails at every change, leaving ${tear} of it: ${what}`, async () => {
       const states = await statesOf(steps);
       const whole = new Storage({ maxValueBytes });
       assert.equal(await live(whole, steps), steps.length);
       assert.equal(await stored(whole.recover()), states.at(-1));
       assert.ok(whole.changes >= steps.length, `${whole.changes} changes`);
-      for (let failAt = 1; failAt <= whole.changes; failAt += 1) {
+      for (let failAt = 1 + (offset % stride); failAt <= whole.changes; failAt += stride) {
         const storage = new Storage({ maxValueBytes, failAt, tear });
         const answered = await live(storage, steps);
         assert.ok(storage.dead, `change ${failAt} was reached`);
@@ -189,7 +191,7 @@ test('a storage that refuses any one change loses nothing that is answered befor
   const states = await statesOf(large);
   const whole = new AppendingStorage();
   await live(whole, large);
-  for (let refused = 1; refused <= whole.changes; refused += 1) {
+  for (let refused = 1; refused <= whole.changes; refused += scaled(5, 1)) {
     const storage = new AppendingStorage();
     let changes = 0;
     for (const method of ['put', 'append', 'batch']) {
@@ -219,7 +221,7 @@ test('a page that is left at any time, and comes back, goes on with everything',
   await until(async () => (await whole.list('')).some(isRoot));
   const beforeClose = whole.changes;
   await undisturbed.close();
-  for (let left = 2; left <= beforeClose; left += 1) {
+  for (let left = 2; left <= beforeClose; left += scaled(5, 1)) {
     const storage = new AppendingStorage();
     const db = await Snowglobe.open({ storage, seed: 1 });
     let changes = 0;
@@ -320,7 +322,7 @@ test('a damaged byte anywhere costs nothing that was answered, or is told of', a
   const { entries } = storage;
   const states = await statesOf(small);
   for (const [key, value] of entries) {
-    for (let at = 0; at < value.length; at += 5) {
+    for (let at = 0; at < value.length; at += scaled(13, 5)) {
       const found = await damaged(entries, key, at);
       if (found instanceof Error) assert.match(found.message, /cannot be read|a newer release/, `${key}, byte ${at}`);
       else assert.equal(found, states.at(-1), `${key}, byte ${at}`);

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DirectoryStorage, Snowglobe } from 'snowglobe';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import {
@@ -130,7 +131,12 @@ async function assertSalvage(options, expected, least, title) {
 }
 
 /** The states differ little between storages. */
-const DEFAULT_STATES = { fenced: ['journal only'], encrypted: ['journal only', 'restored'], directory: ['checkpointed'] };
+const DEFAULT_STATES = {
+  locked: scaled(['journal only', 'checkpointed', 'compacted'], undefined),
+  fenced: ['journal only'],
+  encrypted: ['journal only', 'restored'],
+  directory: ['checkpointed'],
+};
 
 for (const [position, [kind, create]] of Object.entries(STORAGES).entries()) {
   for (const [state, write] of Object.entries(STATES)) {

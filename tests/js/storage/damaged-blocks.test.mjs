@@ -7,10 +7,12 @@ import { Snowglobe, StorageError } from 'snowglobe';
 import { MERGING, MERGING_ITEMS } from '../../released/merging.mjs';
 import { isKept, RETAINED, RETAINED_ITEMS } from '../../released/retained.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { isFullScale } from '../../support/scale.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import {
   ADD_INDEX,
+  clientOf,
   fill,
   flipBit,
   ids,
@@ -31,8 +33,8 @@ beforeEach((t) => {
   for (const level of ['error', 'warn']) t.mock.method(console, level, () => {});
 });
 
-const get = async (db, id) => (await db.documentClient().get({ TableName, Key: { id } })).Item;
-const remove = (db, id) => db.documentClient().delete({ TableName, Key: { id } });
+const get = async (db, id) => (await clientOf(db).get({ TableName, Key: { id } })).Item;
+const remove = (db, id) => clientOf(db).delete({ TableName, Key: { id } });
 const codes = async (db) => (await db.status()).problems.map(({ code }) => code);
 const middlePart = (store) => keysIn(store, 'segment').find((key) => key.endsWith('.2'));
 
@@ -172,6 +174,7 @@ for (const layout of ['locked', 'shared']) {
     ['retries a read that times out', 2, true],
     ['passes a block whose reads always time out', Number.POSITIVE_INFINITY, true],
   ]) {
+    if (!isFullScale && layout === 'shared' && Number.isFinite(failures)) continue;
     test(`${layout}: a merge ${title}`, async () => {
       const [store, sector, isLasting] = [new Store(), { at: 100_000, failures, hangs }, failures > 3];
       // All other calls settle within microtasks, so they cannot time out.

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { movieTable } from '../../support/movies.mjs';
+import { scaled } from '../../support/scale.mjs';
 
 /** A store in memory that notes the sizes of its lists, and the rows that are written: the host charges for each. */
 function objectStorage() {
@@ -58,7 +59,7 @@ for (const [itemBytes, average] of [
     const db = await Snowglobe.open({ storage: new DurableObjectStorage(objects) });
     await db.createTable(movieTable);
     const doc = db.documentClient();
-    const puts = 4_000;
+    const puts = scaled(2_500, 4_000);
     const reserveMarker = () => objects.kept.get('snowglobe/reserve/00000000');
     const before = objects.rows;
     for (let n = 0; n < puts; n += 1) {

@@ -9,6 +9,7 @@ import { MemoryStorage, Snowglobe, StorageError } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
 import { EncryptedStorage } from '../../../target/js/database/storage/encryption/encrypted-storage.js';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import {
   AppendingStorage,
   CrashingStorage,
@@ -237,7 +238,7 @@ describe('encryption', () => {
   });
 
   test('processes that create a database at the same time agree on its key, however their calls interleave', async () => {
-    for (let seed = 1; seed <= 72; seed += 1) {
+    for (let seed = 1; seed <= 72; seed += scaled(4, 1)) {
       const storage = new MemoryStorage();
       const followsDeletion = seed > 60;
       if (followsDeletion) await storage.put('snowglobe/term/00000002-deleted', new Uint8Array(1));

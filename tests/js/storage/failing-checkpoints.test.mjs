@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { incompressibleBytes } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { LAYOUTS, range, TableName, withDatabase } from '../support/layouts.mjs';
@@ -49,7 +50,7 @@ function test(name, run) {
   });
 }
 
-for (const layout of ['locked', 'fenced', 'shared']) {
+for (const layout of scaled(['locked', 'shared'], ['locked', 'fenced', 'shared'])) {
   test(`${layout}: only the database that cannot flush rejects writes, until a checkpoint succeeds`, async (open) => {
     const disk = await brokenDisk(layout);
     const [failing, healthy] = [await open(disk.connect()), await open(LAYOUTS.locked(new Store()))];

@@ -3,7 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { killRounds } from '../../support/killed.mjs';
+import { scaled } from '../../support/scale.mjs';
 
-test('twenty processes are killed under load, and each goes on with everything that was answered', async () => {
-  assert.ok((await killRounds(20)) > 1_000);
+const ROUNDS = scaled(6, 20);
+
+test('processes are killed under load, and each goes on with everything that was answered', async () => {
+  assert.ok((await killRounds(ROUNDS)) > 50 * ROUNDS);
 });

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Machine } from '../../support/fake-machine.mjs';
 import { systemError, Volume } from '../../support/fake-volume.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
@@ -33,6 +34,7 @@ function simulate(scenario, { platform, seed = 0 } = {}) {
 }
 
 test('contenders of both releases that are killed at any step leave one owner at a time, and no permanent lock', async () => {
+  const seeds = scaled(150, 500);
   let owners = 0;
   const race = async ({ volume, random, a }) => {
     const [dead, ...contenders] = Array.from({ length: 5 }, () => a.spawn());
@@ -59,8 +61,8 @@ test('contenders of both releases that are killed at any step leave one owner at
     await (await take(a.spawn())).release();
     assert.equal(volume.find(LOCK), undefined);
   };
-  for (let seed = 0; seed < 500; seed += 1) await simulate(race, { seed });
-  assert.ok(owners > 500, `${owners} owners`);
+  for (let seed = 0; seed < seeds; seed += 1) await simulate(race, { seed });
+  assert.ok(owners > seeds, `${owners} owners`);
 });
 
 const RUNTIMES = { Node: {}, 'a worker thread': { thread: 1 }, Deno: { isDeno: true } };

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
 import { incompressibleBytes, incompressibleString } from '../../support/incompressible.mjs';
+import { isFullScale, scaled } from '../../support/scale.mjs';
 import { host } from '../model/host.mjs';
 import { generator } from '../support/random.mjs';
 import { TenantStorage } from '../support/tenant-storage.mjs';
@@ -13,7 +14,7 @@ FinalizationRegistry.prototype.register = () => {};
 // The package keeps the timers that it finds when it is imported.
 const { Snowglobe } = await import('snowglobe');
 const { ID_TABLE, until } = await import('../../support/storage.mjs');
-const { range, TableName, withDatabase } = await import('../support/layouts.mjs');
+const { clientOf, range, TableName, withDatabase } = await import('../support/layouts.mjs');
 
 const MB = 2 ** 20;
 const ITEM_BYTES = 10_000;
@@ -22,10 +23,9 @@ const SEEDS = range(Number(process.env.MEMORY_SEEDS ?? 1));
 
 const nextTurn = () => host.sleep(0.1);
 
-const put = (db, id, bytes = ITEM_BYTES) =>
-  db.documentClient().put({ TableName, Item: { id, data: incompressibleBytes(bytes, id) } });
+const put = (db, id, bytes = ITEM_BYTES) => clientOf(db).put({ TableName, Item: { id, data: incompressibleBytes(bytes, id) } });
 const putAll = (db, count) => Promise.all(range(count).map((id) => put(db, id)));
-const lengthOf = async (db, id) => (await db.documentClient().get({ TableName, Key: { id } })).Item.data.length;
+const lengthOf = async (db, id) => (await clientOf(db).get({ TableName, Key: { id } })).Item.data.length;
 const missesOf = async (db) => (await db.storageStats()).cacheMisses;
 const newStorage = (options) => new TenantStorage({ latency: nextTurn, ...options });
 
@@ -33,11 +33,12 @@ async function readAll(db, count) {
   for (const id of range(count)) assert.equal(await lengthOf(db, id), ITEM_BYTES);
 }
 
-/** Returns the first id that was rejected. */
+/** Fills a database in memory, which compresses nothing. Returns the first id that was rejected. */
 async function fill(db, first, bytes) {
+  const data = new Uint8Array(bytes);
   let id = first;
   await assert.rejects(async () => {
-    for (; ; id += 1) await put(db, id, bytes);
+    for (; ; id += 1) await clientOf(db).put({ TableName, Item: { id, data } });
   }, /Not enough memory/);
   return id;
 }
@@ -110,7 +111,7 @@ test('a cache of three quarters of the limit leaves memory for writes', async (o
   await put(db, 180, 200);
 });
 
-for (const isExclusive of [true, false]) {
+for (const isExclusive of scaled([false], [true, false])) {
   test(`the overlays of idle databases are flushed, ${isExclusive ? 'with' : 'without'} a lock`, async (open) => {
     const all = [];
     while (all.length < 120) {
@@ -131,7 +132,7 @@ test('databases whose journals exceed the limit open at once', async (open) => {
 
 test('concurrent scans and compactions take turns', async (open) => {
   const all = await Promise.all(range(60).map(() => open(eightMb.copy())));
-  const count = async (db) => (await db.documentClient().scan({ TableName })).Count;
+  const count = async (db) => (await clientOf(db).scan({ TableName })).Count;
   assert.deepEqual(new Set(await Promise.all(all.map(count))), new Set([await count(all[0])]));
   await Promise.all(all.slice(0, 10).map((db) => put(db, 0, 200).then(() => db.compact())));
 });
@@ -179,12 +180,12 @@ test(
   'large items are rejected if only small blocks are free',
   async (open) => {
     const db = await open('memory');
-    const remove = (id) => db.documentClient().delete({ TableName, Key: { id } });
+    const remove = (id) => clientOf(db).delete({ TableName, Key: { id } });
     const count = await fill(db, 0, ITEM_BYTES);
     let next = count;
     for (const rest of range(7)) {
       for (let id = rest; id < count; id += 8) await remove(id);
-      for (const _retry of range(30)) next = await fill(db, next, LARGE_BYTES);
+      for (const _retry of range(scaled(10, 30))) next = await fill(db, next, LARGE_BYTES);
     }
     await put(db, 0);
     for (let id = 7; id < count; id += 8) await remove(id);
@@ -217,7 +218,7 @@ const putBatch = (count) => ({ RequestItems: { [TableName]: largeBatch.RequestIt
 async function fragment(filler, random) {
   const count = await fill(filler, 0, ITEM_BYTES - 1_000 + random.below(2_000));
   const kept = new Set(range(Math.ceil(count / 8)).map((group) => 8 * group + random.below(8)));
-  for (const id of range(count)) if (!kept.has(id)) await filler.documentClient().delete({ TableName, Key: { id } });
+  for (const id of range(count)) if (!kept.has(id)) await clientOf(filler).delete({ TableName, Key: { id } });
   for (const id of range(25)) await put(filler, count + id, LARGE_BYTES);
   return count + 25;
 }
@@ -233,7 +234,7 @@ const isIndexActive = async (db) =>
 
 async function indexedLengthOf(db, id) {
   const key = { KeyConditionExpression: 'id = :id', ExpressionAttributeValues: { ':id': id } };
-  return (await db.documentClient().query({ TableName, IndexName: 'all', ...key })).Items[0].data.length;
+  return (await clientOf(db).query({ TableName, IndexName: 'all', ...key })).Items[0].data.length;
 }
 
 const NO_MEMORY = /Not enough memory/;
@@ -278,8 +279,12 @@ async function duringCheckpoint(db, storage, random, request) {
   storage.latency = latency;
 }
 
+/** The cases of a transport. At the reduced scale, the transports take turns. */
+const casesOf = (transport, cases) =>
+  cases.filter((_, at) => isFullScale || at % 2 === Object.keys(TRANSPORTS).indexOf(transport));
+
 for (const [name, send] of Object.entries(TRANSPORTS)) {
-  for (const kind of ['memory', 'checkpoint before', 'checkpoint during', 'checkpoint after']) {
+  for (const kind of casesOf(name, ['checkpoint before', 'memory', 'checkpoint during', 'checkpoint after'])) {
     fragmentedTest(`large responses stay within a fragmented memory: ${kind}, ${name}`, async (open, random) => {
       const storage = kind === 'memory' ? kind : newStorage();
       const [db, filler] = [await open(storage), await open('memory')];
@@ -304,7 +309,7 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
       assert.ok((await send(db, 'Scan', { TableName })).Count > 0);
 
       // Only the headroom becomes contiguous. It has room for a response and its JSON, but not for stored items too.
-      for (let id = first - 25; id < end; id += 1) await filler.documentClient().delete({ TableName, Key: { id } });
+      for (let id = first - 25; id < end; id += 1) await clientOf(filler).delete({ TableName, Key: { id } });
       if (kind === 'memory') assert.equal((await send(db, ...LARGE_REQUESTS[3])).Responses.length, 25);
 
       await filler.close();
@@ -318,7 +323,7 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
     const db = await open('memory');
     await send(db, 'BatchWriteItem', putBatch(3));
     let id = await fragment(filler, random);
-    for (const _round of range(150)) {
+    for (const _round of range(scaled(50, 150))) {
       assert.equal((await send(db, 'Scan', { TableName })).Count, 3);
       await send(db, 'DescribeTable', { TableName });
       await put(filler, id++, 200_000).catch((error) => assert.match(error.message, NO_MEMORY));
@@ -349,7 +354,7 @@ fragmentedTest(
     for (const db of all) assert.equal((await db.storageStats()).runs, 1);
 
     // It leaves no range of the size of a segment. A backfill waits while the memory is full, and must stay within the limit.
-    for (let id = first - 25; id < end; id += 2) await filler.documentClient().delete({ TableName, Key: { id } });
+    for (let id = first - 25; id < end; id += 2) await clientOf(filler).delete({ TableName, Key: { id } });
     for (const db of all) {
       await addIndex(db);
       await db.compact();
@@ -403,7 +408,7 @@ test('JSON that is six times the size of its items stays within the limit', asyn
 });
 
 for (const [name, send] of Object.entries(TRANSPORTS)) {
-  for (const kind of ['memory', 'stored']) {
+  for (const kind of casesOf(name, ['memory', 'stored'])) {
     fragmentedTest(`large batches stay within a fragmented memory: ${kind}, ${name}`, async (open, random) => {
       const [db, filler] = [await open(kind === 'memory' ? kind : newStorage()), await open('memory')];
       for (const id of range(40)) await db.putItem({ TableName, Item: { ...keyOf(id), largeText } });
@@ -432,6 +437,6 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
 
 test('a database in memory does not keep the buffer of a large request', async (open) => {
   const db = await open('memory');
-  await assert.rejects(db.documentClient().put({ TableName, Item: { id: 0, data: new Uint8Array(35 * MB) } }));
+  await assert.rejects(clientOf(db).put({ TableName, Item: { id: 0, data: new Uint8Array(35 * MB) } }));
   await put(db, 0);
 });

@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { ENCRYPTION_KEY, OPTIONS, read } from '../../released/program.mjs';
+import { isFullScale } from '../../support/scale.mjs';
 import { AppendingStorage, CrashingStorage, isRoot } from '../../support/storage.mjs';
 
 const FIXTURES = new URL('../../released/fixtures/', import.meta.url);
@@ -81,7 +82,7 @@ const TEARS = ['nothing', 'part', 'all'];
 for (const [at, release] of RELEASES.entries()) {
   // Format 2 takes another path than the rest, which share theirs.
   const cases = [CrashingStorage, AppendingStorage].flatMap((Storage, kind) =>
-    (at === 0 ? TEARS : [TEARS[(at + kind) % 3]]).map((tear) => ({ Storage, tear })),
+    (at === 0 && isFullScale ? TEARS : [TEARS[(at + kind) % 3]]).map((tear) => ({ Storage, tear })),
   );
   for (const { Storage, tear } of cases) {
     test(`power fails while format ${at + 2} is migrated, leaving ${tear} of a change: ${Storage.name}`, async () => {

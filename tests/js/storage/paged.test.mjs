@@ -5,7 +5,9 @@ import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { attribute, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { AppendingStorage, CrashingStorage, until } from '../../support/storage.mjs';
+import { clientOf } from '../support/layouts.mjs';
 
 const TableName = 'Orders';
 const ALL = { ProjectionType: 'ALL' };
@@ -21,7 +23,7 @@ const BY_GROUP = {
   AttributeDefinitions: [attribute('group', 'N')],
   GlobalSecondaryIndexUpdates: [{ Create: { IndexName: 'byGroup', KeySchema: [key('group')], Projection: ALL } }],
 };
-const ITEMS = 3_000;
+const ITEMS = scaled(2_100, 3_000);
 
 const keyOf = (n) => ({ pk: `p${n % 300}`, sk: n });
 const itemOf = (n, version = 0) => ({
@@ -32,7 +34,7 @@ const itemOf = (n, version = 0) => ({
   text: incompressibleString(700, n),
 });
 const range = (count) => Array.from({ length: count }, (_, n) => n);
-const get = async (db, n) => (await db.documentClient().get({ TableName, Key: keyOf(n) })).Item;
+const get = async (db, n) => (await clientOf(db).get({ TableName, Key: keyOf(n) })).Item;
 
 async function put(db, numbers, version) {
   const doc = db.documentClient();
@@ -104,7 +106,7 @@ test('opening, a get and a GSI query read a few blocks', async () => {
   assert.ok(storage.readBytes < 2_000, `opening read ${storage.readBytes} bytes`);
   assert.deepEqual(await get(db, 17), itemOf(17));
   const query = { IndexName: 'byKind', KeyConditionExpression: 'kind = :k', ExpressionAttributeValues: { ':k': 'k3' } };
-  assert.equal((await db.documentClient().query({ TableName, ...query })).Count, 20);
+  assert.equal((await db.documentClient().query({ TableName, ...query })).Count, ITEMS / 150);
   assert.ok(storage.readBytes < 80_000, `${storage.readBytes} bytes`);
 
   const before = await db.storageStats();
@@ -272,7 +274,7 @@ test('a crash at any storage call of a backfill and its merges loses nothing, an
   };
   const whole = compacted.recover();
   await run(whole);
-  for (let failAt = 1; failAt <= whole.changes; failAt += 1) {
+  for (let failAt = 1; failAt <= whole.changes; failAt += scaled(3, 1)) {
     const storage = compacted.recover({ failAt, tear: failAt % 2 === 0 ? 'all' : 'nothing' });
     const isAcknowledged = await run(storage);
     const next = storage.recover();

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { Machine } from '../../support/fake-machine.mjs';
 import { SECTOR_BYTES } from '../../support/fake-sectors.mjs';
 import { systemError, Volume } from '../../support/fake-volume.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
@@ -125,7 +126,7 @@ for (const [platform, options] of Object.entries({ linux: {}, darwin: { encrypti
       assert.ok([0, 1].includes((await count(db)) - acknowledged), title);
       await db.close();
     };
-    return atEachFlush(3, scenario, platform);
+    return atEachFlush(scaled(2, 3), scenario, platform);
   });
 
   for (const end of ['closes', 'is killed', 'is killed, and the copy fails']) {
@@ -200,7 +201,7 @@ test('a temporary file whose deletion has failed does not keep a disk full', () 
   }));
 
 test('a batch over several folders is atomic, and durable when it resolves', () =>
-  atEachFlush(6, async (site, hooks, untilFailure, title) => {
+  atEachFlush(scaled(3, 6), async (site, hooks, untilFailure, title) => {
     const storage = await site.mount();
     for (const key of ['a/old', 'a/stays', 'b/old']) await storage.put(key, bytes(1));
     Object.assign(site.process, hooks);
@@ -213,7 +214,7 @@ test('a batch over several folders is atomic, and durable when it resolves', () 
   }));
 
 test("an archive's objects are whole, and durable when their calls resolve", () =>
-  atEachFlush(4, async (site, hooks, untilFailure, title) => {
+  atEachFlush(scaled(2, 4), async (site, hooks, untilFailure, title) => {
     const archive = new ArchiveFolder(ROOT, site.spawn(hooks));
     const value = bytes(1, 3 * SECTOR_BYTES);
     const stored = new Map();

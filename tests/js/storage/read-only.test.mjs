@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { Snowglobe as Core } from 'snowglobe/core';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import {
@@ -26,7 +27,7 @@ import {
 } from '../support/layouts.mjs';
 import { generator } from '../support/random.mjs';
 
-const SEEDS = Number(process.env.READER_SEEDS ?? 2);
+const SEEDS = Number(process.env.READER_SEEDS ?? scaled(1, 2));
 const MISSING = { name: 'StorageError', reason: 'failed', message: /has no database named "snowglobe"/ };
 const DENIED = { name: 'StorageError', reason: 'denied', message: /is read-only/ };
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StorageError } from 'snowglobe';
+import { isFullScale } from '../../support/scale.mjs';
 import { isFull, MB, openOn, QuotaStorage, range, releasedStorage } from '../support/quota-storage.mjs';
 
 /** Rewriting this much exceeds the limit of a delete's wait. */
@@ -31,17 +32,19 @@ class SharedStorage extends MeteredStorage {
 
 for (const [name, { itemBytes = 10_000, table, puts = [], isShared }] of Object.entries({
   'small items': {},
-  'large items': { itemBytes: 200_000 },
   'with a stream': { table: KEYS_ONLY, itemBytes: 30_000 },
   'behind puts': { puts: [100], itemBytes: 50_000 },
-  'in a shared store': { isShared: true, itemBytes: 20_000 },
   'in a shared store, with a stream': { isShared: true, table: KEYS_ONLY, itemBytes: 30_000 },
-  'in a shared store, behind puts': { isShared: true, puts: [100], itemBytes: 50_000 },
   'in a shared store, behind more puts than one slot takes': {
     isShared: true,
     puts: Array(12).fill(390_000),
     itemBytes: 200_000,
   },
+  ...(isFullScale && {
+    'large items': { itemBytes: 200_000 },
+    'in a shared store': { isShared: true, itemBytes: 20_000 },
+    'in a shared store, behind puts': { isShared: true, puts: [100], itemBytes: 50_000 },
+  }),
 })) {
   test(`${name}: a delete waits for at most 24 MB of writing`, async (t) => {
     const storage = isShared ? new SharedStorage(QUOTA, false) : new MeteredStorage(QUOTA);

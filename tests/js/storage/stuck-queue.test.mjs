@@ -2,11 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { Store } from '../shared/store.mjs';
 import { LAYOUTS, range, withDatabase } from '../support/layouts.mjs';
 
 const TableName = 'Jobs';
-const ITEMS = 24_000;
+const ITEMS = scaled(14_000, 24_000);
 const keys = (sort) => [
   { AttributeName: 'queue', KeyType: 'HASH' },
   { AttributeName: sort, KeyType: 'RANGE' },

@@ -30,7 +30,16 @@ export const VARIANTS = Object.entries(LAYOUTS).flatMap(([name, adapterOf]) => [
 
 export const range = (length) => Array.from({ length }, (_, id) => id);
 export const textOf = (id) => incompressibleString(1_000, id);
-export const put = (db, id, rest) => db.documentClient().put({ TableName, Item: { id, text: textOf(id), ...rest } });
+
+const clients = new WeakMap();
+
+/** One document client for each database, because creating one takes longer than a request. */
+export function clientOf(db) {
+  if (!clients.has(db)) clients.set(db, db.documentClient());
+  return clients.get(db);
+}
+
+export const put = (db, id, rest) => clientOf(db).put({ TableName, Item: { id, text: textOf(id), ...rest } });
 
 export async function ids(db, IndexName) {
   const { Items } = await db.documentClient().scan({ TableName, IndexName });

@@ -6,6 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { isFull, MB, QuotaStorage, range } from '../support/quota-storage.mjs';
 import { offline, openClient, partition, startSite, TASKS, TableName, verdicts } from './support.mjs';
 
@@ -58,9 +59,11 @@ function onInstall(storage, during) {
 }
 
 test('more than 32 MB load, over restarts that repeat no page', async (t) => {
+  let written = 0;
   const site = await siteWith(t, 110, {
     bytes: 320_000,
-    text: (bytes) => '❄𝄞'.repeat(bytes / 8) + '"'.repeat(bytes / 8),
+    // ASCII is several times faster to encode and decode.
+    text: (bytes) => (written++ % scaled(10, 1) === 0 ? '❄𝄞'.repeat(bytes / 8) + '"'.repeat(bytes / 8) : 'x'.repeat(bytes)),
     hasStream: false,
   });
   let [storage, bytes, items] = [new QuotaStorage(), 0, 0];
@@ -163,7 +166,7 @@ test('a crash at any point of a reload leaves the old items or the new ones, wit
   client.network.site = after;
   await client.sync.now();
   const states = new Set();
-  for (const crashed of crashes) {
+  for (const crashed of crashes.filter((crash, at) => at % scaled(3, 1) === 0 || crash === crashes.at(-1))) {
     const reopened = await openClient(t, after, { storage: crashed, partitions: [] });
     const items = await bigItems(reopened);
     states.add(`${summary(items)} ${items.flatMap(({ n }) => n ?? [])}`);
@@ -247,20 +250,24 @@ test('a crash or a full storage late in a reload leaves all items, and no pages'
 });
 
 test('a partition that fills most of the storage loads, and reloads', async (t) => {
+  const [count, quota] = scaled([650, 10 * MB], [1300, 20 * MB]);
   const template = [TASKS];
   const client = quiet(
-    await openClient(t, await siteWith(t, 1300, { template }), { storage: new QuotaStorage(20 * MB), partitions: BOTH }),
+    await openClient(t, await siteWith(t, count, { template }), { storage: new QuotaStorage(quota), partitions: BOTH }),
   );
   await client.sync.now();
-  client.network.site = await siteWith(t, 1290, { template, tag: 'new' });
+  client.network.site = await siteWith(t, count - 10, { template, tag: 'new' });
   const views = new Set();
   onPull(client, async () => {
     const { state } = await statusOf(client);
     views.add(state === 'loaded' ? summary(await client.items()) : state);
   });
   await client.sync.now();
-  assert.deepEqual([...views], ['1300 old', 'loading'], 'only a loading partition is replaced page by page');
-  assert.deepEqual([summary(await client.items()), await statusOf(client)], ['1290 new', { ...BOTH[0], state: 'loaded' }]);
+  assert.deepEqual([...views], [`${count} old`, 'loading'], 'only a loading partition is replaced page by page');
+  assert.deepEqual(
+    [summary(await client.items()), await statusOf(client)],
+    [`${count - 10} new`, { ...BOTH[0], state: 'loaded' }],
+  );
 });
 
 for (const [quota, what] of [

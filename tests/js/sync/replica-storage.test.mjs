@@ -8,6 +8,7 @@ import { Snowglobe as Core } from 'snowglobe/core';
 import { REPLICA } from '../../released/replica.mjs';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { Store } from '../shared/store.mjs';
 import { LAYOUTS } from '../support/layouts.mjs';
 import { isFull, MB, QuotaStorage, range } from '../support/quota-storage.mjs';
@@ -41,12 +42,14 @@ for (const [layout, storageOf] of Object.entries(LAYOUTS)) {
 }
 
 for (const [name, clock] of Object.entries({ real: 'real', virtual: 'virtual', custom: () => Date.now() })) {
+  const count = name === 'real' ? 2000 : scaled(600, 2000);
+
   test(`on a ${name} clock and a cold cache, a large rebase is one commit and one live update`, async (t) => {
     const storage = new QuotaStorage();
     const options = { storage, clock, cacheBytes: 0, template: [INDEXED] };
     const [before, after] = [await startSite(t, { hasStream: false }), await startSite(t, { hasStream: false })];
-    for (const id of range(2000)) await before.put(`${id}`, { tag: 'before', text: incompressibleString(700) });
-    for (const id of range(2000, 500)) await after.put(`${id}`, { tag: 'after', text: incompressibleString(700) });
+    for (const id of range(count)) await before.put(`${id}`, { tag: 'before', text: incompressibleString(700) });
+    for (const id of range(count, 500)) await after.put(`${id}`, { tag: 'after', text: incompressibleString(700) });
     const client = await openClient(t, before, options);
     await client.sync.now();
     await client.db.compact();
@@ -62,12 +65,16 @@ for (const [name, clock] of Object.entries({ real: 'real', virtual: 'virtual', c
     await client.sync.now();
     await client.db.compact();
     storage.onChange = () => {};
-    assert.deepEqual([updates, await client.db.verify()], [['2000 before', '2000 after'], []]);
+    assert.deepEqual([updates, await client.db.verify()], [[`${count} before`, `${count} after`], []]);
     const states = new Set();
     for (const crashed of [...crashes.slice(0, 4), ...crashes.slice(-2)])
       states.add(summary(await (await openClient(t, after, { ...options, storage: crashed })).items()));
     assert.deepEqual([...states], updates);
-    await Promise.all([...range(50).map((id) => client.add(`${500 + 40 * id}`)), client.sync.now(), client.add('500')]);
+    await Promise.all([
+      ...range(50).map((id) => client.add(`${500 + (count / 50) * id}`)),
+      client.sync.now(),
+      client.add('500'),
+    ]);
     await client.sync.now();
     assert.deepEqual(await client.items(), await after.items());
   });

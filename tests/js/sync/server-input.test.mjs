@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { syncTable } from 'snowglobe/sync/server';
 import { splitmix32 } from '../../../target/js/base/random.js';
+import { scaled } from '../../support/scale.mjs';
 import {
   add,
   IF_EXISTS,
@@ -220,7 +221,7 @@ test('mutated messages cause no internal error, and stay within their partitions
   const outcomes = new Set();
   let cursor = {};
   world.calls.length = 0;
-  for (let run = 0; run < Number(process.env.SYNC_MUTATIONS ?? 1500); run++) {
+  for (let run = 0; run < Number(process.env.SYNC_MUTATIONS ?? scaled(500, 1500)); run++) {
     const push = pushOf([pick([put(1, attributes), [add(2), check('public')], add(3)]), { Delete: numeric }], `w${run}`);
     const pull = [
       { ...partition(), cursor: JSON.stringify(mutate(cursor)) },

@@ -4,10 +4,11 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { IonReader } from '../../../target/js/base/formats/ion-items.js';
+import { scaled } from '../../support/scale.mjs';
 import { damage, randomIonRecord } from '../support/ion-text.mjs';
 import { generator } from '../support/random.mjs';
 
-const SEEDS = Number(process.env.ROUND_TRIP_SEEDS ?? 400);
+const SEEDS = Number(process.env.ROUND_TRIP_SEEDS ?? scaled(100, 400));
 
 /** Returns the counts, the first error and the items. */
 async function imported(InputFormat, content) {

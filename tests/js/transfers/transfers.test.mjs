@@ -8,6 +8,7 @@ import { after, describe, test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { scaled } from '../../support/scale.mjs';
 import { startServer } from '../../support/server.mjs';
 import { randomIonRecord } from '../support/ion-text.mjs';
 import { generator } from '../support/random.mjs';
@@ -263,7 +264,7 @@ test('the files of an export are as AWS writes them', async () => {
 });
 
 test('random items are the same from JSON, from Ion, and from their Ion export', async (t) => {
-  const records = Array.from({ length: 300 }, (_, seed) => randomIonRecord(generator(seed), `seed ${seed}`));
+  const records = Array.from({ length: scaled(100, 300) }, (_, seed) => randomIonRecord(generator(seed), `seed ${seed}`));
   const bucket = new MemoryStorage();
   await bucket.put('json', Buffer.from(records.map(({ item }) => JSON.stringify({ Item: item })).join('')));
   await bucket.put('ion', Buffer.from(records.map(({ text }) => text).join('')));
