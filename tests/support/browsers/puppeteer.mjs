@@ -58,14 +58,17 @@ async function overrideQuota(browser, url, quotaSize) {
 }
 
 /** Chromium bypasses the proxy for loopback addresses. */
-export const launchChromium = ({ CHROMIUM }, sinkPort, { quotaBytes, prefersShell }) =>
-  launch(
+export function launchChromium({ CHROMIUM }, sinkPort, { quotaBytes, prefersShell }) {
+  const executablePath = prefersShell ? preferShell(CHROMIUM) : CHROMIUM;
+  return launch(
     {
-      executablePath: prefersShell ? preferShell(CHROMIUM) : CHROMIUM,
+      executablePath,
+      headless: executablePath === CHROMIUM ? true : 'shell',
       args: [...QUIET, `--disable-features=${OMNIBOX_FEATURES}`, `--proxy-server=127.0.0.1:${sinkPort}`],
     },
     quotaBytes && ((browser, url) => overrideQuota(browser, url, quotaBytes)),
   );
+}
 
 export const startFirefox = ({ FIREFOX }, sinkPort, { quotaBytes, userDataDir }) =>
   launch({
