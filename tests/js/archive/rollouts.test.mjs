@@ -5,7 +5,6 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
-import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { backUp, codes, incarnationOf, setUp, TableName } from './histories-support.mjs';
 import { DAY_MS } from './shipping-support.mjs';
@@ -177,7 +176,7 @@ for (const fault of ['fails', 'hangs']) {
 }
 
 describe('after many starts', () => {
-  const STARTS = Number(process.env.STARTS ?? scaled(8, 12));
+  const STARTS = Number(process.env.STARTS ?? 12);
 
   for (const writes of [false, true]) {
     test(`${writes ? 'with' : 'without'} writes, the calls before serving stay constant`, async (t) => {

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { incompressibleString } from '../../support/incompressible.mjs';
-import { scaled } from '../../support/scale.mjs';
 import { host } from '../model/host.mjs';
 import { NEW_INDEX, putAll, range, TableName, TRIP_MS, testsOn } from './gated-database.mjs';
 
@@ -85,7 +84,7 @@ const itemCount = async (db) => (await db.describeTable({ TableName })).Table.It
 
 test('TTL keeps up with 500 items per second', async ({ db, doc }) => {
   await enableTtl(db);
-  for (const second of range(scaled(12, 20))) {
+  for (const second of range(20)) {
     await Promise.all([putAll(doc, expiring(range(500, 500 * second), 1)), host.sleep(1_000)]);
     assert.ok((await itemCount(db)) <= 7 * 500);
   }

@@ -49,7 +49,7 @@ for (const [together, factor] of [
   [100, 3.5],
 ]) {
   test(`steady overwrites, ${together} at a time, keep the storage within ${factor} times the data`, async () => {
-    const [items, itemBytes, passes] = [600, 32_000, scaled(3, 5)];
+    const [items, itemBytes, passes] = [600, 32_000, scaled(Math.ceil(factor), 5)];
     const storage = new MeasuredStorage();
     const db = await Snowglobe.open({ storage });
     await db.createTable(ID_TABLE);

@@ -185,7 +185,7 @@ test(
     let next = count;
     for (const rest of range(7)) {
       for (let id = rest; id < count; id += 8) await remove(id);
-      for (const _retry of range(scaled(10, 30))) next = await fill(db, next, LARGE_BYTES);
+      for (const _retry of range(30)) next = await fill(db, next, LARGE_BYTES);
     }
     await put(db, 0);
     for (let id = 7; id < count; id += 8) await remove(id);
@@ -323,7 +323,7 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
     const db = await open('memory');
     await send(db, 'BatchWriteItem', putBatch(3));
     let id = await fragment(filler, random);
-    for (const _round of range(scaled(50, 150))) {
+    for (const _round of range(150)) {
       assert.equal((await send(db, 'Scan', { TableName })).Count, 3);
       await send(db, 'DescribeTable', { TableName });
       await put(filler, id++, 200_000).catch((error) => assert.match(error.message, NO_MEMORY));
