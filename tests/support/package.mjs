@@ -11,3 +11,5 @@ const manifest = JSON.parse(readFileSync(manifestPath, 'utf8'));
 export const packageRoot = dirname(manifestPath);
 /** The program that `npx snowglobe` runs. */
 export const cli = join(packageRoot, manifest.bin.snowglobe);
+/** The test runner's flags for the wasm compiler, for a child process. They save a fifth of the CPU time of a short command. */
+export const wasmFlags = process.execArgv.filter((flag) => flag.startsWith('--wasm-'));
