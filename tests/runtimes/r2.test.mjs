@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
-import { Miniflare } from './miniflare.mjs';
+import { startWorkerd } from './connect/workers.mjs';
 
 let packed;
 let options;
@@ -27,7 +27,6 @@ before(async () => {
   });
   // Before October 2024, a promise of another request continued in the wrong one.
   options = {
-    cf: false,
     r2Persist: join(packed.project, 'r2'),
     workers: [
       worker('a', '2026-04-26'),
@@ -35,7 +34,7 @@ before(async () => {
       { ...worker('c', '2026-04-26'), bindings: { KEY: Array(32).fill(7) } },
     ],
   };
-  workerd = new Miniflare(options);
+  workerd = startWorkerd(options);
 });
 after(async () => {
   await workerd?.dispose();

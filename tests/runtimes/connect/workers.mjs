@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { Miniflare } from '../miniflare.mjs';
+import { withPlainFetch } from './plain-fetch.mjs';
 
 export const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -57,7 +58,7 @@ export function startWorkerd(options) {
   const handleRuntimeStdio = (...streams) => {
     for (const stream of streams) stream.on('data', onOutput);
   };
-  const workerd = new Miniflare({ cf: false, handleRuntimeStdio, ...options });
+  const workerd = withPlainFetch(new Miniflare({ cf: false, handleRuntimeStdio, ...options }));
   started.push(workerd);
   return workerd;
 }
