@@ -51,12 +51,12 @@ async function comparePages(both, operation, input) {
 
 const ReturnConsumedCapacity = 'INDEXES';
 
-for (let seed = 1; seed <= env.SEEDS; seed += 1) {
+export function defineRandomRequests(seed) {
   test(`random requests, seed ${seed}`, async () => {
     const both = await openPair(`random ${seed}`);
     const r = random(seed);
     let successes = 0;
-    for (let n = 0; n < 900; n += 1) {
+    for (let n = 0; n < env.REQUESTS; n += 1) {
       const [operation, body, segments] = r.pick([every, every, statements, transactions]).request(r);
       const measured = { ReturnConsumedCapacity, ReturnItemCollectionMetrics: 'SIZE' };
       const input = typeof body === 'string' || r.chance(0.3) ? body : { ...measured, ...body };
@@ -66,7 +66,7 @@ for (let seed = 1; seed <= env.SEEDS; seed += 1) {
         await comparePages(both, operation, { ...input, Segment, TotalSegments: segments });
       }
     }
-    assert.ok(successes > 300, `${successes} requests succeeded`);
+    assert.ok(successes > env.REQUESTS / 3, `${successes} requests succeeded`);
     for (const { TableName } of TABLES) {
       await comparePages(both, 'Scan', { TableName });
       await both('DescribeTable', { TableName });
@@ -74,7 +74,9 @@ for (let seed = 1; seed <= env.SEEDS; seed += 1) {
   });
 }
 
-test('pages that end at a limit, at a shard or after a megabyte', async () => {
+export const definePages = () => test('pages that end at a limit, at a shard or after a megabyte', compareLargePages);
+
+async function compareLargePages() {
   const both = await openPair('pages');
   const r = random(1);
   const TableName = 'Composite';
@@ -106,4 +108,4 @@ test('pages that end at a limit, at a shard or after a megabyte', async () => {
   await both('BatchGetItem', { RequestItems: { [TableName]: { Keys: keys } }, ReturnConsumedCapacity });
   await both('TransactGetItems', { TransactItems: keys.map((Key) => ({ Get: { TableName, Key } })), ReturnConsumedCapacity });
   await both('DescribeTable', { TableName });
-});
+}

@@ -13,8 +13,13 @@ import { keyed } from './tables.mjs';
 const BALANCE = 100;
 /** Money stays within a group, so that an audit does not conflict with every transfer. */
 const GROUPS = Array.from({ length: 16 }, (_, group) => Array.from({ length: 5 }, (_, n) => `account ${group}.${n}`));
-const GOALS = { transfers: 120, audits: 20, resets: 12, splits: 4 };
 const TRANSFERS_PER_RESET = 10;
+const GOALS = {
+  transfers: env.TRANSFERS,
+  audits: env.TRANSFERS / 6,
+  resets: env.TRANSFERS / TRANSFERS_PER_RESET,
+  splits: env.TRANSFERS / 30,
+};
 /** Receipts make the shards grow and split. */
 const MEMO = 'm'.repeat(1_500);
 
@@ -126,10 +131,10 @@ async function runLoad(connection, random) {
   return outcomes;
 }
 
-for (let seed = 1; seed <= env.SEEDS; seed += 1) {
+export function defineTransfers(seed) {
   test(`the total is conserved, and each transfer is applied once, seed ${seed}`, async () => {
     const name = `bank ${seed}`;
-    await presplit(env.SPREAD, name, 16);
+    await presplit(env.SPREAD, name, env.BANK_SHARDS);
     const connection = connect(env.SPREAD, name);
     const doc = connection.documentClient();
     for (const table of [keyed('Accounts'), RECEIPTS]) await connection.createTable(table);

@@ -5,6 +5,8 @@ import { R2Storage } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { runTests } from './node-test.mjs';
 import { observed, presplit, untilIdle } from './shards.mjs';
+import { definePages, defineRandomRequests } from './spread-differential.mjs';
+import { defineTransfers } from './spread-transfers.mjs';
 
 export class Single extends SnowglobeObject {}
 
@@ -28,24 +30,30 @@ export class Archived extends observed(SnowglobeObject) {
   }
 }
 
-const FILES = {
+/** Each defines its tests. */
+const GROUPS = {
   backups: () => import('./spread-backups.mjs'),
-  differential: () => import('./spread-differential.mjs'),
+  pages: definePages,
+  requests: defineRandomRequests,
   routing: () => import('./spread-routing.mjs'),
-  transfers: () => import('./spread-transfers.mjs'),
+  transfers: defineTransfers,
 };
 
 const routes = {
-  tests: (file) => runTests(FILES[file], () => false),
+  tests: (group, seed) =>
+    runTests(
+      () => GROUPS[group](Number(seed)),
+      () => false,
+    ),
   split: (name) => presplit(env.GUARDED, name, 8),
   idle: (name) => untilIdle(env.GUARDED, name),
 };
 
 export default {
   async fetch(request) {
-    const [, route, argument] = new URL(request.url).pathname.split('/');
+    const [, route, argument, seed] = new URL(request.url).pathname.split('/');
     if (route === 'database') return connect(env.GUARDED, argument).fetch(request);
     if (route === 'single') return connect(env.SINGLE, argument).fetch(request);
-    return Response.json((await routes[route](argument)) ?? null);
+    return Response.json((await routes[route](argument, seed)) ?? null);
   },
 };

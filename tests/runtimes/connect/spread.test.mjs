@@ -1,24 +1,34 @@
-// Spread databases through connect() in workerd. `SEEDS=20` runs more random requests and transfers.
+// Spread databases through connect() in workerd. `SEEDS=20` runs more random requests and transfers. With `FIRST_SEED`, the seeds
+// start there, and are the only tests.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, before, test as seededTest } from 'node:test';
 import { promisify } from 'node:util';
 import { Snowglobe } from 'snowglobe';
 import { cli } from '../../support/package.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { serveDatabase } from '../../support/server.mjs';
+import { requiresCoverage, test } from '../application/seeds.mjs';
 import { keyed, posts } from './tables.mjs';
 import { bundle, here, json, nodeTest, report, startWorkerd, worker } from './workers.mjs';
 
 const SEEDS = Number(process.env.SEEDS ?? 1);
+const FIRST_SEED = Number(process.env.FIRST_SEED ?? 1);
+const COUNTS = {
+  // In a short sequence of another seed, too few requests could succeed.
+  REQUESTS: requiresCoverage ? scaled(300, 900) : 900,
+  TRANSFERS: scaled(60, 120),
+  BANK_SHARDS: scaled(6, 16),
+};
 
 let workerd;
 before(async () => {
   const modules = await bundle({ entryPoints: [here('spread-worker.mjs')], plugins: [nodeTest] });
-  const options = { compatibilityFlags: ['nodejs_compat'], bindings: { SEEDS }, r2Buckets: ['ARCHIVE', 'EXPORTS'] };
+  const options = { compatibilityFlags: ['nodejs_compat'], bindings: COUNTS, r2Buckets: ['ARCHIVE', 'EXPORTS'] };
   workerd = startWorkerd(worker(modules, ['Single', 'Spread', 'Guarded', 'Archived'], options));
 });
 after(() => workerd.dispose());
@@ -26,9 +36,13 @@ after(() => workerd.dispose());
 const get = (path) => workerd.dispatchFetch(`http://worker/${path}`);
 
 test('routing', (t) => report(t, get('tests/routing')));
-test('a spread database responds as a single one', (t) => report(t, get('tests/differential')));
+test('a spread database pages as a single one', (t) => report(t, get('tests/pages')));
 test('backups and exports on the archive', (t) => report(t, get('tests/backups')));
-test('transfers during splits and resets', (t) => report(t, get('tests/transfers')));
+
+for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
+  seededTest(`a spread database responds as a single one, seed ${seed}`, (t) => report(t, get(`tests/requests/${seed}`)));
+  seededTest(`transfers during splits and resets, seed ${seed}`, (t) => report(t, get(`tests/transfers/${seed}`)));
+}
 
 test('copy moves all data into and out of a spread database, and export writes it', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-spread-'));
@@ -46,7 +60,7 @@ test('copy moves all data into and out of a spread database, and export writes i
   ])
     await original.createTable(table);
   await original.updateTimeToLive({ TableName: 'Posts', TimeToLiveSpecification });
-  for (let id = 0; id < 400; id += 1) {
+  for (let id = 0; id < scaled(240, 400); id += 1) {
     const Item = { topic: `topic ${id % 90}`, id, author: `author ${id % 30}`, votes: id % 7, text: 'x'.repeat(300) };
     await original.documentClient().put({ TableName: 'Posts', Item });
   }
