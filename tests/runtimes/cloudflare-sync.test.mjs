@@ -9,6 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openClient, partition, TASKS as STREAMING, TableName, task, verdicts } from '../js/sync/support.mjs';
 import { incompressibleString } from '../support/incompressible.mjs';
+import { scaled } from '../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
 
 // Node 20 has none.
@@ -382,15 +383,16 @@ describe('sync in workerd', { concurrency: 3 }, () => {
       await site.stub('settle');
       return (await site.isolate('usage')).rowsWritten - rowsWritten;
     }
+    const pushes = scaled(50, 200);
     const single = await rowsOf(async () => {
-      for (const n of range(200)) await client.put(`${n}`, { text: text(n) }).then(() => client.sync.now());
+      for (const n of range(pushes)) await client.put(`${n}`, { text: text(n) }).then(() => client.sync.now());
     });
     for (const n of range(1_000)) await client.put(`batch ${n}`, { text: text(n) });
     const batch = await rowsOf(() => client.sync.now());
     const idle = await rowsOf(() => client.sync.now());
-    const figures = `${single / 200} per push, ${batch} for 1,000 writes, ${idle} when idle`;
+    const figures = `${single / pushes} per push, ${batch} for 1,000 writes, ${idle} when idle`;
     t.diagnostic(figures);
-    assert.ok(single >= 200 && single <= 4 * 200 && batch <= 60 && idle === 0, figures);
+    assert.ok(single >= pushes && single <= 4 * pushes && batch <= 60 && idle === 0, figures);
   });
 });
 
@@ -407,7 +409,7 @@ test('a burst of large pushes waits for memory', async (t) => {
 });
 
 test('20 clients that commit to one partition without a pause complete every round', async (t) => {
-  const ROUNDS = 10;
+  const ROUNDS = scaled(3, 10);
   const site = await tenant(t);
   const clients = await Promise.all(range(20).map((n) => site.client({ user: `user ${n}` })));
   let committed = 0;

@@ -9,8 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ALL, attribute, KEYS_ONLY, key } from '../support/definitions.mjs';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { packedProject } from '../support/packed.mjs';
+import { scaled } from '../support/scale.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
-import { Miniflare } from './miniflare.mjs';
+import { startWorkerd } from './connect/workers.mjs';
 
 const MB = 2 ** 20;
 const DAY_MS = 86_400_000;
@@ -18,6 +19,8 @@ const DAY_MS = 86_400_000;
 const IDLE_MS = 11_000;
 const PATIENCE_MS = 150_000;
 const CONCURRENT = { concurrency: true };
+/** A backfill copies about 2,000 items in each step. */
+const ITEMS = scaled(2_500, 5_000);
 
 const TableName = 'Orders';
 const STREAM = { StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' } };
@@ -81,15 +84,12 @@ async function startNow({
   compatibilityDate = '2026-04-26',
 } = {}) {
   folder ??= await mkdtemp(join(packed.project, 'objects-'));
-  const miniflare = new Miniflare({
+  const miniflare = startWorkerd({
     modules,
     compatibilityDate,
-    cf: false,
     bindings: { CONFIG: config, KEY: range(32), OTHER_KEY: range(32).reverse() },
     durableObjects: { TENANT: { className, useSQLite, unsafeUniqueKey: 'tenants' } },
     durableObjectsPersist: folder,
-    // The host logs each reset.
-    handleRuntimeStdio: (...streams) => streams.map((stream) => stream.resume()),
   });
   await miniflare.ready;
   const inTurn = queue();
@@ -213,23 +213,23 @@ describe('SnowglobeObject', CONCURRENT, () => {
 
     test('a deployment adds what is new before the first request, and a rollback removes nothing', async (t) => {
       let isolate = await ownIsolate(t, { config: PLAIN });
-      await isolate.object().fill(0, 5_000);
+      await isolate.object().fill(0, ITEMS);
       for (const template of [upgraded, table()]) {
         await isolate.stop();
         isolate = await ownIsolate(t, { folder: isolate.folder, config: { template } });
-        await assertUpgraded(isolate.object(), 5_000);
+        await assertUpgraded(isolate.object(), ITEMS);
         assert.deepEqual(await isolate.object().messages(), []);
       }
     });
 
     test('a wake with an unchanged template writes nothing', async (t) => {
       const shop = await largeTenant(t, { template: upgraded, hasHandler: true });
-      await shop.fill(0, 5_000, { ttl: inSeconds(86_400) });
-      await untilHandled(shop, 5_000);
+      await shop.fill(0, ITEMS, { ttl: inSeconds(86_400) });
+      await untilHandled(shop, ITEMS);
       await until('the alarm of the expiry', async () => (await shop.log()).at(-1).next > Date.now() + DAY_MS / 2);
       const stored = await shop.stored();
       await reset(shop);
-      await assertUpgraded(shop, 5_000);
+      await assertUpgraded(shop, ITEMS);
       assert.deepEqual(await shop.stored(), stored);
       assert.equal(await shop.rowsWritten(), 0);
     });
@@ -402,7 +402,7 @@ Resources:
       assert.ok(next - at >= 30_000, `${next - at}`);
     });
 
-    for (const count of [5_000, 25_000]) {
+    for (const count of scaled([25_000], [5_000, 25_000])) {
       test(`${count} expired items go without a request`, async (t) => {
         const shop = await largeTenant(t, { template: table(TTL) });
         await shop.fill(0, count, { ttl: inSeconds(0) });
@@ -414,8 +414,10 @@ Resources:
     test('the first Scan after a wake returns no expired item', async (t) => {
       // On the virtual clock, nothing expires.
       const shop = await largeTenant(t, { template: table(TTL), options: { clock: { virtual: Date.now() - DAY_MS } } });
-      await shop.fill(0, 25_000, { ttl: inSeconds(-3_600) });
-      assert.equal(await shop.count(), 25_000);
+      // More than the 10,000 that an alarm deletes in a partition.
+      const count = scaled(12_000, 25_000);
+      await shop.fill(0, count, { ttl: inSeconds(-3_600) });
+      assert.equal(await shop.count(), count);
       await deploy(shop, { options: {} });
       assert.equal(await shop.count(), 0);
     });
@@ -815,13 +817,16 @@ Resources:
   });
 
   describe('memory', CONCURRENT, () => {
-    test('200 tenants of 500 items sleep and wake within 64 MB', async (t) => {
+    // durable-object.test.mjs always fills the budget.
+    const [tenants, items] = scaled([40, 200], [200, 500]);
+
+    test(`${tenants} tenants of ${items} items sleep and wake within 64 MB`, async (t) => {
       const isolate = await ownIsolate(t, { config: PLAIN });
-      const shops = range(200).map((n) => isolate.object(`tenant ${n}`));
-      for (const shop of shops) await shop.fill(0, 500);
+      const shops = range(tenants).map((n) => isolate.object(`tenant ${n}`));
+      for (const shop of shops) await shop.fill(0, items);
       await evict(shops.at(-1));
-      for (const shop of shops) await put(shop, 500);
-      for (const shop of shops) assert.equal(await shop.count(), 501);
+      for (const shop of shops) await put(shop, items);
+      for (const shop of shops) assert.equal(await shop.count(), items + 1);
       assert.ok((await shops[0].memoryBytes()) <= 64 * MB);
     });
 

@@ -14,9 +14,12 @@ import { S3Storage, Snowglobe } from 'snowglobe';
 import { findProgram } from '../../scripts/setup/conda.mjs';
 import { accountOf, audit, readBooks, TEMPLATE, transferOf } from '../support/ledger.mjs';
 import { CREDENTIALS, startS3 } from '../support/s3-server.mjs';
+import { scaled } from '../support/scale.mjs';
 import { startServer } from '../support/server.mjs';
 
-const [ROUNDS, ACCOUNTS, CLIENTS, TRANSFERS] = [20, 12, 3, 30];
+/** Four rounds cover both signals and both intervals, and the fifth checks the fourth. */
+const ROUNDS = scaled(5, 20);
+const [ACCOUNTS, CLIENTS, TRANSFERS] = [12, 3, 30];
 const DAY_MS = 86_400_000;
 const KEY = Buffer.alloc(32, 1);
 const TableName = 'Ledger';
@@ -55,7 +58,7 @@ async function loadAndStop(server, doc, firstId, signal) {
 
 const OPTIONS = { timeout: 600_000, skip: weed === undefined && 'SeaweedFS needs micromamba' };
 
-test('the server of the Compose example survives twenty losses of its directory', OPTIONS, async (t) => {
+test(`the server of the Compose example survives ${ROUNDS} losses of its directory`, OPTIONS, async (t) => {
   const [folder, s3] = await Promise.all([mkdtemp(join(tmpdir(), 'snowglobe-')), startS3(weed, signedFetch)]);
   let server;
   t.after(async () => {

@@ -8,32 +8,43 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { movieSample } from '../support/movie-sample.mjs';
 import { packedProject } from '../support/packed.mjs';
+import { scaled } from '../support/scale.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
-import { Miniflare } from './miniflare.mjs';
+import { startWorkerd } from './connect/workers.mjs';
 import { movieStepCount } from './movie-workload.mjs';
 
 const MB = 2 ** 20;
 const LIMIT = { memoryLimitBytes: 64 * MB };
 /** The host evicts an object after ten seconds without requests. */
 const IDLE_MS = 11_000;
+const EVICTIONS = scaled(4, 10);
+const BACKENDS = { SQLite: { useSQLite: true }, 'key-value': { useSQLite: false, compatibilityDate: '2024-09-01' } };
 
 let packed;
 let modules;
+/** By backend, an isolate for the tests that observe only their own object. */
+const shared = {};
+/** Ends the isolates that tests share. */
+const disposals = [];
 before(async () => {
   packed = await packedProject();
   for (const path of ['workerd', 'movie-workload.mjs', '../support/incompressible.mjs']) {
     await cp(new URL(path, import.meta.url), join(packed.project, 'runtimes', path), { recursive: true });
   }
   modules = await bundleWorker(join(packed.project, 'runtimes', 'workerd', 'shop.mjs'), packed.project);
+  const file = { after: (dispose) => disposals.push(dispose) };
+  for (const [backend, settings] of Object.entries(BACKENDS)) shared[backend] = await isolate(file, settings);
 });
-after(() => packed.remove());
+after(async () => {
+  await Promise.all(disposals.map((dispose) => dispose()));
+  await packed.remove();
+});
 
-/** Starts an isolate for one test. Returns a function that gives the object of a name, or those of a list, with the methods of `Shop`. */
+/** Starts an isolate, until the end of `t`. Returns a function that gives the object of a name, or those of a list, with the methods of `Shop`. */
 async function isolate(t, { useSQLite = true, compatibilityDate = '2026-04-26' } = {}) {
-  const miniflare = new Miniflare({
+  const miniflare = startWorkerd({
     modules,
     compatibilityDate,
-    cf: false,
     durableObjects: { SHOP: { className: 'Shop', useSQLite } },
     durableObjectsPersist: await mkdtemp(join(packed.project, 'objects-')),
   });
@@ -80,22 +91,20 @@ async function assertMemory(shop, bytesMax) {
   assert.ok(bytes <= bytesMax, `wasm memory has ${bytes / MB} MB`);
 }
 
-const BACKENDS = { SQLite: { useSQLite: true }, 'key-value': { useSQLite: false, compatibilityDate: '2024-09-01' } };
-
 describe('eviction', { concurrency: true }, () => {
-  for (const [backend, settings] of Object.entries(BACKENDS)) {
-    test(`the movies survive ten evictions, one of them by the host: ${backend}`, async (t) => {
-      const shop = (await isolate(t, settings))();
+  for (const backend of Object.keys(BACKENDS)) {
+    test(`the movies survive ${EVICTIONS} evictions, one of them by the host: ${backend}`, async (t) => {
+      const shop = shared[backend](t.name);
       const steps = movieStepCount(movieSample);
       await shop.open();
-      for (let round = 1, done = 0; round <= 10; round += 1) {
-        const to = Math.round((steps * round) / 10);
+      for (let round = 1, done = 0; round <= EVICTIONS; round += 1) {
+        const to = Math.round((steps * round) / EVICTIONS);
         // A client repeats the step whose response it has lost.
         await shop.runMovies(movieSample, Math.max(done - 1, 0), to);
         done = to;
-        await (round === 5 ? evictByHost(shop) : evict(shop));
+        await (round === EVICTIONS / 2 ? evictByHost(shop) : evict(shop));
         const { items } = await shop.verifyMovies(movieSample, done);
-        if (round === 10) assert.equal(items, 3_201);
+        if (round === EVICTIONS) assert.equal(items, 3_201);
       }
     });
   }
@@ -103,11 +112,12 @@ describe('eviction', { concurrency: true }, () => {
   test('an object with more items than fit in memory can write after each eviction', async (t) => {
     const shop = (await isolate(t))();
     await shop.create(50_000, LIMIT);
-    for (let wake = 0; wake < 4; wake += 1) {
+    const wakes = scaled(2, 4);
+    for (let wake = 0; wake < wakes; wake += 1) {
       await (wake === 0 ? evictByHost(shop, LIMIT) : evict(shop, LIMIT));
       await shop.fill(50_000 + wake, 50_001 + wake);
     }
-    assert.equal(await shop.count(), 50_004);
+    assert.equal(await shop.count(), 50_000 + wakes);
     await assertMemory(shop, 64 * MB);
   });
 });
@@ -166,11 +176,12 @@ describe('memory', () => {
 
   test('a database that is larger than the default budget stays within it', async (t) => {
     const shop = (await isolate(t))();
-    const text = incompressibleString(390_000);
+    const bytes = 390_000;
     await shop.create(0);
-    for (let id = 0; id < 200; id += 1) await shop.request('put', { Item: { id, text } });
+    for (let id = 0; id < 200; id += 1) await shop.fill(id, id + 1, bytes);
     await evict(shop);
-    for (let id = 0; id < 200; id += 7) assert.equal((await shop.request('get', { Key: { id } })).Item.text, text);
+    for (let id = 0; id < 200; id += 7)
+      assert.equal((await shop.request('get', { Key: { id } })).Item.text, incompressibleString(bytes, id));
     await shop.request('delete', { Key: { id: 0 } });
     assert.equal(await shop.count(), 199);
     await assertMemory(shop, 64 * MB);
@@ -180,7 +191,7 @@ describe('memory', () => {
 for (const [backend, settings] of Object.entries(BACKENDS)) {
   describe(`objects with ${backend}`, () => {
     test('after deleteAll(), reads and writes find a new database', async (t) => {
-      const shop = (await isolate(t, settings))();
+      const shop = shared[backend](t.name);
       await shop.create(50);
       await shop.deleteAll();
       await assert.rejects(shop.count(), /Requested resource not found/);
@@ -194,9 +205,9 @@ for (const [backend, settings] of Object.entries(BACKENDS)) {
     });
 
     test('deleteAll() during a write leaves nothing behind', async (t) => {
-      const shop = (await isolate(t, settings))();
+      const shop = shared[backend](t.name);
       const outcomes = new Set();
-      for (let turns = 0; turns < 80; turns += 1) {
+      for (let turns = 0; turns < 80; turns += scaled(3, 1)) {
         await shop.create(5);
         outcomes.add(await shop.deleteAllWhileWriting(turns));
         await evict(shop);
@@ -216,7 +227,7 @@ for (const [backend, settings] of Object.entries(BACKENDS)) {
     });
 
     test('a transaction that is repeated after an eviction is applied once', async (t) => {
-      const shop = (await isolate(t, settings))();
+      const shop = shared[backend](t.name);
       await shop.create(0);
       const Update = {
         TableName: 'Orders',
@@ -234,7 +245,7 @@ for (const [backend, settings] of Object.entries(BACKENDS)) {
 }
 
 test('a storage transaction that is rolled back takes its writes back, also with a checkpoint in it', async (t) => {
-  const shop = (await isolate(t))();
+  const shop = shared.SQLite(t.name);
   await shop.create(50);
   for (const [round, items] of [20, 12_000].entries()) {
     await shop.fillAndRollBack(100, 100 + items);
@@ -246,7 +257,7 @@ test('a storage transaction that is rolled back takes its writes back, also with
 });
 
 test('a subscription and a live query continue after a rollback', async (t) => {
-  const shop = (await isolate(t))();
+  const shop = shared.SQLite(t.name);
   await shop.create(0);
   await shop.follow();
   await shop.fill(0, 1);
@@ -268,7 +279,7 @@ describe('RPC', () => {
   };
 
   test('responses and errors cross with their fields', async (t) => {
-    const shop = (await isolate(t))();
+    const shop = shared.SQLite(t.name);
     await shop.create(0);
     const { $metadata } = await shop.request('put', { Item: { id: 0, n: 1 } });
     assert.deepEqual({ ...$metadata, requestId: '' }, { httpStatusCode: 200, requestId: '', attempts: 1, totalRetryDelay: 0 });

@@ -8,6 +8,7 @@ import { runModel } from '../js/kv/model.mjs';
 import { serveSite } from '../support/browsers.mjs';
 import { launchChromium } from '../support/chromium.mjs';
 import { filesOf, page } from '../support/manual.mjs';
+import { scaled } from '../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
 
 const SPREAD = `
@@ -17,6 +18,8 @@ const SPREAD = `
     static spread = { binding: 'SPREAD', splitBytes: 16_384 };
   }
   export default { fetch: (_, env) => presplit(env.SPREAD, 'snowglobe', 3).then(() => Response.json(null)) };`;
+
+const ROUNDS = scaled(24, 60);
 
 const bundleText = (contents) => bundle({ stdin: { contents, resolveDir: here('.') } });
 
@@ -55,13 +58,13 @@ describe('workerd', () => {
   });
   after(() => workerd?.dispose());
 
-  test('the model passes on a Durable Object', () => run('KV', 60));
+  test('the model passes on a Durable Object', () => run('KV', ROUNDS));
 
   test('the model passes on a spread database', async () => {
     await send('spread/');
     // Requests that are redirected keep no order, so each isolate learns the shards first.
     for (const name of ['a', 'b']) await send(`${name}/SPREAD`, { method: 'scan', key: '', aheadMs: 0 });
-    await run('SPREAD', 60);
+    await run('SPREAD', ROUNDS);
   });
 
   // Only the isolates race. Within one, a request that stalls for a second counts as cancelled, and its write may fail.
@@ -73,7 +76,7 @@ describe('workerd', () => {
         return last;
       };
     };
-    return runModel(['a', 'b'].map(inTurn), 30);
+    return runModel(['a', 'b'].map(inTurn), ROUNDS / 2);
   });
 
   test("the manual's Worker counts, and Node reads the count through the binding", async () => {
@@ -141,7 +144,7 @@ test('Chromium: tabs pass the model on core, watch each other, and keep their va
   const tabs = [await open(), await open()];
   await runModel(
     tabs.map((tab) => (call) => tab.evaluate((call) => perform(kv, call), call)),
-    60,
+    ROUNDS,
   );
   const watched = tabs[0].evaluate(
     () => new Promise((resolve, reject) => kv.watch('a', (date) => date && resolve(date), reject)),

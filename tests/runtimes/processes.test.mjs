@@ -15,6 +15,7 @@ import { findProgram } from '../../scripts/setup/conda.mjs';
 import { movieSample } from '../support/movie-sample.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { CREDENTIALS, startS3 } from '../support/s3-server.mjs';
+import { scaled } from '../support/scale.mjs';
 import { movieStepCount } from './movie-workload.mjs';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -23,7 +24,7 @@ const PERMISSIONS = ['--allow-read=.', '--allow-write=.', '--allow-env', '--allo
 const RUNTIMES = { Deno: [...DENO, ...PERMISSIONS], Node: [process.execPath] };
 const TIMEOUT = { timeout: 600_000 };
 /** How often a process is killed while it loads the sample. */
-const KILLS = Number(process.env.KILLS ?? 10);
+const KILLS = Number(process.env.KILLS ?? scaled(3, 10));
 
 const TableName = 'Things';
 const TABLE = {

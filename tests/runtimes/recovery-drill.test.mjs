@@ -9,10 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { R2Storage, Snowglobe } from 'snowglobe';
 import { generator } from '../js/support/random.mjs';
 import { accountOf, audit, readBooks, transferOf } from '../support/ledger.mjs';
+import { scaled } from '../support/scale.mjs';
 import { bundle, here, startWorkerd, worker } from './connect/workers.mjs';
 
 const ACCOUNTS = 48;
-const SHARDS_MIN = 16;
+const SHARDS_MIN = scaled(8, 16);
 const KEY = Array.from({ length: 32 }, (_, n) => n);
 const BAD_ITEM = { id: ACCOUNTS, balance: 1_000_000 };
 const TRANSIENT = /^(InternalServerError|ServiceUnavailable|Transaction\w+Exception)$/;

@@ -5,9 +5,10 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { after, before, test } from 'node:test';
+import { scaled } from '../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
 
-const STRIDE = Number(process.env.STRIDE ?? 53);
+const STRIDE = Number(process.env.STRIDE ?? scaled(149, 53));
 const STATEMENTS = new RegExp(process.env.STATEMENTS ?? '');
 
 /** Each run tries the statements after these: a slot is partly applied, or a task is neither queued nor running. */

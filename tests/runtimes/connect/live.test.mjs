@@ -15,6 +15,7 @@ import { connect } from 'snowglobe/cloudflare/client';
 import { followLive } from 'snowglobe/live';
 import { generator, randomItem } from '../../js/support/random.mjs';
 import { inEachBrowser, serveSite } from '../../support/browsers.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { posts } from './tables.mjs';
 import { bundle, here, json, startWorkerd, worker } from './workers.mjs';
 
@@ -186,7 +187,7 @@ describe('live queries', { concurrency: true }, () => {
       () => ['update', { TableName, Key: key(), UpdateExpression: 'ADD votes :n', ExpressionAttributeValues: { ':n': 3 } }],
       () => ['transactWrite', { TransactItems: [1, 2, 3].map((n) => ({ Put: { TableName, Item: item(n) } })) }],
     ];
-    for (let step = 0; step < 100; step += 1) {
+    for (let step = 0; step < scaled(50, 100); step += 1) {
       const [method, input] = random.pick(writes)();
       const outcome = (client) =>
         client[method](input).then(

@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { bundle, here, json, nodeTest, report, startWorkerd, worker } from './workers.mjs';
 
 const CLASSES = ['Shop', 'Guarded', 'Small', 'Misconfigured', 'Store', 'Other'];
-const MUTATIONS = Number(process.env.MUTATIONS ?? 200);
+const MUTATIONS = Number(process.env.MUTATIONS ?? scaled(80, 200));
 
 let objects;
 let caller;

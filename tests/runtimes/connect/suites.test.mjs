@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { defineSuites } from './suites.mjs';
 
-const RESET_SHARE = Number(process.env.RESET_SHARE ?? 0.1);
+const RESET_SHARE = Number(process.env.RESET_SHARE ?? scaled(0.03, 0.1));
 
 const counts = defineSuites({ RESET_SHARE });
 

@@ -48,12 +48,14 @@ export class Shop extends DurableObject {
     await this.fill(0, items);
   }
 
-  /** Puts items of 400 bytes. */
-  async fill(from, to) {
+  /** By default, an item has 400 bytes. */
+  async fill(from, to, textBytes = 380) {
     for (let first = from; first < to; first += 25) {
       const ids = Array.from({ length: Math.min(25, to - first) }, (_, n) => first + n);
       await this.doc.batchWrite({
-        RequestItems: { [TableName]: ids.map((id) => ({ PutRequest: { Item: { id, text: incompressibleString(380, id) } } })) },
+        RequestItems: {
+          [TableName]: ids.map((id) => ({ PutRequest: { Item: { id, text: incompressibleString(textBytes, id) } } })),
+        },
       });
     }
   }
