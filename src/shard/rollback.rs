@@ -57,6 +57,9 @@ pub struct Detector {
     has_new_writes: Cell<bool>,
     last_request: Cell<Time>,
     witness: Cell<Witness>,
+    /// How many tasks have started to wait for the witness, and how many of them have resumed. No task is cancelled in between.
+    arrived: Cell<u64>,
+    resumed: Cell<u64>,
     /// Whether a shard that is being salvaged has corrected its range.
     has_found_children: Cell<bool>,
     /// Set while the root does not know this database.
@@ -142,7 +145,7 @@ pub async fn admit(node: &Rc<Node>, is_read: bool) -> Result<(), Error> {
     Ok(())
 }
 
-/// Calls the witness if that is due, and waits for its first reply.
+/// Calls the witness if that is due, and waits for its first reply. Its callers resume in arrival order.
 pub async fn await_witness(node: &Rc<Node>) {
     let (witness, now) = (&node.detector.witness, node.now());
     node.detector.last_request.set(now);
@@ -155,9 +158,18 @@ pub async fn await_witness(node: &Rc<Node>) {
         witness.set(next);
         node.spawn(call_witness(Rc::clone(node)));
     }
-    if let awaited @ Witness::Awaited(deadline) = witness.get() {
+    let Detector { arrived, resumed, .. } = &node.detector;
+    let (awaited, position) = (witness.get(), arrived.get());
+    if !matches!(awaited, Witness::Awaited(_)) && position == resumed.get() {
+        return;
+    }
+    arrived.set(position + 1);
+    if let Witness::Awaited(deadline) = awaited {
         node.within(deadline.since(now), || witness.get() != awaited).await;
     }
+    // The first caller is polled before the call that it has spawned, so it is the last to see the reply.
+    node.until(|| resumed.get() == position).await;
+    resumed.set(position + 1);
 }
 
 /// The root, or for the root its first child, which it also knows after a rollback.
@@ -284,4 +296,55 @@ pub fn observe(node: &Node, peer: ShardNumber, stamp: &Stamp) -> bool {
         node.state().put_deferred(Section::Seen.numbered(peer), &stamp.revision);
     }
     is_intact
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::region::{Region, RegionOptions};
+    use crate::shard::{SPLIT_RATE, Settings, ShardState};
+
+    /// The order in which three requests resume. The task with the witness's reply is spawned after `before` of them.
+    fn resumed(before: usize, has_reply: bool) -> Vec<usize> {
+        let settings = Settings {
+            split_bytes: u64::MAX,
+            split_rate: SPLIT_RATE,
+            address: String::new(),
+            entropy: 0,
+            is_salvaging: false,
+            has_archive: false,
+        };
+        let executor = Region::new(RegionOptions::default()).executor;
+        let node = Rc::new(Node::new(settings, ShardState::default(), executor).unwrap());
+        let (order, mut tasks) = (Rc::new(RefCell::new(Vec::new())), Vec::new());
+        let request = |number| {
+            let (own, order) = (Rc::clone(&node), Rc::clone(&order));
+            node.spawn(async move {
+                await_witness(&own).await;
+                order.borrow_mut().push(number);
+            });
+        };
+        let (deadline, caller) = (node.now() + WITNESS_TIMEOUT, Rc::clone(&node));
+        node.detector.witness.set(Witness::Awaited(deadline));
+        (0..before).for_each(request);
+        node.spawn(async move {
+            caller.sleep(Span::from_ms(if has_reply { 1 } else { 10_000 })).await;
+            caller.detector.witness.set(Witness::Replied);
+        });
+        (before..3).for_each(request);
+        node.scheduler.run(&mut tasks);
+        assert!(order.borrow().is_empty());
+        // A fourth one arrives in the step of the reply or the timeout.
+        request(3);
+        node.scheduler.advance_to(node.scheduler.deadline().unwrap());
+        node.scheduler.run(&mut tasks);
+        order.take()
+    }
+
+    #[test]
+    fn requests_resume_in_arrival_order() {
+        for before in 0..=3 {
+            assert_eq!([resumed(before, true), resumed(before, false)], [[0, 1, 2, 3]; 2]);
+        }
+    }
 }

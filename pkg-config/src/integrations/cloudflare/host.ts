@@ -466,7 +466,6 @@ export class ObjectHost {
         if (isAddressee !== true && !(await isAddressee)) return goneFrame();
       }
       const { operation, bytes } = request;
-      if (isFirst && !isOpaque(operation)) spread?.callWitness();
       const execute = () => this.instance.database.backend.execute(request, reader).promise();
       if (!isOpaque(operation)) response = await this.#queue.request(bytes.length, execute, followsLarge);
       else if (operation === READY) response = successFrame(Uint8Array.of(Number(await this.#isReady())));

@@ -1,7 +1,6 @@
 // The object's side of `static spread`: it makes the object a shard, serves the calls of its peers, and erases it. The protocol itself is in
 // the engine (src/shard).
 import { makeClock } from '../../../base/clock.js';
-import { Tag } from '../../../base/codec/layout.js';
 import { copyOf } from '../../../database/engine/backend.js';
 import { engineModule } from '../../../database/engine/engine.js';
 import { Pending } from '../../../database/engine/pending.js';
@@ -61,8 +60,6 @@ export class Spread implements Maintainer, ContinuousWork {
   #carrier: Carrier | undefined;
   /** Any shard but the root is a child. An object counts as a root until its data or a `Begin` message says otherwise. */
   #role: 'root' | 'child' | 'erased child' = 'root';
-  /** The last load for which {@link callWitness} has run. */
-  #witnessed: Carrier | undefined;
   #becomingChild: Promise<void> | undefined;
 
   constructor(namespace: Namespace, object: ShardObject) {
@@ -137,19 +134,6 @@ export class Spread implements Maintainer, ContinuousWork {
     if (this.#object.isEmpty()) return false;
     // An active shard keeps its identity until it is erased.
     return (this.#carrier !== undefined && matches(this.#carrier)) || this.#loaded(matches);
-  }
-
-  /**
-   * Precedes a client's request. The first request after a load calls the shard's witness, and the engine resumes it after all others that
-   * have waited for the reply. To keep call order, an empty GetItem takes that place, and then fails validation.
-   */
-  callWitness(): void {
-    const carrier = this.#carrier;
-    if (carrier === undefined || (carrier === this.#witnessed && carrier.session.isOpen)) return;
-    this.#witnessed = carrier;
-    if (carrier.identity === undefined || this.#object.isEmpty()) return;
-    const request = { operation: 'GetItem', bytes: Uint8Array.of(Tag.M, 1, 0, 0, 0, 0) };
-    this.#object.instance().database.backend.execute(request, { read() {}, skipsStorage: true });
   }
 
   /** Whether the sender of a hint takes this shard for the owner of keys that it would have to forward. */
