@@ -8,7 +8,7 @@ use crate::runs::Segment;
 use crate::shard::ShardNumber;
 use crate::shard::archived::{self, Dependencies};
 use crate::store::root::Root;
-use crate::store::{Corrupt, records};
+use crate::store::{Corrupt, compressed, records};
 use crate::table::{Fill, FillScope};
 use crate::time::Time;
 use base64::Engine;
@@ -28,6 +28,9 @@ pub struct Change {
     /// Whether it changes a definition, the schema version, the set of subscriptions or the shard's range.
     #[serde(skip_serializing_if = "Not::not")]
     pub has_catalog: bool,
+    /// Whether it may change an item or the schema, as opposed to bookkeeping.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub has_data: bool,
     /// If it changes a table: whether the whole database is then being restored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub is_restoring: Option<bool>,
@@ -50,6 +53,8 @@ impl Change {
     fn of(records: &[u8]) -> Result<Change, Corrupt> {
         let (mut change, mut dependencies) = (Change::default(), Dependencies::default());
         values::visit(records, &mut |record| change.add(record, &mut dependencies))?;
+        // As in every release, a compressed batch counts whatever it contains.
+        change.has_data |= compressed::plain_bytes(records) != records.len();
         change.revision = dependencies.revision();
         for (shard, revision) in dependencies.needs() {
             let highest = change.needs.get_or_insert_with(shard, || 0);
@@ -59,6 +64,7 @@ impl Change {
     }
 
     fn add(&mut self, record: RawRecord<'_>, dependencies: &mut Dependencies) -> Result<(), Corrupt> {
+        self.has_data = self.has_data || is_data(record);
         match record.kind {
             Some(records::PUT) => self.has_rows = true,
             // A restore marks and unmarks all its tables at once, and no other table changes in between.
@@ -93,6 +99,14 @@ impl Change {
     }
 }
 
+fn is_data(mut record: RawRecord<'_>) -> bool {
+    match record.kind {
+        // Its first field is the source. These two hold the schema version.
+        Some(records::SUBSCRIPTION) => matches!(record.content.bytes(), Ok(b"#version" | b"#upgrade") | Err(_)),
+        Some(_) | None => !records::is_bookkeeping(record.tag),
+    }
+}
+
 /// The summary of each group in a log.
 ///
 /// # Errors
@@ -123,4 +137,56 @@ pub fn describe_base(root: &Root, catalog: &[u8]) -> Result<(Change, Vec<Rc<Segm
         },
         runs.segments(),
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::records::RecordWriter;
+    use crate::store::subscription::{StoredSubscription, SubscriptionChange};
+
+    /// Of a batch with a time and the records of `write`.
+    fn has_data(write: impl FnOnce(&mut RecordWriter)) -> bool {
+        let mut records = RecordWriter::new();
+        write(&mut records);
+        records.time(Time::default());
+        let mut batch = records.into_bytes();
+        compressed::compress(&mut batch, 0);
+        Change::of(&batch).unwrap().has_data
+    }
+
+    #[test]
+    fn items_definitions_and_unknown_records_are_data() {
+        // The time and the other kinds that `add` decodes need a valid content.
+        let undecoded = (1..300).filter(|kind| ![27, 29, 30, 155].contains(kind));
+        for kind in undecoded {
+            let is_known = matches!(kind, 0..=31 | 128..=134 | 140..=144);
+            let expected = !is_known || matches!(kind, 2..=5 | 13 | 14 | 18);
+            assert_eq!(has_data(|out| out.optional(2 * kind + 1, &[0])), expected, "{kind}");
+        }
+        for tag in (2..100).step_by(2) {
+            let expected = !matches!(tag, 60 | 62 | 64);
+            assert_eq!(has_data(|out| out.optional(tag, &[0])), expected, "{tag}");
+        }
+        assert!([27, 30].iter().all(|kind| records::is_bookkeeping(2 * kind + 1)));
+        assert!(!has_data(|_| {}));
+        assert!(has_data(|out| out.optional(records::DEBT, &[0; 2_000])));
+    }
+
+    #[test]
+    fn only_the_subscriptions_with_the_schema_version_are_data() {
+        for (source, expected) in [
+            ("#version", true),
+            ("#upgrade", true),
+            ("#restored", false),
+            ("Order", false),
+        ] {
+            let subscription = StoredSubscription {
+                source: source.to_owned(),
+                name: String::new(),
+                change: SubscriptionChange::Advanced(Vec::new()),
+            };
+            assert_eq!(has_data(|out| out.subscription(&subscription).unwrap()), expected);
+        }
+    }
 }

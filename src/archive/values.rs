@@ -38,6 +38,7 @@ pub fn catalog<'v>(root: &Root, value: &'v [u8]) -> Result<&'v [u8], Corrupt> {
 /// An undecoded record.
 #[derive(Clone, Copy)]
 pub struct RawRecord<'a> {
+    pub tag: u64,
     /// `None` for an optional record.
     pub kind: Option<u8>,
     pub content: Decoder<'a>,
@@ -50,6 +51,7 @@ impl<'a> RawRecord<'a> {
     pub fn take(input: &mut Decoder<'a>) -> Result<Option<Self>, Corrupt> {
         let all = input.0;
         Ok(input.field()?.map(|(tag, content)| RawRecord {
+            tag,
             kind: u8::try_from(tag / 2).ok().filter(|_| tag % 2 == 1),
             content,
             bytes: all.get(..all.len() - input.0.len()).unwrap_or_default(),

@@ -9,10 +9,9 @@ use crate::cluster::paging;
 use crate::fields::{Decoder, Encoder};
 use crate::persistence::Journal;
 use crate::region::Region;
-use crate::store::records::{RecordWriter, Tally};
+use crate::store::records::{DEBT, RecordWriter, Tally};
 use crate::time::Time;
 
-const TAG: u64 = 60;
 /// Keeps the arithmetic on stored times from overflowing.
 const SECOND_MAX: u64 = 1 << 40;
 const HOUR: u64 = 3_600;
@@ -56,7 +55,7 @@ fn earlier(a: u64, b: u64) -> u64 {
 
 impl Debt {
     pub fn new(journal: &Journal) -> Self {
-        let mut input = Decoder(journal.optional_record(TAG));
+        let mut input = Decoder(journal.optional_record(DEBT));
         let mut next = || input.uint().unwrap_or(0).min(SECOND_MAX);
         let current = Deadlines {
             due: next(),
@@ -106,7 +105,7 @@ impl Debt {
             for number in [self.current.due, self.current.since, self.current.has_dropped.into()] {
                 content.uint(number);
             }
-            journal.write_optional_record(TAG, content.0, out);
+            journal.write_optional_record(DEBT, content.0, out);
         }
     }
 

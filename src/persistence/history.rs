@@ -9,12 +9,9 @@ use crate::features::Feature;
 use crate::fields::Encoder;
 use crate::rows::TableSnapshot;
 use crate::runs::Eras;
-use crate::store::records::RecordWriter;
+use crate::store::records::{CLOCK_STEP, RecordWriter};
 use crate::table::Recovery;
 use crate::time::Time;
-
-/// The tag of the optional record that starts an era of a history: `table:varint from:varint to:varint`.
-pub(super) const CLOCK_STEP: u64 = 62;
 
 /// How much of a table's history is stored.
 #[derive(Clone, Debug, Default)]

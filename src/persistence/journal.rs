@@ -21,7 +21,7 @@ use crate::runs::Log;
 use crate::shard::ShardState;
 use crate::sort;
 use crate::store::Corrupt;
-use crate::store::records::{Extensions, RecordWriter};
+use crate::store::records::{Extensions, RECENT_STEPS, RecordWriter};
 use crate::store::snapshot::RegionRecord;
 use crate::sync::SyncState;
 use crate::table::{
@@ -30,9 +30,6 @@ use crate::table::{
 };
 use crate::time::Time;
 use std::rc::Rc;
-
-/// The tag of the optional record with [`crate::cluster::ClockSteps`].
-pub(super) const RECENT_STEPS: u64 = 64;
 
 /// The persisted state of a region.
 #[derive(Debug, Default)]

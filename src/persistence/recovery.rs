@@ -2,8 +2,8 @@
 //!
 //! A checkpoint of formats 3 to 9 has pages instead. They are all loaded, as an overlay without runs, which the next checkpoint migrates.
 
-use super::history::{CLOCK_STEP, StoredHistory};
-use super::journal::{Journal, RECENT_STEPS, StoredStream, StoredTable, without_records};
+use super::history::StoredHistory;
+use super::journal::{Journal, StoredStream, StoredTable, without_records};
 use super::{Batch, Inventory, Preload, trees};
 use crate::cluster::backup::{self, PitrHistory, jobs};
 use crate::cluster::{ClockSteps, TableBuilder, paging};
@@ -16,7 +16,7 @@ use crate::rows::{Base, Row, TableSnapshot};
 use crate::runs::{Cache, ClockStep, Location, Log, Pager, SegmentPool, Sizes};
 use crate::shard;
 use crate::store::page::{PageEntry, PageOf, PagePlace};
-use crate::store::records::{self, Record, RunsOf, Was};
+use crate::store::records::{self, CLOCK_STEP, RECENT_STEPS, Record, RunsOf, Was};
 use crate::store::root::CataloguePlace;
 use crate::store::snapshot::{RegionRecord, Sink};
 use crate::store::token::{Generation, StoredToken};

@@ -252,6 +252,25 @@ const WITNESSED: u8 = 143;
 const WITNESSED_ROW: u8 = 144;
 pub(crate) const SUBSCRIPTION: u8 = 155;
 
+/// The tag of the optional record of `database::debt`.
+pub(crate) const DEBT: u64 = 60;
+/// The tag of the optional record that starts an era of a history: `table:varint from:varint to:varint`.
+pub(crate) const CLOCK_STEP: u64 = 62;
+/// The tag of the optional record with the cluster's `ClockSteps`.
+pub(crate) const RECENT_STEPS: u64 = 64;
+
+/// Whether records with this tag never change an item or a definition on their own: they are bookkeeping, or follow a record that does.
+/// An archive may discard a history that has no others, so a kind that is not listed counts as a change.
+pub(crate) fn is_bookkeeping(tag: u64) -> bool {
+    #[rustfmt::skip]
+    const KINDS: &[u8] = &[
+        TIME, REGION, STREAM, FORGOTTEN, SHARD_CHAIN, CHANGE, PAGE, OPENED, COMING, REPLACED, GLOBAL, WRITTEN, SETTINGS, INDEXES, STORED,
+        TREES, HISTORY, RECORDS, GARBAGE, ENTRY_KEY, SHARD_STATE, TOKEN_RUNS, RESTORING, SYNC_STATE, SHARES, TRANSFER, ANSWER, OWED,
+        ANCESTORS, TOKEN, SECOND, SYNC, EPOCH, SET_BACK, WITNESSED, WITNESSED_ROW,
+    ];
+    matches!(tag, DEBT | CLOCK_STEP | RECENT_STEPS) || KINDS.iter().any(|kind| tag_of(*kind) == tag)
+}
+
 /// The job, the source table, the backup and the restored time.
 type StoredRestoring = (Fill, v2::Table, Option<(u64, u32)>, u64);
 

@@ -20,6 +20,8 @@ export interface Change {
   readonly hasRows?: boolean;
   /** Whether it changes a table's definition or the shard's range. */
   readonly hasCatalog?: boolean;
+  /** Whether it may change an item or the schema, as opposed to bookkeeping. */
+  readonly hasData?: boolean;
   /** Present if a restore into this database begins or ends. */
   readonly isRestoring?: boolean;
   readonly revision?: number;

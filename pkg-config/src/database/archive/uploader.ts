@@ -8,7 +8,6 @@ import { type ArchiveBucket, mapConcurrently } from './bucket.js';
 import { checksumOf } from './checksum.js';
 import { readingAfter, setBackTo } from './clock-readings.js';
 import { floorOf } from './cut.js';
-import { changesDataAfter } from './data-changes.js';
 import { archiveConflict } from './errors.js';
 import { isRestoringAt, lastGroup, timeAt } from './headers.js';
 import { logKey } from './layout.js';
@@ -138,7 +137,7 @@ export class Uploader {
     if (log === undefined) return backlog.skip(shipped + 1);
     const changes = log.changes.map((change, at) => ({ ...change, reading: readingAfter(state, shipped + at) }));
     const wasUnchanged = shipped <= this.restoredBatch || writer.header!.isUnchanged;
-    const isUnchanged = wasUnchanged && !changesDataAfter(log.body.subarray(primary.headerBytes), this.restoredBatch);
+    const isUnchanged = wasUnchanged && !changes.some(({ hasData }, at) => hasData && shipped + 1 + at > this.restoredBatch);
     await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes, backlog.root, isUnchanged));
     if (writer.progress!.group >= stored) backlog.advance(writer.progress!, bytes, readAt);
     else backlog.advance(writer.progress!, log.body.length);
