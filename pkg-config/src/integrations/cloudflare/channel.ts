@@ -7,6 +7,7 @@ import { failureCodeOf } from '../../base/failure-code.js';
 import { delay } from '../../base/host-timers.js';
 import { responseMetadata } from '../../base/metadata.js';
 import type { RequestEventHandler } from '../../base/request-event.js';
+import { PROBES_MAX, RequestScopes } from '../../base/request-scopes.js';
 import { deserializeError, type Failure } from '../../base/serialized-error.js';
 import { accessOf } from '../../database/client/operations.js';
 import type { RequestChannel, ResponseReader } from '../../database/engine/backend.js';
@@ -25,7 +26,6 @@ import {
   TOO_LARGE,
 } from './protocol.js';
 import { RequestTrace } from './request-event.js';
-import { RequestScopes } from './request-scopes.js';
 import { FlatView, operationOf } from './request-view.js';
 import { type Router, UNMAPPED_ROOT } from './router.js';
 import { ROOT, requestingUnits, type Target } from './shard-map.js';
@@ -116,7 +116,8 @@ export class ObjectChannel implements RequestChannel {
   readonly window = area.buffer.window;
   readonly #router: Router;
   readonly #onRequest: RequestEventHandler | undefined;
-  readonly #outboxes = new RequestScopes<Outbox>();
+  /** Any outbox may block a call, so more could not be found, and would only retain the frames of cancelled requests. */
+  readonly #outboxes = new RequestScopes<Outbox>(PROBES_MAX);
   #seed: number | undefined;
   #sequence = 0;
   /** That of the request in the area. */

@@ -2,11 +2,11 @@
 // Cloudflare delivers the RPCs of a stub in order, so none has to wait for the response of another.
 import { AbortError } from '../../base/errors.js';
 import { elapsedMs } from '../../base/host-timers.js';
+import { RequestScope, type RequestScopes } from '../../base/request-scopes.js';
 import { SMALL_REQUEST_BYTES } from '../../hosts/durable-object/in-flight.js';
 import { BATCH_CALLS_MAX, batchRequest, splitResponses } from './batch-frames.js';
 import { BATCH_BYTES_MAX, BATCH_ITEMS_MAX, responseItems } from './batch-limits.js';
 import { addressFrame, bodyStart, isGone, isOpaque, parseResponse } from './protocol.js';
-import { RequestScope, type RequestScopes } from './request-scopes.js';
 import type { Router, Sender } from './router.js';
 import type { Target } from './shard-map.js';
 
