@@ -96,6 +96,11 @@ impl fmt::Display for Unavailable {
 pub enum Missing {
     /// The table of a data-plane call. AWS does not name it.
     Resource,
+    /// The same, if planning finds it missing. Only hints name it.
+    Unusable {
+        /// As the caller named it.
+        table: String,
+    },
     /// The table of a control-plane call.
     Table {
         /// As the caller named it.
@@ -153,7 +158,7 @@ impl fmt::Display for Missing {
         }
         f.write_str("Requested resource not found")?;
         match self {
-            Missing::Resource | Missing::GlobalTable { .. } => Ok(()),
+            Missing::Resource | Missing::Unusable { .. } | Missing::GlobalTable { .. } => Ok(()),
             Missing::Table { table } => write!(f, ": Table: {table} not found"),
 
             Missing::Index { index, table } => write!(f, ": Index {index} for table {table}"),

@@ -34,7 +34,7 @@ use crate::cluster::{Cluster, Committed, Completion, ImageVersion, Ticket, fix_r
 use crate::error::{AccessFault, Error, Unavailable};
 use crate::features::Feature;
 use crate::request::Operation;
-use crate::request::plan::{Control, Outcome, Plan, TableAsk, Work};
+use crate::request::plan::{Control, Diagnosis, Outcome, Plan, TableAsk, Work};
 use crate::request::respond::{Reply, respond};
 use crate::table::{Catalog, IndexName, Origin, TableName};
 use crate::time::{Span, Time};
@@ -179,6 +179,14 @@ impl Executor {
             return self.plan_backup_deletion(request, catalog);
         }
         self.planner.plan(request, catalog, origin)
+    }
+
+    /// Plans a rejected request again, for the details of its error. The deduplication cache and other shards have only AWS's fields.
+    #[cold]
+    pub fn diagnose(&mut self, request: Request<'_>) -> Option<Diagnosis> {
+        let planned = self.plan(request);
+        let catalog = self.shared_catalog.as_ref().unwrap_or(self.cluster.catalog());
+        Diagnosis::of(request.operation, request.tree, &planned, catalog)
     }
 
     /// The backup of a deleted table would keep a storage full for 35 days.

@@ -198,10 +198,15 @@ impl Engine {
         self.request.as_ptr().addr()
     }
 
+    /// Whether there is memory for planning's copies of a request of this size.
+    pub(super) fn can_copy(&self, bytes: usize) -> bool {
+        bytes <= ROUNDED_AREA_BYTES || self.memory.has_buffer(bytes as u64) && heap::allocate(bytes as u64).is_some()
+    }
+
     /// Parsing and planning copy a request before it is admitted. Returns the status of its rejection if there is no memory for that.
     #[cold]
     fn reject_copies(&mut self, bytes: usize) -> Option<u32> {
-        if self.memory.has_buffer(bytes as u64) && heap::allocate(bytes as u64).is_some() {
+        if self.can_copy(bytes) {
             return None;
         }
         let estimate = MemoryEstimate::Grow(self.request.len().saturating_add(bytes));

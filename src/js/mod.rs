@@ -8,6 +8,7 @@ mod budget;
 #[cfg(feature = "simulation")]
 mod cluster;
 pub mod database;
+mod diagnosis;
 pub mod engine;
 #[cfg(feature = "simulation")]
 pub mod explore;

@@ -222,6 +222,24 @@ fn named(part: &str) -> Result<String, StatementFault> {
 }
 
 /// The table of UPDATE and DELETE.
+impl Parsed {
+    /// The table that the statement names, unless it names an index. The statement need not be valid otherwise.
+    pub fn base_table(&self) -> Option<String> {
+        let source = match &self.statement {
+            StatementAst::Select(ast) => source(ast),
+            StatementAst::Insert { target, .. }
+            | StatementAst::Update { target, .. }
+            | StatementAst::Delete { target, .. } => source_of(&target.parts),
+            StatementAst::Expression(expr) => {
+                let ExprKind::Exists(ast) = &expr.kind else { return None };
+                source(ast)
+            }
+        };
+        let Source { table, index } = source.ok()?;
+        index.is_none().then_some(table)
+    }
+}
+
 fn written_table(target: &Target) -> Result<String, StatementFault> {
     if target.is_aliased {
         return Err(StatementFault::Alias);

@@ -30,7 +30,8 @@ fn transient_states_pass_with_time() {
     door.ok(Operation::CreateTable, TABLE);
     assert_eq!(door.describe()["TableStatus"], "CREATING");
     let early = door.call(Operation::PutItem, &put_body(1, "red"));
-    assert_eq!(early.err(), Some(Error::ResourceNotFoundException(Missing::Resource)));
+    let missing = Missing::Unusable { table: "Things".into() };
+    assert_eq!(early.err(), Some(Error::ResourceNotFoundException(missing)));
     door.advance_ms(60_000);
     assert_eq!(door.describe()["TableStatus"], "ACTIVE");
     for number in 0..300 {

@@ -75,7 +75,8 @@ fn requests_for_a_table_that_is_deleted_meanwhile_are_told_so() {
                 match answer {
                     Response::Pending(_) => pending += 1,
                     Response::Failed(error) => {
-                        assert_eq!(error, Error::ResourceNotFoundException(Missing::Resource));
+                        let missing = Missing::Unusable { table: "Things".into() };
+                        assert_eq!(error, Error::ResourceNotFoundException(missing));
                     }
                     Response::Done(_) => panic!("nothing is answered at once here"),
                 }

@@ -5,17 +5,24 @@ use crate::limits;
 use crate::value::key::KeyType;
 use std::fmt;
 
-/// A fault of the key of an item.
+/// The primary key of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum KeyFault {
-    /// A key of another shape than the table's.
-    Mismatch,
-    /// PutItem without one of the key attributes.
+pub struct PrimaryKey {
+    /// The table, as the request names it.
+    pub table: String,
+    /// The partition key, then the sort key.
+    pub attributes: Vec<(String, KeyType)>,
+}
+
+/// The first attribute in which a key or an item differs from the primary key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WrongAttribute {
+    /// A key attribute is missing.
     Missing {
         /// The attribute.
         name: String,
     },
-    /// PutItem with a key attribute of another type.
+    /// A key attribute has another type.
     Type {
         /// The attribute.
         name: String,
@@ -24,6 +31,37 @@ pub enum KeyFault {
         /// The type met, as in the API.
         actual: &'static str,
     },
+    /// A `Key` has an attribute besides the key attributes.
+    Extra,
+}
+
+/// How an operation words a key attribute that is missing or of another type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Wording {
+    /// PutItem names the attribute.
+    Named,
+    /// Every other operation says that the key does not match.
+    Unnamed,
+}
+
+/// A key or an item that does not match the primary key. AWS's message shows at most the attribute; the rest is for hints.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WrongKey {
+    /// What it should match.
+    pub key: PrimaryKey,
+    /// Where it does not.
+    pub attribute: WrongAttribute,
+    /// Whether the message names the attribute.
+    pub wording: Wording,
+}
+
+/// A fault of the key of an item.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeyFault {
+    /// A key that cannot be read.
+    Mismatch,
+    /// A key of another shape than the table's.
+    Wrong(Box<WrongKey>),
     /// An empty key value.
     Empty {
         /// What it is.
@@ -62,12 +100,17 @@ impl fmt::Display for KeyFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             KeyFault::Mismatch => f.write_str("The provided key element does not match the schema"),
-            KeyFault::Missing { name } => write!(f, "{INVALID}Missing the key {name} in the item"),
-            KeyFault::Type { name, expected, actual } => write!(
-                f,
-                "{INVALID}Type mismatch for key {name} expected: {} actual: {actual}",
-                type_name(*expected)
-            ),
+            KeyFault::Wrong(wrong) => match (wrong.wording, &wrong.attribute) {
+                (Wording::Named, WrongAttribute::Missing { name }) => {
+                    write!(f, "{INVALID}Missing the key {name} in the item")
+                }
+                (Wording::Named, WrongAttribute::Type { name, expected, actual }) => write!(
+                    f,
+                    "{INVALID}Type mismatch for key {name} expected: {} actual: {actual}",
+                    type_name(*expected)
+                ),
+                (Wording::Named, WrongAttribute::Extra) | (Wording::Unnamed, _) => KeyFault::Mismatch.fmt(f),
+            },
             KeyFault::Empty { kind, name } => write!(f, "{NOT_VALID}{kind} Key: {name}"),
             // No blank before the number, as the service has it.
             KeyFault::PartitionTooLarge => write!(

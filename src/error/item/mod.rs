@@ -10,7 +10,7 @@ mod start_key;
 mod transaction;
 
 pub use index::IndexFault;
-pub use key::KeyFault;
+pub use key::{KeyFault, PrimaryKey, Wording, WrongAttribute, WrongKey};
 pub use legacy::{ConditionFault, UpdateFault};
 pub use parameters::{ParameterFault, Select};
 pub use start_key::StartKeyFault;

@@ -1,11 +1,11 @@
 //! Plans BatchGetItem and BatchWriteItem. One fault refuses the whole batch.
 
 use super::item::attributes;
-use super::keys::{self, Wording, Written};
+use super::keys::{self, Written};
 use super::work::{Action, Get, OnFailure, Work, Write};
 use super::{Plan, shown_name, usable};
 use crate::error::Error;
-use crate::error::item::{ItemFault, KeyFault};
+use crate::error::item::{ItemFault, KeyFault, Wording};
 use crate::expression::Paths;
 use crate::ordered::OrderedSet;
 use crate::request::inputs::BatchWriteItem;
@@ -40,7 +40,7 @@ pub(in crate::request) fn get(batch: BatchGet<'_>, catalog: &Catalog) -> Result<
     for (block, table) in batch.blocks.into_iter().zip(tables) {
         let consistent = block.sent.consistent_read == Some(true);
         for key in &block.keys {
-            let key = keys::exact_row(&table, attributes(key)?)?;
+            let key = keys::exact_row(&table, block.table, attributes(key)?)?;
             rows.note(&table, &key, KeyFault::Duplicates)?;
             keys::check_entered(&table, block.paths.iter().flat_map(Paths::entered_names))?;
             gets.push(Get {
@@ -98,14 +98,14 @@ pub(in crate::request) fn write(batch: BatchWrite<'_>, catalog: &Catalog) -> Res
             let (row, action, sent) = match entry {
                 BatchWriteEntry::Put(admitted) => {
                     let image = admitted.item.attributes();
-                    let row = keys::row(&table, image, Wording::Unnamed)?;
+                    let row = keys::row(&table, block.table, image, Wording::Unnamed)?;
                     keys::check_index_keys(&table, image, Written::Put)?;
                     too_large |= !table.has_room_for(admitted.size_bytes, image);
                     let item = admitted.item;
                     (row, Action::Put(item.clone()), SentWrite::Put(item))
                 }
                 BatchWriteEntry::Delete(key) => {
-                    let row = keys::exact_row(&table, attributes(&key)?)?;
+                    let row = keys::exact_row(&table, block.table, attributes(&key)?)?;
                     (row, Action::Delete, SentWrite::Delete(key.to_item()))
                 }
             };
@@ -155,10 +155,10 @@ pub fn rows(tree: &[u8], catalog: &Catalog) -> Result<Vec<Write>, Error> {
                     return Err(bare(ItemFault::ItemTooLarge));
                 }
                 BatchWriteEntry::Put(put) => (
-                    keys::row(&table, put.item.attributes(), Wording::Named)?,
+                    keys::row(&table, name, put.item.attributes(), Wording::Named)?,
                     Action::Put(put.item),
                 ),
-                BatchWriteEntry::Delete(key) => (keys::exact_row(&table, attributes(&key)?)?, Action::Delete),
+                BatchWriteEntry::Delete(key) => (keys::exact_row(&table, name, attributes(&key)?)?, Action::Delete),
             };
             writes.push(Write {
                 table: table.clone(),

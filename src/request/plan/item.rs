@@ -1,10 +1,10 @@
 //! Plans PutItem, UpdateItem, DeleteItem and GetItem.
 
-use super::keys::{self, Wording, Written};
+use super::keys::{self, Written};
 use super::work::{Action, Get, OnFailure, Work, Write};
 use super::{Plan, usable};
 use crate::error::Error;
-use crate::error::item::{ItemFault, KeyFault};
+use crate::error::item::{ItemFault, KeyFault, Wording};
 use crate::expression::{Condition, Paths};
 use crate::request::respond::{GetReply, Reply, WriteReply};
 use crate::request::validate::{self, Answer, bare};
@@ -22,7 +22,7 @@ pub(super) fn attributes<'k>(key: &'k validate::AdmittedKey<'_>) -> Result<Map<'
 pub(in crate::request) fn put(put: validate::Put<'_>, catalog: &Catalog) -> Result<Plan, Error> {
     let table = usable(catalog, put.table)?;
     let attributes = put.item.item.attributes();
-    let key = keys::row(&table, attributes, Wording::Named)?;
+    let key = keys::row(&table, put.table, attributes, Wording::Named)?;
     keys::check_index_keys(&table, attributes, Written::Put)?;
     keys::check_entered(&table, entered(put.condition.as_ref()))?;
     if !table.has_room_for(put.item.size_bytes, attributes) {
@@ -42,7 +42,7 @@ pub(in crate::request) fn put(put: validate::Put<'_>, catalog: &Catalog) -> Resu
 /// UpdateItem, against its table.
 pub(in crate::request) fn update(update: validate::Update<'_>, catalog: &Catalog) -> Result<Plan, Error> {
     let table = usable(catalog, update.table)?;
-    let row = keys::exact_row(&table, attributes(&update.key)?)?;
+    let row = keys::exact_row(&table, update.table, attributes(&update.key)?)?;
     let key = update.key.to_item();
     let reply = reply(&table, update.table, &key, update.answer);
     let (change, legacy) = match update.update {
@@ -68,7 +68,7 @@ pub(in crate::request) fn update(update: validate::Update<'_>, catalog: &Catalog
 /// DeleteItem, against its table.
 pub(in crate::request) fn delete(delete: validate::Delete<'_>, catalog: &Catalog) -> Result<Plan, Error> {
     let table = usable(catalog, delete.table)?;
-    let row = keys::exact_row(&table, attributes(&delete.key)?)?;
+    let row = keys::exact_row(&table, delete.table, attributes(&delete.key)?)?;
     keys::check_entered(&table, entered(delete.condition.as_ref()))?;
     let reply = reply(&table, delete.table, &delete.key.to_item(), delete.answer);
     Ok(written(
@@ -126,7 +126,7 @@ pub(in crate::request) fn get(get: validate::Get<'_>, catalog: &Catalog) -> Resu
     let table = usable(catalog, get.table)?;
     // Before the key, unlike where writes go inside one: so does DynamoDB Local.
     keys::check_entered(&table, get.paths.iter().flat_map(Paths::entered_names))?;
-    let key = keys::exact_row(&table, attributes(&get.key)?)?;
+    let key = keys::exact_row(&table, get.table, attributes(&get.key)?)?;
     let shown_name = super::shown_name(&table, get.table);
     Ok(Plan {
         work: Work::Get(Box::new(Get {

@@ -2,7 +2,7 @@
 
 use super::vector;
 use crate::error::Error;
-use crate::error::item::{Empty, IndexFault, KeyFault};
+use crate::error::item::{Empty, IndexFault, KeyFault, PrimaryKey, Wording, WrongAttribute, WrongKey};
 use crate::expression::Update;
 use crate::limits;
 use crate::request::validate::bare;
@@ -38,49 +38,61 @@ pub(super) fn empty_kind(part: &KeyPart<'_>) -> Option<Empty> {
     }
 }
 
-/// How an operation words a key attribute that is missing or of another type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Wording {
-    /// PutItem names the attribute.
-    Named,
-    /// Every other operation says that the key does not match.
-    Unnamed,
+/// The primary key of a table that a request calls `shown_name`.
+#[cold]
+pub(super) fn primary_key(table: &Table, shown_name: &str) -> PrimaryKey {
+    let mut attributes = Vec::new();
+    for key in table.schema.attributes() {
+        attributes.push((key.name.to_string(), key.key_type));
+    }
+    let table = shown_name.to_owned();
+    PrimaryKey { table, attributes }
 }
 
-fn of_type<'a>(value: Option<ValueRef<'a>>, key: &KeyAttribute, wording: Wording) -> Result<KeyPart<'a>, KeyFault> {
-    let named = |fault: KeyFault| match wording {
-        Wording::Named => fault,
-        Wording::Unnamed => KeyFault::Mismatch,
-    };
-    let name = || key.name.to_string();
-    let Some(value) = value else {
-        return Err(named(KeyFault::Missing { name: name() }));
-    };
-    KeyPart::of(value, key.key_type).ok_or_else(|| {
-        named(KeyFault::Type {
-            name: name(),
+fn wrong_attribute(key: &KeyAttribute, attributes: Map<'_>) -> Option<WrongAttribute> {
+    let name = key.name.to_string();
+    match attributes.get(key.name.as_bytes()) {
+        None => Some(WrongAttribute::Missing { name }),
+        Some(value) if KeyPart::of(value, key.key_type).is_some() => None,
+        Some(value) => Some(WrongAttribute::Type {
+            name,
             expected: key.key_type,
             actual: type_of(value),
-        })
-    })
+        }),
+    }
+}
+
+/// The error for attributes that do not match the table's key.
+#[cold]
+fn wrong_key(table: &Table, shown_name: &str, attributes: Map<'_>, wording: Wording) -> Error {
+    let attribute = (table.schema.attributes()).find_map(|key| wrong_attribute(key, attributes));
+    bare(KeyFault::Wrong(Box::new(WrongKey {
+        key: primary_key(table, shown_name),
+        attribute: attribute.unwrap_or(WrongAttribute::Extra),
+        wording,
+    })))
 }
 
 /// The row that an item or a key belongs to.
 ///
 /// # Errors
 /// A key attribute that is missing, of another type, empty, or too large: the first fault attribute by attribute, sizes last.
-pub(super) fn row(table: &Table, attributes: Map<'_>, wording: Wording) -> Result<RowKey, Error> {
-    let partition = half(&table.schema.partition, attributes, wording)?;
-    let sort = half(&table.schema.sort, attributes, wording)?;
+pub(super) fn row(table: &Table, shown_name: &str, attributes: Map<'_>, wording: Wording) -> Result<RowKey, Error> {
+    let wrong = || wrong_key(table, shown_name, attributes, wording);
+    let partition = half(&table.schema.partition, attributes, &wrong)?;
+    let sort = half(&table.schema.sort, attributes, &wrong)?;
     check_parts(&partition, &sort).map_err(bare)?;
     Ok(table.row_key_of(&partition, &sort))
 }
 
 /// The parts of one half of the table's key.
-fn half<'a>(half: &[KeyAttribute], attributes: Map<'a>, wording: Wording) -> Result<Parts<'a>, Error> {
+fn half<'a>(half: &[KeyAttribute], attributes: Map<'a>, wrong: &impl Fn() -> Error) -> Result<Parts<'a>, Error> {
     let mut parts = Parts::new();
     for key in half {
-        let part = of_type(attributes.get(key.name.as_bytes()), key, wording).map_err(bare)?;
+        let value = attributes.get(key.name.as_bytes());
+        let Some(part) = value.and_then(|value| KeyPart::of(value, key.key_type)) else {
+            return Err(wrong());
+        };
         if let Some(kind) = empty_kind(&part) {
             let name = key.name.to_string();
             return Err(bare(KeyFault::Empty { kind, name }));
@@ -95,11 +107,11 @@ fn half<'a>(half: &[KeyAttribute], attributes: Map<'a>, wording: Wording) -> Res
 ///
 /// # Errors
 /// As [`row`], and another number of attributes than the key has.
-pub(super) fn exact_row(table: &Table, key: Map<'_>) -> Result<RowKey, Error> {
+pub(super) fn exact_row(table: &Table, shown_name: &str, key: Map<'_>) -> Result<RowKey, Error> {
     if key.len() != table.schema.len() {
-        return Err(bare(KeyFault::Mismatch));
+        return Err(wrong_key(table, shown_name, key, Wording::Unnamed));
     }
-    row(table, key, Wording::Unnamed)
+    row(table, shown_name, key, Wording::Unnamed)
 }
 
 /// Bounds of a key's values, as far as they are there.

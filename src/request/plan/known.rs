@@ -4,15 +4,16 @@
 //! means is kept here, until a table changes. Only what differs is looked at again. If anything about it is wrong, the request goes through
 //! all stages, which say so in AWS's words and order.
 
-use super::keys::{self, Wording, Written};
+use super::keys::{self, Written};
 use super::known_query::KnownQuery;
 use super::work::{Action, Get, OnFailure, Work, Write};
 use super::{Plan, Reply};
 use crate::bytes::equal;
+use crate::error::item::Wording;
 use crate::expression::{Condition, OtherValues, Update};
 use crate::request::Operation;
 use crate::request::respond::{GetReply, WriteReply};
-use crate::table::{Catalog, RowKey, Table};
+use crate::table::{Catalog, Table};
 use crate::value::flat::{Map, Tag, ValueRef, Writer};
 use crate::value::{Layer, admit};
 use std::rc::{Rc, Weak};
@@ -190,8 +191,9 @@ impl Known {
             .attributes
             .filter(|value| value.tag() == Ok(Tag::Attributes))?;
         let attributes = admit::admit_key(raw.bytes(), layer).ok()?;
-        let row = |wording| -> Option<RowKey> { keys::row(&self.table, attributes.attributes().ok()?, wording).ok() };
-        let exact_row = || -> Option<RowKey> { keys::exact_row(&self.table, attributes.attributes().ok()?).ok() };
+        let name = self.table.name.as_str();
+        let row = |wording| keys::row(&self.table, name, attributes.attributes().ok()?, wording).ok();
+        let exact_row = || keys::exact_row(&self.table, name, attributes.attributes().ok()?).ok();
         let (change, condition, on_failure, reply) = match &self.meaning {
             Meaning::Get(reply) => {
                 let get = Get {

@@ -9,6 +9,7 @@ pub(super) mod annotation;
 pub(super) mod backup;
 pub(super) mod batch;
 mod closed;
+mod diagnosis;
 mod end;
 mod evaluate;
 pub(super) mod item;
@@ -32,6 +33,7 @@ mod work;
 
 pub use batch::rows;
 pub use closed::{Closed, ClosedEntries};
+pub use diagnosis::Diagnosis;
 pub use end::End;
 pub use evaluate::{attempted, evaluate};
 pub use iterator::ShardIterator;
@@ -78,8 +80,11 @@ fn shown_name(table: &Table, name: &str) -> Rc<str> {
 
 /// The table of a data-plane operation. AWS does not name the one that is missing.
 fn usable(catalog: &Catalog, name: &str) -> Result<Rc<Table>, Error> {
-    catalog
-        .usable(name)
-        .cloned()
-        .ok_or(Error::ResourceNotFoundException(Missing::Resource))
+    catalog.usable(name).cloned().ok_or_else(|| unusable(name))
+}
+
+#[cold]
+fn unusable(table: &str) -> Error {
+    let table = table.to_owned();
+    Error::ResourceNotFoundException(Missing::Unusable { table })
 }

@@ -5,10 +5,10 @@
 
 use super::batch::Rows;
 use super::item::{attributes, entered};
-use super::keys::{self, Wording, Written};
+use super::keys::{self, Written};
 use super::work::{Action, Get, TransactWrite, Work, Write};
 use super::{Plan, shown_name, usable};
-use crate::error::item::{IndexFault, ItemFault, KeyFault, TransactionFault};
+use crate::error::item::{IndexFault, ItemFault, KeyFault, TransactionFault, Wording};
 use crate::error::{Error, Invalid};
 use crate::expression::{Paths, Update};
 use crate::request::respond::{ActionShape, Reply, TransactGetReply, TransactWriteReply};
@@ -102,20 +102,21 @@ fn refuses_all(cause: &Invalid) -> bool {
 
 /// The row of an action, what is done to it, and its key attributes.
 fn action_on(action: &TransactAction<'_>, table: &Table) -> Result<(RowKey, Action, Item), Error> {
+    let exact_row = |key| keys::exact_row(table, action.table, attributes(key)?);
     let (row, does, key) = match &action.effect {
         Effect::Put(admitted) => {
             let image = admitted.item.attributes();
-            let row = keys::row(table, image, Wording::Named)?;
+            let row = keys::row(table, action.table, image, Wording::Named)?;
             keys::check_index_keys(table, image, Written::Put)?;
             if !table.has_room_for(admitted.size_bytes, image) {
                 return Err(bare(ItemFault::ItemTooLarge));
             }
             (row, Action::Put(admitted.item.clone()), table.key_of(image))
         }
-        Effect::Check(key) => (keys::exact_row(table, attributes(key)?)?, Action::Check, key.to_item()),
-        Effect::Delete(key) => (keys::exact_row(table, attributes(key)?)?, Action::Delete, key.to_item()),
+        Effect::Check(key) => (exact_row(key)?, Action::Check, key.to_item()),
+        Effect::Delete(key) => (exact_row(key)?, Action::Delete, key.to_item()),
         Effect::Update(key, update) => {
-            let row = keys::exact_row(table, attributes(key)?)?;
+            let row = exact_row(key)?;
             check_update(table, update)?;
             let key = key.to_item();
             let does = Action::Update {
@@ -150,7 +151,7 @@ pub(in crate::request) fn read(transaction: TransactRead<'_>, catalog: &Catalog)
     };
     for (get, table) in transaction.gets.into_iter().zip(tables) {
         keys::check_entered(&table, get.paths.iter().flat_map(Paths::entered_names))?;
-        let row = attributes(&get.key).and_then(|key| keys::exact_row(&table, key));
+        let row = attributes(&get.key).and_then(|key| keys::exact_row(&table, get.table, key));
         gets.push(match row {
             Ok(key) => Ok(Get {
                 table,

@@ -177,6 +177,25 @@ test('looking up a key is not a request', async (t) => {
   assert.deepEqual([none, hinted], [undefined, plain]);
 });
 
+test('an error from the deduplication cache has its hint', async (t) => {
+  const db = await open(t, { storage: new MemoryStorage() });
+  const { backend } = db;
+  const call = t.mock.method(backend, 'runCopy');
+  const { port1, port2 } = new MessageChannel();
+  db.serve(port1);
+  const remote = light.connect(port2);
+  await assert.rejects(remote.documentClient().transactWrite({ TransactItems: [{ Delete: WRONG_KEY }] }));
+  await remote.close();
+  port1.close();
+  const [, bytes] = call.mock.calls.at(-1).arguments;
+  call.mock.resetCalls();
+  for (const isRetry of [false, true]) {
+    const request = { operation: 'TransactWriteItems', bytes, id: { client: 1, number: 1, acknowledged: 0, isRetry } };
+    await assert.rejects(async () => backend.execute(request, { read() {} }).promise(), { hint: KEY_HINT });
+  }
+  assert.equal(call.mock.callCount(), 1);
+});
+
 test('a read-only database names a binary key of any name', async (t) => {
   const [name, storage] = ['é in the item', new MemoryStorage()];
   const file = {

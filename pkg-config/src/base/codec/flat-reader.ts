@@ -54,17 +54,3 @@ export function valueEnd(bytes: Uint8Array, at: number): number {
     ((bytes[at + 1]! | (bytes[at + 2]! << 8) | (bytes[at + 3]! << 16) | (bytes[at + 4]! << 24)) >>> 0)
   );
 }
-
-/** The name and position of each value in a map or a list. The names of a list are empty. */
-export function childrenOf(bytes: Uint8Array, parent: number): [name: string, at: number][] {
-  const hasNames = isMap(bytes[parent]);
-  if (!hasNames && bytes[parent] !== Tag.L) return [];
-  const children: [string, number][] = [];
-  const end = Math.min(valueEnd(bytes, parent), bytes.length);
-  for (let at = varintEnd(bytes, parent + COLLECTION_HEADER_BYTES); at < end; at = valueEnd(bytes, at)) {
-    const name = hasNames ? textAt(bytes, at) : '';
-    if (hasNames) at = textEnd(bytes, at);
-    children.push([name, at]);
-  }
-  return children;
-}

@@ -33,6 +33,17 @@ export interface LargeUpdate {
   free(): void;
 }
 
+/** What a rejected request is about, beyond AWS's fields. See src/request/plan/diagnosis.rs. */
+export interface Diagnosis {
+  /** As the request names it. */
+  readonly table: string;
+  /** The partition key, then the sort key. Empty if the table is missing. */
+  readonly key: readonly (readonly [name: string, type: 'S' | 'N' | 'B'])[];
+  /** The table is missing; `attribute` is missing, a map or of another type; a `Key` has an extra attribute; or none of these. */
+  readonly problem: 'table' | 'missing' | 'map' | 'type' | 'extra' | 'none';
+  readonly attribute: string;
+}
+
 /** One database inside the module. Times are epoch milliseconds. */
 export interface Engine {
   /** Address of eight 32-bit words that every call fills in; see {@link Register}. */
@@ -82,6 +93,8 @@ export interface Engine {
   catalogVersion(): number;
   /** Whether a table was ever created, even if it has been deleted. */
   hasHadTables(): boolean;
+  /** What the rejected request in the request area is about. It executes nothing, and leaves the registers as they are. */
+  diagnose(operation: number, length: number): Diagnosis | undefined;
   /** Starts or stops recording for {@link view}. */
   observe(isObserved: boolean): void;
   /** A counter that increases whenever a view may have changes. */

@@ -1,12 +1,11 @@
 // The remedies of common mistakes. They are added where the engine is, which knows the schema, and reach remote clients as a field of the
 // error. The engine writes HTTP responses itself, so those never have one.
-import { Tag } from '../../base/codec/layout.js';
+import { BUFFER_BYTES_KEPT } from '../../base/codec/host-buffers.js';
 import type { DynamoDBServiceException, TransactionCanceledException } from '../../base/errors.js';
-import { type PrimaryKey, primaryKeyOf } from './key-lookup.js';
-import { type Target, targetsOf } from './request-targets.js';
+import type { Diagnosis } from './engine.js';
 import type { Session } from './session.js';
 
-type Remedy = (session: Session, request: Uint8Array, name: string) => string | undefined;
+type Remedy = (session: Session, diagnose: () => Diagnosis | undefined, name: string) => string | undefined;
 
 const TYPES = { S: 'string', N: 'number', B: 'binary' };
 
@@ -15,47 +14,39 @@ const noTable = (session: Session, table: string): string =>
     ? `The table "${table}" does not exist, or is not ACTIVE. Names are case-sensitive, and listTables() returns them.`
     : `The table "${table}" does not exist: this database has no tables. Define them in its template, or check its name and storage.`;
 
-const missingTable: Remedy = (session, request) => {
-  const tables = new Set(Array.from(targetsOf(request), ({ table }) => table));
-  const missing = [...tables].find((table) => primaryKeyOf(session, table) === undefined);
-  return missing && noTable(session, missing);
+const missingTable: Remedy = (session, diagnose) => {
+  const found = diagnose();
+  return found?.problem === 'table' ? noTable(session, found.table) : undefined;
 };
 
-function describeKey(table: string, key: PrimaryKey): string {
-  const parts = [...key].map(([name, type], at) => `the ${at ? 'sort' : 'partition'} key "${name}" (${TYPES[type]}, ${type})`);
+function describeKey({ table, key }: Diagnosis): string {
+  const parts = key.map(([name, type], at) => `the ${at ? 'sort' : 'partition'} key "${name}" (${TYPES[type]}, ${type})`);
   return `The table "${table}" has ${parts.join(' and ')}.`;
 }
 
-function mismatchOf({ tags, isItem }: Target, key: PrimaryKey): string | undefined {
-  if (tags === undefined || key.size === 0) return undefined;
-  for (const [name, type] of key) {
-    const tag = tags.get(name);
-    if (tag === undefined) return `"${name}" is missing or undefined.`;
-    if (tag === Tag.M) return `"${name}" is an object: a document client takes plain values, not DynamoDB JSON.`;
-    if (tag !== Tag[type]) return `"${name}" has another type in the request.`;
+const wrongKey: Remedy = (_, diagnose) => {
+  const found = diagnose();
+  switch (found?.problem) {
+    case 'missing':
+      return `${describeKey(found)} "${found.attribute}" is missing or undefined.`;
+    case 'map':
+      return `${describeKey(found)} "${found.attribute}" is an object: a document client takes plain values, not DynamoDB JSON.`;
+    case 'type':
+      return `${describeKey(found)} "${found.attribute}" has another type in the request.`;
+    case 'extra':
+      return `${describeKey(found)} A Key must have no other attributes.`;
+    default:
+      // A database in memory does not keep a transaction while it waits for simulated latency.
+      return 'A key has exactly the key attributes of its table, with the types that describeTable() returns.';
   }
-  return isItem || tags.size === key.size ? undefined : 'A Key must have no other attributes.';
-}
-
-const wrongKey: Remedy = (session, request) => {
-  const keys = new Map<string, PrimaryKey>();
-  for (const target of targetsOf(request)) {
-    const key = keys.get(target.table) ?? primaryKeyOf(session, target.table) ?? new Map();
-    keys.set(target.table, key);
-    const mismatch = mismatchOf(target, key);
-    if (mismatch !== undefined) return `${describeKey(target.table, key)} ${mismatch}`;
-  }
-  // A database in memory does not keep a transaction while it waits for simulated latency.
-  return 'A key has exactly the key attributes of its table, with the types that describeTable() returns.';
 };
 
 /** Describes the key before the advice, if the request has one table and no index. */
 const withKey =
   (advice: string): Remedy =>
-  (session, request) => {
-    const [target, other] = targetsOf(request);
-    const key = target && !target.isIndex && !other ? primaryKeyOf(session, target.table) : undefined;
-    return key?.size ? `${describeKey(target!.table, key)} ${advice}` : advice;
+  (_, diagnose) => {
+    const found = diagnose();
+    return found?.problem === 'none' ? `${describeKey(found)} ${advice}` : advice;
   };
 
 /** The first match applies. Its group is the `name` of a remedy. */
@@ -119,13 +110,21 @@ export function mistakeOf({ name, message, CancellationReasons }: TransactionCan
   return CancellationReasons?.find(({ Code }) => Code === 'ValidationError')?.Message;
 }
 
-/** It may overwrite the request area and the registers, so `request` must be a copy. */
-export function addHint(error: DynamoDBServiceException, session: Session, request: Uint8Array = new Uint8Array()): void {
+function diagnosisOf(session: Session, operation: number, request: Uint8Array): Diagnosis | undefined {
+  const length = session.writeRequest(request);
+  const found = session.use((engine) => engine.diagnose(operation, length));
+  if (length > BUFFER_BYTES_KEPT || session.isOversized(length)) session.releaseRequest();
+  return found;
+}
+
+/** It may overwrite the request area, so `request` must be a copy. */
+export function addHint(error: DynamoDBServiceException, session: Session, operation: number, request?: Uint8Array): void {
+  const diagnose = () => request && diagnosisOf(session, operation, request);
   const mistake = mistakeOf(error) ?? '';
   const [pattern, remedy] = remedies().find(([known]) => known.test(mistake)) ?? [];
   try {
     if (typeof remedy === 'function') session.check();
-    const hint = typeof remedy === 'function' ? remedy(session, request, pattern!.exec(mistake)![1]!) : remedy;
+    const hint = typeof remedy === 'function' ? remedy(session, diagnose, pattern!.exec(mistake)![1]!) : remedy;
     if (hint !== undefined) error.hint = hint;
   } catch (failure) {
     // A database that is closing or out of memory reports the error without a hint.

@@ -68,7 +68,7 @@ export class Responder {
     if (error !== undefined && mistakeOf(error) !== undefined) {
       // The area no longer holds a request that has waited.
       if (resumedOrder === undefined) execution.bytes ??= session.copyRequest(execution.length);
-      addHint(error, session, execution.bytes);
+      addHint(error, session, execution.operation, execution.bytes);
     }
     const result = (error ?? reader.read(session)) as Result;
     // With a storage, the result outlives the next call, so it is a copy.

@@ -110,7 +110,7 @@ export class Subscribers {
       return;
     }
     const failure = session.readError();
-    addHint(failure, session, request);
+    addHint(failure, session, query.operation, request);
     const stored = session.whenStored('state');
     if (stored === undefined) throw failure;
     this.#hold(query, stored, () => this.#fail(query, failure));

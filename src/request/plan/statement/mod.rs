@@ -7,12 +7,12 @@ pub(in crate::request) use batch::batch;
 pub(in crate::request) use transaction::transaction;
 
 use super::item::entered;
-use super::keys::{self, Wording, Written};
+use super::keys::{self, Written};
 use super::select::{self, SingleAsked};
 use super::work::{Action, OnFailure, Work, Write};
 use super::{Plan, usable};
 use crate::error::Error;
-use crate::error::item::{ItemFault, KeyFault};
+use crate::error::item::{ItemFault, KeyFault, Wording};
 use crate::expression::{Builder, Condition, Function, Paths};
 use crate::partiql::{Delete, Insert, Returning, Select, Statement, StatementFault, Update, Where};
 use crate::request::respond::{Reply, Returned, StatementReply};
@@ -70,7 +70,7 @@ fn writing(statement: Statement, table: &Rc<Table>, on_failure: OnFailure) -> Re
 
 fn inserting(insert: Insert, table: &Rc<Table>) -> Result<Writing, Error> {
     let image = insert.item.item.attributes();
-    let row = keys::row(table, image, Wording::Unnamed)?;
+    let row = keys::row(table, table.name.as_str(), image, Wording::Unnamed)?;
     keys::check_index_keys(table, image, Written::Put)?;
     if !table.has_room_for(insert.item.size_bytes, image) {
         return Err(bare(ItemFault::ItemTooLarge));
@@ -193,7 +193,7 @@ fn row_of(filter: &Where, table: &Table) -> Result<(RowKey, Item), Error> {
     }
     writer.close(open);
     let key = Item::from_admitted(writer.bytes());
-    let row = keys::exact_row(table, key.attributes())?;
+    let row = keys::exact_row(table, table.name.as_str(), key.attributes())?;
     Ok((row, key))
 }
 
