@@ -6,6 +6,8 @@
 //! The executor knows no feature. Each feature owns its state and borrows the executor; `region` calls them in order.
 
 mod action;
+#[cfg(test)]
+mod diagnosis_tests;
 mod gate;
 mod memory;
 mod metering;

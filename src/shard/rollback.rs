@@ -301,8 +301,10 @@ pub fn observe(node: &Node, peer: ShardNumber, stamp: &Stamp) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::region::{Region, RegionOptions};
+    use crate::cluster::{Cluster, ClusterOptions};
+    use crate::executor::{Executor, UnlimitedMemory};
     use crate::shard::{SPLIT_RATE, Settings, ShardState};
+    use crate::table::Origin;
 
     /// The order in which three requests resume. The task with the witness's reply is spawned after `before` of them.
     fn resumed(before: usize, has_reply: bool) -> Vec<usize> {
@@ -314,7 +316,8 @@ mod tests {
             is_salvaging: false,
             has_archive: false,
         };
-        let executor = Region::new(RegionOptions::default()).executor;
+        let (cluster, origin) = (Cluster::new(ClusterOptions::default()), Origin::new("", ""));
+        let executor = Executor::new(cluster, origin, 0, Rc::new(UnlimitedMemory));
         let node = Rc::new(Node::new(settings, ShardState::default(), executor).unwrap());
         let (order, mut tasks) = (Rc::new(RefCell::new(Vec::new())), Vec::new());
         let request = |number| {
