@@ -116,6 +116,14 @@ describe('workerd', () => {
     });
   }
 
+  test('an overtaking increment that outlasts its section precedes the next one', async () => {
+    assert.deepEqual(await send('sections/outlast/block'), [1, 11]);
+  });
+
+  test('an overtaking update is retried although a timer is due outside its section', async () => {
+    assert.deepEqual(await send('sections/conflict/block'), ['ab', 'abc']);
+  });
+
   test('an object keeps the order across its events, and across sections that do not use the key', async () => {
     assert.equal(await send('sections/spell/block'), 'hello world');
   });

@@ -54,6 +54,34 @@ export class Caller extends DurableObject {
     return [...inside, ...(await Promise.all(outside))];
   }
 
+  /** The first increment takes three requests, because the counter has no expiry. The section ends after one. */
+  async outlast(section) {
+    const [kv, key] = [this.#kv, `outlast:${section}`];
+    await kv.set(key, 0);
+    const outside = Promise.allSettled([kv.update(key, () => undefined), this.#append(`${key}:held`, 'a')]);
+    const counts = [];
+    await this.#within(section, () => {
+      counts.push(kv.increment(key, { ttlMs: 60_000 }));
+      return kv.get(`${key}:held`);
+    });
+    counts.push(kv.increment(key, { by: 10 }));
+    await outside;
+    return Promise.all(counts);
+  }
+
+  async conflict(section) {
+    const key = `conflict:${section}`;
+    const outside = this.#append(key, 'c');
+    setTimeout(() => {});
+    const inside = await this.#within(section, () =>
+      this.#kv.update(key, async (text) => {
+        if (text === undefined) await openKv(this.env.KV).set(key, 'a');
+        return `${text}b`;
+      }),
+    );
+    return [inside, await outside];
+  }
+
   async #spell(key, word, between = () => this.#kv.get('another key')) {
     const calls = [];
     for (const letter of word) {

@@ -117,8 +117,11 @@ function enqueue(client: TableClient, Key: ItemKey, call: Call): Promise<number 
   }
   const result = async (_leave: unknown, isEarly: boolean) => {
     if (isEarly && batch.waiting) {
-      batch.waiting.splice(batch.waiting.indexOf(call), 1);
-      return (await call.count) ?? add(client, Key, [call]);
+      const count = Promise.resolve(call.count).then((sent) => sent ?? add(client, Key, [call]));
+      // It can outlast its critical section. The rest of the batch then waits for it, and never repeats it.
+      call.count = count.then((result) => result ?? 0);
+      call.count.catch(() => {});
+      return count;
     }
     batch.applied ??= applyRemaining(client, Key, batch);
     await batch.applied;

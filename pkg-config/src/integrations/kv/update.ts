@@ -26,9 +26,10 @@ export function update<Value>(
   fn: (value: Value | undefined) => Value | PromiseLike<Value>,
   ttlMs: number | undefined,
 ): Promise<Value> {
-  return client.queueOf(Key).run(Key.sk, async (leaveQueue) => {
+  return client.queueOf(Key).run(Key.sk, async (leaveQueue, isEarly) => {
     for (let attempt = 0; attempt < UPDATE_ATTEMPTS; attempt++) {
-      if (attempt > 0)
+      // In a critical section, a timer never fires if one is due outside, such as the backoff of an overtaken update.
+      if (attempt > 0 && !isEarly)
         await new Promise((resolve) => hostTimeout(resolve, Math.random() * Math.min(4 ** attempt, BACKOFF_MS_MAX)));
       const entry = liveEntry<Value>(await read(client, Key));
       let value = fn(entry?.value) as Value;
