@@ -221,7 +221,6 @@ fn named(part: &str) -> Result<String, StatementFault> {
     Ok(part.to_owned())
 }
 
-/// The table of UPDATE and DELETE.
 impl Parsed {
     /// The table that the statement names, unless it names an index. The statement need not be valid otherwise.
     pub fn base_table(&self) -> Option<String> {
@@ -240,6 +239,7 @@ impl Parsed {
     }
 }
 
+/// The table of UPDATE and DELETE.
 fn written_table(target: &Target) -> Result<String, StatementFault> {
     if target.is_aliased {
         return Err(StatementFault::Alias);
