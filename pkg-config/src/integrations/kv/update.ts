@@ -1,13 +1,12 @@
 // `update()`: a read and a conditional write, which are retried after a conflict.
 import { brand } from '../../base/error-brand.js';
+import { delay } from '../../base/host-timers.js';
 import { hasMethod } from './connection.js';
 import { expect } from './expect.js';
 import { expiryAfter, type ItemKey, liveEntry, valueAttribute } from './items.js';
 import { read, write } from './requests.js';
 import type { TableClient } from './table-client.js';
 
-/** Retries continue under fake timers. Importing host-timers.ts would exceed the size limit of the client entry. */
-const hostTimeout = setTimeout;
 const UPDATE_ATTEMPTS = 50;
 const BACKOFF_MS_MAX = 480;
 
@@ -29,8 +28,7 @@ export function update<Value>(
   return client.queueOf(Key).run(Key.sk, async (leaveQueue, isEarly) => {
     for (let attempt = 0; attempt < UPDATE_ATTEMPTS; attempt++) {
       // In a critical section, a timer never fires if one is due outside, such as the backoff of an overtaken update.
-      if (attempt > 0 && !isEarly)
-        await new Promise((resolve) => hostTimeout(resolve, Math.random() * Math.min(4 ** attempt, BACKOFF_MS_MAX)));
+      if (attempt > 0 && !isEarly) await delay(Math.random() * Math.min(4 ** attempt, BACKOFF_MS_MAX));
       const entry = liveEntry<Value>(await read(client, Key));
       let value = fn(entry?.value) as Value;
       if (hasMethod(value, 'then')) {
