@@ -15,8 +15,7 @@ const API_TESTS = ['tests/js/client', 'tests/js/sdk', 'tests/js/public-api'];
 
 const NATIVE_CHECKS = {
   rustfmt,
-  'native tests': () =>
-    runOpen('cargo', ['test', '--quiet', '--profile=edit', '--no-fail-fast', ...QUICK_NATIVE, '--test=cluster', ...native]),
+  'native tests': () => runOpen('cargo', ['test', '--quiet', '--no-fail-fast', ...QUICK_NATIVE, '--test=cluster', ...native]),
   clippy: () => clippy(['--lib', ...native]),
 };
 

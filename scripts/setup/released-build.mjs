@@ -10,6 +10,7 @@ import { StepFailed } from '../lib/terminal.mjs';
 
 /** The releases that can run beside this one, newest first. */
 const COMMITS = [
+  '4614e24cebcb5ec509a2b567dc5c6e531b0b34ba',
   'd2c99c2fb220c8d95f9e19f9160540fa4e89f0ef',
   '16f3d10eb51ba6084f627e1e7c84744df2393906',
   '6413c3ba2f8c7bc86a112ecd4029312f83f018ed',
