@@ -6,7 +6,9 @@
     reason = "a finding fails the test, with the line that replays it"
 )]
 
-use snowglobe::replica::{Canary, put_in};
+use scale::scaled;
+use seeds::{check_canaries, includes_usual, seeds, variable};
+use snowglobe::replica::Canary;
 use snowglobe::sim::database::{
     Coverage, Finding, Scenario, Steps, run, run_call_order, run_damage, run_quota, run_regions,
 };
@@ -15,14 +17,14 @@ use std::collections::BTreeMap;
 
 #[path = "support/quiet.rs"]
 mod quiet;
+#[path = "support/scale.rs"]
+mod scale;
+#[path = "support/seeds.rs"]
+mod seeds;
 
 const STEPS: u32 = 150;
 
 type Simulator = fn(&Scenario) -> Result<Coverage, Finding>;
-
-fn variable<T: std::str::FromStr<Err: std::fmt::Debug>>(name: &str) -> Option<T> {
-    Some(std::env::var(name).ok()?.parse().unwrap())
-}
 
 fn scenario(seed: u64) -> Scenario {
     Scenario {
@@ -67,13 +69,9 @@ fn check_seeds(simulator: Simulator, usual: u64, hard_states: &[&str]) {
         }
         return;
     }
-    let (first, count) = (
-        variable("SIM_SEED").unwrap_or(0),
-        variable("SIM_SEEDS").unwrap_or(usual),
-    );
     let mut coverage = Coverage::default();
     let mut failures: BTreeMap<String, Vec<u64>> = BTreeMap::new();
-    for seed in first..first + count {
+    for seed in seeds(0..usual) {
         match attempt(simulator, &scenario(seed)) {
             Ok(reached) => coverage.add(&reached),
             Err((check, _)) => {
@@ -90,8 +88,8 @@ fn check_seeds(simulator: Simulator, usual: u64, hard_states: &[&str]) {
     let example = |(check, seeds): (&String, &Vec<u64>)| explain(simulator, &scenario(seeds[0]), check);
     let examples: Vec<String> = failures.iter().map(example).collect();
     assert!(examples.is_empty(), "{}", examples.join("\n"));
-    for state in hard_states.iter().filter(|_| count >= usual) {
-        assert!(coverage.count(state) >= 5, "too few runs reach: {state}");
+    for state in hard_states.iter().filter(|_| includes_usual(0..usual)) {
+        assert!(coverage.count(state) >= scaled(3, 5), "too few runs reach: {state}");
     }
 }
 
@@ -133,7 +131,7 @@ fn one_region_matches_the_model() {
         "write in doubt at a crash",
         "write with an unknown outcome",
     ];
-    check_seeds(run, 300, &hard_states);
+    check_seeds(run, scaled(100, 300), &hard_states);
 }
 
 #[test]
@@ -145,7 +143,7 @@ fn results_are_those_of_call_order() {
         "read that overtakes a write",
         "split",
     ];
-    check_seeds(run_call_order, 100, &hard_states);
+    check_seeds(run_call_order, scaled(34, 100), &hard_states);
 }
 
 #[test]
@@ -165,7 +163,7 @@ fn a_quota_stops_only_growth() {
         "space freed by deletes",
         "write that waits for the reserve",
     ];
-    check_seeds(run_quota, 40, &hard_states);
+    check_seeds(run_quota, scaled(14, 40), &hard_states);
 }
 
 #[test]
@@ -176,7 +174,7 @@ fn damage_fails_only_the_requests_that_need_it() {
         "transient damage",
         "write to a damaged block",
     ];
-    check_seeds(run_damage, 20, &hard_states);
+    check_seeds(run_damage, scaled(7, 20), &hard_states);
 }
 
 #[test]
@@ -197,7 +195,7 @@ fn several_regions_converge() {
         "request with an unknown outcome",
         "transaction",
     ];
-    check_seeds(run_regions, 500, &hard_states);
+    check_seeds(run_regions, scaled(167, 500), &hard_states);
 }
 
 #[test]
@@ -238,24 +236,21 @@ fn a_stream_loses_no_record_while_the_clock_catches_up_with_its_shard() {
 }
 
 #[test]
-fn every_mutation_of_the_commit_path_fails_a_seed() {
-    for (canary, pinned) in [
-        (Canary::BatchWithStoredRows, 1),
-        (Canary::RewriteWithoutNumber, 0),
-        (Canary::CollectMergeOutput, 2),
-        (Canary::MergeAfterCatalog, 2),
-    ] {
-        put_in(Some(canary));
-        // A change of the workload changes what a seed does, so a search follows.
-        let found = (pinned..300).find_map(|seed| Some((seed, attempt(run, &scenario(seed)).err()?.0)));
-        eprintln!("{canary:?}, pinned to {pinned}, fails {found:?}");
-        assert!(found.is_some(), "no seed finds {canary:?}");
-    }
+fn every_canary_of_the_commit_path_fails_a_seed() {
+    let canaries = [
+        Canary::BatchWithStoredRows,
+        Canary::RewriteWithoutNumber,
+        Canary::CollectMergeOutput,
+        Canary::MergeAfterCatalog,
+    ];
+    check_canaries(canaries.map(|canary| (canary, 0)), |seed| {
+        Some(attempt(run, &scenario(seed)).err()?.0)
+    });
 }
 
 #[test]
 fn a_seed_repeats_its_run() {
-    for seed in 0..4 {
+    for seed in 0..scaled(2, 4) {
         for simulator in [run, run_quota, run_regions] {
             assert_eq!(simulator(&scenario(seed)), simulator(&scenario(seed)));
         }
@@ -279,7 +274,7 @@ fn log_of(seed: u64, cache_bytes: usize) -> Vec<String> {
 
 #[test]
 fn a_seed_gives_the_same_responses_at_every_cache_size() {
-    for seed in 0..variable("SIM_SEEDS").unwrap_or(20) {
+    for seed in seeds(0..scaled(7, 20)) {
         let resident = log_of(seed, usize::MAX);
         for cache_bytes in [0, 4_000] {
             let log = log_of(seed, cache_bytes);

@@ -1,6 +1,6 @@
 //! Random requests on random networks while everything goes wrong that can: a few seconds of seeds.
 //!
-//! `SIM_SEED=n` replays one seed, with `SIM_PLAN="31 kill leader"` another plan than its own; `SIM_SEEDS=n` runs more of them.
+//! `SIM_SEED=n` replays one seed, with `SIM_PLAN="31 kill leader"` another plan than its own; `SIM_SEEDS=n` runs n from there on.
 
 #![allow(
     clippy::unwrap_used,
@@ -8,23 +8,18 @@
     reason = "a finding fails the test, with the line that replays it"
 )]
 
+use scale::scaled;
+use seeds::{check_canaries, includes_usual, seeds};
 use snowglobe::cluster::Network;
-use snowglobe::replica::{Canary, put_in};
+use snowglobe::replica::Canary;
 use snowglobe::sim::{Fault, Finding, Plan, Reached, Report, SimOptions, run, shrink};
 
 #[path = "support/quiet.rs"]
 mod quiet;
-
-fn variable(name: &str) -> Option<u64> {
-    std::env::var(name).ok()?.parse().ok()
-}
-
-fn seeds(usual: u64) -> std::ops::Range<u64> {
-    match (variable("SIM_SEED"), variable("SIM_SEEDS")) {
-        (Some(seed), _) => seed..seed + 1,
-        (None, count) => 0..count.unwrap_or(usual),
-    }
-}
+#[path = "support/scale.rs"]
+mod scale;
+#[path = "support/seeds.rs"]
+mod seeds;
 
 /// The networks that seeds are run on.
 fn networks() -> [Network; 4] {
@@ -98,7 +93,8 @@ fn whatever_goes_wrong_nothing_is_lost() {
     let mut reached = Reached::default();
     let mut failures = Vec::new();
     let mut hours = 0.0;
-    for seed in seeds(100) {
+    let usual = 0..scaled(34, 100);
+    for seed in seeds(usual.clone()) {
         let options = faulty(seed);
         match find(options.clone()) {
             Ok(report) => {
@@ -106,13 +102,13 @@ fn whatever_goes_wrong_nothing_is_lost() {
                 hours += report.took.as_ms() / 3_600_000.0;
             }
             Err((check, _)) => {
-                eprintln!("{seed}: {check}");
+                eprintln!("seed {seed} fails: {check}");
                 failures.push((options, check));
             }
         }
     }
     eprintln!("{hours:.1} hours, {reached:?}");
-    if failures.is_empty() && seeds(100).count() >= 100 {
+    if failures.is_empty() && includes_usual(usual) {
         assert_reached(&reached);
     }
     if failures.is_empty() {
@@ -301,7 +297,7 @@ fn assert_reached(reached: &Reached) {
 
 #[test]
 fn while_one_member_is_lost_at_a_time_no_request_fails() {
-    for seed in seeds(40) {
+    for seed in seeds(0..scaled(14, 40)) {
         let options = gentle(seed);
         let reached = check(&options).reached;
         let failed = (reached.unknown, reached.unavailable);
@@ -318,9 +314,8 @@ fn gentle(seed: u64) -> SimOptions {
     }
 }
 
-/// Every mistake is found within 200 seeds.
 #[test]
-fn mistakes_that_are_put_in_are_found() {
+fn every_canary_fails_a_seed() {
     const ALL: [Canary; 12] = [
         Canary::AcknowledgeAll,
         Canary::ApplyAll,
@@ -335,38 +330,14 @@ fn mistakes_that_are_put_in_are_found() {
         Canary::TrimEarly,
         Canary::PartBehind,
     ];
-    // A mistake is put into the replicas of one thread.
-    let found = std::thread::scope(|scope| {
-        let look_for = |canary| scope.spawn(move || (canary, first_seed_that_finds(canary)));
-        let threads: Vec<_> = ALL.into_iter().map(look_for).collect();
-        let found = threads.into_iter().map(|thread| thread.join().unwrap());
-        found.collect::<Vec<_>>()
-    });
-    let missed: Vec<Canary> = found
-        .iter()
-        .filter(|(_, seed)| seed.is_none())
-        .map(|(canary, _)| *canary)
-        .collect();
-    assert!(missed.is_empty(), "{missed:?} is not found");
-}
-
-fn first_seed_that_finds(canary: Canary) -> Option<(u64, String)> {
-    let fails = |seed| find(faulty(seed)).err().map(|(check, _)| check);
-    (0..200).find_map(|seed| {
-        put_in(Some(canary));
-        let found = fails(seed);
-        put_in(None);
-        // What is found without the mistake as well says nothing about it.
-        let check = found.filter(|_| fails(seed).is_none())?;
-        eprintln!("{canary:?}: seed {seed} finds {check}");
-        Some((seed, check))
-    })
+    check_canaries(ALL.map(|canary| (canary, 0)), |seed| Some(find(faulty(seed)).err()?.0));
 }
 
 #[test]
 fn every_seed_holds_on_every_network() {
     let (mut writes, mut stale) = (0, 0);
-    for seed in seeds(30) {
+    let usual = 0..scaled(10, 30);
+    for seed in seeds(usual.clone()) {
         for network in networks() {
             let report = check(&options(seed, network));
             writes += report.writes;
@@ -378,12 +349,12 @@ fn every_seed_holds_on_every_network() {
     }
     assert!(writes > 0);
     // A simulator that never sees a stale read has gone blind.
-    assert!(stale > 0 || seeds(30).count() < 10);
+    assert!(stale > 0 || !includes_usual(usual));
 }
 
 #[test]
 fn the_same_seed_gives_the_same_messages() {
-    for seed in seeds(30).take(8) {
+    for seed in seeds(0..scaled(3, 8)).take(8) {
         let [first, second] = [check(&faulty(seed)), check(&faulty(seed))];
         assert!(first == second, "SIM_SEED={seed} ran differently the second time");
     }

@@ -6,17 +6,23 @@
     reason = "a finding fails the test, with the line that replays it"
 )]
 
-use snowglobe::replica::{Canary, put_in};
+use scale::scaled;
+use seeds::{check_canaries, includes_usual, seeds, variable};
+use snowglobe::replica::Canary;
 use snowglobe::sim::database::Coverage;
 use snowglobe::sim::spread::{Injection, RESTART_POINT, Scenario, TRANSMISSION, run};
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 #[path = "support/quiet.rs"]
 mod quiet;
+#[path = "support/scale.rs"]
+mod scale;
+#[path = "support/seeds.rs"]
+mod seeds;
 
 const ACTIONS: u64 = 100;
-const SEEDS: u64 = 200;
+/// The first seed with large items.
+const LARGE_SEED: u64 = 198;
 /// From this seed on, every message is also repeated.
 const REPETITION_SEEDS: u64 = 1_000_000;
 /// From this seed on, the database is instead destroyed during the run.
@@ -28,30 +34,30 @@ const CANARY_CUTS: u64 = 100;
 /// A sweep repeats its run for each step, so the run is short.
 const SWEEP_ACTIONS: u64 = 24;
 
-/// Each mutation, with a seed that finds it.
+/// Each canary, with the first seed of the kind that can catch it.
 const CANARIES: [(Canary, u64); 22] = [
     (Canary::ServeAnyHash, 0),
     (Canary::ServeBeforeActivation, 0),
-    (Canary::VolatileLocks, 14),
-    (Canary::UnlockOnTimeout, 150),
-    (Canary::CommitAbandoned, 484),
-    (Canary::VolatileDecision, 99),
-    (Canary::IgnoreNonce, REPETITION_SEEDS + 8),
-    (Canary::SkipValidation, 901),
-    (Canary::ExpireAnyRow, 146),
-    (Canary::VolatileOutbox, 19),
-    (Canary::ReapplyIndexChanges, 4),
-    (Canary::SplitWithoutChanges, 3),
-    (Canary::SplitWithLocks, 99),
-    (Canary::SplitWithOutbox, 188),
+    (Canary::VolatileLocks, 0),
+    (Canary::UnlockOnTimeout, 0),
+    (Canary::CommitAbandoned, 0),
+    (Canary::VolatileDecision, 0),
+    (Canary::IgnoreNonce, REPETITION_SEEDS),
+    (Canary::SkipValidation, 0),
+    (Canary::ExpireAnyRow, 0),
+    (Canary::VolatileOutbox, 0),
+    (Canary::ReapplyIndexChanges, 0),
+    (Canary::SplitWithoutChanges, 0),
+    (Canary::SplitWithLocks, 0),
+    (Canary::SplitWithOutbox, 0),
     (Canary::SplitWithoutTokens, 0),
     (Canary::SplitWithoutSenders, 0),
-    (Canary::ApplyLatePieces, 93),
-    (Canary::SkipCatalogPush, 7),
-    (Canary::SkipTransitions, 238),
-    (Canary::SkipWitness, 176),
-    (Canary::VerifyWithoutCut, 50),
-    (Canary::KeepRetiredOrphan, 1),
+    (Canary::ApplyLatePieces, 0),
+    (Canary::SkipCatalogPush, 0),
+    (Canary::SkipTransitions, 0),
+    (Canary::SkipWitness, 0),
+    (Canary::VerifyWithoutCut, 0),
+    (Canary::KeepRetiredOrphan, 0),
 ];
 
 /// The same for the rules of cuts and restores.
@@ -59,42 +65,34 @@ const ARCHIVE_CANARIES: [(Canary, u64); 12] = [
     (Canary::CutWithoutVotes, 0),
     (Canary::CutWithoutDecision, 0),
     (Canary::CutWithoutAcknowledgments, 0),
-    (Canary::CutWithoutLastPiece, 4),
-    (Canary::CutWithoutActivation, 46),
+    (Canary::CutWithoutLastPiece, 0),
+    (Canary::CutWithoutActivation, 0),
     (Canary::CutWithoutCatalog, 0),
-    (Canary::RetireWithoutDecisions, DESTRUCTION_SEEDS + 133),
-    (Canary::RetireWithoutRevisions, DESTRUCTION_SEEDS + 70),
+    (Canary::RetireWithoutDecisions, DESTRUCTION_SEEDS),
+    (Canary::RetireWithoutRevisions, DESTRUCTION_SEEDS),
     (Canary::RestoreStaleLocks, 0),
     (Canary::RestoreAnyHash, 0),
     (Canary::RestoreWithoutDecisions, 0),
-    (Canary::RestoreAnyNonce, REPETITION_SEEDS + 94),
+    (Canary::RestoreAnyNonce, REPETITION_SEEDS),
 ];
-
-fn variable(name: &str) -> Option<u64> {
-    Some(std::env::var(name).ok()?.parse().unwrap())
-}
-
-/// The seeds that the environment selects, or the usual ones.
-fn seeds(usual: Range<u64>) -> Range<u64> {
-    match (variable("SIM_SEED"), variable("SIM_SEEDS")) {
-        (None, None) => usual,
-        (first, count) => first.unwrap_or(0)..first.unwrap_or(0) + count.unwrap_or(1),
-    }
-}
 
 fn scenario(seed: u64) -> Scenario<'static> {
     Scenario {
         seed,
         actions: ACTIONS,
         // Large items make splits, backfills and index changes take several pieces.
-        item_bytes: if seed % 199 == 198 { 160_000 } else { 400 },
+        item_bytes: if seed % (LARGE_SEED + 1) == LARGE_SEED {
+            160_000
+        } else {
+            400
+        },
         cuts: variable("SIM_CUTS").unwrap_or(CUTS),
         injection: match seed {
             ..REPETITION_SEEDS => None,
             REPETITION_SEEDS..DESTRUCTION_SEEDS => Some(Injection::Repetition(100)),
             DESTRUCTION_SEEDS.. => Some(Injection::Destruction),
         },
-        print: variable("SIM_PRINT").map(|_| (|line| eprintln!("{line}")) as fn(&str)),
+        print: variable::<String>("SIM_PRINT").map(|_| (|line| eprintln!("{line}")) as fn(&str)),
     }
 }
 
@@ -140,8 +138,9 @@ fn check_all<'a>(scenarios: impl Iterator<Item = Scenario<'a>>) -> Coverage {
 
 #[test]
 fn random_faults_break_no_invariant() {
-    let seeds = seeds(0..SEEDS);
-    let coverage = check_all(seeds.clone().map(scenario));
+    // The range includes the seed with large items.
+    let usual = scaled(133, 0)..LARGE_SEED + 2;
+    let coverage = check_all(seeds(usual.clone()).map(scenario));
     let hard_states = [
         "ConfirmChild",
         "GSI created or deleted",
@@ -165,7 +164,7 @@ fn random_faults_break_no_invariant() {
         "table deleted",
         "torn group",
     ];
-    for state in hard_states.iter().filter(|_| seeds.end - seeds.start >= SEEDS) {
+    for state in hard_states.iter().filter(|_| includes_usual(usual.clone())) {
         assert!(coverage.count(state) >= 5, "too few runs reach: {state}");
     }
 }
@@ -178,12 +177,12 @@ fn undoing_an_undetectable_restore_after_a_commit_is_a_rollback() {
 
 #[test]
 fn repeating_every_message_breaks_no_invariant() {
-    check_all(seeds(0..12).map(|seed| scenario(REPETITION_SEEDS + seed)));
+    check_all(seeds(0..scaled(4, 12)).map(|seed| scenario(REPETITION_SEEDS + seed)));
 }
 
 #[test]
 fn destroying_a_busy_database_leaves_a_consistent_archive() {
-    check_all(seeds(0..12).map(|seed| scenario(DESTRUCTION_SEEDS + seed)));
+    check_all(seeds(0..scaled(4, 12)).map(|seed| scenario(DESTRUCTION_SEEDS + seed)));
 }
 
 #[test]
@@ -219,38 +218,22 @@ fn a_corrupt_message_causes_no_panic() {
 }
 
 #[test]
-fn every_mutation_fails_a_seed() {
-    check_canaries(&CANARIES, 0);
+fn every_canary_fails_a_seed() {
+    check_canaries(CANARIES, |seed| failure(seed, 0));
 }
 
 #[test]
-fn every_mutation_of_the_archive_fails_a_seed() {
-    check_canaries(&ARCHIVE_CANARIES, CANARY_CUTS);
+fn every_canary_of_the_archive_fails_a_seed() {
+    check_canaries(ARCHIVE_CANARIES, |seed| failure(seed, CANARY_CUTS));
 }
 
-fn check_canaries(canaries: &[(Canary, u64)], cuts: u64) {
-    let scenario = |seed| Scenario { cuts, ..scenario(seed) };
-    let mut stale = Vec::new();
-    for &(canary, pinned) in canaries {
-        let finding = |seed| {
-            put_in(Some(canary));
-            let failure = attempt(&scenario(seed)).err();
-            put_in(None);
-            failure
-                .filter(|_| attempt(&scenario(seed)).is_ok())
-                .map(|(check, _)| (seed, check))
-        };
-        // A change of the protocol or the workload changes what a seed does, so a search follows.
-        let found = (pinned..pinned + 5_000).find_map(finding);
-        eprintln!("{canary:?}, pinned to {pinned}, fails {found:?}");
-        stale.extend(found.is_none().then_some(canary));
-    }
-    assert!(stale.is_empty(), "no seed finds {stale:?}");
+fn failure(seed: u64, cuts: u64) -> Option<String> {
+    Some(attempt(&Scenario { cuts, ..scenario(seed) }).err()?.0)
 }
 
 #[test]
 fn a_seed_repeats_its_run() {
-    for seed in 0..4 {
+    for seed in 0..scaled(2, 4) {
         assert_eq!(run(&scenario(seed)), run(&scenario(seed)));
     }
 }
