@@ -11,14 +11,13 @@ import { parseSeeds, SEEDS_FILE, withSeeds } from '../tests/support/canary-seeds
 import { build, buildKind, buildOptions } from './build.mjs';
 import { cargoTargets } from './lib/paths.mjs';
 import { runOpen } from './lib/run.mjs';
+import { MODEL_FOLDERS, SIMULATORS } from './lib/seeded-workloads.mjs';
 import { main, StepFailed, say } from './lib/terminal.mjs';
 
-const MODELS = { model: 'model', 'sync-model': 'sync/model', 'archive-model': 'archive/model' };
-const SIMULATORS = ['sim', 'database_sim', 'spread_sim'];
 /** A group's lines are replaced, so the caller's variables must not select only some of its canaries. */
 const ALL_CANARIES = { MODEL_CANARY: '.', MODEL_SEED: undefined, MODEL_BUILD: undefined };
 
-const modelGroups = Object.entries(MODELS).flatMap(([model, path]) => {
+const modelGroups = Object.entries(MODEL_FOLDERS).flatMap(([model, path]) => {
   const folder = new URL(`../tests/js/${path}/`, import.meta.url);
   return deploymentsIn(folder).map((deployment) => ({
     name: `${model}/${deployment}`,
@@ -28,7 +27,7 @@ const modelGroups = Object.entries(MODELS).flatMap(([model, path]) => {
   }));
 });
 
-const simulatorGroups = SIMULATORS.map((name) => ({
+const simulatorGroups = Object.keys(SIMULATORS).map((name) => ({
   name,
   command: 'cargo',
   args: ['test', '--target-dir', cargoTargets.native, '--test', name, 'canary'],
@@ -40,7 +39,7 @@ function groupsOf(names) {
   const matches = (group, name) => name === group.name || name === group.model;
   const unknown = names.filter((name) => !GROUPS.some((group) => matches(group, name)));
   if (unknown.length > 0) {
-    const known = [...SIMULATORS, ...Object.keys(MODELS)].join(', ');
+    const known = Object.keys({ ...SIMULATORS, ...MODEL_FOLDERS }).join(', ');
     throw new StepFailed(`There is no group ${unknown.join(', ')}.`, `choose from ${known}, or a deployment: model/locked.`);
   }
   return GROUPS.filter((group) => names.length === 0 || names.some((name) => matches(group, name)));

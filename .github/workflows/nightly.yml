@@ -17,14 +17,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - name: Cluster simulator
-            command: SIM_SEEDS=10000 cargo test --release --test sim -- --nocapture
-          - name: Database simulator
-            command: SIM_SEEDS=10000 cargo test --release --test database_sim -- --nocapture
-          - name: Spread simulator
-            command: SIM_SEEDS=10000 cargo test --release --test spread_sim random_faults -- --nocapture
-          - name: Model test
-            command: npm run build && MODEL_SEEDS=1000 node tests/js/model/model.test.mjs
+          - name: Simulators
+            command: npm run test:seeds -- --minutes 240 sim database_sim spread_sim
+          - name: Models and workerd histories
+            command: npm run test:seeds -- --minutes 240 model sync-model archive-model kv-model workerd
           - name: Export and import
             command: npm run build && ROUND_TRIP_SEEDS=2000 node --test tests/js/formats/round-trip.test.mjs tests/js/transfers/import-values.test.mjs
           - name: Killed processes

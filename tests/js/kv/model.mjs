@@ -1,12 +1,14 @@
 // A seeded model of `snowglobe/kv`. Each round races up to five calls on one key: some serial order must explain their results and the
 // entry that they leave, and keep the order of each sequence of calls that one store received.
 // The callers' clocks jump by hours, and keys expire half-way between, so real time decides nothing.
-// `KV_SEEDS=50` runs more seeds.
+// `KV_SEEDS=50` runs more seeds, from FIRST_SEED on.
 
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { generator } from '../support/random.mjs';
 
+const FIRST_SEED = Number(process.env.FIRST_SEED ?? 1);
+const SEEDS = Number(process.env.KV_SEEDS ?? 1);
 const HOUR_MS = 3_600_000;
 // UTF-8 and UTF-16 order the last two differently.
 const KEYS = ['a', 'a:b', '/a/b', 'https://a/b', 'g/', 'g/a', 'g/a/b', 'g/\uffff', 'g/😀'];
@@ -89,7 +91,7 @@ async function checkListings({ pick }, send, entries, label) {
 
 /** @param clients functions that each run `perform()` on a store of the same empty database */
 export async function runModel(clients, rounds) {
-  for (let seed = 1; seed <= Number(process.env.KV_SEEDS ?? 1); seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const random = generator(seed);
     const send = (call) => random.pick(clients)({ ...call, aheadMs });
     const entries = new Map();
