@@ -18,6 +18,7 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { brotliCompress, gzipSync } from 'node:zlib';
+import { inGroup } from './lib/cpu-time.mjs';
 import { compiled, inRoot, pkg } from './lib/paths.mjs';
 import { run } from './lib/run.mjs';
 import { fingerprint, unlessDone } from './lib/stamp.mjs';
@@ -171,8 +172,7 @@ async function reportSizes() {
 /** Does all of it that is not done yet. */
 export async function build(kind) {
   await buildWasm(kind);
-  await buildPackage();
-  await buildConsole();
+  await inGroup('release', () => buildPackage().then(buildConsole));
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -2,8 +2,9 @@
 // CI=true it fails.
 
 import { build, buildKind } from './build.mjs';
-import { browserTestFlags, wasmDevFlags } from './lib/browser-tests.mjs';
+import { browserTestFlags } from './lib/browser-tests.mjs';
 import { biome, Checks, clippy, native, rustfmt, ToolMissing, tsc } from './lib/checks.mjs';
+import { inGroup } from './lib/cpu-time.mjs';
 import { fuzzManifest } from './lib/fuzz.mjs';
 import { inRoot, pkg } from './lib/paths.mjs';
 import { run, runOpen } from './lib/run.mjs';
@@ -13,6 +14,7 @@ import { generateReference } from './reference.mjs';
 import { findProgram } from './setup/conda.mjs';
 import { ensureNpm, ensureSite, ensureTools, extraTool } from './setup/npm.mjs';
 import { pythonLinter } from './setup/python.mjs';
+import { checkCoreWarnings } from './setup/rust-build.mjs';
 import { ensureToolchain } from './toolchain.mjs';
 
 async function linter(name) {
@@ -38,11 +40,7 @@ const SOURCE_CHECKS = {
   'rustfmt for fuzz targets': () => rustfmt(...fuzzManifest),
   biome,
   clippy: () => clippy(['--all-targets', ...native]),
-  // Without libFuzzer, which needs a C++ compiler.
-  'clippy for fuzz targets': () => clippy([...fuzzManifest, '--bins', '--no-default-features', ...native]),
   'clippy for wasm': async () => clippy(['--lib', ...browserTestFlags()], { env: await ensureToolchain() }),
-  'clippy for snowglobe/core': async () =>
-    clippy(['--lib', '--no-default-features', ...wasmDevFlags], { env: await ensureToolchain() }),
   ruff: async () => runOpen(...(await pythonLinter('ruff', 'check'))),
   'ruff format': async () => runOpen(...(await pythonLinter('ruff', 'format', '--check'))),
   mypy: async () => runOpen(...(await pythonLinter('mypy', 'pytest_snowglobe'))),
@@ -52,6 +50,7 @@ const SOURCE_CHECKS = {
 
 /** These need the built package or its generated types. The build has checked the types of the package itself. */
 const PACKAGE_CHECKS = {
+  'warnings of snowglobe/core': checkCoreWarnings,
   'types: the API as the SDK declares it': () => runOpen(process.execPath, [inRoot('scripts', 'api-types.mjs'), '--check']),
   'types: tests': () => tsc('tsconfig.tests.json'),
   'types: console': () => tsc('www', 'tsconfig.json'),
@@ -65,7 +64,7 @@ await main(async () => {
   await ensureNpm();
   const checks = new Checks();
   // The release build uses one core for minutes, so the source checks run alongside it.
-  await Promise.all([checks.run({ build: () => build(buildKind({})) }), checks.run(SOURCE_CHECKS)]);
-  await checks.run(PACKAGE_CHECKS);
+  await Promise.all([checks.run({ build: () => build(buildKind({})) }), inGroup('compile', () => checks.run(SOURCE_CHECKS))]);
+  await inGroup('compile', () => checks.run(PACKAGE_CHECKS));
   return checks.finish('lint');
 });

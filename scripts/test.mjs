@@ -1,6 +1,7 @@
 // `npm test` runs the quick tests, on the module of `npm start` unless a release build exists. `npm run test:extended [-- SUITE...]` runs the
 // others, and `npm test -- SUITE...` whole suites, both on the release build. --dev tests a build with debug assertions instead.
-// `npm test -- --repeat N FILE` runs one Node test file N times, and fails if any run does.
+// `npm test -- --repeat N FILE` runs one Node test file N times, and fails if any run does. --before-extended omits the quick tests that
+// the extended ones repeat.
 //
 // Each sets up what is missing, continues after a failure, and ends with `N passed, N failed, N skipped`. With CI=true, an unexpected skip
 // is a failure.
@@ -9,22 +10,21 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { createFirefoxProfile } from '../tests/support/browsers/firefox-profile.mjs';
 import { build, buildKind, buildOptions } from './build.mjs';
 import { browserTestFlags } from './lib/browser-tests.mjs';
-import { measure } from './lib/cpu-time.mjs';
-import { fuzz, precompileFuzzTargets } from './lib/fuzz.mjs';
+import { inGroup, measure } from './lib/cpu-time.mjs';
+import { fuzz } from './lib/fuzz.mjs';
 import { NodeTests } from './lib/node-tests.mjs';
 import { cargoTargets, inRoot, isCi } from './lib/paths.mjs';
-import { ask, runInBackground, runOpen, sideBySide } from './lib/run.mjs';
-import { add, cargoCounts, failUnexpectedSkips, NONE, nextestCounts, result, summary } from './lib/tally.mjs';
+import { runInBackground, runOpen } from './lib/run.mjs';
+import { add, cargoCounts, failUnexpectedSkips, NONE, result, staleSeeds, summary } from './lib/tally.mjs';
 import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
 import { nativeRuns, omissions, planOf, repetitionOf } from './lib/test-plan.mjs';
 import { runStages, stagesOf } from './lib/test-schedule.mjs';
 import { availableBrowsers } from './setup/browser.mjs';
-import { ensureLibraries, ensurePackaging, ensureRuntimes, ensureStacks } from './setup/npm.mjs';
-import { ensurePython, ensureVirtualEnv } from './setup/python.mjs';
+import { ensureVirtualEnv } from './setup/python.mjs';
 import { ensureReleasedBuild } from './setup/released-build.mjs';
+import { prepareSuites } from './setup/suites.mjs';
 import { ensureTestToolchain } from './toolchain.mjs';
 import { buildWheel } from './wheel.mjs';
 
@@ -36,18 +36,19 @@ const OFFLINE = { NODE_EXTRA_CA_CERTS: undefined };
 const WASM_TIMEOUTS = { WASM_BINDGEN_TEST_DRIVER_TIMEOUT: '120', WASM_BINDGEN_TEST_TIMEOUT: '300' };
 
 const nodeTests = new NodeTests();
+const staleNativeSeeds = [];
 
 /** Native unit tests, integration tests and doctests. `execute` runs a command like `runOpen`. */
 async function rust(_targets, part, execute = runOpen) {
-  const hasNextest = ask('cargo', ['nextest', '--version']) !== undefined;
   let total = NONE;
   for (const args of nativeRuns(part)) {
     const isDoc = args.includes('--doc');
-    // nextest runs no doctests, and would count the tests that a filter excludes as skipped.
-    const usesNextest = hasNextest && !isDoc && !args.includes('--');
-    const command = [...(usesNextest ? ['nextest', 'run'] : ['test']), '--no-fail-fast', '--target-dir', cargoTargets.native];
-    const { code, output } = await execute('cargo', [...command, ...args]);
-    const counts = (usesNextest ? nextestCounts : cargoCounts)(output);
+    const flags = ['--target-dir', cargoTargets.native, ...args];
+    // A failure is reported by the next command.
+    if (!isDoc) await inGroup('compile', () => execute('cargo', ['test', '--no-run', '--quiet', ...flags]));
+    const { code, output } = await inGroup('native', () => execute('cargo', ['test', '--no-fail-fast', ...flags]));
+    staleNativeSeeds.push(...staleSeeds(output));
+    const counts = cargoCounts(output);
     // A crate may have no doctest.
     total = add(total, isDoc && code === 0 ? counts : result(code, counts));
   }
@@ -69,47 +70,29 @@ async function browser(names) {
   const chromium = await availableBrowsers(['Chromium']);
   if (chromium.CHROMIUM === undefined) return withoutChromium(names.length);
   const env = { ...(await ensureTestToolchain()), ...chromium, ...WASM_TIMEOUTS };
-  const { code, output } = await runOpen('cargo', ['test', '--no-fail-fast', ...browserTestFlags()], { env });
+  const { code, output } = await inGroup('compile', () =>
+    runOpen('cargo', ['test', '--no-fail-fast', ...browserTestFlags()], { env }),
+  );
   return result(code, cargoCounts(output));
 }
 
-/** Returns a function that calls `create` once, with a folder that lasts for this run. */
-function sharedFixture(create) {
-  let created;
-  return (...args) => {
-    if (created !== undefined) return created;
-    const folder = mkdtempSync(join(tmpdir(), 'snowglobe-shared-'));
-    process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
-    created = create(folder, ...args);
-    return created;
-  };
+/** The parent folder of tests/support/shared-folder.mjs, for this run. */
+function createSharedFolder() {
+  const folder = mkdtempSync(join(tmpdir(), 'snowglobe-shared-'));
+  process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+  process.env.TEST_SHARED = folder;
 }
-
-const installedPackage = sharedFixture(async (folder) => {
-  // It looks for the package, which has just been built.
-  const { install } = await import('../tests/support/packed.mjs');
-  await install(folder);
-  return { SNOWGLOBE_INSTALLED: folder };
-});
-
-/** Without it, each file creates its own profile, and reports why Firefox does not start. */
-const firefoxProfile = sharedFixture((folder, browsers) =>
-  createFirefoxProfile(browsers, folder).then(
-    () => folder,
-    (error) => void say(`Firefox has created no profile: ${error.message}`),
-  ),
-);
 
 /** Whether a file starts Chromium itself. Tests of `tests/support/browsers.mjs` skip a missing browser on their own. */
 const needsChromium = (file) => /support\/(chromium|console)\.mjs/.test(readFileSync(inRoot(file), 'utf8'));
 
-/** A suite with tests in browsers. */
+/** A suite with tests in browsers. `env` names their programs. */
 async function inBrowsers(all, env) {
-  const browsers = await availableBrowsers();
-  const files = browsers.CHROMIUM === undefined ? all.filter((file) => !needsChromium(file)) : all;
-  const FIREFOX_PROFILE = browsers.FIREFOX && (await firefoxProfile(browsers));
-  return add(await nodeTests.run(files, { ...env, ...browsers, FIREFOX_PROFILE }), withoutChromium(all.length - files.length));
+  const files = env.CHROMIUM === undefined ? all.filter((file) => !needsChromium(file)) : all;
+  return add(await nodeTests.run(files, env), withoutChromium(all.length - files.length));
 }
+
+const modelPart = (part) => ({ MODEL_PART: part === 'quick' ? 'quick' : 'all' });
 
 /**
  * `run` takes the files or targets of a stage, and the part. `runInBackground` also takes the signal of its timeout. `built` suites need the
@@ -122,67 +105,44 @@ const SUITES = {
   js: {
     title: 'JavaScript: the package in Node',
     built: true,
-    run: (files, MODEL_PART) => nodeTests.run(files, { ...OFFLINE, MODEL_PART }),
-    runInBackground: (files, MODEL_PART, signal) => nodeTests.runInBackground(files, { ...OFFLINE, MODEL_PART }, signal),
+    run: (files, part) => nodeTests.run(files, { ...OFFLINE, ...modelPart(part) }),
+    runInBackground: (files, part, signal) => nodeTests.runInBackground(files, { ...OFFLINE, ...modelPart(part) }, signal),
   },
   python: {
     title: 'boto3 over HTTP, and pytest-snowglobe from its wheel',
     built: true,
     async run(files) {
       const packages = ['aiobotocore', 'boto3', 'moto', 'pynamodb', 'pytest-socket', 'pytest-xdist'];
-      const withPlugin = async () => ensureVirtualEnv('python-plugin', [await buildWheel(), ...packages]);
-      const [env, PLUGIN_PYTHON] = await sideBySide(ensurePython, withPlugin);
-      return nodeTests.run(files, { ...OFFLINE, ...env, PLUGIN_PYTHON });
+      const PLUGIN_PYTHON = await ensureVirtualEnv('python-plugin', [await buildWheel(), ...packages]);
+      return nodeTests.run(files, { ...OFFLINE, ...(await prepareSuites('python')), PLUGIN_PYTHON });
     },
   },
   libraries: {
     title: 'Libraries over the SDK: electrodb, dynamodb-toolbox, dynamoose, dynamodb-onetable',
     built: true,
-    async run(files) {
-      await ensureLibraries();
-      return nodeTests.run(files, OFFLINE);
-    },
+    run: async (files) => nodeTests.run(files, { ...OFFLINE, ...(await prepareSuites('libraries')) }),
   },
   runtimes: {
     title: 'Browsers, Deno, Bun, workerd from the packed tarball',
     built: true,
-    async run(files) {
-      await ensureRuntimes();
-      await ensureStacks();
-      // Some of them also run in workerd.
-      await ensureLibraries();
-      // The AWS CLI and boto3 call a Worker.
-      const python = await ensurePython();
-      return inBrowsers(files, { ...OFFLINE, ...(await installedPackage()), ...python });
-    },
+    run: async (files) => inBrowsers(files, { ...OFFLINE, ...(await prepareSuites('runtimes')) }),
   },
   packaging: {
     title: 'The package from git, and in the tools of web projects',
     built: true,
-    async run(files) {
-      await ensurePackaging();
-      await ensureStacks();
-      // The guide for web applications uses ElectroDB.
-      await ensureLibraries();
-      // The browser driver is a dependency of tests/runtimes.
-      await ensureRuntimes();
-      return inBrowsers(files, await installedPackage());
-    },
+    run: async (files) => inBrowsers(files, await prepareSuites('packaging')),
   },
   console: {
     title: 'The console page in Chromium',
     built: true,
-    async run(files) {
-      await ensureRuntimes();
-      return inBrowsers(files, { ...OFFLINE, ...(await ensurePython()) });
-    },
+    run: async (files) => inBrowsers(files, { ...OFFLINE, ...(await prepareSuites('console')) }),
   },
   gradual: {
     title: 'The previous release beside this one',
     built: true,
     async run(files) {
-      await sideBySide(ensureReleasedBuild, ensureRuntimes);
-      return inBrowsers(files);
+      await ensureReleasedBuild();
+      return inBrowsers(files, await prepareSuites('gradual'));
     },
   },
 };
@@ -214,12 +174,9 @@ const recordBuild = (kind) => record('Build', () => build(kind).then(() => NONE)
 
 /** Returns the rows of the closing table. */
 async function runPlan(plan, part, kind) {
-  const stages = stagesOf(plan);
-  const precompiled = plan.fuzz && stages.length > 1 ? precompileFuzzTargets() : undefined;
   let built;
-  const rows = await runStages(stages, async ({ suite: name, tests, lane }, signal) => {
+  const rows = await runStages(stagesOf(plan), async ({ suite: name, tests, lane }, signal) => {
     const suite = SUITES[name];
-    if (name === 'fuzz') await precompiled;
     if (suite.built) built ??= recordBuild(kind);
     const lacksPackage = suite.built && (await built).outcome.failed > 0;
     return record(suite.title + (LANE_NOTES[lane] ?? ''), async () => {
@@ -252,6 +209,11 @@ function printSlowest(times) {
   for (const time of slowest) console.log(`${timeColumns(time)}  ${time.file}`);
 }
 
+function printStaleSeeds(lines) {
+  if (lines.length === 0) return;
+  console.log(`\nThese canaries needed a search. \`npm run test:canaries\` records their seeds:\n  ${lines.join('\n  ')}`);
+}
+
 function printTable(rows) {
   const width = Math.max(...rows.map(({ title }) => title.length));
   console.log();
@@ -265,10 +227,16 @@ function printTable(rows) {
 
 await main(async () => {
   const { values, positionals } = parseArgs({
-    options: { ...buildOptions, extended: { type: 'boolean' }, repeat: { type: 'string' } },
+    options: {
+      ...buildOptions,
+      extended: { type: 'boolean' },
+      'before-extended': { type: 'boolean' },
+      repeat: { type: 'string' },
+    },
     allowPositionals: true,
   });
-  const part = values.extended ? 'extended' : positionals.length > 0 ? 'all' : 'quick';
+  const part = ['extended', 'before-extended'].find((name) => values[name]) ?? (positionals.length > 0 ? 'all' : 'quick');
+  createSharedFolder();
   // Builds that npm starts during the tests use the same profile.
   if (values.dev) process.env.SNOWGLOBE_BUILD = 'dev';
   // npm runs a script in the root, and names the caller's folder in INIT_CWD.
@@ -283,6 +251,7 @@ await main(async () => {
   // The end of the log may be all that a CI service keeps.
   for (const failure of nodeTests.failures.slice(0, FAILURES_SHOWN)) console.log(`\n${failure}`);
   printTable([...rows, { title: 'Total', outcome: { ...total, note: '' }, ...time }]);
+  printStaleSeeds([...staleNativeSeeds, ...nodeTests.staleSeeds]);
   if (part === 'quick') console.log(`\n${omissions().join('\n')}`);
   console.log(`\n${summary(total)}`);
   return total.failed ? 1 : 0;

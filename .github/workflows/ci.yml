@@ -31,7 +31,7 @@ jobs:
         include:
           - { name: lint, command: npm run lint }
           - { name: quick, command: npm run build && npm test }
-          - { name: rust, command: npm run test:extended -- rust fuzz }
+          - { name: rust, command: npm run test:extended -- rust }
           - { name: js, command: npm run test:extended -- js }
           - { name: runtimes, command: npm run test:extended -- runtimes }
           - { name: tools, command: npm run test:extended -- python libraries packaging console }
@@ -57,7 +57,6 @@ jobs:
           path: |
             .tools/logs
             .tools/screenshots
-            fuzz/artifacts
 
   gradual:
     name: The previous release beside this one

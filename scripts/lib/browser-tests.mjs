@@ -3,7 +3,7 @@
 import { cargoTargets } from './paths.mjs';
 
 /** cargo's flags for an unoptimised wasm build: the tests run for seconds even so, and optimising the crate takes minutes. */
-export const wasmDevFlags = [
+const wasmDevFlags = [
   ...['--target', 'wasm32-unknown-unknown', '--target-dir', cargoTargets.wasm],
   ...['--config', 'profile.dev.opt-level=0', '--config', 'profile.dev.debug=false'],
 ];

@@ -5,7 +5,7 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { basename, join, sep } from 'node:path';
 import { cargoTargets, inRoot } from './paths.mjs';
-import { ask, CommandMissing, run, runInBackground } from './run.mjs';
+import { ask, CommandMissing, run } from './run.mjs';
 import { NONE } from './tally.mjs';
 import { StepFailed, say } from './terminal.mjs';
 
@@ -27,27 +27,18 @@ function settings(seconds = process.env.FUZZ_SECONDS) {
   return { optLevel: 2, flags: [`-max_total_time=${seconds}`] };
 }
 
-/** Returns the folder of the executables. `execute` runs cargo. */
-async function buildTargets(optLevel, execute = (...command) => run('fuzz: compile', ...command)) {
+/** Returns the folder of the executables. */
+async function buildTargets(optLevel) {
   const host = ask('rustc', ['--print', 'host-tuple']);
   if (host === undefined) throw new CommandMissing('rustc');
   // With an explicit --target, RUSTFLAGS does not apply to build scripts and macros.
   const output = ['--target', host, '--target-dir', cargoTargets.fuzz];
   const profile = ['--config', `profile.dev.opt-level=${optLevel}`, '--config', 'profile.dev.debug=false'];
-  await execute('cargo', ['build', '--bins', ...fuzzManifest, ...output, ...profile], {
+  await run('fuzz: compile', 'cargo', ['build', '--bins', ...fuzzManifest, ...output, ...profile], {
     env: { RUSTFLAGS },
     hint: 'fix the error above.',
   });
   return join(cargoTargets.fuzz, host, 'debug');
-}
-
-/** Compiles the targets at the lowest priority. `fuzz()` then finds them up to date, or reports the failure. */
-export async function precompileFuzzTargets() {
-  try {
-    await buildTargets(settings().optLevel, runInBackground);
-  } catch (error) {
-    if (!(error instanceof StepFailed)) throw error;
-  }
 }
 
 /** Counts one test for each target. */

@@ -1,22 +1,26 @@
-// Runs Node test files, one for each core. Each has a test runner of its own, so that its CPU time can be measured.
+// Runs Node test files, one for each core. Each runs as a script: `node --test` would start a second process for it.
 
 import { availableParallelism } from 'node:os';
-import { measure } from './cpu-time.mjs';
+import { groupOf } from './budgets.mjs';
+import { inGroup, measure } from './cpu-time.mjs';
 import { inRoot } from './paths.mjs';
 import { runCaptured, runInBackground } from './run.mjs';
-import { add, NONE, nodeCounts, nodeFailures, result, withoutNodeCounts } from './tally.mjs';
+import { add, hasNodeCounts, NONE, nodeCounts, nodeFailures, result, staleSeeds, withoutNodeCounts } from './tally.mjs';
 
 /** A file that does not exit fails after this time, and the other files still run. */
 const FILE_TIMEOUT_MS = 900_000;
+/** The characters that are repeated of a file that has crashed. */
+const OUTPUT_SHOWN = 1_500;
 const PRELOAD = `--require=${inRoot('scripts', 'lib', 'test-context.cjs')}`;
 /** Most files end before optimised WebAssembly pays for its compilation. Optimising only hotter functions saves a tenth of their CPU time. */
-const FLAGS = ['--wasm-tiering-budget=30000000', PRELOAD, '--test', '--test-reporter=spec'];
+const FLAGS = ['--wasm-tiering-budget=30000000', PRELOAD, '--test-reporter=spec'];
 
 export class NodeTests {
   /** The beginning of each failure. */
   failures = [];
   /** `{ file, elapsedMs, cpuMs }` for each file that has run. */
   times = [];
+  staleSeeds = [];
   #print;
 
   constructor(print = console.log) {
@@ -26,7 +30,7 @@ export class NodeTests {
   /** Returns the sum of the files' counts. */
   run(files, env) {
     return this.#runAll(files, (file) =>
-      runCaptured(process.execPath, [...FLAGS, `--test-timeout=${FILE_TIMEOUT_MS}`, file], { env }),
+      runCaptured(process.execPath, [...FLAGS, file], { env, signal: AbortSignal.timeout(FILE_TIMEOUT_MS) }),
     );
   }
 
@@ -45,12 +49,16 @@ export class NodeTests {
   }
 
   async #runFile(file, execute) {
-    const { value, ...time } = await measure(() => execute(file));
+    const { value, ...time } = await measure(() => inGroup(groupOf(file), () => execute(file)));
     const { code, output } = value;
     this.#print(`\n${file}\n${withoutNodeCounts(output).trimEnd()}`);
     this.times.push({ file, ...time });
-    this.failures.push(...nodeFailures(output));
-    // A file whose only `describe()` is skipped counts no test.
-    return code === 0 ? nodeCounts(output) : result(code, nodeCounts(output));
+    this.staleSeeds.push(...staleSeeds(output));
+    const failures = nodeFailures(output);
+    this.failures.push(...failures);
+    const counts = nodeCounts(output);
+    if (code === 0 && hasNodeCounts(output)) return counts;
+    if (failures.length === 0) this.failures.push(`${file} exited with code ${code}:\n${output.slice(-OUTPUT_SHOWN)}`);
+    return result(code, counts);
   }
 }

@@ -11,6 +11,7 @@ import { StepFailed, step } from './terminal.mjs';
 
 const HEAD_LINES = 15;
 const TAIL_LINES = 30;
+const ORPHAN_OUTPUT_MS = 10_000;
 
 /** The output of a short command, or undefined when it is missing or fails. */
 export function ask(command, args, options = {}) {
@@ -33,9 +34,6 @@ function withOrphans(command, args) {
   const [program, ...rest] = [...subreaper, command, ...args];
   return [program, rest];
 }
-
-/** Starts a process that the caller stops, with SIGTERM or by closing its input. Its CPU time is charged when it exits. */
-export const startService = (command, args, { env } = {}) => start(...withOrphans(command, args), { env, stdio: 'pipe' });
 
 const RUST = 'install Rust 1.95 or later (https://rustup.rs), open a new terminal, and run the same command again.';
 const NODE = 'install Node with npm (https://nodejs.org), and run the same command again.';
@@ -75,12 +73,15 @@ export async function sideBySide(...works) {
   }
 }
 
+/** The file with the output of a quiet command. */
+export const logOf = (name) => join(tools, 'logs', `${name.replace(/[^\w.-]+/g, '-').toLowerCase()}.log`);
+
 /** Runs a command quietly as one titled step. Rejects with the end of its output and `hint` when it fails. */
 export function run(title, command, args, { cwd, env, hint, log = title, timeout } = {}) {
   if (quiet.isStopping) throw new StepFailed(`${title}: not started, because another step failed.`);
   return step(title, async (show) => {
     mkdirSync(join(tools, 'logs'), { recursive: true });
-    const path = join(tools, 'logs', `${log.replace(/[^\w.-]+/g, '-').toLowerCase()}.log`);
+    const path = logOf(log);
     const file = openSync(path, 'w');
     // What went wrong stands at the beginning for some tools and at the end for others.
     const head = [];
@@ -139,6 +140,8 @@ export async function runCaptured(command, args, { env, signal } = {}) {
   const child = start(...withOrphans(command, args), { env, stdio: ['ignore', 'pipe', 'pipe'] });
   if (signal?.aborted) child.kill();
   signal?.addEventListener('abort', () => child.kill());
+  // An orphan may hold the pipes open.
+  child.on('exit', () => setTimeout(() => [child.stdout.destroy(), child.stderr.destroy()], ORPHAN_OUTPUT_MS).unref());
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (chunk) => {

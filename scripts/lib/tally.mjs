@@ -18,13 +18,6 @@ const plain = (output) => output.replace(ESCAPES, '');
 export const cargoCounts = (output) =>
   sum(plain(output), /^test result: \w+\. (?<passed>\d+) passed; (?<failed>\d+) failed; (?<skipped>\d+) ignored/gm);
 
-/** cargo nextest: `Summary [ 1.2s] 5 tests run: 4 passed (1 slow), 1 failed, 2 skipped`, with parts left out that are none. */
-export function nextestCounts(output) {
-  const line = plain(output).match(/^\s*Summary \[.*$/m)?.[0] ?? '';
-  const count = (word) => Number(line.match(new RegExp(`(\\d+) ${word}`))?.[1] ?? 0);
-  return { ...NONE, passed: count('passed'), failed: count('failed') + count('timed out'), skipped: count('skipped') };
-}
-
 /**
  * node --test with the spec reporter: `ℹ pass 3`, `ℹ fail 1`, `ℹ cancelled 0`, `ℹ skipped 2`. A test that cannot run on a platform gives
  * a skip reason that starts with `not applicable:`.
@@ -39,6 +32,12 @@ export function nodeCounts(output) {
 
 export const withoutNodeCounts = (output) =>
   output.replace(/^ℹ (tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+\n/gmu, '');
+
+/** Whether Node's test runner has reached its end. */
+export const hasNodeCounts = (output) => /^ℹ duration_ms /mu.test(plain(output));
+
+/** The canaries whose recorded seed has missed them. */
+export const staleSeeds = (output) => output.match(/(?<=stale canary seed: ).*/g) ?? [];
 
 /** The lines of one failure that the end of a run repeats. */
 const FAILURE_LINES = 12;

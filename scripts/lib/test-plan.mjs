@@ -1,4 +1,5 @@
-// Divides the tests into two parts: 'quick' for `npm test`, and 'extended' for `npm run test:extended`. The part 'all' has both.
+// Divides the tests into two parts: 'quick' for `npm test`, and 'extended' for `npm run test:extended`. The part 'all' has both,
+// and 'before-extended' is the quick part without the tests that the extended one repeats.
 // Whatever is not listed as quick is extended, so a new test always runs.
 
 import { relative, resolve, sep } from 'node:path';
@@ -49,7 +50,7 @@ export const QUICK_NODE = {
   live: {},
   metrics: { only: ['metrics'] },
   options: {},
-  package: { only: ['lazy-modules', 'test-plan'] },
+  package: { only: ['lazy-modules', 'seeds', 'test-plan'] },
   'public-api': {},
   regions: { only: ['cross-region', 'shared-clock'] },
   remote: { only: ['opening', 'protocol'] },
@@ -81,7 +82,7 @@ export const QUICK_NODE = {
   transfers: { only: ['export-time'] },
 };
 
-/** These run in both parts, and divide their seeds by `MODEL_PART`. */
+/** The quick part runs only their first seeds, by `MODEL_PART`. */
 export const MODELS = ['tests/js/model/model.test.mjs', 'tests/js/sync/model/model.test.mjs'];
 
 const pathOf = (file) => relative(root, file).split(sep).join('/');
@@ -104,7 +105,8 @@ function isQuickFile(file) {
 const SUITES = {
   rust: { list: nativeTargets, isQuick: (target) => QUICK_NATIVE.includes(target) },
   browser: { list: () => ['browser'], isQuick: () => true },
-  fuzz: { list: () => pathsUnder('fuzz/fuzz_targets') },
+  // It needs a build of its own. The native tests run the same targets on seeded inputs.
+  fuzz: { list: () => pathsUnder('fuzz/fuzz_targets'), isOptional: true },
   js: { list: nodeFiles, isQuick: isQuickFile },
   python: { list: nodeFiles },
   libraries: { list: nodeFiles },
@@ -115,6 +117,9 @@ const SUITES = {
   gradual: { list: nodeFiles, isOptional: true },
 };
 
+/** The extended part runs all of such a test, because a second build or process would cost more than its quick share. */
+const isInBothParts = (suite, test) => MODELS.includes(test) || (suite === 'rust' && QUICK_NATIVE.includes(test));
+
 /** The files or targets of a part, by suite: of the named suites, or of the default ones. It omits suites that have none. */
 export function planOf(part, names = []) {
   const unknown = names.filter((name) => !Object.hasOwn(SUITES, name));
@@ -124,8 +129,11 @@ export function planOf(part, names = []) {
   const plan = {};
   for (const [name, { list, isQuick, isOptional }] of Object.entries(SUITES)) {
     if (names.length === 0 ? isOptional : !names.includes(name)) continue;
-    const partOf = (test) => (isQuick?.(test) ? 'quick' : 'extended');
-    const tests = list(name).filter((test) => part === 'all' || MODELS.includes(test) || partOf(test) === part);
+    const partsOf = (test) => {
+      if (isInBothParts(name, test)) return ['quick', 'extended'];
+      return isQuick?.(test) ? ['quick', 'before-extended'] : ['extended'];
+    };
+    const tests = list(name).filter((test) => part === 'all' || partsOf(test).includes(part));
     if (tests.length > 0) plan[name] = tests;
     else if (names.length > 0) throw new StepFailed(`The suite ${name} has no such tests.`, `run \`npm test -- ${name}\`.`);
   }
@@ -144,21 +152,22 @@ export function repetitionOf(count, paths, folder = root) {
   return { suite, file, times: Number(count), isQuick: isQuick?.(file) === true && !MODELS.includes(file) };
 }
 
-/** The arguments of each `cargo test` of a part. Both parts use one build of the quick targets. */
+/** The arguments of each `cargo test` of a part. The unit tests are a build of their own, which is never worth optimising. */
 export function nativeRuns(part) {
-  const unoptimized = ['--profile=unoptimized', ...QUICK_NATIVE, '--'];
-  if (part === 'quick') return [[...unoptimized, ...SLOW_NATIVE.map((name) => `--skip=${name}`)]];
-  return [planOf(part).rust, ['--doc'], ...(part === 'extended' ? [[...unoptimized, ...SLOW_NATIVE]] : [])];
+  const unoptimized = '--profile=unoptimized';
+  if (part === 'quick') return [[unoptimized, ...QUICK_NATIVE, '--', ...SLOW_NATIVE.map((name) => `--skip=${name}`)]];
+  return [nativeTargets().filter((target) => target !== '--lib'), [unoptimized, '--lib'], ['--doc']];
 }
 
 /** What `npm test` does not run, as lines of text. */
 export function omissions() {
   const { rust, js, ...others } = planOf('extended');
+  const targets = rust.filter((target) => !QUICK_NATIVE.includes(target));
   return [
     'Omitted here, and run by `npm run test:extended`:',
-    `  rust: ${rust.join(', ').replaceAll('--test=', '')}, the doctests, and the slow randomized tests of the other targets`,
+    `  rust: ${targets.join(', ').replaceAll('--test=', '')}, the doctests, and the slow randomized tests of the other targets`,
     `  js: ${js.length - MODELS.length} of ${nodeFiles('js').length} files, and the other seeds and the canaries of both models`,
     `  all of: ${Object.keys(others).join(', ')}`,
-    '`npm test -- gradual` runs the previous release beside this one.',
+    '`npm test -- gradual` runs the previous release beside this one, and `npm run test:seeds` fresh seeds.',
   ];
 }

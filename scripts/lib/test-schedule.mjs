@@ -29,8 +29,6 @@ export function stagesOf(plan) {
   const hasBackground = Object.keys(plan).length > 1;
   const laneOf = (suite, test) => {
     if (EXCLUSIVE.includes(test)) return 'exclusive';
-    // Fuzzing is limited by real time, so only its build can be in the background.
-    if (suite === 'fuzz') return 'late';
     return hasBackground && (suite === 'rust' || SIMULATED.includes(test)) ? 'background' : 'foreground';
   };
   const stagesIn = (...lanes) =>
@@ -38,9 +36,7 @@ export function stagesOf(plan) {
       const sorted = all.toSorted((a, b) => LONG.includes(b) - LONG.includes(a));
       return lanes.map((lane) => ({ suite, lane, tests: sorted.filter((test) => laneOf(suite, test) === lane) }));
     });
-  return [...stagesIn('background', 'foreground'), ...stagesIn('late'), ...stagesIn('exclusive')].filter(
-    ({ tests }) => tests.length > 0,
-  );
+  return [...stagesIn('background', 'foreground'), ...stagesIn('exclusive')].filter(({ tests }) => tests.length > 0);
 }
 
 /** Returns the results of `run(stage, signal)`. The signal aborts if the background does not end in time. */

@@ -19,7 +19,8 @@ const BROWSERS = {
       ],
       CHROMEDRIVER: ['chromedriver'],
     },
-    packages: ['chromium', 'chromium-driver'],
+    // The tests prefer the headless shell, which starts in half the time.
+    packages: ['chromium', 'chromium-driver', 'chromium-headless-shell'],
     hint: 'install Chromium (or Chrome) and the chromedriver of the same version',
   },
   Firefox: {

@@ -13,9 +13,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
+import { inGroup } from '../lib/cpu-time.mjs';
 import { cargoTargets, coreGlue, glue, inRoot } from '../lib/paths.mjs';
-import { ask, run, sideBySide } from '../lib/run.mjs';
+import { ask, logOf, run, sideBySide } from '../lib/run.mjs';
 import { fingerprint, isDone, unlessDone } from '../lib/stamp.mjs';
+import { StepFailed } from '../lib/terminal.mjs';
 import { ensureGlueWriter, ensureToolchain } from '../toolchain.mjs';
 import { reordered } from '../wasm/reorder.mjs';
 import { isKept, keepBuilt, takeBuilt } from './built-modules.mjs';
@@ -81,7 +83,10 @@ const INPUTS = [
 export async function buildWasm(kind) {
   // Only the last steps need these. They are set up while the compiler's single-threaded phases leave a core idle.
   const tools = Promise.all([ensureGlueWriter(), ensureNpm()]);
-  const build = (module) => async () => buildModule(module, kind, await ensureToolchain(), tools);
+  const build = (module) => async () => {
+    const env = await ensureToolchain();
+    await inGroup('release', () => buildModule(module, kind, env, tools));
+  };
   await sideBySide(() => tools, build(FULL), build(CORE));
 }
 
@@ -101,10 +106,24 @@ async function buildModule(module, { profile, optimise, skipsCore }, env, tools)
     const compiled = await compile(module, profile, env);
     const [glueWriter] = await tools;
     await writeGlue(module, profile, glueWriter, compiled);
+    if (module === CORE) keepWarnings();
     if (optimise !== 'none') await optimiseWasm(module, optimise);
   });
   // Also if the step was skipped: CI may restore a checkout's outputs without the cache.
   if (!isKept(print)) keepBuilt(print, folder);
+}
+
+const CORE_WARNINGS = join(coreGlue, 'warnings.txt');
+
+/** They are cached with the module. Denying them in the build would fail installations from git with a newer compiler. */
+function keepWarnings() {
+  const log = readFileSync(logOf(`${CORE.name}-compile`), 'utf8');
+  if (/`snowglobe` \(lib\) generated \d+ warning/.test(log)) writeFileSync(CORE_WARNINGS, log);
+}
+
+/** Clippy sees only the full crate, so this is the check of the code without its features. */
+export function checkCoreWarnings() {
+  if (existsSync(CORE_WARNINGS)) throw new StepFailed(readFileSync(CORE_WARNINGS, 'utf8'), 'fix the warnings above.');
 }
 
 function rustc(module, profile, env, action, compilerFlags) {

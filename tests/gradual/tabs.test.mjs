@@ -5,7 +5,7 @@ import { mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { inAllEngines, serveSite } from '../support/browsers.mjs';
 import { indexedNotes } from '../support/life-cycle.mjs';
 import { COMPATIBLE, OLD_HAS, ORDERS, PACKAGES } from './releases.mjs';
 
@@ -52,7 +52,7 @@ async function assertClosed(tab, event) {
 
 const TEMPLATE = { ...indexedNotes(), StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } };
 
-inEachBrowser('tabs of two releases', (browser) => {
+inAllEngines('tabs of two releases', (browser) => {
   /** Opens version 1 in a tab for each release. The first is the leader. */
   async function tabsOf(t, ...releases) {
     const { address } = await serveSite(t, {}, root);

@@ -7,6 +7,7 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { packageRoot } from './package.mjs';
+import { sharedFolder } from './shared-folder.mjs';
 
 const run = promisify(execFile);
 const npm = (args, cwd) => run('npm', [...args, '--no-audit', '--no-fund', '--loglevel=error', '--ignore-scripts'], { cwd });
@@ -20,7 +21,7 @@ export async function pack(folder) {
 }
 
 /** Packs the package into an empty folder, and installs it in a project there. */
-export async function install(root) {
+async function install(root) {
   const [archive, project] = [await pack(root), join(root, 'project')];
   await mkdir(project);
   await writeFile(join(project, 'package.json'), JSON.stringify({ name: 'project', private: true, type: 'module' }));
@@ -28,17 +29,13 @@ export async function install(root) {
   await cp(smoke, join(project, basename(smoke)));
 }
 
-/**
- * A project with the packed package: a copy of SNOWGLOBE_INSTALLED, which the test commands install once, or a new one. It lies outside the
- * checkout, so that nothing of that is found by accident.
- */
+/** A copy of the run's project with the packed package. It lies outside the checkout, so that nothing of that is found by accident. */
 export async function packedProject() {
-  const { SNOWGLOBE_INSTALLED } = process.env;
+  const template = join(await sharedFolder('installed', install), 'project');
   const root = await mkdtemp(join(tmpdir(), 'snowglobe-packed-'));
   const project = join(root, 'project');
-  if (SNOWGLOBE_INSTALLED === undefined) await install(root);
   // Node's own copy takes four times as long.
-  else await run('cp', ['-RPp', join(SNOWGLOBE_INSTALLED, 'project'), project]);
+  await run('cp', ['-RPp', template, project]);
   return {
     project,
     installed: join(project, 'node_modules', 'snowglobe'),

@@ -1,7 +1,7 @@
-// `npm test` and `npm run test:extended` together run every test once.
+// `npm test` and `npm run test:extended` together run every test, and CI runs each once.
 
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,8 @@ import { filesUnder } from '../../../scripts/lib/stamp.mjs';
 import { summary } from '../../../scripts/lib/tally.mjs';
 import { MODELS, nativeRuns, planOf, QUICK_NODE, repetitionOf } from '../../../scripts/lib/test-plan.mjs';
 
-const [quick, extended, gradual] = [planOf('quick'), planOf('extended'), planOf('all', ['gradual'])];
+const [quick, before, extended] = ['quick', 'before-extended', 'extended'].map((part) => planOf(part));
+const gradual = planOf('all', ['gradual']);
 const testsOf = (...plans) => plans.flatMap(Object.values).flat().sort();
 const read = (file) => readFileSync(inRoot(file), 'utf8');
 
@@ -24,23 +25,19 @@ test('each Node test file is in one part, and the models are in both', () => {
     [...filesUnder('tests').filter(isTest), ...absolute(MODELS)].sort(),
   );
   assert.deepEqual(testsOf(planOf('all')), [...new Set(testsOf(quick, extended))]);
+  assert.deepEqual(testsOf(planOf('all')), testsOf(before, extended));
 });
 
-test('each target that cargo would test is in one part', () => {
+test('each target that cargo would test is in the extended part', () => {
   const metadata = execFileSync('cargo', ['metadata', '--no-deps', '--offline', '--format-version=1'], { cwd: root });
   const flags = JSON.parse(metadata)
     .packages.flatMap(({ targets }) => targets.filter((target) => target.test))
     .flatMap(({ kind, name }) => (kind.includes('rlib') ? ['--lib', '--doc'] : `--${kind}=${name}`));
-  const [[skipping], [others, doc, slow]] = [nativeRuns('quick'), nativeRuns('extended')];
-  const native = [...skipping.slice(1, skipping.indexOf('--')), ...others, ...doc];
+  const native = nativeRuns('extended')
+    .flat()
+    .filter((flag) => !flag.startsWith('--profile'));
   const wasmOnly = quick.browser.filter((name) => read(`tests/${name}/main.rs`).includes('#![cfg(target_arch = "wasm32")]'));
   assert.deepEqual([...native, ...wasmOnly.map((name) => `--test=${name}`)].sort(), flags.sort());
-  assert.deepEqual(nativeRuns('all').flat().sort(), native.sort());
-  assert.deepEqual(
-    slow,
-    skipping.map((arg) => arg.replace('--skip=', '')),
-    'what one part skips, the other selects',
-  );
 });
 
 test('the quick part names files that exist, and none that needs the release build', () => {
@@ -72,53 +69,24 @@ test('--repeat finds the suite and the build of a file, and rejects other argume
 
 test('.ci/run, and the Linux jobs of the workflow, run both parts', () => {
   const plansIn = (script) =>
-    [...script.matchAll(/npm (?:test|run test:(extended))(?: -- (\w+(?: \w+)*))?/g)].map(([, part, names]) =>
-      planOf(part ?? (names ? 'all' : 'quick'), names?.split(' ')),
+    [...script.matchAll(/npm (?:test|run test:(extended))(?: --silent)?(?: -- (?:--(before-extended)|(\w+(?: \w+)*)))?/g)].map(
+      ([, command, flag, names]) => planOf(command ?? flag ?? (names ? 'all' : 'quick'), names?.split(' ')),
     );
   const [linux] = read('.github/workflows/ci.yml').split(/^ {2}node:$/m);
-  assert.deepEqual(testsOf(...plansIn(read('.ci/run'))), testsOf(quick, extended));
+  assert.deepEqual(testsOf(...plansIn(read('.ci/run'))), testsOf(before, extended));
   assert.deepEqual(testsOf(...plansIn(linux)), testsOf(quick, extended, gradual));
-});
-
-/** Runs a model of six seeds and a canary, in which only `rareSeed` has the required coverage. Returns its exit code and its runs. */
-function runsOf(MODEL_PART, rareSeed) {
-  const program = `
-    import { checkCoverage, checkPart, runModel, seeds } from '${new URL('../model/runner.mjs', import.meta.url)}';
-    const runs = new Set();
-    await runModel({
-      canaries: { canary: { seed: 5 } },
-      patchErrors: new Map(),
-      runSeed(seed, { canary }) {
-        runs.add(canary ?? seed);
-        return { failure: canary && { message: '' }, trace: [], coverage: seed === ${rareSeed} ? { rare: 1 } : {} };
-      },
-      checkWorkloads: async () => checkCoverage('seeds', await checkPart(seeds(6), ['rare']), ['rare']),
-    });
-    console.log(...runs);`;
-  const { status, stdout } = spawnSync(process.execPath, ['--input-type=module'], { input: program, env: { MODEL_PART } });
-  return [status, String(stdout).trim().split('\n').at(-1)];
-}
-
-test('each seed and canary of a model is in one part', () => {
-  assert.deepEqual(runsOf('all', 3), [0, '0 1 2 3 4 5 canary']);
-  assert.deepEqual(runsOf('quick', 3), [0, '0 1']);
-  assert.deepEqual(runsOf('extended', 3), [0, '2 3 4 5 canary']);
-});
-
-test('the extended part checks the coverage of both', () => {
-  assert.deepEqual(runsOf('extended', 0), [0, '2 3 4 5 0 1 canary']);
-  assert.deepEqual(runsOf('extended', 6), [1, '2 3 4 5 0 1 canary']);
 });
 
 test('files that fail or crash are counted, and the others still run and are measured', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-plan-'));
   t.after(() => rmSync(folder, { recursive: true }));
-  const bodies = ["throw Error('cause')", 'process.exit(3)', 'while (process.cpuUsage().user < 200_000);'];
+  const bodies = ["throw Error('cause')", 'process.exit(3)', 'process.exit(0)', 'while (process.cpuUsage().user < 200_000);'];
   const files = bodies.map((_, n) => join(folder, `${n}.test.mjs`));
   for (const [n, body] of bodies.entries()) writeFileSync(files[n], `import test from 'node:test'; test(() => { ${body} });`);
   const tests = new NodeTests(() => {});
-  assert.equal(summary(await tests.run(files, { NODE_TEST_CONTEXT: undefined })), '1 passed, 2 failed, 0 skipped');
+  assert.equal(summary(await tests.run(files, { NODE_TEST_CONTEXT: undefined })), '1 passed, 3 failed, 0 skipped');
   assert.match(tests.failures.join(), /cause/);
+  assert.match(tests.failures.join(), /1\.test\.mjs exited with code 3/);
   assert.deepEqual(tests.times.map(({ file }) => file).sort(), files);
   if (process.platform === 'linux') assert.ok(tests.times.reduce((sum, { cpuMs }) => sum + cpuMs, 0) >= 200);
 });

@@ -36,7 +36,7 @@ test('a single suite runs in the foreground, with its long files first', () => {
 test('the background overlaps all but the exclusive tests, and its timeout starts after the foreground', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const running = new Set();
-  const results = runStages(stagesOf(planOf('extended', ['rust', 'fuzz', 'js', 'runtimes'])), async (stage, signal) => {
+  const results = runStages(stagesOf(planOf('extended', ['rust', 'js', 'runtimes'])), async (stage, signal) => {
     const overlapping = [...running.add(stage)].map(nameOf).join(', ');
     t.mock.timers.tick(3_600_000);
     await (stage.lane === 'background' && once(signal, 'abort'));
@@ -51,7 +51,6 @@ test('the background overlaps all but the exclusive tests, and its timeout start
     'rust background, js background',
     'rust background, js background, js foreground',
     'rust background, js background, runtimes foreground',
-    'rust background, js background, fuzz late',
     'runtimes exclusive',
   ]);
 });
