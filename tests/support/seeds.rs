@@ -46,8 +46,9 @@ pub fn check_canaries(canaries: impl IntoIterator<Item = (Canary, u64)>, failure
             put_in(None);
             Some((seed, check.filter(|_| failure(seed).is_none())?))
         };
-        let mut candidates = recorded.into_iter().chain(first..first + SEARCHED_SEEDS);
-        let Some((seed, check)) = candidates.find_map(catch) else {
+        // Earlier seeds have missed it before, and most changes leave most runs as they are.
+        let first = recorded.unwrap_or(first);
+        let Some((seed, check)) = (first..first + SEARCHED_SEEDS).find_map(catch) else {
             missed.push(canary);
             continue;
         };
