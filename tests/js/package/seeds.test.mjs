@@ -35,10 +35,9 @@ test('fast and slow workloads share the time, repeat no seed, continue after a f
   assert.ok(clock > 9.8 * MINUTE_MS && clock <= 10 * MINUTE_MS, `${clock} ms`);
   for (const { workload, first, count, spentMs } of results) {
     assert.ok(spentMs > 4 * MINUTE_MS && count * workload.seedMs > 3.5 * MINUTE_MS, workload.name);
-    assert.deepEqual(
-      started.get(workload.name),
-      Array.from({ length: count }, (_, at) => first + at),
-    );
+    // The deadline may interrupt the last batch.
+    const seeds = started.get(workload.name);
+    assert.ok(seeds.length >= count && seeds.every((seed, at) => seed === first + at), workload.name);
   }
   assert.deepEqual(
     results.map(({ failures }) => failures),
