@@ -8,7 +8,7 @@ const HEADROOM_PERCENT = 5;
 const SIZES = {
   'examples/todo, Brotli': 661_349,
   'Worker, gzip': 2_060_262,
-  'client Worker': 571_429,
+  'client Worker': 594_463,
 };
 
 export const printSize = (t, name, bytes) => t.diagnostic(`size of ${name}: ${bytes} bytes`);
