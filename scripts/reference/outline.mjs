@@ -62,7 +62,7 @@ export const FIRST_OPTIONS = ['storage', 'name', 'template', 'version', 'upgrade
 
 /** Files whose unexported types only serve type inference, or restate a host's own API. */
 export const HELPER_SOURCES =
-  /^database\/client\/(?:typed-|paginators|operations)|^base\/(?:types\/document|module-files|cipher)|^hosts\/(?:durable-object|object-stores)/;
+  /^database\/client\/(?:typed-|define-table|expressions|paginators|operations)|^base\/(?:types\/document|module-files|cipher)|^hosts\/(?:durable-object|object-stores)/;
 
 /** The purpose of each entry, and the export to start with. @type {Record<string, [string, string?]>} */
 export const ENTRIES = {
@@ -74,7 +74,7 @@ export const ENTRIES = {
   'snowglobe/testing': ['Fixtures, consistency tests and rehearsals', 'loaded'],
   'snowglobe/react': ['Live queries as React hooks', 'useQuery'],
   'snowglobe/sync': ['A replica for offline sync (preview)', 'openReplica'],
-  'snowglobe/schema': ['Table types from a template', 'defineTemplate'],
+  'snowglobe/schema': ['Table definitions, their types, and expressions', 'defineTable'],
   'snowglobe/console': ['The console inside your page', 'openConsole'],
   'snowglobe/cloudflare': ['A database in a Durable Object', 'SnowglobeObject'],
   'snowglobe/cloudflare/client': ['The client of such an object, without the engine', 'connect'],

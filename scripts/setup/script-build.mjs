@@ -24,7 +24,7 @@ const BUNDLES = {
   'cli.js': 'tools/cli/main.js',
   'sync.js': 'integrations/sync/replica/open.js',
   'sync-browser.js': 'integrations/sync/replica/open.js',
-  'schema.js': 'database/client/typed-template.js',
+  'schema.js': 'entries/schema.js',
   'console.js': 'tools/console/console.js',
   'testing.js': 'tools/testing/testing.js',
   'react.js': 'integrations/react/react.js',

@@ -45,6 +45,7 @@ const HOOKS = `
   import { createRoot } from 'react-dom/client';
   import { Snowglobe } from 'snowglobe';
   import { useItem, useQuery } from 'snowglobe/react';
+  import { expressions } from 'snowglobe/schema';
 
   const db = await Snowglobe.open({ storage: 'memory' });
   const table = {
@@ -69,7 +70,7 @@ const HOOKS = `
     return () => (end(), stop());
   };
   const All = ({ id }) => {
-    const { Items, Count, error } = useQuery(doc, { TableName: 'Fruit' });
+    const { Items, Count, error } = useQuery(doc, { TableName: 'Fruit', ...expressions({ FilterExpression: 'name <> :no' }, { no: 0, id }) });
     return <p id={id}>{error ? error.name + ' ' + Items : (Items ? Count + ': ' + Items.map((item) => item.id).sort().join() : 'loading')}</p>;
   };
   const One = () => {

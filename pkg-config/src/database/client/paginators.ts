@@ -11,6 +11,7 @@ import type {
   WithMetadata,
 } from '../../base/types/document.js';
 import type {
+  Checks,
   IndexOf,
   ItemOf,
   ItemPage,
@@ -69,7 +70,11 @@ type IfTyped<Tables, Checked, Unchecked> = unknown extends Tables ? Unchecked : 
 /** Blocks inference, as `NoInfer` does from TypeScript 5.4 on. */
 type Given<Tables> = [Tables][Tables extends unknown ? 0 : never];
 type Typed<Tables> = { readonly '~tables': Tables };
-type PageInput<Input, Tables, Name extends keyof Tables> = IfTyped<Tables, Named<Input, Name, IndexOf<Tables, Name>>, Input>;
+type PageInput<Input, Tables, Name extends keyof Tables> = IfTyped<
+  Tables,
+  Named<Input, Name, IndexOf<Tables, Name>> & Checks<Tables, Name>['attributes'],
+  Input
+>;
 
 interface Queries {
   query<Item>(input: QueryInput): PromiseLike<QueryOutput<Item>>;

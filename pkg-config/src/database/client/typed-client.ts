@@ -30,12 +30,30 @@ export type IndexOf<Tables, Name extends keyof Tables> = (Tables[Name] extends {
   ? { name: Index }
   : { name: string })['name'];
 
+type AttributesOf<Item> = Item extends unknown ? { name: keyof Item } : never;
+// As in `IndexOf`, the property lets a generic function pass names.
+type AttributeOf<Table> = (Table extends { Item: infer Item } ? AttributesOf<Item> : { name: string })['name'];
+/**
+ * Checks the names of `expressions()`, whose result has `check: true`. Through `any`, this type itself matches the second alternative,
+ * so that a type derived from a method's parameter fits every table. Exported request types stay without the field.
+ */
+type KnownAttributes<Tables, Name extends keyof Tables> = {
+  // biome-ignore lint/suspicious/noExplicitAny: it must both accept true and be assignable to false.
+  readonly '~attributes'?: { name: AttributeOf<Tables[Name]>; check: any } | { check: false };
+};
+/** Other modules get the type as a property, because an application's declaration files cannot refer to an alias that only this file exports. */
+export type Checks<Tables, Name extends keyof Tables> = { attributes: KnownAttributes<Tables, Name> };
+
 type Narrowed<Input, Fields> = Omit<Input, keyof Fields> & Fields;
 export type Named<Input, Name, Index> = Narrowed<Input, { TableName: Name; IndexName?: Index | undefined }>;
 type WithKey<Input, Tables, Name extends keyof Tables> = Narrowed<Input, { TableName: Name; Key: KeyOf<Tables, Name> }>;
 type WithItem<Input, Tables, Name extends keyof Tables> = Narrowed<Input, { TableName: Name; Item: ItemOf<Tables, Name> }>;
-type WithAnyKey<Input, Tables> = { [Name in keyof Tables]: WithKey<NonNullable<Input>, Tables, Name> }[keyof Tables];
-type WithAnyItem<Input, Tables> = { [Name in keyof Tables]: WithItem<NonNullable<Input>, Tables, Name> }[keyof Tables];
+type WithAnyKey<Input, Tables> = {
+  [Name in keyof Tables]: WithKey<NonNullable<Input>, Tables, Name> & KnownAttributes<Tables, Name>;
+}[keyof Tables];
+type WithAnyItem<Input, Tables> = {
+  [Name in keyof Tables]: WithItem<NonNullable<Input>, Tables, Name> & KnownAttributes<Tables, Name>;
+}[keyof Tables];
 
 /** A GetItem request whose table and key are checked. */
 export type TypedGetInput<Tables, Name extends keyof Tables> = WithKey<types.GetInput, Tables, Name>;
@@ -68,7 +86,7 @@ export type TypedBatchGetOutput<Tables> = Narrowed<
 
 type Method<Input, Output> = (input: Input, ...rest: Rest<Output>) => DynamoRequest<Output>;
 type KeyMethod<Input, Tables> = <Name extends keyof Tables>(
-  input: WithKey<Input, Tables, Name>,
+  input: WithKey<Input, Tables, Name> & KnownAttributes<Tables, Name>,
   ...rest: Rest<types.UpdateOutput<ItemOf<Tables, Name>>>
 ) => DynamoRequest<types.UpdateOutput<ItemOf<Tables, Name>>>;
 
@@ -79,11 +97,11 @@ export type ItemPage<Item> = Narrowed<types.QueryOutput<Item>, { Items: Item[] }
 
 interface PageMethod<Input, Tables> {
   <Name extends keyof Tables>(
-    input: Named<SelectingItems<Input>, Name, IndexOf<Tables, Name>>,
+    input: Named<SelectingItems<Input>, Name, IndexOf<Tables, Name>> & KnownAttributes<Tables, Name>,
     ...rest: Rest<ItemPage<ItemOf<Tables, Name>>>
   ): DynamoRequest<ItemPage<ItemOf<Tables, Name>>>;
   <Name extends keyof Tables>(
-    input: Named<Input, Name, IndexOf<Tables, Name>>,
+    input: Named<Input, Name, IndexOf<Tables, Name>> & KnownAttributes<Tables, Name>,
     ...rest: Rest<types.QueryOutput<ItemOf<Tables, Name>>>
   ): DynamoRequest<types.QueryOutput<ItemOf<Tables, Name>>>;
 }
@@ -91,12 +109,12 @@ interface PageMethod<Input, Tables> {
 interface TypedMethods<Tables> {
   /** Reads an item by its key. `Item` is absent if there is none. */
   get<Name extends keyof Tables>(
-    input: TypedGetInput<Tables, Name>,
+    input: TypedGetInput<Tables, Name> & KnownAttributes<Tables, Name>,
     ...rest: Rest<types.GetOutput<ItemOf<Tables, Name>>>
   ): DynamoRequest<types.GetOutput<ItemOf<Tables, Name>>>;
   /** Writes an item, replacing any item with the same key. */
   put<Name extends keyof Tables>(
-    input: WithItem<types.PutInput, Tables, Name>,
+    input: WithItem<types.PutInput, Tables, Name> & KnownAttributes<Tables, Name>,
     ...rest: Rest<types.PutOutput<ItemOf<Tables, Name>>>
   ): DynamoRequest<types.PutOutput<ItemOf<Tables, Name>>>;
   /** Updates an item's attributes, creating the item if it does not exist. */
@@ -117,13 +135,13 @@ interface TypedMethods<Tables> {
   transactWrite: Method<TransactWriteInput<Tables>, types.TransactWriteOutput>;
   /** Calls `handler` with an item, initially and whenever it changes. Returns a function that unsubscribes. */
   live<Name extends keyof Tables>(
-    query: TypedGetInput<Tables, Name>,
+    query: TypedGetInput<Tables, Name> & KnownAttributes<Tables, Name>,
     handler: LiveHandler<LiveItem<ItemOf<Tables, Name>>>,
     failed?: LiveErrorHandler,
   ): () => void;
   /** Calls `handler` with all items of a Query or a Scan, initially and whenever they change. */
   live<Name extends keyof Tables>(
-    query: TypedQueryInput<Name, IndexOf<Tables, Name>>,
+    query: TypedQueryInput<Name, IndexOf<Tables, Name>> & KnownAttributes<Tables, Name>,
     handler: LiveHandler<LiveItems<ItemOf<Tables, Name>>>,
     failed?: LiveErrorHandler,
   ): () => void;
@@ -134,7 +152,8 @@ interface TypedMethods<Tables> {
  * requests, batches, transactions, paginators, live queries and the React hooks. At run time, it is a {@link DocumentClient}.
  *
  * - Queries, scans and their pages always have `Items`, unless `Select` may be `'COUNT'`.
- * - Expressions, PartiQL and `searchVectors()` are not checked, and results have the full item type even with a projection.
+ * - The attribute names in an expression are checked if it is written with `expressions()` of `snowglobe/schema`.
+ * - PartiQL and `searchVectors()` are not checked, and results have the full item type even with a projection.
  * - A manual pagination loop must declare its cursor's type: `let cursor: Attributes | undefined`.
  * - Where a library expects the type `DocumentClient`, pass an untyped client.
  */

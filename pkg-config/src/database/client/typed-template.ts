@@ -1,5 +1,4 @@
-// `snowglobe/schema`: templates that the compiler checks, and the table types that follow from them. It imports only types, so that a page
-// can share its template with a worker without bundling the engine.
+// Templates that the compiler checks, and the table types that follow from them.
 import type { NumberValue } from '../../base/codec/number-value.js';
 import type * as api from '../../base/types/api.js';
 import type { Attributes } from '../../base/types/document.js';

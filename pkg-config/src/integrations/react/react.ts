@@ -12,6 +12,7 @@ import type {
   TypedGetInput,
   TypedQueryInput,
 } from 'snowglobe';
+import type { Checks } from '../../database/client/typed-client.js';
 import { keyOf, type LiveSource, type Store, storeOf } from './live-store.js';
 
 /** The part of a document client that the hooks use. */
@@ -69,7 +70,7 @@ export interface LoadingState {
  */
 export function useQuery<Tables, Name extends keyof Tables>(
   client: TypedDocumentClient<Tables> | undefined,
-  query: TypedQueryInput<Name, IndexOf<Tables, Name>> | undefined,
+  query: (TypedQueryInput<Name, IndexOf<Tables, Name>> & Checks<Tables, Name>['attributes']) | undefined,
   options?: LiveOptions,
 ): QueryState<ItemOf<Tables, Name>> & LoadingState;
 /** Subscribes a component to a Query or a Scan of an untyped client. `Item` is the type of the items. */
@@ -88,7 +89,7 @@ export function useQuery(client: unknown, query: object | undefined, options?: L
  */
 export function useItem<Tables, Name extends keyof Tables>(
   client: TypedDocumentClient<Tables> | undefined,
-  query: TypedGetInput<Tables, Name> | undefined,
+  query: (TypedGetInput<Tables, Name> & Checks<Tables, Name>['attributes']) | undefined,
   options?: LiveOptions,
 ): ItemState<ItemOf<Tables, Name>> & LoadingState;
 /** Subscribes a component to a single item of an untyped client. `Item` is its type. */

@@ -1,0 +1,155 @@
+// `defineTable()` and `expressions()`: their results, their errors, and the clients that accept them.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
+import { build } from 'esbuild';
+import { paginateQuery, Snowglobe } from 'snowglobe';
+import { defineTable, expressions } from 'snowglobe/schema';
+import { attribute, key } from '../../support/definitions.mjs';
+import { openClient, startSite } from '../sync/support.mjs';
+
+const TableName = 'Games';
+const games = defineTable(TableName, {
+  key: ['user', 'at'],
+  indexes: { ByLevel: ['level', 'at'] },
+  types: { at: 'N' },
+  ttl: 'until',
+});
+const Key = { user: 'ada', at: 1 };
+const query = { TableName, ...expressions({ KeyConditionExpression: 'user = :user', ProjectionExpression: 'at, state' }, Key) };
+const PLAYED = [{ at: 1, state: 'won' }, { at: 2 }];
+
+async function open(t, template) {
+  const db = await Snowglobe.open({ template });
+  t.after(() => db.close());
+  return db;
+}
+
+test('defineTable() returns a CreateTable request without absent parts', () => {
+  assert.deepEqual(games, {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    KeySchema: [key('user', 'HASH'), key('at', 'RANGE')],
+    AttributeDefinitions: [attribute('user', 'S'), attribute('at', 'N'), attribute('level', 'S')],
+    GlobalSecondaryIndexes: [
+      { IndexName: 'ByLevel', KeySchema: [key('level', 'HASH'), key('at', 'RANGE')], Projection: { ProjectionType: 'ALL' } },
+    ],
+    TimeToLiveSpecification: { AttributeName: 'until', Enabled: true },
+  });
+  const options = { key: ['constructor', '__proto__'], indexes: {}, types: { ['__proto__']: 'B' }, ttl: undefined };
+  assert.deepEqual(defineTable(TableName, options), {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    KeySchema: [key('constructor', 'HASH'), key('__proto__', 'RANGE')],
+    AttributeDefinitions: [attribute('constructor', 'S'), attribute('__proto__', 'B')],
+  });
+});
+
+test('defineTable() names a malformed argument', () => {
+  const keys = [undefined, 'id', [], [''], [1], ['a', undefined], ['a', 'a'], ['a', 'b', 'c']];
+  for (const [options, message] of [
+    ...keys.map((key) => [{ key }, /^key is .* \[partitionKey, sortKey\]/]),
+    ...keys.map((ByTag) => [{ indexes: { ByTag } }, /^indexes.ByTag is/]),
+    [{ indexes: [['tag']] }, /^indexes is/],
+    [{ types: null }, /^types is/],
+    [{ types: { id: 'number' } }, /^types.id is 'number'/],
+    [{ types: { score: 'N' } }, /Unknown key attribute 'score'/],
+    [{ ttl: 60 }, /^ttl is 60/],
+    [{ stream: true }, /Unknown option 'stream'/],
+  ]) {
+    assert.throws(() => defineTable(TableName, { key: ['id'], ...options }), { name: 'TypeError', message });
+  }
+  assert.throws(() => defineTable(TableName), /TypeError: options is undefined/);
+  assert.throws(() => defineTable({ key: ['id'] }), /TypeError: name is/);
+});
+
+test('expressions() returns exactly the names and values that are used', () => {
+  const fields = { UpdateExpression: 'set a.#a[10] = :zero', ConditionExpression: 'size (size) IN (:null, :empty, :no)' };
+  assert.deepEqual(expressions(fields, { a: 'b', zero: 0, null: null, empty: '', no: false, unused: 1 }), {
+    UpdateExpression: 'set #a.#0a[10] = :zero',
+    ConditionExpression: 'size (#size) IN (:null, :empty, :no)',
+    ExpressionAttributeNames: { '#a': 'a', '#0a': 'b', '#size': 'size' },
+    ExpressionAttributeValues: { ':zero': 0, ':null': null, ':empty': '', ':no': false },
+  });
+  assert.deepEqual(expressions({ FilterExpression: undefined }, { unused: 1 }), {});
+  // Dropping it would make a write unconditional. The database rejects it.
+  assert.deepEqual(expressions({ ConditionExpression: '' }), { ConditionExpression: '' });
+});
+
+test('expressions() names a missing value or a malformed field', () => {
+  for (const [FilterExpression, values, message] of [
+    ...[undefined, null, { b: undefined }, { ':b': 1 }].map((values) => ['a = :b', values, /^:b needs a value.*\{ b \}/]),
+    ['a = :constructor', {}, /^:constructor needs/],
+    ['a = :__proto__', {}, /^:__proto__ needs/],
+    ...[undefined, null, 1, ['a']].map((b) => ['a = #b', { b }, /^#b needs an attribute name/]),
+    ...['open', 1, undefined].map((state) => ['#state = :state', { state }, /#state and :state .* name without #/]),
+    [null, {}, /^FilterExpression is null/],
+  ]) {
+    assert.throws(() => expressions({ FilterExpression }, values), { name: 'TypeError', message });
+  }
+  assert.throws(() => expressions({ UpdateExpression: 'REMOVE #a', ConditionExpression: 'b = :a' }, { a: 'a' }), /#a and :a/);
+  assert.throws(() => expressions({ TableName }), /TypeError: Unknown field 'TableName'/);
+  assert.throws(() => expressions('a = b'), /TypeError: fields is/);
+});
+
+test("a user's names and values stay data", async (t) => {
+  const doc = (await open(t, games)).documentClient();
+  const fields = { UpdateExpression: 'SET #name = :value', ConditionExpression: 'role <> :value' };
+  const texts = ['a REMOVE role', 'a = :value, role', 'role.a', 'role[0]', '#role', ':value', '$&', '") OR (', '\0😀\n', 'set'];
+  for (const text of [...texts, '__proto__', 'constructor']) {
+    await doc.put({ TableName, Item: { ...Key, role: 'guest' } });
+    const values = { name: text, value: text, role: text, '#role': text, '0name': 'role' };
+    const { Attributes } = await doc.update({ TableName, Key, ReturnValues: 'ALL_NEW', ...expressions(fields, values) });
+    assert.deepEqual(Attributes, { ...Key, role: 'guest', [text]: text });
+  }
+});
+
+async function play(client) {
+  const isNew = expressions({ ConditionExpression: 'attribute_not_exists(user)' });
+  const values = { name: 'state', from: 'open', to: 'won' };
+  const Update = {
+    TableName,
+    Key,
+    ...expressions({ UpdateExpression: 'SET #name = :to', ConditionExpression: 'state = :from' }, values),
+  };
+  await client.put({ TableName, Item: { ...Key, state: 'open' }, ...isNew });
+  await client.transactWrite({ TransactItems: [{ Update }, { Put: { TableName, Item: { ...Key, at: 2 }, ...isNew } }] });
+  await assert.rejects(client.update(Update), { name: 'ConditionalCheckFailedException' });
+  const items = [];
+  for await (const { Items } of paginateQuery({ client, pageSize: 1 }, query)) items.push(...Items);
+  assert.deepEqual(items, PLAYED);
+}
+
+test('they work with a template, transactions, paginators and live queries', async (t) => {
+  const db = await open(t, games);
+  assert.equal((await db.describeTimeToLive({ TableName })).TimeToLiveDescription.AttributeName, 'until');
+  const doc = db.documentClient();
+  const live = new Promise((resolve, reject) => doc.live(query, ({ Items }) => Items.length === 2 && resolve(Items), reject));
+  await play(doc);
+  assert.deepEqual(await live, PLAYED);
+});
+
+test('they work with the AWS SDK', async (t) => {
+  const sdk = new DynamoDB((await open(t)).clientConfig());
+  await sdk.createTable(games);
+  await sdk.updateTimeToLive(games);
+  await play(DynamoDBDocument.from(sdk));
+  const inJson = expressions({ FilterExpression: 'state = :state' }, { state: { S: 'won' } });
+  assert.equal((await sdk.scan({ TableName, ...inJson })).Count, 1);
+});
+
+test('they work with a replica and its server', async (t) => {
+  const site = await startSite(t, { template: [games], hasStream: false, validate: () => true });
+  const { doc, sync } = await openClient(t, site, { partitions: [{ TableName, Key: { user: 'ada' } }] });
+  await play(doc);
+  await sync.now();
+  assert.deepEqual((await site.doc.query(query)).Items, PLAYED);
+});
+
+test('snowglobe/schema bundles no engine', async () => {
+  const stdin = { contents: "export * from 'snowglobe/schema'", resolveDir: import.meta.dirname };
+  const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false, tsconfigRaw: {} });
+  const { length } = outputFiles[0].contents;
+  assert.ok(length <= 3_072, `${length} bytes`);
+});
