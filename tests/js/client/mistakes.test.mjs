@@ -8,6 +8,7 @@ import { build } from 'esbuild';
 import * as full from 'snowglobe';
 import * as light from 'snowglobe/connect';
 import * as core from 'snowglobe/core';
+import { defineTable, expressions } from 'snowglobe/schema';
 import { openReplica } from 'snowglobe/sync';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import { sharedDirectory } from '../followers/support.mjs';
@@ -157,6 +158,27 @@ test('failures and successes settle in order, and before a virtual clock advance
   const failed = db.documentClient().put(FAILING).catch(now);
   assert.equal(await failed.then(now), await failed);
   await later;
+});
+
+test('mistakes in ordinary expressions have hints', async (t) => {
+  const byName = defineTable(TableName, { key: ['shop', 'id'], indexes: { ByName: ['shop', 'name'] } });
+  const doc = (await open(t, { template: byName })).documentClient();
+  const request = (fields) => ({ TableName, ...expressions(fields, { a: 'a', empty: '' }) });
+  const query = (range, IndexName) =>
+    doc.query({ IndexName, ...request({ KeyConditionExpression: `shop = :a AND ${range}` }) });
+  const Key = { shop: 'a', id: 'a' };
+  for (const [send, hint] of [
+    [() => query('begins_with(name, :empty)', 'ByName'), /omit begins_with/],
+    [() => query('begins_with(id, :empty)'), /omit begins_with/],
+    [() => doc.put({ TableName, Item: { ...Key, name: '' } }), /omit or REMOVE/],
+    [() => doc.update({ Key, ...request({ UpdateExpression: 'SET name = :empty' }) }), /omit or REMOVE/],
+    [() => query('id >= :a AND id < :a'), /BETWEEN .* both bounds/],
+    [() => doc.scan(request({ FilterExpression: 'colour != :a' })), /Write <>/],
+    [() => doc.scan(request({ FilterExpression: 'done = true' })), /no literals/],
+    [() => doc.scan({ TableName, ProjectionExpression: 'name' }), /expressions\(\) of snowglobe\/schema/],
+  ]) {
+    await assert.rejects(send, { name: 'ValidationException', hint });
+  }
 });
 
 test('looking up a key is not a request', async (t) => {

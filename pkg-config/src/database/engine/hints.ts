@@ -67,8 +67,19 @@ const remedies = (): [RegExp, string | Remedy][] => [
   [/Index Key .* Actual: NULL/, 'To leave an item out of an index, omit or REMOVE the attribute instead of storing null.'],
   [/This attribute is part of the key/, 'Omit it from the update. To change a key, delete the item and put a new one.'],
   [
+    /key attribute cannot contain an empty/,
+    'A key cannot be empty. For an empty prefix, omit begins_with(). To leave an item out of an index, omit or REMOVE the attribute.',
+  ],
+  [/only contain one condition per key/, 'For a range of sort keys, use BETWEEN :from AND :to, which includes both bounds.'],
+  [/Expression: Syntax error; token: "!"/, 'Write <> instead of !=, and NOT instead of !.'],
+  [
+    /reserved keyword: (?:true|false|null)$/i,
+    'An expression has no literals. Write true, false or null as a :value, and an attribute of that name as a #name.',
+  ],
+  [
     /reserved keyword: (\w+)$/,
-    (_session, _, name) => `Write #${name} in the expression, and pass ExpressionAttributeNames: { '#${name}': '${name}' }.`,
+    (_session, _, name) =>
+      `Use expressions() of snowglobe/schema, which escapes every name. Or write #${name} in the expression, and pass ExpressionAttributeNames: { '#${name}': '${name}' }.`,
   ],
   [
     /Expression: Syntax error; token: "['"\d-]/,
