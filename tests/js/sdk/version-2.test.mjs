@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { defineTable } from 'snowglobe/schema';
 import { startServer } from '../../support/server.mjs';
 
 process.env.AWS_SDK_JS_SUPPRESS_MAINTENANCE_MODE_MESSAGE = '1';
@@ -60,6 +62,35 @@ describe('the version 2 SDK over HTTP', () => {
     assert.deepEqual([...set.values].sort(), ['x', 'y']);
     assert.deepEqual([...bytes], [1, 2]);
     assert.equal(answer.$response.httpResponse.statusCode, 200);
+  });
+
+  test("the event extractError has the same cancellation reasons on Snowglobe's document client", async (t) => {
+    const db = await Snowglobe.open({ template: defineTable(TableName, { key: ['p', 's'], types: { s: 'N' } }) });
+    t.after(() => db.close());
+    async function reasonsOf(doc) {
+      const [Key, bytes] = [{ p: 'cancelled', s: 1 }, Buffer.from([0, 255])];
+      const Item = { ...Key, bytes, nested: [doc.createSet([bytes])] };
+      const Put = {
+        TableName,
+        Item,
+        ConditionExpression: 'attribute_not_exists(p)',
+        ReturnValuesOnConditionCheckFailure: 'ALL_OLD',
+      };
+      const bodies = [];
+      const write = () =>
+        doc
+          .transactWrite({ TransactItems: [{ Put }] })
+          .on('extractError', ({ httpResponse }) => bodies.push(httpResponse.body))
+          .promise();
+      await write();
+      await assert.rejects(write, { code: 'TransactionCanceledException' });
+      await doc.delete({ TableName, Key }).promise();
+      assert.equal(bodies.length, 1);
+      return JSON.parse(bodies[0].toString()).CancellationReasons;
+    }
+    const expected = await reasonsOf(client);
+    assert.deepEqual(expected[0].Item.bytes, { B: 'AP8=' });
+    assert.deepEqual(await reasonsOf(db.documentClient()), expected);
   });
 
   test('the checksum of an answer is checked, and is right', async () => {

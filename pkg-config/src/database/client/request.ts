@@ -60,7 +60,7 @@ export class DynamoRequest<Output> extends Promise<Output> {
     return this;
   }
 
-  /** Calls `handler` when the request succeeds (`success`), fails (`error`), or in either case (`complete`). */
+  /** Calls `handler` when the request succeeds (`success`), fails (`error`, `extractError`), or in either case (`complete`). */
   on(event: 'success' | 'error' | 'complete' | (string & {}), handler: (response: never, again: never) => void): this {
     const call = handler as unknown as (response: unknown, again?: unknown) => void;
     this.then(
@@ -70,7 +70,7 @@ export class DynamoRequest<Output> extends Promise<Output> {
       (error: Error) => {
         const response = new RequestResponse<Output>(this, null, error);
         if (event === 'error') call(error, response);
-        else if (event === 'complete') call(response);
+        else if (event === 'complete' || event === 'extractError') call(response);
       },
     );
     return this;

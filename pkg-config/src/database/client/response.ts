@@ -1,6 +1,19 @@
 // The version 2 SDK's response object. The handlers of `.on()` get it, and the data of `.promise()` has it as `$response`.
+import { base64 } from '../../base/bytes.js';
 import type { ErrorMetadata } from '../../base/errors.js';
 import type { Callback, DynamoRequest } from './request.js';
+
+/** It reads the holder, because `value` is the result of a Buffer's `toJSON()`. */
+function withBase64(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  const original = this[name];
+  return original instanceof Uint8Array ? base64(original) : value;
+}
+
+/** Code for SDK v2, such as ElectroDB, reads the cancellation reasons from the body. */
+function bodyOf(error: Error): string {
+  const { __type, message, Item, CancellationReasons } = error as Error & Record<string, unknown>;
+  return JSON.stringify({ __type, message, Item, CancellationReasons }, withBase64);
+}
 
 /** A response with its metadata, as in AWS SDK v2. */
 export class RequestResponse<Output> {
@@ -22,9 +35,9 @@ export class RequestResponse<Output> {
     return this.metadata?.requestId;
   }
 
-  /** In-process calls have no HTTP response, so only the status code is meaningful. */
-  get httpResponse(): { statusCode: number | undefined; headers: Record<string, string> } {
-    return { statusCode: this.metadata?.httpStatusCode, headers: {} };
+  /** In-process calls have no HTTP response, so `headers` is empty. Only a failure has a `body`: the error as JSON, with binary values in base64. */
+  get httpResponse(): { statusCode: number | undefined; headers: Record<string, string>; body?: string } {
+    return { statusCode: this.metadata?.httpStatusCode, headers: {}, ...(this.error && { body: bodyOf(this.error) }) };
   }
 
   /** Whether another page follows. */
