@@ -10,7 +10,7 @@ use scale::scaled;
 use seeds::{check_canaries, includes_usual, seeds, variable};
 use snowglobe::replica::Canary;
 use snowglobe::sim::database::{
-    Coverage, Finding, Scenario, Steps, run, run_call_order, run_damage, run_quota, run_regions,
+    Coverage, Finding, Scenario, Steps, run, run_call_order, run_damage, run_quota, run_regions, run_visits,
 };
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -175,6 +175,12 @@ fn damage_fails_only_the_requests_that_need_it() {
         "write to a damaged block",
     ];
     check_seeds(run_damage, scaled(7, 20), &hard_states);
+}
+
+#[test]
+fn short_visits_complete_a_cleanup() {
+    let hard_states = ["cleanup continued after a crash", "crash during a cleanup"];
+    check_seeds(run_visits, scaled(6, 20), &hard_states);
 }
 
 #[test]

@@ -11,6 +11,7 @@ export const SIMULATORS = {
     'call-order': 'results_are_those_of_call_order',
     quota: 'a_quota_stops',
     damage: 'damage_fails',
+    visits: 'short_visits',
     regions: 'several_regions_converge',
     cache: 'at_every_cache_size',
   },

@@ -1,13 +1,14 @@
 //! The deadline by which obsolete data leaves the storage, even if no write drives a checkpoint or a merge.
 //!
 //! ```text
-//! record with the tag 60 := due:varint since:varint dropped:varint      epoch seconds, or 0; 0 or 1
+//! record with the tag 60 := due:varint since:varint dropped:varint [progress]      epoch seconds, or 0; 0 or 1
 //! ```
 
 use super::merger::Goal;
+use super::progress::Progress;
 use crate::cluster::paging;
 use crate::fields::{Decoder, Encoder};
-use crate::persistence::Journal;
+use crate::persistence::{Journal, TreeId};
 use crate::region::Region;
 use crate::store::records::{DEBT, RecordWriter, Tally};
 use crate::time::Time;
@@ -33,6 +34,17 @@ struct Deadlines {
     has_dropped: bool,
 }
 
+impl Deadlines {
+    fn of_deletion(second: u64) -> Self {
+        let since = second.min(SECOND_MAX);
+        Deadlines {
+            due: since + CLEANUP_DELAY,
+            since,
+            has_dropped: false,
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Debt {
     current: Deadlines,
@@ -40,6 +52,10 @@ pub(super) struct Debt {
     recorded: Deadlines,
     /// During a cleanup or a compaction: the debt of the changes since it began.
     newer: Option<Deadlines>,
+    /// During a single owner's cleanup. It is stored once it has a tree.
+    progress: Option<Progress>,
+    /// Whether that has changed since the last batch.
+    has_new_progress: bool,
     /// No cleanup starts before this time.
     retry_at: u64,
 }
@@ -53,6 +69,14 @@ fn earlier(a: u64, b: u64) -> u64 {
     a.wrapping_sub(1).min(b.wrapping_sub(1)).wrapping_add(1)
 }
 
+fn cleanup_goal(erases: bool) -> Goal {
+    if erases {
+        Goal::ERASE
+    } else {
+        Goal::Obsolete(OBSOLETE_SHARE)
+    }
+}
+
 impl Debt {
     pub fn new(journal: &Journal) -> Self {
         let mut input = Decoder(journal.optional_record(DEBT));
@@ -62,10 +86,14 @@ impl Debt {
             since: next(),
             has_dropped: next() > 0,
         };
+        let progress = Progress::read(input);
         Debt {
             current,
             recorded: current,
-            newer: None,
+            // It is not stored, because an earlier release would delete data without updating it.
+            newer: progress.as_ref().map(|progress| Deadlines::of_deletion(progress.began)),
+            progress,
+            has_new_progress: false,
             retry_at: 0,
         }
     }
@@ -80,7 +108,7 @@ impl Debt {
     }
 
     pub fn is_recorded(&self) -> bool {
-        self.current == self.recorded
+        self.current == self.recorded && !self.has_new_progress
     }
 
     /// Adds the debt of a batch, and records any change in it and in later catalogs.
@@ -100,10 +128,18 @@ impl Debt {
             deadlines.has_dropped |= tally.has_dropped;
         }
         self.retry_at = self.retry_at.min(self.current.due.max(seconds(now)) + HOUR);
-        if std::mem::replace(&mut self.recorded, self.current) != self.current {
+        // The clock was set back, and no deletion during the cleanup may be older than its start.
+        if let Some(progress) = self.progress.as_mut().filter(|progress| progress.began > seconds(now)) {
+            (progress.began, self.has_new_progress) = (seconds(now), true);
+        }
+        if !self.is_recorded() {
+            (self.recorded, self.has_new_progress) = (self.current, false);
             let mut content = Encoder::default();
             for number in [self.current.due, self.current.since, self.current.has_dropped.into()] {
                 content.uint(number);
+            }
+            if let Some(progress) = self.progress.as_ref().filter(|progress| !progress.merged.is_empty()) {
+                progress.write(&mut content);
             }
             journal.write_optional_record(DEBT, content.0, out);
         }
@@ -116,35 +152,62 @@ impl Debt {
         if postpones && (1..=seconds(now)).contains(&due) {
             self.current.due = self.retry_at;
         }
-        if since > 0 && since + ERASURE_DELAY <= seconds(now) {
-            Goal::ERASE
-        } else {
-            Goal::Obsolete(OBSOLETE_SHARE)
-        }
+        cleanup_goal(since > 0 && since + ERASURE_DELAY <= seconds(now))
     }
 
     /// Takes the success of one of its checkpoints. A host may pause after it, and the rest stays due.
-    pub fn note_progress(&mut self) {
+    pub fn note_progress(&mut self, merged: Option<Vec<TreeId>>) {
         self.retry_at = 0;
+        if let Some((progress, merged)) = self.progress.as_mut().zip(merged) {
+            self.has_new_progress |= progress.merged != merged;
+            progress.merged = merged;
+        }
     }
 
-    /// Takes the first checkpoint of a cleanup or a compaction.
-    pub fn begin(&mut self) {
-        self.newer = Some(Deadlines::default());
+    /// The trees that the cleanup in progress has [merged](Progress::merged), if it has this goal.
+    pub fn merged_trees(&self, goal: Goal) -> Option<&[TreeId]> {
+        let progress = self.progress.as_ref()?;
+        (goal == cleanup_goal(progress.erases)).then_some(&progress.merged)
+    }
+
+    /// Takes the start of each checkpoint of a single owner's cleanup.
+    pub fn begin_cleanup(&mut self, goal: Goal, now: Time) {
+        if self.merged_trees(goal).is_none_or(<[TreeId]>::is_empty) {
+            self.begin_compaction(false);
+            self.progress = Some(Progress {
+                began: seconds(now),
+                erases: goal == Goal::ERASE,
+                merged: Vec::new(),
+            });
+        }
+    }
+
+    /// The same for a compaction, or a cleanup of a shared store. Their host has the progress.
+    pub fn begin_compaction(&mut self, continues: bool) {
+        if !continues || self.progress.is_some() {
+            self.newer = (!continues).then(Deadlines::default);
+        }
+        self.forget_progress();
+    }
+
+    /// Returns whether any was stored.
+    fn forget_progress(&mut self) -> bool {
+        let was_stored = self.progress.take().is_some_and(|progress| !progress.merged.is_empty());
+        self.has_new_progress |= was_stored;
+        was_stored
     }
 
     /// For one whose concurrent changes are unknown.
     pub fn assume_deletions(&mut self, began: Time) {
-        self.newer = Some(Deadlines {
-            due: seconds(began) + CLEANUP_DELAY,
-            since: seconds(began),
-            has_dropped: false,
-        });
+        self.newer = Some(Deadlines::of_deletion(seconds(began)));
     }
 
     /// Takes the end of its last one. `is_erased`: no earlier deletion is left in the runs. `has_garbage`: a reader has kept segments.
-    pub fn finish(&mut self, region: &Region, is_erased: bool, has_garbage: bool) {
-        let Some(mut left) = self.newer.take() else { return };
+    /// Returns whether a cleanup has paused for so long that the next one is due already.
+    pub fn finish(&mut self, region: &Region, is_erased: bool, has_garbage: bool) -> bool {
+        let Some(mut left) = self.newer.take() else {
+            return false;
+        };
         let soon = seconds(region.date()) + CLEANUP_DELAY;
         if !is_erased {
             left.since = earlier(self.current.since, seconds(region.date()));
@@ -154,6 +217,7 @@ impl Debt {
             left.due = earlier(left.due, soon.max(expiry.min(SECOND_MAX)));
         }
         (self.current, self.retry_at) = (left, 0);
+        self.forget_progress() && (1..=seconds(region.date())).contains(&left.due)
     }
 
     /// Takes the end of a checkpoint that has deleted all dropped tables.

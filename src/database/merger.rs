@@ -7,7 +7,7 @@ use super::outbox::Outbox;
 use super::protocol::{Action, Id, Violation};
 use super::space::STEP_SEGMENTS;
 use crate::job::{Backoff, JobKind, JobStatus};
-use crate::persistence::{CheckpointOptions, FlushedTree, Inventory};
+use crate::persistence::{CheckpointOptions, FlushedTree, Inventory, TreeId};
 use crate::rows::{Base, MergeDebt};
 use crate::runs::{Location, Merge, Run, Segment, Slice, Unread};
 
@@ -84,6 +84,10 @@ pub(super) struct Merger {
     pub is_compaction_unfinished: bool,
     /// The [`Merger::unmerged_trees`] of the database that it continues from.
     pub inherited: String,
+    /// Whether its merges are those of a cleanup that stores its progress, and none was cancelled since the flush.
+    tracks_progress: bool,
+    /// The [`merged`](super::progress::Progress::merged) trees of the last catalog, if that belongs to such a cleanup.
+    pub installed: Option<Vec<TreeId>>,
     /// See [`Database::limit_checkpoints`](super::Database::limit_checkpoints).
     pub input_limit: Option<u64>,
     /// The input that merges may still read before the next flush.
@@ -110,6 +114,10 @@ pub(super) struct Merger {
 
 fn name_of(tree: &FlushedTree) -> String {
     [tree.table.as_str(), "/", tree.index.as_deref().unwrap_or_default()].concat()
+}
+
+fn needs_full_merge(tree: &FlushedTree) -> bool {
+    tree.base.upgrade().is_some_and(|base| base.debt.get().needs_full_merge)
 }
 
 impl Merger {
@@ -155,6 +163,7 @@ impl Merger {
             self.skip_shared_trees();
         }
         self.flushes += 1;
+        self.tracks_progress = false;
         let has_slack = inventory.listed_bytes() < plain_bytes / 4 * 3 && batch_bytes < buffer_bytes / 2;
         let checkpoints = if has_slack {
             SLOW_PAYOFF_CHECKPOINTS
@@ -166,6 +175,17 @@ impl Merger {
         self.uninstalled_max = (UNINSTALLED_SEGMENTS * self.segment_bytes)
             .max(plain_bytes / UNINSTALLED_SHARE)
             .max(batch_bytes * DEBT_PER_BYTE);
+    }
+
+    /// After [`Merger::add_flush`] for a cleanup: each tree that is not `merged` needs a merge of all runs.
+    pub fn continue_from(&mut self, merged: &[TreeId]) {
+        self.tracks_progress = true;
+        for tree in &self.trees {
+            let Some(base) = tree.base.upgrade() else { continue };
+            let mut debt = base.debt.get();
+            debt.needs_full_merge = !merged.contains(&tree.id);
+            base.debt.set(debt);
+        }
     }
 
     /// Merging a segment that a backup, a restored table or a backfill also uses takes space instead of freeing it.
@@ -203,6 +223,8 @@ impl Merger {
                 base.debt.set(debt);
             }
         }
+        let merged = self.trees.iter().filter(|tree| !needs_full_merge(tree));
+        self.installed = self.tracks_progress.then(|| merged.map(|tree| tree.id).collect());
         (std::mem::take(&mut self.uninstalled), is_unfinished)
     }
 
@@ -210,7 +232,7 @@ impl Merger {
     pub fn unmerged_trees(&self) -> String {
         let mut names = String::new();
         for tree in &self.trees {
-            if tree.base.upgrade().is_some_and(|base| base.debt.get().needs_full_merge) {
+            if needs_full_merge(tree) {
                 names.push_str(&name_of(tree));
                 names.push(' ');
             }
@@ -235,6 +257,7 @@ impl Merger {
             base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
         }
         (self.merge, self.has_debt, self.uninstalled, self.is_cut_short) = (None, false, 0, true);
+        self.tracks_progress = false;
         self.step = self.step.filter(|_| self.writing().is_some());
     }
 

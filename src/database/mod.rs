@@ -13,6 +13,7 @@
 //! | `merger` | merges, and the throttling of writers |
 //! | `space` | the reserve, and the limits for new writes |
 //! | `debt` | the deadline for obsolete data |
+//! | `progress` | the stored progress of a cleanup |
 //! | `restore` | the steps of a restore from an archive |
 //! | `shared` | what the host of a shared store decides itself |
 //! | `outbox` | the invariants of all actions |
@@ -22,6 +23,7 @@ mod debt;
 mod maintenance;
 mod merger;
 mod outbox;
+mod progress;
 mod protocol;
 mod restore;
 mod shared;

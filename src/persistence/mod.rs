@@ -39,3 +39,4 @@ pub use recovery::Replay;
 pub use sequencer::{Batch, BatchSequencer};
 pub use subscriptions::{SubscriptionKey, Subscriptions};
 pub use survey::{Preload, Problem, StoredPart, Verification, distinct_segments, largest_holder, stored_parts};
+pub use trees::TreeId;

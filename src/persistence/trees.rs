@@ -20,16 +20,28 @@ const LOCAL: u64 = 3;
 const FED: u64 = 5;
 const EXPIRY: u64 = 7;
 
+/// Identifies a tree across restarts: the id of its table, the tag of its field, and its position or index id, or else 0.
+pub type TreeId = [u32; 3];
+
+pub(super) fn id_of(table: &Table, tree: Option<&Derived>) -> TreeId {
+    let (tag, id) = field_of(tree);
+    [table.id.0, tag as u32, id.unwrap_or(0)]
+}
+
+fn field_of(tree: Option<&Derived>) -> (u64, Option<u32>) {
+    match tree {
+        None => (ROWS, None),
+        Some(Derived::Local(position)) => (LOCAL, Some(*position as u32)),
+        Some(Derived::Fed(index)) => (FED, Some(index.id().0)),
+        Some(Derived::Expiry(_)) => (EXPIRY, None),
+    }
+}
+
 /// Appends a derived tree, or the rows.
 pub(super) fn write(tree: Option<&Derived>, base: &Base, progress: Option<&BuildProgress>, out: &mut Encoder) {
-    let (tag, id) = match tree {
-        None => (ROWS, None),
-        Some(Derived::Local(position)) => (LOCAL, Some(*position as u64)),
-        Some(Derived::Fed(index)) => (FED, Some(index.id().0.into())),
-        Some(Derived::Expiry(_)) => (EXPIRY, None),
-    };
+    let (tag, id) = field_of(tree);
     out.field(tag, |out| {
-        id.into_iter().for_each(|id| out.uint(id));
+        id.into_iter().for_each(|id| out.uint(id.into()));
         base.write(progress, out);
     });
 }

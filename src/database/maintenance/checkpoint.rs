@@ -259,6 +259,13 @@ impl Maintenance {
                     self.buffer.capacity,
                     running.batch_bytes,
                 );
+                if let Some(merged) = self
+                    .debt
+                    .merged_trees(running.goal)
+                    .filter(|_| !running.ending.reclaims)
+                {
+                    self.merger.continue_from(merged);
+                }
                 running.awaits_merges = true;
                 if commits {
                     self.seal();

@@ -106,7 +106,7 @@ impl Maintenance {
             return;
         };
         let compaction = self.compaction.take_if(|(_, stage)| *stage == Compaction::Deleting);
-        let (job, is_unfinished) = (compaction.map(|(job, _)| job), ending.is_unfinished);
+        let (job, mut is_unfinished) = (compaction.map(|(job, _)| job), ending.is_unfinished);
         // In a shared store, later checkpoints delete the garbage.
         let is_compacted = job.is_some() && !is_unfinished && !self.is_shared();
         if ending.reclaims {
@@ -118,7 +118,8 @@ impl Maintenance {
             self.space.note_round(ending.merged, is_unfinished && !is_pinned);
         }
         if job.is_some() {
-            self.debt.note_progress();
+            self.debt
+                .note_progress(self.merger.installed.take().filter(|_| is_unfinished));
         }
         if ending.drops {
             self.debt.forget_dropped();
@@ -126,7 +127,7 @@ impl Maintenance {
         if is_compacted {
             let inventory = &contents.journal.inventory;
             let has_garbage = inventory.bytes() > inventory.listed_bytes();
-            self.debt.finish(contents.region, self.merger.has_erased(), has_garbage);
+            is_unfinished = self.debt.finish(contents.region, self.merger.has_erased(), has_garbage);
             self.space.probe();
         }
         if is_compacted || self.is_closing {

@@ -141,8 +141,10 @@ impl Maintenance {
             self.start(contents, batch, added, Mode::Compact, Purpose::Replace)?;
         } else if self.is_compaction_due() {
             self.move_compaction(Compaction::Requested, Compaction::Writing);
-            if !self.merger.is_compaction_unfinished {
-                self.debt.begin();
+            if self.goal == Goal::Compact || self.is_shared() {
+                self.debt.begin_compaction(self.merger.is_compaction_unfinished);
+            } else {
+                self.debt.begin_cleanup(self.goal, contents.region.date());
             }
             self.start(contents, batch, added, Mode::Compact, Purpose::Replace)?;
         } else if self.is_requested() || is_long || self.must_migrate {

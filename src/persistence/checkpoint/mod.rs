@@ -11,7 +11,7 @@ mod tree;
 pub(super) use tokens::write_tokens;
 
 use super::journal::{Journal, without_records};
-use super::{Fallback, Inventory};
+use super::{Fallback, Inventory, TreeId};
 use crate::checksum::crc32c;
 use crate::cluster::{backup, paging, retained_from, token_of};
 use crate::region::Region;
@@ -114,6 +114,8 @@ pub enum CheckpointStep {
 /// A tree of a checkpoint, for merges to work on.
 #[derive(Debug)]
 pub struct FlushedTree {
+    /// Unlike the names, it distinguishes a table from its backups and its TTL index. The trees of tokens all have zeros.
+    pub id: TreeId,
     /// The name of its table.
     pub table: String,
     /// The name of its index.

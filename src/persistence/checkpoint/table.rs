@@ -105,6 +105,7 @@ impl TableJob {
             .map(|(derivation, job)| (Some(&*derivation), job));
         for (derivation, job) in std::iter::once((None, &mut self.rows)).chain(derived) {
             trees.push(FlushedTree {
+                id: trees::id_of(&self.table, derivation.map(|derivation| &derivation.tree)),
                 table: self.table.name.to_string(),
                 index: derivation.and_then(Derivation::index_name),
                 has_filters: derivation.is_none_or(Derivation::is_hashed),

@@ -96,6 +96,7 @@ impl TokenJob {
     pub fn flushed(&mut self, trees: &mut Vec<FlushedTree>) {
         for job in self.trees() {
             trees.push(FlushedTree {
+                id: [0; 3],
                 table: Tokens::TABLE.to_owned(),
                 index: None,
                 has_filters: true,

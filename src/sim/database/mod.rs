@@ -24,7 +24,7 @@ mod subscriptions;
 mod timeline;
 
 pub use call_order::run_call_order;
-pub use quota::{run_damage, run_quota};
+pub use quota::{run_damage, run_quota, run_visits};
 pub use regions::run_regions;
 pub use report::{Coverage, Finding, Scenario, Steps};
 pub use run::run;

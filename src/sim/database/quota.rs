@@ -3,8 +3,10 @@
 //! Bursts of writes fill the storage, and a crash can fall between any two storage actions.
 
 mod damage;
+mod visits;
 
 pub use damage::run_damage;
+pub use visits::run_visits;
 
 use super::client::{self, Response, Sent};
 use super::dice::Dice;
@@ -267,14 +269,13 @@ impl<'s> Run<'s> {
         self.node.database.region.step(self.timeline.now());
     }
 
+    fn is_cleanup_due(&self) -> bool {
+        (self.node.database.cleanup_due()).is_some_and(|due| due <= self.timeline.now())
+    }
+
     fn pass_day(&mut self, crash_after: Option<u64>) -> Checked {
         self.pass(DAY_MS);
-        if self
-            .node
-            .database
-            .cleanup_due()
-            .is_some_and(|due| due <= self.timeline.now())
-        {
+        if self.is_cleanup_due() {
             self.coverage.hit_if(self.node.is_full(), "cleanup in a full storage");
             self.run_job(Job::Cleanup, crash_after)?;
         }
