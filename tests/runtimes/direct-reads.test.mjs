@@ -35,6 +35,14 @@ function assertOneRead({ result, direct, rounds }, expected) {
   assert.ok(direct === 1 || direct === 2, `${direct} direct reads`);
 }
 
+test('the reads of a load have deadlines only if the application has replaced get()', async () => {
+  for (const hasNativeGet of [true, false]) {
+    const call = await tenant({ hasNativeGet });
+    const { result } = await call('timersSinceWake');
+    assert.equal(result === 0, hasNativeGet, `${result} timers`);
+  }
+});
+
 for (const layout of [undefined, 'key-value']) {
   describe(`the ${layout ?? 'table'} layout`, () => {
     test('a get reads its block directly, and caches it', async () => {

@@ -1,5 +1,6 @@
 // The Worker of direct-reads.test.mjs. A request has the settings of an object, one of its methods, and the arguments.
 
+import './counted-timers.mjs';
 import { SnowglobeObject } from 'snowglobe/cloudflare';
 import { attribute, key } from '../../support/definitions.mjs';
 
@@ -25,8 +26,9 @@ export class Shop extends SnowglobeObject {
   constructor(ctx, env) {
     super(ctx, env);
     const { storage } = ctx;
+    setTimeout.calls = 0;
     for (const name of ['kv', 'sql']) Object.defineProperty(storage, name, { value: storage[name] });
-    this.#count(storage, 'get', 'rounds', /\/segment\//);
+    if (!settings.hasNativeGet) this.#count(storage, 'get', 'rounds', /\/segment\//);
     this.#count(storage.kv, 'get', 'direct', /\/segment\//);
     this.#count(storage.sql, 'exec', 'rounds', /^SELECT value/);
     this.#count(storage.sql, 'exec', 'direct', /^SELECT substr/);
@@ -82,6 +84,10 @@ export class Shop extends SnowglobeObject {
     const after = await this.version(3, fork.documentClient()).catch(({ name }) => name);
     await fork.close();
     return { before, emptied, after };
+  }
+
+  timersSinceWake() {
+    return setTimeout.calls;
   }
 
   database(method) {

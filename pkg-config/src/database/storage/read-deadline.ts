@@ -22,6 +22,8 @@ type Write = (target?: string | readonly StorageOperation[], value?: Uint8Array)
 
 /** The reads that one database has in flight. */
 export class ReadDeadline {
+  /** If it returns true, reads cannot hang, and get no timer. */
+  isImmediate: (() => boolean) | undefined;
   readonly #inFlight = new Set<(error: Error) => void>();
   #isClosed = false;
 
@@ -34,6 +36,7 @@ export class ReadDeadline {
       const { name, readTimeoutMs, host } = this.settings;
       const ms = key === `${name}/` ? readTimeoutMs * FULL_LISTING_TIMEOUTS : readTimeoutMs;
       const read: Promise<Result> & { [abortRead]?(): void } = Promise.resolve(start());
+      if (!isPageBuild && this.isImmediate?.()) return void read.then(resolve, reject);
       const end = (): void => {
         cancelTimer();
         this.#inFlight.delete(abort);

@@ -82,6 +82,15 @@ export const peekRange = (
     ? valueTableOf(hostStorageOf(storage)).getRange(key, offset, length)
     : undefined;
 
+/** Whether reads end in the turn in which they begin. They do on SQLite, unless the application has wrapped the storage or replaced a method. */
+export function hasImmediateReads(storage: DurableObjectStorage): boolean {
+  const host = hostStorageOf(storage);
+  const native = host.constructor?.name === 'DurableObjectStorage' ? Object.getPrototypeOf(host) : undefined;
+  const { get, list } = DurableObjectStorage.prototype;
+  if (storage.get !== get || storage.list !== list || host.get !== native?.get || host.list !== native.list) return false;
+  return valueTableOf(host).sqlite !== undefined;
+}
+
 /** Whether {@link putNow} has the effect of `storage.put()`. Inside a transaction, a write that has returned can still be rolled back. */
 export function canPutNow(storage: DurableObjectStorage, removals: Removals | undefined): boolean {
   const host = hostStorageOf(storage);

@@ -18,6 +18,7 @@ import {
   canPutNow,
   chooseLayout,
   type DurableObjectStorage,
+  hasImmediateReads,
   hostStorageOf,
   listWithValues,
   peek,
@@ -96,6 +97,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
     this.database = settings.name;
     this.#reads = new ReadDeadline(settings);
     this.#checks = new ReadDeadline(settings);
+    this.#reads.isImmediate = this.#checks.isImmediate = () => hasImmediateReads(storage);
     this.writes = new WriteDeadline(settings, hostStorageOf(storage));
     this.#idKey = `${settings.name}/object-id`;
     this.#removals = watchedRemovals.get(hostStorageOf(storage));
