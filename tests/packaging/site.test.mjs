@@ -220,6 +220,9 @@ test('a search leads first to the section that shows how, and never to the inter
     ['backup', 'guide/backup.html#backup-of-a-d'],
     ['how do I do a transaction', 'guide/tables.html#transactions'],
     ['ttl', 'guide/tables.html#time-to-live-ttl'],
+    ['upsert', 'guide/tables.html#coming-from-sql'],
+    ['order by', 'guide/tables.html#coming-from-sql'],
+    ['rate limit', 'guide/kv.html#rate-limits'],
   ]) {
     await page.getByRole('searchbox').fill(query);
     await results.first().waitFor();

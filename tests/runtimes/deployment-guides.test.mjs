@@ -125,7 +125,7 @@ test('shared-stores.md: the Worker counts in R2', { timeout }, async (t) => {
   for (const visits of [1, 2]) assert.equal(await (await fetch(await miniflare.ready)).json(), visits);
 });
 
-test('shared-stores.md: two processes count in S3', { timeout, skip: !weed && 'SeaweedFS is missing' }, async (t) => {
+test('S3', { timeout, skip: !weed && 'SeaweedFS is missing' }, async (t) => {
   await write('s3', await page('preview/shared-stores'));
   const aws = new AwsClient({ ...CREDENTIALS, retries: 0 });
   const server = await startS3(weed, (url, init) => aws.fetch(url, init));
@@ -136,5 +136,19 @@ test('shared-stores.md: two processes count in S3', { timeout, skip: !weed && 'S
     AWS_REGION: CREDENTIALS.region,
     BUCKET_URL: server.url,
   };
-  assert.equal(await shell('s3', 'node s3.mjs; node s3.mjs', env), '1\n2\n');
+  await t.test('shared-stores.md: two processes count', async () => {
+    assert.equal(await shell('s3', 'node s3.mjs; node s3.mjs', env), '1\n2\n');
+  });
+  await t.test('backup.md: the command restores a directory from its archive', async () => {
+    await app.write({
+      's3/s3-archive.mjs': filesOf(await page('guide/backup'))['s3-archive.mjs'],
+      's3/count.mjs': blocksOf(await page('../README')).find(({ code }) => code.includes('kv.increment')).code,
+    });
+    const { origin, pathname } = new URL(server.url);
+    const restore = `AWS_ENDPOINT_URL_S3=${origin} snowglobe restore --archive s3:/${pathname} --data ./data >&2`;
+    assert.equal(
+      await shell('s3', `node count.mjs; node s3-archive.mjs; rm -r data; ${restore}; node count.mjs`, env),
+      '1\n2\n',
+    );
+  });
 });

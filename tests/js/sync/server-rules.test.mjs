@@ -5,7 +5,11 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { filesOf, page } from '../../support/manual.mjs';
 import { add, IF_EXISTS, key, pushOf, put, range, setUp, template, verdicts } from './server-support.mjs';
 
-const recipe = async (file) => import(`data:text/javascript,${encodeURIComponent(filesOf(await page('preview/sync'))[file])}`);
+async function recipe(file) {
+  // A data URL cannot resolve the name of a package.
+  const code = filesOf(await page('preview/sync'))[file].replace('snowglobe/schema', import.meta.resolve('snowglobe/schema'));
+  return import(`data:text/javascript,${encodeURIComponent(code)}`);
+}
 
 test('a rule that reads sees the earlier writes of its push', async (t) => {
   const query = { TableName: 'Tasks', KeyConditionExpression: '#l = :l', ExpressionAttributeNames: { '#l': 'list' } };
