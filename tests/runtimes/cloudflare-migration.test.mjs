@@ -5,6 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { startProxy } from '../support/console-proxy.mjs';
 import { scaled } from '../support/scale.mjs';
 import { until } from '../support/storage.mjs';
 import { bundle, here, startWorkerd, worker } from './connect/workers.mjs';
@@ -12,13 +13,17 @@ import { bundle, here, startWorkerd, worker } from './connect/workers.mjs';
 const ITEMS = 5;
 const LARGE = 2_500;
 const PLAIN = Array.from({ length: scaled(4, 200) }, (_, n) => `tenant ${n}`);
+/** An upgrade waits for the disk after its record, its writes and its version. */
+const SYNCS = [1, 2, 3];
 const SPECIAL = {
+  ...Object.fromEntries(SYNCS.map((nth) => [`sync ${nth}`, { hasNoTimer: true }])),
   reset: { resets: true },
   failing: { fails: true },
   constructor: { readsAtStart: true },
   transaction: {},
   live: {},
   restored: {},
+  inspected: {},
   large: { pageSize: 100 },
 };
 
@@ -84,6 +89,11 @@ test('a request of the constructor starts the upgrade inside its critical sectio
   assert.deepEqual([count, atStart], [ITEMS, ITEMS]);
 });
 
+test('a critical section completes an upgrade that waits for the disk outside it', async () => {
+  const counts = await Promise.all(SYNCS.map((nth) => send(`sync ${nth}`, 'object', 'countDuringSync', nth)));
+  assert.deepEqual(counts.flat(), Array(2 * SYNCS.length).fill(ITEMS));
+});
+
 test('a transaction waits for the upgrade, so its rollback does not undo that', async () => {
   assert.deepEqual(await send('transaction', 'object', 'rollBack'), ['rolled back', 2]);
   assert.equal(await send('transaction', 'count'), ITEMS);
@@ -101,8 +111,29 @@ test('a long upgrade continues in a new invocation', async () => {
 
 test('a restore from before the migration is migrated again', async () => {
   assert.equal(await send('restored', 'count'), ITEMS);
+  // The count then tells the earlier state from the latest one.
+  await send('restored', 'db', 'deleteItem', { TableName: 'Orders', Key: { id: { N: '0' } } });
+  await send('restored', 'db', 'flushArchive');
   await send('restored', 'object', 'destroy');
   await send('restored', 'db', 'restore', { at: beforeMigration });
   await until(async () => (await codesOf('restored')).length === 0);
+  assert.equal(await send('restored', 'object', 'storedVersion'), 1);
   assert.equal(await send('restored', 'count'), ITEMS);
+});
+
+test("the console's first request migrates a tenant, and reads its new index", async (t) => {
+  const proxy = await startProxy(t, `${(await workerd.ready).origin}/inspected`, ['--access-key', 'console:secret']);
+  const response = await fetch(proxy.origin, {
+    method: 'POST',
+    headers: {
+      'x-snowglobe-token': proxy.token,
+      'content-type': 'application/x-amz-json-1.0',
+      'x-amz-target': 'DynamoDB_20120810.Scan',
+    },
+    body: JSON.stringify({ TableName: 'Orders', IndexName: 'ByForm' }),
+  });
+  assert.deepEqual(
+    (await response.json()).Items.map(({ form }) => form),
+    Array(ITEMS).fill({ N: '2' }),
+  );
 });

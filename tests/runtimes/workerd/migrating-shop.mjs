@@ -27,7 +27,8 @@ export class Shop extends SnowglobeObject {
   }
 
   options() {
-    return { ...archiveOf(this.env), version: globalThis.VERSION, upgrade: (db, from) => from === 1 && this.#migrate(db) };
+    const upgrade = (db, from) => from === 1 && this.#migrate(db);
+    return { ...archiveOf(this.env), credentials: { console: 'secret' }, version: globalThis.VERSION, upgrade };
   }
 
   async #migrate(db) {
@@ -35,7 +36,7 @@ export class Shop extends SnowglobeObject {
     const update = ({ id }) =>
       doc.update({ TableName, Key: { id }, UpdateExpression: 'SET form = :two', ExpressionAttributeValues: { ':two': 2 } });
     const scan = { TableName, FilterExpression: 'attribute_not_exists(form)', Limit: kv.get('pageSize') ?? 2 };
-    await sleep(20);
+    if (!kv.get('hasNoTimer')) await sleep(20);
     do {
       const page = await doc.scan(scan);
       await Promise.all(page.Items.map(update));
@@ -58,6 +59,23 @@ export class Shop extends SnowglobeObject {
 
   async report() {
     return { count: await countNew(this.doc), atStart: this.atStart, alarms: this.alarms };
+  }
+
+  /** Opens a critical section while the upgrade waits for its nth `sync()`. */
+  async countDuringSync(nth) {
+    const [{ storage }, reached] = [this.ctx, Promise.withResolvers()];
+    const sync = storage.sync.bind(storage);
+    let calls = 0;
+    storage.sync = () => {
+      if (++calls === nth) reached.resolve();
+      return sync();
+    };
+    const inSection = () => this.ctx.blockConcurrencyWhile(() => countNew(this.doc));
+    return Promise.all([countNew(this.doc), reached.promise.then(inSection)]);
+  }
+
+  storedVersion() {
+    return this.db.version();
   }
 
   async rollBack() {
@@ -86,6 +104,8 @@ const methodsOf = (env, name) => ({
 
 export default {
   async fetch(request, env) {
+    const tenant = new URL(request.url).pathname.split('/')[1];
+    if (tenant) return connect(env.SHOP, decodeURIComponent(tenant)).fetch(request);
     const [name, method, ...args] = await request.json();
     try {
       return Response.json({ result: await methodsOf(env, name)[method](...args) });

@@ -345,7 +345,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
   }
 
   sync(): Promise<void> {
-    return this.writes.run(this.database, () => this.storage.sync());
+    return this.writes.run(this.database, () => this.#pauses.sync(this.storage));
   }
 
   /** Frees the engine, too. */

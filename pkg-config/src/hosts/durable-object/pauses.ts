@@ -1,6 +1,7 @@
 // The waits of a database in a Durable Object. `blockConcurrencyWhile()` and `transaction()` are *critical sections*: a timer that was set
 // outside one cannot fire within it, and blocks all later timers. So a request must not depend on a timer, and a critical section must not
 // find one of ours. See "Critical sections" in docs/internals/durable-objects.md.
+import { deferred } from '../../base/deferred.js';
 import { isCore } from '../../base/edition.js';
 import { clearHostTimeout, elapsedMs, hostTimeout } from '../../base/host-timers.js';
 import { isWorkerd } from '../../base/workerd.js';
@@ -38,6 +39,8 @@ export class ObjectPauses implements Pauses {
   readonly #timers = new Set<Timer>();
   /** The waits that a request may depend on, and those of jobs. */
   readonly #sleepers = { needed: new Set<() => void>(), jobs: new Set<() => void>() };
+  /** The functions that repeat the pending calls of {@link sync}. */
+  readonly #syncs = new Set<() => void>();
   /** Resolves to whether the memory waiters have made progress. */
   #quiet: Promise<boolean> | undefined;
   #waiters = 0;
@@ -100,6 +103,21 @@ export class ObjectPauses implements Pauses {
     this.#previousWaiters = Number.POSITIVE_INFINITY;
     if (needed.size > 0) for (const wake of needed) wake();
     if (includesJobs) for (const wake of jobs) wake();
+  }
+
+  /** Waits for the disk. Unlike other storage calls, that lets a critical section open, which then holds back the result. */
+  sync(storage: { sync(): Promise<void> }): Promise<void> {
+    if (isCore) return storage.sync();
+    const { promise, resolve, reject } = deferred();
+    const start = (): void => void storage.sync().then(resolve, reject);
+    start();
+    this.#syncs.add(start);
+    return promise.finally(() => this.#syncs.delete(start));
+  }
+
+  /** To be called inside a critical section that depends on work from outside. */
+  repeatSyncs(): void {
+    for (const start of this.#syncs) start();
   }
 
   /** Waits for another object. The next request ends the wait early. */

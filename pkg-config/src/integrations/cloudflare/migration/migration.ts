@@ -140,8 +140,9 @@ export class Migration {
 
   #wait(session: Session, request: object, waiter: Waiter): () => void {
     const { pauses } = this.#host.database;
-    // The pause of an upgrade cannot end inside a critical section.
+    // The pause of an upgrade cannot end inside a critical section, nor can its wait for the disk.
     pauses.interrupt(pauses.isInSection);
+    if (pauses.isInSection) pauses.repeatSyncs();
     if (this.#attempt === undefined) {
       const waitMs = (this.#attempts?.retryAt ?? 0) - Date.now();
       // A longer wait follows a correction of the clock.
@@ -196,12 +197,12 @@ export class Migration {
   }
 
   async #upgrade(attempt: Attempt, fromVersion: number, count: number, mark: () => void): Promise<void> {
-    const { storage, upgrade, version } = this.#host;
+    const { database, storage, upgrade, version } = this.#host;
     if (upgrade === undefined) return;
     attempt.check();
     // Nothing else survives a reset, as at the CPU limit.
     await putRecord(storage, KEY, { version, count, retryAt: retryTime(count) } satisfies Attempts)
-      .then(() => storage.sync())
+      .then(() => database.pauses.sync(storage))
       .catch((error) => {
         const cause = storageError('the Durable Object', error);
         if (cause.reason !== 'full') throw cause;
