@@ -2,12 +2,11 @@
 // so they count as workerd counts the same statements on a table without rowids: a missing key reads no row, and a deletion reads its row.
 
 /** The totals of all objects in the isolate. */
-export const usage = { rowsRead: 0, rowsWritten: 0, bytesRead: 0, alarms: 0, wakes: 0 };
+export const usage = { rowsRead: 0, rowsWritten: 0, alarms: 0, wakes: 0 };
 
 function noteRead(value) {
   if (value === undefined) return;
   usage.rowsRead += 1;
-  usage.bytesRead += value?.byteLength ?? 0;
 }
 
 const noteWrite = () => {
@@ -33,7 +32,6 @@ const COUNTERS = {
     cursor.toArray = () => {
       const rows = toArray.call(cursor);
       usage.rowsRead += cursor.rowsRead - rowsRead;
-      for (const { value } of rows) usage.bytesRead += value?.byteLength ?? 0;
       return rows;
     };
   },

@@ -7,7 +7,7 @@ import { INDEXED_TABLE, serveCommands } from './edge-commands.mjs';
 import { meter, usage } from './edge-meter.mjs';
 import { documentOperations, load, TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
 
-const measured = (Base) =>
+export const measured = (Base) =>
   class extends Base {
     constructor(ctx, env) {
       // The meter costs CPU time, so it is off while that is measured.
@@ -28,6 +28,13 @@ const measured = (Base) =>
 
 export class Orders extends measured(SnowglobeObject) {
   static template = { Tables: [TABLE_DEFINITION] };
+}
+
+/** With a seed, each wake loads the database. */
+export class ReloadingOrders extends Orders {
+  options() {
+    return { seed: 1 };
+  }
 }
 
 export class IndexedOrders extends Orders {
@@ -113,7 +120,7 @@ function documentSubject(newClient, count) {
 }
 
 /** Every subject takes a new stub for each RPC. With `connectsPerCall`, it also starts from the object's name each time. */
-function newSubject(env, { className, name, count, connectsPerCall }) {
+export function newSubject(env, { className, name, count, connectsPerCall }) {
   const namespace = env[className];
   const cached = (create) => {
     let value;

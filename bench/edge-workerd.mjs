@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundleWorker } from '../tests/support/workerd.mjs';
 
-const CLASSES = ['Orders', 'IndexedOrders', 'StreamedOrders', 'KvOrders', 'SqlOrders', 'IndexedSqlOrders'];
+const CLASSES = ['Orders', 'ReloadingOrders', 'IndexedOrders', 'StreamedOrders', 'KvOrders', 'SqlOrders', 'IndexedSqlOrders'];
 const RUNTIMES = new URL('../tests/runtimes/', import.meta.url);
 const CHILDREN = `/proc/self/task/${process.pid}/children`;
 
@@ -19,12 +19,12 @@ export function obstacle() {
 const children = () => readFileSync(CHILDREN, 'utf8').split(' ');
 
 /** User and system time of all threads, including those of the compiler and the garbage collector. */
-function cpuMicroseconds(pid) {
+export function cpuMicroseconds(pid) {
   const nanoseconds = (thread) => Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10);
   return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanoseconds(thread), 0) / 1000;
 }
 
-const entriesOf = (build) => ({
+export const entriesOf = (build) => ({
   snowglobe: join(build, 'dist/entries/workerd.js'),
   'snowglobe/cloudflare': join(build, 'dist/entries/cloudflare.js'),
 });
@@ -35,9 +35,9 @@ export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CL
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
   const started = [];
   try {
-    return await use(async ({ isMetered = false, bindings, build, worker = entry } = {}) => {
+    return await use(async ({ isMetered = false, bindings, build } = {}) => {
       const project = join(folder, `worker-${started.length}`);
-      const modules = await bundleWorker(fileURLToPath(new URL(worker, import.meta.url)), project, build && entriesOf(build));
+      const modules = await bundleWorker(fileURLToPath(new URL(entry, import.meta.url)), project, build && entriesOf(build));
       const others = children();
       const miniflare = new Miniflare({
         modules,

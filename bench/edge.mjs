@@ -27,7 +27,7 @@ export const number = (value, digits = 0) => value.toLocaleString('en', { maximu
 
 export async function measureEdge({ rounds, count, isQuick }) {
   if (obstacle() !== undefined) return console.log(`\nDurable Objects: skipped, because ${obstacle()}`);
-  for (const section of [indexedBatches, wakes, billedRows, tenants]) {
+  for (const section of [indexedBatches, billedRows, tenants]) {
     await withWorkerd((start) => section(start, { rounds, count, isQuick }));
   }
 }
@@ -159,42 +159,16 @@ async function billedRows(start, { count, isQuick }) {
   ]);
 }
 
-/** The first get after an eviction, in an isolate that has run the engine before. */
-async function wakes(start) {
-  const [workerd, metered] = [await start(), await start({ isMetered: true })];
-  const cases = [
-    ['storage.kv, 1,000 items', 'KvOrders', 1_000, 0],
-    ['100 items', 'Orders', 100, 0],
-    ['100 items, after 9,000 puts', 'Orders', 100, 9_000],
-    ['1,000 items', 'Orders', 1_000, 0],
-    [`${number(LARGE)} items`, 'Orders', LARGE, 0],
-  ];
-  const rows = [];
-  for (const [name, className, count, puts] of cases) {
-    const subject = { className, name, count };
-    for (const { send } of [workerd, metered]) {
-      await send('run', subject, 'load');
-      await send('run', subject, 'put', puts);
-    }
-    const times = [];
-    for (let wake = 0; wake < 9; wake += 1) {
-      await workerd.send('evict', subject);
-      times.push(await workerd.cpuOf('run', subject, 'get'));
-    }
-    await metered.send('evict', subject);
-    const { rowsRead, rowsWritten, bytesRead } = await usageOf(metered, 1, () => metered.send('run', subject, 'get'));
-    const megabytes = className === 'Orders' ? number(bytesRead / MB, 2) : '';
-    rows.push([name, duration(summary(times).median), number(rowsRead), megabytes, number(rowsWritten)]);
-  }
-  printTable('Wake', [['Wake and get', 'CPU time', 'Rows read', 'MB read', 'Rows written'], ...rows]);
-}
-
 /** One object with a million items, beside one with a thousand in the same isolate. */
 export async function measureLargeObject({ scale }) {
   if (obstacle() !== undefined) return console.log(`\nA large Durable Object: skipped, because ${obstacle()}`);
   await withWorkerd(async (start) => {
     const [workerd, random] = [await start(), seededRandom()];
-    const subjects = [1_000, scaled(MILLION.items, scale)].map((count) => ({ className: 'Orders', name: `${count}`, count }));
+    const subjects = [1_000, scaled(MILLION.items, scale)].map((count) => ({
+      className: 'ReloadingOrders',
+      name: `${count}`,
+      count,
+    }));
     const getRandom = async (subject, length) => {
       const numbers = Array.from({ length }, () => Math.floor(random() * subject.count));
       return (await workerd.cpuOf('getAll', subject, numbers)) / length;

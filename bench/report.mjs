@@ -2,9 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 
-const PAGES = ['reference/performance.md', 'internals/benchmarks.md'].map(
-  (name) => new URL(`../docs/${name}`, import.meta.url),
-);
+const PAGE = new URL('../docs/reference/performance.md', import.meta.url);
 let isWriting = false;
 
 export function writeTablesToPage() {
@@ -13,10 +11,9 @@ export function writeTablesToPage() {
 
 function replaceInPage(title, table) {
   const marker = `<!-- bench: ${title} -->\n\n`;
-  const page = PAGES.find((url) => readFileSync(url, 'utf8').includes(marker));
-  if (page === undefined) return console.log('  (no page shows this table)');
-  const [before, after] = readFileSync(page, 'utf8').split(marker);
-  writeFileSync(page, before + marker + after.replace(/^(\|.*\n)*\n?/, () => `${table}\n\n`).replace(/\n+$/, '\n'));
+  const [before, after] = readFileSync(PAGE, 'utf8').split(marker);
+  if (after === undefined) return console.log('  (the manual does not show this table)');
+  writeFileSync(PAGE, before + marker + after.replace(/^(\|.*\n)*\n?/, () => `${table}\n\n`).replace(/\n+$/, '\n'));
 }
 
 function markdown(rows) {
@@ -27,7 +24,7 @@ function markdown(rows) {
   return [header, rule, ...body].join('\n');
 }
 
-/** `rows` starts with the header. All columns but the first are right-aligned. The pages omit the column `Target`. */
+/** `rows` starts with the header. All columns but the first are right-aligned. The page omits the column `Target`. */
 export function printTable(title, rows) {
   console.log(`\n${title}\n\n${markdown(rows)}`);
   if (isWriting) replaceInPage(title, markdown(rows.map((row) => row.filter((_, column) => rows[0][column] !== 'Target'))));

@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak`
+// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -18,6 +18,7 @@ import { measureDirectory } from './directory/section.mjs';
 import { item } from './documents.mjs';
 import { measureDownload } from './download.mjs';
 import { measureConcurrentCalls, measureEdge, measureEdgeCalls, measureLargeObject } from './edge.mjs';
+import { obstacle } from './edge-workerd.mjs';
 import { measureFiles } from './files.mjs';
 import { measureFirst } from './first.mjs';
 import { measureFirstPaint } from './first-paint.mjs';
@@ -70,7 +71,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,pytest,edge-calls,edge-concurrent,beyond-cache,edge,spread,http';
+  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,pytest,edge-calls,edge-concurrent,wakes,beyond-cache,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -151,6 +152,7 @@ if (sections.has('pytest')) await measurePytest({ rounds: options.quick ? 1 : 5 
 if (sections.has('edge-calls')) await measureEdgeCalls({ rounds, count, baseline });
 if (sections.has('beyond-cache')) await beyondCache();
 if (sections.has('edge-concurrent')) await measureConcurrentCalls({ rounds, count, baseline });
+if (sections.has('wakes')) await wakes();
 if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
 if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });
 if (sections.has('http')) await overHttp();
@@ -163,8 +165,13 @@ function positiveOption(name) {
 }
 
 function tenants() {
-  const args = [fileURLToPath(new URL('tenants.mjs', import.meta.url)), `${orderScale}`, ...(options.write ? ['--write'] : [])];
+  const args = [fileURLToPath(new URL('tenants.mjs', import.meta.url)), `${orderScale}`];
   if (spawnSync(process.execPath, ['--expose-gc', ...args], { stdio: 'inherit' }).status !== 0) process.exitCode = 1;
+}
+
+async function wakes() {
+  if (obstacle() !== undefined) return console.log(`\nWakes: skipped, because ${obstacle()}`);
+  await (await import('./wakes/section.mjs')).measureWakes({ rounds, count, baseline });
 }
 
 function beyondCache() {

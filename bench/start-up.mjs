@@ -1,4 +1,4 @@
-// The time from the import to the first write, beside other databases: in a new Node process, browser and workerd.
+// The time from the import to the first write, beside other databases: in a new Node process and a new browser.
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
@@ -7,9 +7,8 @@ import { brotliCompressSync, constants } from 'node:zlib';
 import { transformSync } from 'esbuild';
 import { runInChromium } from './chromium.mjs';
 import { item } from './documents.mjs';
-import { obstacle, withWorkerd } from './edge-workerd.mjs';
 import { inTemporaryFolder } from './large.mjs';
-import { duration, printComparison, printTable, printTarget, ratio, timeCells } from './report.mjs';
+import { duration, printTable, printTarget, ratio, timeCells } from './report.mjs';
 import { summary } from './rounds.mjs';
 import { TABLE, TABLE_DEFINITION } from './snowglobe-subject.mjs';
 import { SUBJECTS } from './start-up-page.mjs';
@@ -99,27 +98,6 @@ async function inNode(rounds, baseline) {
   }
 }
 
-/** The CPU time of a whole process, which includes workerd's own start. */
-async function inWorkerd(rounds, baseline) {
-  if (obstacle() !== undefined) return console.log(`\nStart-up in workerd: skipped, because ${obstacle()}`);
-  const subjects = {
-    'storage.sql': { worker: 'start-up-sql-worker.mjs' },
-    snowglobe: {},
-    ...(baseline && { [baseline.name]: { build: baseline.directory } }),
-  };
-  const firstPut = (name) => async (start) => {
-    const workerd = await start(subjects[name]);
-    await workerd.send();
-    return workerd.cpuSinceStart();
-  };
-  const options = { entry: 'start-up-worker.mjs', classes: ['Orders'] };
-  const results = await inRounds(Object.keys(subjects), rounds, (name) => withWorkerd(firstPut(name), options));
-  const figures = Object.entries(results).map(([name, times]) => [name, { 'CPU time': summary(times) }]);
-  printComparison('Start to first put, in workerd', Object.fromEntries(figures), ['CPU time'], 'storage.sql', {
-    'CPU time': { subject: 'snowglobe', limit: 4.4 },
-  });
-}
-
 /** The size of a file with Brotli, minified if it is a script. At the highest level, PGlite's files would take minutes. */
 function downloadBytes(path) {
   const bytes = readFileSync(new URL(`..${path}`, import.meta.url));
@@ -145,8 +123,7 @@ async function inBrowser(rounds) {
   printTarget(median('snowglobe/core') <= median(SQLITE_ON_OPFS), `snowglobe/core: target 1× ${SQLITE_ON_OPFS}`);
 }
 
-export async function measureStartUp({ isQuick, baseline, hosts = ['node', 'workerd', 'chromium'] }) {
+export async function measureStartUp({ isQuick, baseline, hosts = ['node', 'chromium'] }) {
   if (hosts.includes('node')) await inNode(isQuick ? 3 : 21, baseline);
-  if (hosts.includes('workerd')) await inWorkerd(isQuick ? 1 : 7, baseline);
   if (hosts.includes('chromium')) await inBrowser(isQuick ? 1 : 5);
 }

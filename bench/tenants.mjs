@@ -1,5 +1,5 @@
 // Many stored databases under one memory limit. It runs in a process of its own, because wasm memory never shrinks:
-// `node --expose-gc bench/tenants.mjs [SCALE] [--write]`.
+// `node --expose-gc bench/tenants.mjs [SCALE]`.
 
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ import { Snowglobe } from 'snowglobe';
 import { generator } from '../tests/js/support/random.mjs';
 import { incompressibleString } from '../tests/support/incompressible.mjs';
 import { ID_TABLE } from '../tests/support/storage.mjs';
-import { duration, printTable, printTarget, ratio, writeTablesToPage } from './report.mjs';
+import { duration, printTable, printTarget, ratio } from './report.mjs';
 import { summary } from './rounds.mjs';
 
 const MB = 2 ** 20;
@@ -26,7 +26,6 @@ const WRITE_SHARE = 0.2;
 const SLOWDOWN_MAX = 1.5;
 const { TableName } = ID_TABLE;
 
-if (process.argv.includes('--write')) writeTablesToPage();
 const root = mkdtempSync(join(tmpdir(), 'snowglobe-tenants-'));
 const random = generator(1);
 const failures = [];

@@ -7,6 +7,6 @@ import '../support/workerd-flags.cjs';
 // An import would first scan its 4 MB for the names of the exports, which takes longer than loading it.
 const miniflare = createRequire(import.meta.url)('miniflare');
 
-export const { Miniflare } = miniflare;
+export const { Miniflare, serializeConfig } = miniflare;
 
 assert.ok(miniflare.serializeConfig({}).includes('--single-threaded-gc'), 'workerd would start without its V8 flags');

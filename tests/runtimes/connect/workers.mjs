@@ -36,6 +36,15 @@ export async function bundle(options) {
   return modules.sort((a, b) => b.type.localeCompare(a.type));
 }
 
+/** For a Worker that imports isolates.mjs. Each entry point gets its own copy of the package. */
+export const bundleWithCopy = (entry, options) =>
+  bundle({
+    entryPoints: { worker: entry, 'other-isolate': here('other-isolate.mjs') },
+    outExtension: { '.js': '.mjs' },
+    external: ['cloudflare:workers', 'node:*', './other-isolate.mjs'],
+    ...options,
+  });
+
 /** The options of a Worker that defines and binds these classes. */
 export const worker = (modules, classes, more) => ({
   modules,
