@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { CreateTableCommand } from '@aws-sdk/client-dynamodb';
 import { Entity, Service } from 'electrodb';
-import { bothWays, singleTable } from './ways.mjs';
+import { allWays, singleTable } from './ways.mjs';
 
 const table = 'Electro';
 
@@ -14,6 +14,7 @@ const customerModel = {
     customerId: { type: 'string', required: true },
     email: { type: 'string', required: true },
     tags: { type: 'set', items: 'string' },
+    photo: { type: 'any' },
     points: { type: 'number', default: 0 },
     address: { type: 'map', properties: { city: { type: 'string' }, zip: { type: 'string' } } },
   },
@@ -54,7 +55,7 @@ const orderModel = {
   },
 };
 
-bothWays('electrodb', (client) => {
+allWays('electrodb', (client, isDocumentClient) => {
   let shop;
   before(async () => {
     await client().send(new CreateTableCommand(singleTable(table, ['gsi1'])));
@@ -150,6 +151,17 @@ bothWays('electrodb', (client) => {
       dear.data.map(({ orderId }) => orderId),
       ['o07', 'o08', 'o09'],
     );
+  });
+
+  test('a cancelled transaction returns the item that failed its condition', async () => {
+    const stored = { customerId: 'c2', email: 'bo@example.org', tags: ['new'], points: 1, photo: Uint8Array.of(0, 255) };
+    await shop.entities.customer.create(stored).go();
+    const { canceled, data } = await shop.transaction
+      .write(({ customer }) => [customer.create(stored).commit({ response: 'all_old' })])
+      .go();
+    // ElectroDB treats the document client as SDK v2's, and then parses the error's body without decoding base64.
+    const item = { ...stored, ...(isDocumentClient && { photo: 'AP8=' }) };
+    assert.deepEqual([canceled, data[0].code, data[0].item], [true, 'ConditionalCheckFailed', item]);
   });
 
   test('a transaction is all or nothing', async () => {

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { Table } from 'dynamodb-onetable';
-import { bothWays } from './ways.mjs';
+import { allWays } from './ways.mjs';
 
 const schema = {
   format: 'onetable:1.1.0',
@@ -37,7 +37,7 @@ const schema = {
   params: { isoDates: true, timestamps: false },
 };
 
-bothWays('dynamodb-onetable', (client) => {
+allWays('dynamodb-onetable', (client) => {
   let table;
   let Account;
   let User;

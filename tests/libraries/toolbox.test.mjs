@@ -32,15 +32,17 @@ import {
   UpdateItemCommand,
 } from 'dynamodb-toolbox';
 import { BatchGetCommand } from 'dynamodb-toolbox/table/actions/batchGet';
-import { bothWays, singleTable } from './ways.mjs';
+import { allWays, singleTable } from './ways.mjs';
 
-bothWays('dynamodb-toolbox', (client) => {
+allWays('dynamodb-toolbox', (client, isDocumentClient) => {
   let table;
   let Pokemon;
   before(async () => {
     await client().send(new CreateTableCommand(singleTable('Box', ['gsi1'])));
     table = new Table({
-      documentClient: DynamoDBDocumentClient.from(client(), { marshallOptions: { removeUndefinedValues: true } }),
+      documentClient: isDocumentClient
+        ? client()
+        : DynamoDBDocumentClient.from(client(), { marshallOptions: { removeUndefinedValues: true } }),
       name: 'Box',
       partitionKey: { name: 'pk', type: 'string' },
       sortKey: { name: 'sk', type: 'string' },

@@ -1,5 +1,5 @@
-// The two ways in which a library reaches a region, so that each scenario is written once: an SDK client in the process, and one that
-// talks to `snowglobe serve`.
+// The ways in which a library reaches a region, so that each scenario is written once: an SDK client in the process, one that
+// talks to `snowglobe serve`, and Snowglobe's document client.
 
 import { after, before, describe } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
@@ -35,6 +35,19 @@ export function bothWays(name, scenario) {
       await server.stop();
     });
     scenario(() => client);
+  });
+}
+
+/** For a library that accepts a document client. The scenario's second argument is true when it gets Snowglobe's. */
+export function allWays(name, scenario) {
+  bothWays(name, scenario);
+  describe(`${name}, on the document client`, () => {
+    let db;
+    before(async () => {
+      db = await Snowglobe.open({ storage: 'memory' });
+    });
+    after(() => db.close());
+    scenario(() => db.documentClient(), true);
   });
 }
 
