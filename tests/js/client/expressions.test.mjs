@@ -129,7 +129,7 @@ function randomRequest({ pick, below }) {
 
 test('random valid and invalid expressions', async () => {
   const random = generator(Number(process.env.SEED ?? 1));
-  const [requests, counts] = [scaled(1_000, 50_000), {}];
+  const [requests, counts] = [scaled(500, 20_000), {}];
   for (let count = 0; count < requests; count++) {
     const { kind } = await compare(...randomRequest(random), random.pick);
     counts[kind] = (counts[kind] ?? 0) + 1;

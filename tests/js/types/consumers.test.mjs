@@ -43,3 +43,22 @@ for (const [name, options] of Object.entries(settings)) {
     assert.equal(stdout, '');
   });
 }
+
+test('an application can emit declarations for its tables, expressions and hooks', async () => {
+  await copyFile(new URL('schema-helpers.ts', import.meta.url), join(project, 'schema-helpers.ts'));
+  // Otherwise the compiler could reach unexported files through the target of the link.
+  const emit = { preserveSymlinks: true, declaration: true, emitDeclarationOnly: true, outDir: 'out' };
+  const compilerOptions = {
+    ...settings['a page'],
+    ...emit,
+    strict: true,
+    skipLibCheck: true,
+    exactOptionalPropertyTypes: true,
+  };
+  const file = join(project, 'tsconfig.declarations.json');
+  await writeFile(file, JSON.stringify({ compilerOptions, files: ['schema-helpers.ts'] }));
+  const { stdout } = await run(process.execPath, [join(packageOf('typescript'), 'bin', 'tsc'), '-p', file]).catch(
+    (error) => error,
+  );
+  assert.equal(stdout, '');
+});

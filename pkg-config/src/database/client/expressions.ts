@@ -36,10 +36,10 @@ type TrimAfter<Text, At extends string> = Text extends `${infer Head}${At} ${inf
   : Text;
 type SplitOperators<Text> = Split<Split<Split<Split<Split<Text, '='>, '<'>, '>'>, '+'>, '-'>;
 type SplitBrackets<Text> = Split<Split<Split<Text, '('>, ')'>, ']'>;
-type Separator = ',' | '=' | '<' | '>' | '+' | '-' | '(' | ')' | ']' | '\t' | '\r';
+type Separator = '=' | '<' | '>' | '+' | '-' | '(' | ')' | ']' | '\t' | '\r';
 /** The paths, placeholders and keywords of a word. Most words have no separator, and the test is faster than the splits. */
 type Tokens<Word> = Word extends `${string}${Separator}${string}`
-  ? SplitOperators<SplitBrackets<Split<Split<Split<Word, ','>, '\t'>, '\r'>>>
+  ? SplitOperators<SplitBrackets<Split<Split<Word, '\t'>, '\r'>>>
   : Word;
 
 type FirstName<Token> = Before<Before<Before<Before<Token, ':'>, '#'>, '.'>, '['>;
@@ -49,9 +49,9 @@ type IfAttribute<Name> = Name extends '' | FunctionName ? never : Lowercase<Name
 
 /** What a word refers to. It is an object because the compiler caches those, and so analyses each distinct word once. */
 type WordUses<Word> = {
-  value: ValueKey<Tokens<Word>>;
-  name: NameKey<Tokens<Word>>;
-  attribute: IfAttribute<FirstName<Tokens<Word>>>;
+  value: ValueKey<Tokens<Split<Word, ','>>>;
+  name: NameKey<Tokens<Split<Word, ','>>>;
+  attribute: IfAttribute<FirstName<Tokens<Split<Word, ','>>>>;
 };
 type Kind = 'value' | 'name' | 'attribute';
 type UsesOf<Word> = Word extends unknown ? WordUses<Word> : never;
