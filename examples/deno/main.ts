@@ -1,6 +1,7 @@
 // A link shortener on Deno KV or PostgreSQL. Any number of processes can share its database.
 import postgres from 'postgres';
 import { DenoKvStorage, PostgresStorage, Snowglobe } from 'snowglobe';
+import { defineTable, expressions } from 'snowglobe/schema';
 
 const databaseUrl = Deno.env.get('DATABASE_URL');
 const storage = databaseUrl
@@ -8,12 +9,7 @@ const storage = databaseUrl
   : new DenoKvStorage(await Deno.openKv('links.sqlite'));
 const db = await Snowglobe.open({ name: 'links', storage });
 // This leaves an existing table unchanged.
-await db.createFrom({
-  TableName: 'Links',
-  BillingMode: 'PAY_PER_REQUEST',
-  AttributeDefinitions: [{ AttributeName: 'name', AttributeType: 'S' }],
-  KeySchema: [{ AttributeName: 'name', KeyType: 'HASH' }],
-});
+await db.createFrom(defineTable('Links', { key: ['name'] }));
 const doc = db.documentClient();
 
 const reject = (status: number, message: string) => new Response(`${message}\n`, { status });
@@ -30,12 +26,7 @@ async function create(name: string, target: string): Promise<Response> {
     return reject(400, 'The body must be an HTTP URL of at most 2,048 characters');
   }
   const link = { name, url: url.href, visits: 0 };
-  await doc.put({
-    TableName: 'Links',
-    Item: link,
-    ConditionExpression: 'attribute_not_exists(#name)',
-    ExpressionAttributeNames: { '#name': 'name' },
-  });
+  await doc.put({ TableName: 'Links', Item: link, ...expressions({ ConditionExpression: 'attribute_not_exists(name)' }) });
   return Response.json(link, { status: 201 });
 }
 
@@ -43,9 +34,7 @@ async function visit(name: string): Promise<Response> {
   const { Attributes } = await doc.update({
     TableName: 'Links',
     Key: { name },
-    UpdateExpression: 'ADD visits :one',
-    ConditionExpression: 'attribute_exists(visits)',
-    ExpressionAttributeValues: { ':one': 1 },
+    ...expressions({ UpdateExpression: 'ADD visits :one', ConditionExpression: 'attribute_exists(visits)' }, { one: 1 }),
     ReturnValues: 'ALL_NEW',
   });
   return Response.redirect(String(Attributes?.url));

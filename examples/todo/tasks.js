@@ -1,5 +1,6 @@
 // The database and its requests, which are the same with and without a server.
 import { Snowglobe } from 'snowglobe/core';
+import { expressions } from 'snowglobe/schema';
 import { template } from './schema.js';
 
 let opening;
@@ -40,9 +41,7 @@ const requests = (doc) => ({
   /** All tasks of an owner, newest first. */
   tasksOf: (owner) => ({
     TableName: 'Task',
-    KeyConditionExpression: '#owner = :owner',
-    ExpressionAttributeNames: { '#owner': 'owner' },
-    ExpressionAttributeValues: { ':owner': owner },
+    ...expressions({ KeyConditionExpression: 'owner = :owner' }, { owner }),
     ScanIndexForward: false,
   }),
 
@@ -56,10 +55,10 @@ const requests = (doc) => ({
     doc.update({
       TableName: 'Task',
       Key: { owner, made },
-      UpdateExpression: 'SET #text = :new',
-      ConditionExpression: '#text IN (:old, :new)',
-      ExpressionAttributeNames: { '#text': 'text' },
-      ExpressionAttributeValues: { ':old': text, ':new': newText },
+      ...expressions(
+        { UpdateExpression: 'SET text = :new', ConditionExpression: 'text IN (:old, :new)' },
+        { old: text, new: newText },
+      ),
     }),
 
   /** Merges with a concurrent rename, and does not recreate a removed task. */
@@ -68,9 +67,7 @@ const requests = (doc) => ({
       .update({
         TableName: 'Task',
         Key: { owner, made },
-        UpdateExpression: 'SET done = :done',
-        ConditionExpression: 'attribute_exists(made)',
-        ExpressionAttributeValues: { ':done': done },
+        ...expressions({ UpdateExpression: 'SET done = :done', ConditionExpression: 'attribute_exists(made)' }, { done }),
       })
       .catch((error) => {
         if (error.name !== 'ConditionalCheckFailedException') throw error;

@@ -1,6 +1,7 @@
 // The Durable Object of one board: its tables, its archive, its stream handler and its live queries.
 import { R2Storage, type StreamEvent, type StreamEventRecord } from 'snowglobe';
 import { SnowglobeObject } from 'snowglobe/cloudflare';
+import { expressions } from 'snowglobe/schema';
 import { type Activity, activity, type Task, tasks } from './schema';
 
 const KEEP_ACTIVITY_SECONDS = 7 * 24 * 3600;
@@ -9,17 +10,14 @@ const KEEP_ACTIVITY_SECONDS = 7 * 24 * 3600;
 const tasksIn = (state: Task['state']) => ({
   TableName: 'Tasks',
   IndexName: 'ByState',
-  KeyConditionExpression: '#state = :state',
-  ExpressionAttributeNames: { '#state': 'state' },
-  ExpressionAttributeValues: { ':state': state },
+  ...expressions({ KeyConditionExpression: 'state = :state' }, { state }),
   ScanIndexForward: false,
   Limit: 100,
 });
 
 const recentActivity = {
   TableName: 'Activity',
-  KeyConditionExpression: 'feed = :feed',
-  ExpressionAttributeValues: { ':feed': 'all' },
+  ...expressions({ KeyConditionExpression: 'feed = :feed' }, { feed: 'all' }),
   ScanIndexForward: false,
   Limit: 10,
 };

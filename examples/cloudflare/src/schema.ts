@@ -1,4 +1,5 @@
 // The tables of one board. After a change here, each board adds the new tables and indexes when it next wakes.
+import { defineTable } from 'snowglobe/schema';
 
 export interface Task {
   id: string;
@@ -22,38 +23,13 @@ export interface Activity {
 }
 
 export const tasks = {
-  TableName: 'Tasks',
-  BillingMode: 'PAY_PER_REQUEST',
-  AttributeDefinitions: [
-    { AttributeName: 'id', AttributeType: 'S' },
-    { AttributeName: 'state', AttributeType: 'S' },
-    { AttributeName: 'createdAt', AttributeType: 'N' },
-  ],
-  KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-  GlobalSecondaryIndexes: [
-    {
-      IndexName: 'ByState',
-      KeySchema: [
-        { AttributeName: 'state', KeyType: 'HASH' },
-        { AttributeName: 'createdAt', KeyType: 'RANGE' },
-      ],
-      Projection: { ProjectionType: 'ALL' },
-    },
-  ],
+  ...defineTable('Tasks', {
+    key: ['id'],
+    indexes: { ByState: ['state', 'createdAt'] },
+    types: { createdAt: 'N' },
+    ttl: 'expires',
+  }),
   StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
-  TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' },
 };
 
-export const activity = {
-  TableName: 'Activity',
-  BillingMode: 'PAY_PER_REQUEST',
-  AttributeDefinitions: [
-    { AttributeName: 'feed', AttributeType: 'S' },
-    { AttributeName: 'position', AttributeType: 'S' },
-  ],
-  KeySchema: [
-    { AttributeName: 'feed', KeyType: 'HASH' },
-    { AttributeName: 'position', KeyType: 'RANGE' },
-  ],
-  TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' },
-};
+export const activity = defineTable('Activity', { key: ['feed', 'position'], ttl: 'expires' });

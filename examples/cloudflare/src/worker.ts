@@ -1,6 +1,7 @@
 // The HTTP API. Each board is a tenant with a database of its own, so no key or query names a board.
 import type { DocumentClient } from 'snowglobe';
 import { connect, type ObjectConnection } from 'snowglobe/cloudflare';
+import { expressions } from 'snowglobe/schema';
 import { adminSecret } from './board';
 import type { Task } from './schema';
 
@@ -75,11 +76,14 @@ async function setState(doc: DocumentClient, id: string, state: unknown, keepSec
     const { Attributes } = await doc.update({
       TableName: 'Tasks',
       Key: { id },
-      UpdateExpression: state === 'done' ? 'SET #state = :state, expires = :expires' : 'SET #state = :state REMOVE expires',
-      // Otherwise the update would recreate a task that another client has deleted.
-      ConditionExpression: 'attribute_exists(id)',
-      ExpressionAttributeNames: { '#state': 'state' },
-      ExpressionAttributeValues: state === 'done' ? { ':state': state, ':expires': expires } : { ':state': state },
+      ...expressions(
+        {
+          UpdateExpression: state === 'done' ? 'SET state = :state, expires = :expires' : 'SET state = :state REMOVE expires',
+          // Otherwise the update would recreate a task that another client has deleted.
+          ConditionExpression: 'attribute_exists(id)',
+        },
+        { state, expires },
+      ),
       ReturnValues: 'ALL_NEW',
     });
     return Response.json(Attributes);
