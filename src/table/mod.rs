@@ -57,16 +57,7 @@ use std::rc::Rc;
 
 /// One table, as it stood when the snapshot was taken.
 ///
-/// To add a setting, follow `deletion_protection`:
-///
-/// 1. Add the field here, to `TableSpec` (`spec.rs`), and to `TableChange` and `apply_change` (`change.rs`).
-/// 2. Accept it in `request/inputs/tables.rs`, `request/validate/{table,change}.rs` and `request/plan/table/change.rs`.
-/// 3. Return it in `request/respond/describe/mod.rs`.
-/// 4. Store it. Released formats are frozen: list it after `but` in `store/stored/v2/convert.rs`, and add a record kind
-///    in `store/records.rs` and a record in the snapshot file (`store/snapshot`), as `scaling` does.
-/// 5. If it must not replicate to the other regions of a global table, exclude it in `global/settings.rs`.
-///
-/// `cluster/admin` changes only if the setting starts an actor, as TTL does.
+/// To add a setting, follow "Adding a table setting" in docs/internals/requests.md.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Table {
     /// This incarnation.

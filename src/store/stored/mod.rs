@@ -4,8 +4,8 @@
 //! types are never stored. Each has a stored type with the same contents, and the conversions between them name every member. If
 //! an engine's type gains or loses a member, this does not compile, and the stored bytes stay what they were.
 //!
-//! A released format never changes. What it cannot hold needs a new format beside it, with a higher
-//! [`FORMAT_VERSION`](super::frame::FORMAT_VERSION).
+//! A released type never changes. What it cannot hold is stored as a tagged field ("Adding a field" in
+//! docs/internals/storage-format.md), and in a snapshot as a new record at the end of the enum in [`v8`].
 
 pub mod v2;
 pub mod v4;
