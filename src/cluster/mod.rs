@@ -132,6 +132,8 @@ pub struct ClusterOptions {
     pub throttling: bool,
     /// Whether large backfills are spread over several calls.
     pub is_paced: bool,
+    /// Whether the sequence numbers of stream records follow the date.
+    pub numbers_by_date: bool,
     /// The size at which a partition is split; `None` for AWS's 10 GB.
     pub split_bytes: Option<u64>,
     /// The size limit of an item collection in a table with LSIs; `None` for AWS's 10 GB.
@@ -192,6 +194,7 @@ impl Cluster {
     /// A cluster without tables.
     pub fn new(options: ClusterOptions) -> Self {
         let mut runtime = Runtime::new(options.seed, options.network, options.is_paced);
+        runtime.numbers_by_date = options.numbers_by_date;
         runtime.collection_bytes_max = options.collection_bytes.unwrap_or(limits::COLLECTION_BYTES_MAX);
         Cluster {
             runtime,

@@ -37,6 +37,7 @@ pub struct EngineOptions {
     /// The size of the block cache, for a database that is stored.
     cache_bytes: Option<f64>,
     compresses: Option<bool>,
+    numbers_by_date: Option<bool>,
     /// See [`Memory::new`].
     budget_bytes: Option<f64>,
     budget_host: Option<BudgetHost>,
@@ -177,6 +178,7 @@ impl EngineOptions {
             throttling: self.cluster.throttling,
             partitions,
             is_paced: self.clock.is_paced,
+            numbers_by_date: self.numbers_by_date == Some(true),
             split_bytes: self.cluster.thresholds.split_bytes.map(|bytes| bytes as u64),
             collection_bytes: self.cluster.thresholds.collection_bytes.map(|bytes| bytes as u64),
             heartbeat: (self.cluster.thresholds.heartbeat_ms).map_or(defaults.heartbeat, span_of),

@@ -33,7 +33,14 @@ impl Engine {
         let pairs = pairs.filter_map(|(shard, place)| Some((ShardId::parse(shard)?, place)));
         let result = match action {
             "open" => {
-                let next = |iterator: &str| ShardIterator::parse(iterator).ok().map(|parsed| parsed.place.next);
+                let cluster = &self.database.region.executor.cluster;
+                // An iterator may be past records that were discarded since. It must not skip those that replace them.
+                let next = |iterator: &str| {
+                    let ShardIterator { shard, place, .. } = ShardIterator::parse(iterator).ok()?;
+                    let mut histories = cluster.shard_chains().map(|chain| chain.history());
+                    let history = histories.find(|history| history.shards.iter().any(|known| known.id == shard));
+                    Some(history.map_or(place.next, |history| place.next.min(history.next)))
+                };
                 subscriptions.register(&key, pairs.map(|(shard, iterator)| (shard, next(iterator))));
                 let iterators = subscriptions
                     .iterators(&key, &self.database.region.executor)

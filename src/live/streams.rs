@@ -42,6 +42,9 @@ pub struct ShardInfo {
     /// A `LATEST` iterator; none for a closed shard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub newest: Option<String>,
+    /// An iterator past the last record of a closed shard.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub end: Option<String>,
 }
 
 /// Every readable stream, including those to Kinesis.
@@ -100,6 +103,7 @@ impl StreamInfo {
                     parent: shard.parent.map(|parent| parent.to_string()),
                     oldest: iterator(shard.first, true),
                     newest: shard.end.is_none().then(|| iterator(history.next, false)),
+                    end: shard.end.map(|end| iterator(end.last.next(), false)),
                 }
             })
         });

@@ -59,6 +59,8 @@ pub struct RegionOptions {
     pub throttling: bool,
     /// Whether large backfills run in slices, one per call.
     pub is_paced: bool,
+    /// Whether the sequence numbers of stream records follow the date, so that a rollback of the store does not repeat them.
+    pub numbers_by_date: bool,
     /// The size at which a partition splits, in bytes; `None` for AWS's 10 GB.
     pub split_bytes: Option<u64>,
     /// The item collection size limit of tables with LSIs, in bytes; `None` for AWS's 10 GB.
@@ -86,6 +88,7 @@ impl Default for RegionOptions {
             history_days: None,
             throttling: false,
             is_paced: false,
+            numbers_by_date: false,
             split_bytes: None,
             collection_bytes: None,
             heartbeat: HEARTBEAT,
@@ -131,6 +134,7 @@ impl Region {
             },
             throttling: options.throttling,
             is_paced: options.is_paced,
+            numbers_by_date: options.numbers_by_date,
             split_bytes: options.split_bytes,
             collection_bytes: options.collection_bytes,
         };

@@ -134,6 +134,10 @@ impl fmt::Display for ShardId {
 
 /// Shard chains of one stream whose records' numbers never meet.
 const LANES: u64 = 100_000;
+/// Numbers that follow the date take a step in this time, so they run ahead of it only above 25,000 records per second in one partition.
+const STEP_MICROS: u64 = 40;
+/// The step of a date in 2148. Later dates are ignored, so that a wrong clock cannot use up the numbers.
+const DATED_STEPS_MAX: u64 = 1 << 47;
 
 /// Orders the records of a shard chain, and names each of a stream: the shard chains count in steps, each in a lane of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -161,6 +165,15 @@ impl RecordNumber {
     #[must_use]
     pub fn next(self) -> Self {
         RecordNumber(self.0.saturating_add(LANES))
+    }
+    /// The number of a date in the same lane, or this one if it is greater.
+    #[must_use]
+    pub fn not_before(self, date: Time) -> Self {
+        let steps = date.micros() / STEP_MICROS;
+        if steps > DATED_STEPS_MAX {
+            return self;
+        }
+        self.max(RecordNumber(steps * LANES + self.0 % LANES))
     }
     /// The number before in the lane.
     #[must_use]
@@ -394,6 +407,16 @@ mod tests {
         ] {
             assert_eq!(RecordNumber::parse(text), None, "{text}");
         }
+    }
+
+    #[test]
+    fn dated_numbers_ascend_in_their_lane_on_any_clock() {
+        let at = |ms: u64| Time::from_whole_ms(1_800_000_000_000 + ms);
+        let number = RecordNumber::first_of(3).not_before(at(1));
+        assert_eq!(number.to_string(), "104500000000002500003");
+        assert!(number.not_before(at(2)) > number.next());
+        assert_eq!(number.not_before(at(0)), number);
+        assert_eq!(number.not_before(at(4_000_000_000_000)), number);
     }
 
     #[test]

@@ -137,7 +137,7 @@ impl Admin {
         if !fits {
             shard_succession::succeed(id, &mut histories, partitions, now);
         }
-        let recording = Recording::of(&stream);
+        let recording = Recording::of(&stream, out.runtime.numbers_by_date);
         let mut shards = Vec::new();
         let mut histories = shard_succession::join_lanes(histories);
         // The lane of a history without shards counts as free, and a split would give it a second shard chain.
@@ -222,7 +222,7 @@ impl Admin {
         let parent = shards.last().and_then(|shard| Some((shard.id, shard.end?.last)));
         self.replace_shards(id, end.shard_chain, shards);
         if let Some((stream, (parent, last))) = self.stream_mut(id).zip(parent) {
-            let recording = Recording::of(stream);
+            let recording = Recording::of(stream, out.runtime.numbers_by_date);
             let lanes = stream.shards.iter().map(|shard| shard.first.lane() + 1);
             let free = lanes.max().unwrap_or(0);
             for (lane, child) in (free..).zip(&end.children) {

@@ -63,6 +63,8 @@ pub struct Runtime {
     heartbeat: Span,
     /// Size limit of an item collection in a table with LSIs.
     pub collection_bytes_max: u64,
+    /// Whether the sequence numbers of stream records follow the date.
+    pub numbers_by_date: bool,
     /// How long TTL keeps an item after it has expired.
     pub ttl_lag: Span,
     /// Set in a shard.
@@ -156,6 +158,7 @@ impl Runtime {
             is_direct: network.is_instant(),
             heartbeat: HEARTBEAT,
             collection_bytes_max: limits::COLLECTION_BYTES_MAX,
+            numbers_by_date: false,
             ttl_lag: Span::ZERO,
             expiry_filter: None,
             network_changes: 0,

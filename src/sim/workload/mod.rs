@@ -120,6 +120,7 @@ impl Run {
             },
             throttling: false,
             is_paced: false,
+            numbers_by_date: false,
             split_bytes: options.split_bytes,
             collection_bytes: None,
         });

@@ -53,17 +53,20 @@ pub struct Recording {
     pub schema: KeySchema,
     /// The stream view type.
     pub view: StreamView,
+    /// Whether sequence numbers follow the date.
+    pub numbers_by_date: bool,
 }
 
 impl Recording {
     /// Extracts the settings of a stream.
-    pub fn of(stream: &ChangeStream) -> Rc<Self> {
+    pub fn of(stream: &ChangeStream, numbers_by_date: bool) -> Rc<Self> {
         Rc::new(Recording {
             stream: stream.id,
             table_id: stream.table,
             table: stream.table_name.clone(),
             schema: stream.schema.clone(),
             view: stream.view,
+            numbers_by_date,
         })
     }
 }

@@ -24,6 +24,9 @@ impl History {
             return;
         };
         self.roll(recording.stream, now);
+        if recording.numbers_by_date {
+            self.next = self.next.not_before(now);
+        }
         let image = |wanted: bool, row: &Option<replica::Row>| {
             let row = row.as_ref().filter(|_| wanted);
             row.map(|row| row.item().clone())
