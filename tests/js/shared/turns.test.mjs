@@ -109,7 +109,11 @@ simulate('while the store hangs, a write fails after one timeout, and stale read
   const write = tripsOf(() => assert.rejects(increment(first)));
   assert.ok((await tripsOf(() => first.doc.get({ Key: { pk: 1, sk: 1 } }))) <= 220);
   assert.ok((await write) <= 220, `${await write}`);
+  const rejected = await tripsOf(() => assert.rejects(increment(first), { name: 'ServiceUnavailable' }));
+  assert.ok(rejected < 10, `${rejected}`);
   store.travelMs = () => TRIP_MS / 2;
+  await host.sleep(20_000);
+  await increment(first);
 });
 
 /** All that an engine shows of its state. */

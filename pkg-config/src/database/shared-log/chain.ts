@@ -36,9 +36,9 @@ export class Chain {
     return { link: linkOf(key, stored), value: this.encryption ? await this.encryption.decrypt(key, stored) : stored };
   }
 
-  /** The values are as they are stored: see {@link open}. */
-  readAfter(after: Link, last: string): ReturnType<ChainedStore['readAfter']> {
-    return this.reads.run(after.key, () => this.store.readAfter(after, last, this.headPrefix));
+  /** The values are as they are stored: see {@link open}. A read that begins a write counts as a hung write if it times out. */
+  readAfter(after: Link, last: string, beginsWrite: boolean): ReturnType<ChainedStore['readAfter']> {
+    return (beginsWrite ? this.writes : this.reads).run(after.key, () => this.store.readAfter(after, last, this.headPrefix));
   }
 
   /** Undefined if the key exists, or the condition fails. */

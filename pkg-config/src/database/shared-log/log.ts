@@ -158,7 +158,7 @@ export class SharedLog {
   /** Reads the log before a write executes. The calls that wait for this one fail with it, so a hung store costs them one timeout. */
   readAhead(): Promise<void> {
     this.#hasOtherWriters = false;
-    return this.#exclusive(() => this.#sync(1), true);
+    return this.#exclusive(() => this.#sync(1, true), true);
   }
 
   /** Reads the slots that were committed before the call. */
@@ -303,14 +303,14 @@ export class SharedLog {
     }
   }
 
-  async #sync(window: number): Promise<void> {
+  async #sync(window: number, beginsWrite = false): Promise<void> {
     const startedAt = currentMoment();
     const { position } = this;
     if (this.#rollback !== undefined) await this.#readRestored(this.#rollback.cause);
     else if (this.#slots === undefined) {
       if (await this.#findAnchor()) await this.#catchUp(LISTING_WINDOW);
     } else if (this.#link === undefined) await this.#catchUp(window);
-    if (this.#link !== undefined) await this.#follow();
+    if (this.#link !== undefined) await this.#follow(beginsWrite);
     this.#hasOtherWriters ||= position > 0 && this.position > position;
     this.confirmedAt = startedAt;
     this.#idleSince = currentMoment();
@@ -331,13 +331,14 @@ export class SharedLog {
   }
 
   /** Reads a chained store to its end. */
-  async #follow(): Promise<void> {
+  async #follow(beginsWrite: boolean): Promise<void> {
     const source = this.#slots!;
     for (let restarts = 0; restarts < READS_MAX; ) {
       const [startedAt, first] = [elapsedMs(), this.position + 1];
       const { listed, values } = await this.chain!.readAfter(
         this.#link!,
         source.keys.key('slot', this.position + FOLLOWED_MAX),
+        beginsWrite,
       );
       let newest = await this.#acceptHead(listed, startedAt);
       if (newest <= this.generation + 1) {
