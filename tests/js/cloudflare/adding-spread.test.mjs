@@ -44,3 +44,13 @@ test('a database that has split rejects such an option, and loses nothing', asyn
   await shop.deploy({ options: {} });
   assert.deepEqual(await shop.items(), ITEMS);
 });
+
+test('removing spread before the first split keeps the items and their index', async () => {
+  const shop = new Shop({ template: INDEXED, splitBytes: 100_000_000 });
+  await shop.put(IDS.slice(1));
+  await shop.untilAsleep();
+  await shop.deploy({ splitBytes: undefined });
+  await shop.put([0]);
+  await shop.untilAsleep();
+  assert.deepEqual([await shop.items(), await shop.items({ IndexName: 'ByGroup' })], [ITEMS, ITEMS]);
+});
