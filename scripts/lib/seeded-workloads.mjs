@@ -68,11 +68,11 @@ const WORKLOADS = [
     command: (FIRST_SEED, KV_SEEDS) => [{ FIRST_SEED, KV_SEEDS }, ['node', 'tests/js/kv/model.test.mjs']],
     failed: /\bseed (\d+), round/g,
   },
-  {
-    name: 'migration-model',
-    command: (FIRST_SEED, SEEDS) => [{ FIRST_SEED, SEEDS }, ['node', 'tests/js/cloudflare/migration.test.mjs']],
+  ...['migration', 'kept-engine'].map((name) => ({
+    name: `${name}-model`,
+    command: (FIRST_SEED, SEEDS) => [{ FIRST_SEED, SEEDS }, ['node', `tests/js/cloudflare/${name}.test.mjs`]],
     failed: /^not ok .*\bseed (\d+)/gm,
-  },
+  })),
   ...models,
 ];
 

@@ -36,6 +36,7 @@
 //! | `suspended` | the reads and messages that are waiting for stored rows |
 //! | `paging` | delivery that waits for stored rows; the cluster's part in a checkpoint |
 //! | `in_place` | rows that another instance has committed |
+//! | `restart` | continuing a cluster that its host has kept |
 //! | `fill` | the catalog changes of a restore from an archive |
 //! | `local` | the cluster as the local storage of a shard |
 //! | `deliver` | message dispatch; starting and stopping actors |
@@ -58,6 +59,7 @@ mod inspect;
 pub mod local;
 mod message;
 pub mod paging;
+mod restart;
 mod restore;
 mod router;
 mod runtime;
@@ -87,6 +89,7 @@ pub use inspect::watch::WatchUpdate;
 pub use message::{
     ActorId, Ballot, IndexPosition, PartitionId, PropagatorId, ReplicaId, SequenceNumber, ShardChainId, Ticket,
 };
+pub use restart::restart_at;
 pub use restore::{RestoreError, RowWrite, TableBuilder};
 pub use router::Completion;
 pub use runtime::ExpiryFilter;

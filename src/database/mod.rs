@@ -16,10 +16,12 @@
 //! | `progress` | the stored progress of a cleanup |
 //! | `restore` | the steps of a restore from an archive |
 //! | `shared` | what the host of a shared store decides itself |
+//! | `detach` | keeping a database in memory between two openings |
 //! | `outbox` | the invariants of all actions |
 
 mod buffer;
 mod debt;
+mod detach;
 mod maintenance;
 mod merger;
 mod outbox;
@@ -119,6 +121,7 @@ impl Database {
             self.fallback = Fallback::new(&self.region, revision);
         }
         let writer = Writer::new(options, &self.region, &self.journal, revision);
+        self.journal.handover = None;
         self.region.executor.gate.failed_flushes = writer.maintenance.earlier_failures();
         if options.ownership == Ownership::Fenced {
             self.journal.inventory.retain_merge_output();

@@ -109,7 +109,7 @@ pub(super) struct Space {
     plain: u64,
     catalog: u64,
     /// The flushed size of the overlays.
-    rows: u64,
+    pub rows: u64,
     /// The journal after the current root, before compression.
     journal: u64,
     /// The part of it that compression has saved.

@@ -78,7 +78,7 @@ pub(super) struct Writer {
     /// The last batch that was recovered.
     opened_batch: u64,
     /// Whether this epoch has a batch.
-    has_batch: bool,
+    pub has_batch: bool,
     commit: Option<Commit>,
     /// The next commit, once anything waits for it.
     next: Option<Id>,
@@ -115,7 +115,7 @@ impl Writer {
             taken: opened,
             stored: opened,
             opened_batch: options.batch,
-            has_batch: false,
+            has_batch: journal.handover.is_some_and(|handover| handover.has_batch),
             commit: None,
             next: None,
             urgent: None,

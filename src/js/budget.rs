@@ -24,6 +24,8 @@ extern "C" {
     #[wasm_bindgen(is_type_of = JsValue::is_object)]
     pub type BudgetHost;
 
+    #[wasm_bindgen(method, js_name = freeOrphan)]
+    pub fn free_orphan(this: &BudgetHost) -> bool;
     #[wasm_bindgen(method)]
     pub fn unload(this: &BudgetHost) -> bool;
     #[wasm_bindgen(method)]

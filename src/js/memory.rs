@@ -143,11 +143,15 @@ impl Memory {
         RELIEVED.set(heap::live().saturating_sub(STEP_BYTES / 2));
     }
 
-    /// Evicts from the caches down to `floor`, and then unloads idle databases. Returns whether that has reached the goal.
+    /// Frees the engines that have no owner, evicts from the caches down to `floor`, and then unloads idle databases.
+    /// Returns whether that has reached the goal.
     #[cold]
     #[inline(never)]
     fn evict_to(&self, goal: u64, floor: u64) -> bool {
         while heap::live() > goal {
+            if self.host.as_ref().is_some_and(BudgetHost::free_orphan) {
+                continue;
+            }
             if !budget::evict(heap::live() - goal, floor) && !self.host.as_ref().is_some_and(BudgetHost::unload) {
                 return false;
             }

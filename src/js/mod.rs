@@ -8,6 +8,8 @@ mod budget;
 #[cfg(feature = "simulation")]
 mod cluster;
 pub mod database;
+#[cfg(feature = "metrics")]
+mod detach;
 mod diagnosis;
 pub mod engine;
 #[cfg(feature = "simulation")]

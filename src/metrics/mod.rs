@@ -124,6 +124,15 @@ impl Metrics {
         }
     }
 
+    /// Forgets everything before `now`.
+    pub fn restart(&mut self, now: Time) {
+        let mut previous = std::mem::take(self);
+        self.calendar = previous.calendar;
+        if let Some((_, catalog)) = previous.catalogs.pop_back() {
+            self.publish(&catalog, now);
+        }
+    }
+
     /// The counts of a table or an index in the minute of `now`.
     #[inline]
     pub fn of(&mut self, table: &Table, place: TableOrIndex, now: Time) -> &mut Place {

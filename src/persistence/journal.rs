@@ -48,6 +48,8 @@ pub struct Journal {
     pub catalogue_bytes: usize,
     /// The bytes that compression has saved in the batches that were replayed.
     pub saved_bytes: u64,
+    /// Set between two writers of one epoch.
+    pub handover: Option<Handover>,
     pub(super) extensions: Rc<Extensions>,
     pub(super) region: Option<RegionRecord>,
     /// The catalogue version of the last batch.
@@ -72,6 +74,15 @@ pub struct Journal {
     pub(super) versions: StoredVersions,
     /// The time of recovery, if the clock was behind the stored PITR history and no batch records that yet.
     pub(super) set_back: Option<Time>,
+}
+
+/// What a writer leaves to the next one of its epoch.
+#[derive(Clone, Copy, Debug)]
+pub struct Handover {
+    /// Whether the epoch has a batch. Only its first one fences earlier epochs.
+    pub has_batch: bool,
+    /// Saves the pass over all changed rows in [`Journal::unflushed_bytes`].
+    pub unflushed_bytes: u64,
 }
 
 /// A persisted table or backup. A backup's rows are stored like a table's.
@@ -123,6 +134,9 @@ impl Journal {
 
     /// The estimated size of the runs that a checkpoint would flush.
     pub fn unflushed_bytes(&self) -> u64 {
+        if let Some(handover) = self.handover {
+            return handover.unflushed_bytes;
+        }
         let tables = self.tables.values();
         tables
             .map(|stored| flushed_overlay_bytes(&stored.table, &stored.rows))

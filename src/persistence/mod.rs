@@ -34,7 +34,7 @@ pub use checkpoint::{Checkpoint, CheckpointOptions, CheckpointStep, FlushedTree,
 pub use dedup::DedupCache;
 pub use fallback::Fallback;
 pub use inventory::Inventory;
-pub use journal::Journal;
+pub use journal::{Handover, Journal};
 pub use recovery::Replay;
 pub use sequencer::{Batch, BatchSequencer};
 pub use subscriptions::{SubscriptionKey, Subscriptions};

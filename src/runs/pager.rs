@@ -176,6 +176,11 @@ impl Pager {
         self.stats.get()
     }
 
+    /// Sets the counters to zero.
+    pub fn reset_stats(&self) {
+        self.stats.take();
+    }
+
     /// Enables direct reads, and sets [`Pager::is_local`]. Only the first call has an effect.
     pub fn set_direct_reader(&self, reader: DirectReader, is_local: bool) {
         if self.direct.set(reader).is_ok() {

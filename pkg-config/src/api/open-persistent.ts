@@ -32,7 +32,7 @@ import { borrow, isInUse, release, share, withShared } from '../database/owner/s
 import { type StorageEvent, StorageEvents } from '../database/owner/storage-events.js';
 import { warnOfTornTail } from '../database/owner/torn-tail.js';
 import { isStorageAdapter, type SharedStorage, type StorageAdapter } from '../database/storage/adapter.js';
-import type { EncryptedStorage, MasterKey, Survey } from '../database/storage/encryption/encrypted-storage.js';
+import type { CipherSession, EncryptedStorage, MasterKey, Survey } from '../database/storage/encryption/encrypted-storage.js';
 import { cipherKey, isTombstone, sharedMarkerKey } from '../database/storage/keys.js';
 import { ReadDeadline } from '../database/storage/read-deadline.js';
 import { relocked } from '../database/storage/revocable-lock.js';
@@ -586,15 +586,17 @@ async function fromStorage(
     const { encryptionKey } = settings;
     const keys = [tabKeys?.encryptionKey, tabKeys?.formerKey, ...masterKeys(settings)].filter((key) => key !== undefined);
     const format = formatOf(module);
-    const guard = !isCore && !isPageBuild && settings.archive && adapter instanceof GuardedStorage ? adapter : undefined;
-    if (!isCore && guard) guard.journalAfter = await (await importArchive()).supersededKey(guard, settings.name);
+    const guard = !isCore && !isPageBuild && adapter instanceof GuardedStorage ? adapter : undefined;
+    const continued = guard?.continued;
+    if (!isCore && guard && settings.archive && !continued)
+      guard.journalAfter = await (await importArchive()).supersededKey(guard, settings.name);
     const surveyed = encryptionKey && (await survey(format, given, settings.name));
     const options = () => storedEngineOptions(settings);
     if ((isCore || settings.version !== undefined) && surveyed?.liveKeys.length)
       await checkBeforeEncrypting(format, given, settings, options);
-    const encryption = surveyed && (await encrypted(settings.name, keys, given, surveyed));
+    const encryption = surveyed && (await encrypted(settings.name, keys, given, surveyed, continued?.cipherSession));
     storage = encryption ?? given;
-    const found = await recover(format, storage, settings.name, options, settings);
+    const found = continued ?? (await recover(format, storage, settings.name, options, settings));
     if (!isCore && guard) guard.journalAfter = undefined;
     if (!settings.mayBeReplica) checkReplica(found.engine, settings.replica?.user);
     // The data key that was just read is gone, so whatever this owner wrote would be unreadable.
@@ -679,9 +681,10 @@ async function encrypted(
   keys: readonly MasterKey[],
   storage: StorageAdapter,
   surveyed: Survey,
+  session?: CipherSession,
 ): Promise<EncryptedStorage> {
   const { EncryptedStorage } = await lazyModule('encryption');
-  return share(await EncryptedStorage.open(storage, name, keys, surveyed, () => release(storage))) as EncryptedStorage;
+  return share(await EncryptedStorage.open(storage, name, keys, surveyed, () => release(storage), session)) as EncryptedStorage;
 }
 
 /** `storage` is `adapter` with its deadline and encryption. */

@@ -85,9 +85,19 @@ impl Consumers {
 
     /// Starts a sweep in each partition that has expired items. Returns the time of the next sweep.
     pub fn expedite_sweeps(&mut self, out: &mut Runtime) -> Option<Time> {
-        out.cancel_maintenance_timers_of(&|actor| matches!(actor, ActorId::Sweeper(_)));
+        self.cancel_sweeps(out);
         let sweepers = self.sweepers.iter_mut();
         sweepers.filter_map(|sweeper| sweeper.expedite(out)).min()
+    }
+
+    /// Cancels the timers of all sweepers. The caller has to replace them.
+    pub fn cancel_sweeps(&self, out: &mut Runtime) {
+        out.cancel_maintenance_timers_of(&|actor| matches!(actor, ActorId::Sweeper(_)));
+    }
+
+    /// Replaces them with timers for the next regular sweeps.
+    pub fn schedule_sweeps(&mut self, out: &mut Runtime) {
+        self.sweepers.iter_mut().for_each(|sweeper| sweeper.reschedule(out));
     }
 
     /// A second before which no row of a table expires, as far as its sweepers have read the log. `None` if they cannot tell.

@@ -24,6 +24,8 @@ export interface Host {
   readonly memoryBytes: number | undefined;
   /** Set by a host that replaces engines, so that their jobs outlive them. */
   readonly jobs?: Jobs;
+  /** The ID of a Durable Object whose next instance may continue with the engine of this one. */
+  readonly keepsEngineFor?: string | undefined;
   /** Called between the slices of a long opening. It resolves when the host has renewed its CPU limit. */
   readonly endSlice?: () => Promise<void>;
   /** If it is set, other long work does not yield. */

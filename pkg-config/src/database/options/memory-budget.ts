@@ -5,6 +5,8 @@ import type { Host, Pauses } from './host.js';
 
 /** An engine calls it in the middle of a request. */
 export interface BudgetHost {
+  /** Frees an engine whose owner is gone. Returns false if there is none. */
+  freeOrphan(): boolean;
   /** Frees an engine that can be reloaded, never the calling one. Returns false if there is none. */
   unload(): boolean;
   /** Has databases free about so many bytes after the current call. It `isUrgent` if a write waits for them. */
@@ -12,6 +14,12 @@ export interface BudgetHost {
   /** Whether the last urgent flush has found anything. Undefined if one database must not start the I/O of another. */
   isFlushing(): boolean | undefined;
   now(): number;
+}
+
+/** A host that can reload its engines. */
+interface Unloader extends Pick<BudgetHost, 'freeOrphan'> {
+  /** See {@link BudgetHost.unload}. */
+  evict(): boolean;
 }
 
 /** A stored database. */
@@ -27,7 +35,7 @@ const GAP_MS_MAX = 250;
 /** The one that was relieved longest ago comes first. */
 const tenants = new Set<WeakRef<Tenant>>();
 let collected: FinalizationRegistry<WeakRef<Tenant>> | undefined;
-let unload = (): boolean => false;
+let unloader: Unloader | undefined;
 let demand: { bytes: number; isUrgent: boolean } | undefined;
 let isFlushing = false;
 let lastRetryAt = 0;
@@ -44,9 +52,8 @@ export function addTenant(tenant: Tenant): void {
   tenants.add(ref);
 }
 
-/** For a host that can reload its engines: see {@link BudgetHost.unload}. */
-export function setUnloader(unloader: () => boolean): void {
-  unload = unloader;
+export function setUnloader(host: Unloader): void {
+  unloader = host;
 }
 
 function relieveTenants(bytes: number, isUrgent: boolean): void {
@@ -75,7 +82,8 @@ function flush(bytes: number, isUrgent: boolean): void {
 }
 
 export const budgetHost = ({ isRequestScoped }: Host): BudgetHost => ({
-  unload: () => unload(),
+  freeOrphan: () => unloader?.freeOrphan() === true,
+  unload: () => unloader?.evict() === true,
   flush: isRequestScoped ? () => {} : flush,
   isFlushing: () => (isRequestScoped ? undefined : isFlushing),
   now: elapsedMs,

@@ -21,16 +21,21 @@ interface Batch {
   readonly bytes: Uint8Array;
 }
 
-export class Journal {
+/** The part of a journal that the next opening takes over if it continues the epoch. */
+export interface JournalTail {
   /** The keys that may be stored, so that garbage collection needs no listing. */
-  readonly keys = new Set<string>();
+  readonly keys: Set<string>;
+  /** The value to append to. */
+  value?: { readonly key: string; readonly header: Uint8Array; bytes: number } | undefined;
+}
+
+export class Journal {
+  readonly keys: JournalTail['keys'];
   /** The last batch that this owner has stored, or -1. */
   lastBatch = -1;
   readonly direct: DirectAppends | undefined;
   /** The batches that are not known to be stored. */
   #unstored: Batch[] = [];
-  /** The value to append to. */
-  #value: { readonly key: string; readonly header: Uint8Array; bytes: number } | undefined;
   /** Part of each key, so that a retry never meets the remains of a failed write. */
   #attempt = 0;
   #checkpointed = 0;
@@ -41,7 +46,9 @@ export class Journal {
     private readonly fencing: Fencing,
     /** The length of the header before the first batch of a value. */
     private readonly headerBytes: number,
+    readonly tail: JournalTail = { keys: new Set() },
   ) {
+    this.keys = tail.keys;
     if (!isPageBuild) this.direct = directAppendsOf(storage);
   }
 
@@ -81,7 +88,7 @@ export class Journal {
   }
 
   #endValue(): void {
-    this.#value = undefined;
+    this.tail.value = undefined;
     this.#attempt += 1;
   }
 
@@ -91,14 +98,14 @@ export class Journal {
 
   /** Whether a batch can be appended to the current value. */
   #fits({ bytes }: Batch): boolean {
-    const value = this.#value;
+    const value = this.tail.value;
     // The header has the format, and a batch may need a later one than those before it.
     if (!value?.header.every((byte, at) => byte === bytes[at])) return false;
     return value.bytes + bytes.length <= (this.storage.maxAppendedBytes ?? this.#bytesMax);
   }
 
   #append({ bytes }: Batch): Promise<void> | undefined {
-    const value = this.#value!;
+    const value = this.tail.value!;
     value.bytes += bytes.length - this.headerBytes;
     return (this.direct ?? this.storage).append!(value.key, bytes.subarray(this.headerBytes));
   }
@@ -106,7 +113,7 @@ export class Journal {
   #put(batch: Batch): Promise<void> | undefined {
     const { storage } = this;
     const { number, bytes } = batch;
-    this.#value = undefined;
+    this.tail.value = undefined;
     if (bytes.length > (storage.journalPartBytes ?? Number.POSITIVE_INFINITY)) return this.#putAll([batch]);
     const key = this.#key(number);
     for (const part of partsOf(storage, key, bytes)) this.keys.add(part.key);
@@ -114,7 +121,7 @@ export class Journal {
     const grows = !this.fencing.isNeeded && storage.append !== undefined && number > this.#checkpointed;
     if (bytes.length > this.#bytesMax) return this.#putParts(key, bytes);
     if (!grows) return storage.put(key, bytes);
-    this.#value = { key, header: bytes.slice(0, this.headerBytes), bytes: bytes.length };
+    this.tail.value = { key, header: bytes.slice(0, this.headerBytes), bytes: bytes.length };
     return (this.direct ?? storage).append!(key, bytes);
   }
 

@@ -64,13 +64,13 @@ export class OwnerLog implements CommitLog {
     private readonly format: StoredFormat<unknown>,
     private readonly storage: JournalStorage,
     private readonly database: string,
-    private readonly opened: Opened,
+    readonly opened: Opened,
     reservedBytes: number,
   ) {
     this.#reserve = new Reserve(storage, database, reservedBytes);
     this.fencing = new Fencing(format, storage, database, opened);
     this.segments = new Segments(storage, database);
-    this.#journal = new Journal(storage, database, this.fencing, format.valueHeaderBytes());
+    this.#journal = new Journal(storage, database, this.fencing, format.valueHeaderBytes(), opened.journalTail);
   }
 
   get journal(): Journal {

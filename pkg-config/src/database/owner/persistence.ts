@@ -261,6 +261,11 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     return this.#log.observer;
   }
 
+  /** What it was opened with, for a successor in the same epoch. */
+  get opened(): Opened {
+    return { ...this.#log.opened, journalTail: this.#log.journal.tail };
+  }
+
   /** For the archive. */
   observedLog(): ObservedLog {
     return isCore ? (undefined as never) : observedLog(this.#log, this.#driver);

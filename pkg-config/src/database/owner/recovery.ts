@@ -35,6 +35,7 @@ import {
 } from '../storage/keys.js';
 import { getValue, getWhole, storedKeys } from '../storage/values.js';
 import { completeDeletion } from './deletion.js';
+import type { JournalTail } from './journal.js';
 import { rejectLostRoot } from './lost-root.js';
 import { Segments } from './segments.js';
 import { type TornTail, tornTailOf } from './torn-tail.js';
@@ -91,6 +92,8 @@ export interface Found<Engine> {
   readonly keys: ReadonlySet<string>;
   /** Whether a root fence has overridden a newer root. */
   readonly hasFencedRoot?: boolean;
+  /** Set if nothing was recovered, because the previous owner's engine continues in its epoch. */
+  readonly journalTail?: JournalTail;
   /** Why newer checkpoints cannot be read. */
   readonly refused: readonly StorageError[];
 }

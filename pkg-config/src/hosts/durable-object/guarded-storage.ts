@@ -27,6 +27,8 @@ import {
   type Removals,
   watchedRemovals,
 } from './durable-object.js';
+import { Fingerprint } from './fingerprint.js';
+import type { Continued } from './kept-engine.js';
 import type { Lease } from './lease.js';
 import { type ObjectPauses, pausesOf } from './pauses.js';
 import { registry } from './registry.js';
@@ -61,6 +63,9 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
   readonly writes: WriteDeadline;
   /** While it is set, listings of the journal start after this key. */
   journalAfter: string | undefined;
+  readonly fingerprint: Fingerprint;
+  /** Set if the load has taken the engine of an earlier instance. */
+  continued: Continued | undefined;
   /** Closing ends the reads of data. The checks of {@link isIntact} outlive the engine. */
   readonly #reads: ReadDeadline;
   readonly #checks: ReadDeadline;
@@ -95,6 +100,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
     this.maxValueBytes = storage.maxValueBytes;
     this.maxAppendedBytes = storage.maxAppendedBytes;
     this.database = settings.name;
+    this.fingerprint = new Fingerprint(settings.name);
     this.#reads = new ReadDeadline(settings);
     this.#checks = new ReadDeadline(settings);
     this.#reads.isImmediate = this.#checks.isImmediate = () => hasImmediateReads(storage);
@@ -108,6 +114,13 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
   /** Gives the lease the stored id, if there is one. */
   async readId(): Promise<void> {
     this.lease.objectId = (await this.get(this.#idKey))?.join();
+  }
+
+  /** Lets the journal append to the value that the earlier instance has left open. */
+  async continueWith(continued: Continued): Promise<void> {
+    this.continued = continued;
+    const key = continued.journalTail?.value?.key;
+    if (key !== undefined) this.#growing.begin(key, [(await this.get(key)) ?? NOTHING]);
   }
 
   /** Nothing is removed while it stays the same. NaN, which equals nothing, if that is not known. */
@@ -145,6 +158,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
     await registry.admitRead(this.lease, this.#pauses);
     if (listed !== undefined) return this.#run(async () => listed);
     const value = await this.#run(() => this.#read(key));
+    if (this.lease.isLoading) this.fingerprint.noteRead(key, value);
     this.lease.readBytes += value?.length ?? 0;
     if (this.#slice !== undefined) this.#slice.bytes += value?.length ?? 0;
     if (value !== undefined && key === cipherKey(this.database)) this.#noteFound(key, value);
@@ -162,7 +176,12 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
   async list(prefix: string): Promise<string[]> {
     const keepsValues = this.lease.isLoading && prefix === journalPrefix(this.database);
     const after = keepsValues ? this.journalAfter : undefined;
-    const list = () => listWithValues(this.storage, prefix, (values) => keepsValues && this.#keep(values), after);
+    const visit = (values: ReadonlyMap<string, unknown>): void => {
+      if (!this.lease.isLoading) return;
+      for (const [key, value] of values) if (value instanceof Uint8Array) this.fingerprint.noteRead(key, value);
+      if (keepsValues) this.#keep(values);
+    };
+    const list = () => listWithValues(this.storage, prefix, visit, after);
     const keys = await this.#run(() => this.#reads.run(prefix, list));
     const newest = keys.at(-1);
     if (newest !== undefined && !this.#hasWritten && !this.#isReserve(newest))
@@ -265,6 +284,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
   #append(key: string, bytes: Uint8Array): Promise<void> | undefined {
     const value = this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [bytes]);
     if (isCore || value.length > this.maxAppendedBytes || !this.#canWriteNow) return this.#write(key, value);
+    this.fingerprint.noteWrite(key, value);
     const written = this.writes.runDirect(key, () => putNow(this.storage, key, value));
     const note = (): undefined => {
       this.#witnesses = [witnessOf(key, value)];
@@ -288,6 +308,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
       this.#storingId ??= this.#storeId();
       await this.#storingId;
     }
+    this.fingerprint.noteWrite(key, value);
     const witness = this.#witness(key, value);
     const isConfirmed = this.isIntactNow();
     const checked = isConfirmed ? this.#witnesses : await this.#check();
@@ -328,6 +349,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
     const kept = this.#witnesses.filter(({ key }) => !keys.has(key));
     const needsId = this.lease.objectId !== undefined && kept.length === 0;
     if (kept.length < this.#witnesses.length) this.#witnesses = needsId ? [...kept, witnessOf(this.#idKey, NOTHING)] : kept;
+    for (const { key, value } of operations) if (value !== undefined) this.fingerprint.noteWrite(key, value);
     await this.#run(() => this.#batch(operations));
     const last = operations.findLast(({ value }) => value !== undefined);
     // A deletion that is rolled back loses nothing.
@@ -366,6 +388,9 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
     let result: Result;
     try {
       result = await operation();
+    } catch (error) {
+      this.fingerprint.isValid = false;
+      throw error;
     } finally {
       lease.operations -= 1;
       this.#pauses.calls += 1;

@@ -6,6 +6,7 @@ import { isTrap } from '../../base/errors.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
 import type { DirectSource, StoredEngine } from '../../database/engine/stored-format.js';
+import type { Handover } from './kept-engine.js';
 
 /** An object in wasm memory, as wasm-bindgen generates it. */
 export interface Handle {
@@ -59,8 +60,8 @@ export class Lease {
   objectId: string | undefined;
   /** Calls into wasm that are on the stack. */
   depth = 0;
-  /** Set only while its owner calls the engine, because it refers to that owner. */
-  directSource: DirectSource | undefined;
+  /** The engine reads through it. The source is set only while its owner calls the engine, because it refers to that owner. */
+  direct: { source?: DirectSource | undefined } = {};
   /** Storage operations in flight. */
   operations = 0;
   readBytes = 0;
@@ -71,6 +72,10 @@ export class Lease {
   /** Set on revocation if the engine was loaded, and had stored everything. */
   wasSaved = false;
   summary: Summary | undefined;
+  /** Set if the next instance of its object may take the engine. */
+  handover: Handover | undefined;
+  /** Set if its owner is gone, and so needs no summary. */
+  isOrphan = false;
   /** Undefined while the database is loading. */
   #engine: (Engine & StoredEngine) | undefined;
   #savedRevision: number | undefined;
@@ -137,13 +142,27 @@ export class Lease {
     return waiters + unfinished + this.operations === 0 && this.handles.size === 1 && this.#isSaved;
   }
 
+  /** Whether the engine is worth keeping for the next instance of its object. */
+  get isKept(): boolean {
+    return this.handover?.fingerprint.isValid === true && this.depth === 0 && this.isIdle;
+  }
+
+  /** Gives up a {@link isKept | kept} engine, which {@link revoke} then does not free. */
+  passTo(successor: Lease): Handle {
+    const [engine] = this.handles;
+    this.#engine = this.handover = undefined;
+    this.handles.clear();
+    successor.direct = this.direct;
+    return engine!;
+  }
+
   /** Frees the engine and its jobs. It may be repeated after a termination. */
   revoke(): void {
     const handles = [...this.handles];
     this.wasSaved = this.#isSaved;
-    if (this.terms.isEvictable) this.summary = this.#inspect(summarize) ?? this.summary;
+    if (this.terms.isEvictable && !this.isOrphan) this.summary = this.#inspect(summarize) ?? this.summary;
     this.isRevoked = true;
-    this.#engine = this.directSource = undefined;
+    this.#engine = this.direct.source = this.handover = undefined;
     this.handles.clear();
     this.releaseInstance?.();
     if (this.#hasTrapped || this.terms.module.termination?.isInterrupted) return;

@@ -58,13 +58,14 @@ function leasedMethod(name: PropertyKey): Method {
       if (CLEANUP.has(name)) return undefined;
       throw error;
     }
-    const outer = lease.directSource;
-    lease.directSource = this[SOURCE];
+    const { direct } = lease;
+    const outer = direct.source;
+    direct.source = this[SOURCE];
     try {
       const result = enter(lease, () => (handle[name] as Method)(...args), atMs);
       return isHandle(result) && !FORKS.has(name) ? track(result, lease, revoked) : result;
     } finally {
-      lease.directSource = outer;
+      direct.source = outer;
       if (handle.__wbg_ptr === 0) lease.handles.delete(handle);
     }
   };
@@ -72,10 +73,10 @@ function leasedMethod(name: PropertyKey): Method {
 
 /** Wasm memory must not keep an object alive. So the engine gets a stand-in, which works only during its owner's calls. */
 function setDirectSource(this: Leased, source: DirectSource): void {
-  const lease = this[LEASE];
+  const { direct } = this[LEASE];
   const standIn: DirectSource = {
     isLocal: source.isLocal,
-    readInto: (...read) => lease.directSource?.readInto(...read) === true,
+    readInto: (...read) => direct.source?.readInto(...read) === true,
   };
   this[SOURCE] = source;
   leasedMethod('setDirectSource').call(this, standIn);
@@ -98,7 +99,8 @@ function leasedPrototype(prototype: object): object {
   return Object.create(prototype, members);
 }
 
-function track(handle: Handle, lease: Lease, revoked: () => Error): Handle {
+/** Adds a handle to a lease, and returns its stand-in. */
+export function track(handle: Handle, lease: Lease, revoked: () => Error): Handle {
   const prototype = Object.getPrototypeOf(handle);
   if (!leasedPrototypes.has(prototype)) leasedPrototypes.set(prototype, leasedPrototype(prototype));
   lease.handles.add(handle);

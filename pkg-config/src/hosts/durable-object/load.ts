@@ -1,4 +1,5 @@
 // Loads a database from a Durable Object's storage, under a lease of the registry.
+import { isCore } from '../../base/edition.js';
 import { type EngineModule, engineModule } from '../../database/engine/engine.js';
 import type { Settings } from '../../database/options/options.js';
 import type { StoredDatabase } from '../../database/owner/local-database.js';
@@ -7,6 +8,7 @@ import type { StorageAdapter } from '../../database/storage/adapter.js';
 import { WriteDeadline } from '../../database/storage/write-deadline.js';
 import { type DurableObjectStorage, hostStorageOf } from './durable-object.js';
 import { GuardedStorage } from './guarded-storage.js';
+import { handoverOf, identityOf, takeKeptEngine } from './kept-engine.js';
 import { type Lease, Workload } from './lease.js';
 import { leasedModule, unleased } from './leased-module.js';
 import { withPauses } from './pauses.js';
@@ -57,11 +59,14 @@ export async function load(
     registry.bind(lease, guard);
     try {
       await guard.readId();
+      const identity = isCore ? undefined : identityOf(settings);
+      if (!isCore && identity !== undefined) await takeKeptEngine(identity, lease, guard, revoked);
       await registry.revokePredecessors(lease);
       const module = leasedModule(lease, registry.memoryOptions(settings.memoryLimitBytes), revoked);
       const local = await open(module, withPauses(settings, hostStorageOf(storage)), guard);
       if (lease.isRevoked) throw new EvictedError();
       lease.markSaved(unleased(local.engine));
+      if (!isCore && identity !== undefined) lease.handover = handoverOf(identity, guard, local);
       return { ...local, module: lease.terms.module, lease, guard };
     } catch (error) {
       await guard.close();

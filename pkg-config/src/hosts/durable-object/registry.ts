@@ -27,19 +27,24 @@ const LOAD_STALLED_MS = 1_000;
 /** Objects cannot wait for each other's promises, so they poll. */
 const POLL_MS = 10;
 
+/** The budget counts only wasm memory, and each kept engine also has up to about 20 KB in JavaScript. */
+const ORPHANS_MAX = 500;
+
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => hostTimeout(resolve, ms));
 
 class Registry {
   readonly #leases = new Set<Lease>();
   /** Those that may still be loading, the oldest first. */
   readonly #loading = new Set<Lease>();
+  /** Those that are kept although their owners were collected, the oldest first. */
+  readonly #orphans = new Set<Lease>();
   /** Frees what cannot be evicted once its owner is collected. Older compatibility dates have no finalizers. */
   readonly #finalizers =
-    typeof FinalizationRegistry === 'function' ? new FinalizationRegistry<Lease>((lease) => this.#collect(lease)) : undefined;
+    typeof FinalizationRegistry === 'function' ? new FinalizationRegistry<Lease>((lease) => this.collect(lease)) : undefined;
 
   /** Registers a database that is about to be loaded. */
   grant(terms: LeaseTerms): Lease {
-    setUnloader(evict);
+    setUnloader(this);
     this.sweep();
     // A trap has replaced the wasm instance.
     this.revokeIdle((module) => module !== terms.module);
@@ -70,9 +75,19 @@ class Registry {
     return lease.isRevoked;
   }
 
-  #collect(lease: Lease): void {
+  /** Called when the owner of a lease has been collected. */
+  collect(lease: Lease): void {
+    lease.isOrphan = true;
     this.#sweepOne(lease);
-    this.revoke(lease);
+    if (!lease.isKept) this.revoke(lease);
+    else if (this.#orphans.add(lease).size > ORPHANS_MAX) this.freeOrphan();
+  }
+
+  /** Called by the memory budget, before it takes anything from a living database. Returns false if there is none. */
+  freeOrphan(): boolean {
+    const [oldest] = this.#orphans;
+    if (oldest !== undefined) this.revoke(oldest);
+    return oldest !== undefined;
   }
 
   /** Frees the idle engines in some wasm instances. */
@@ -110,12 +125,13 @@ class Registry {
     return [...this.#loading].filter((other) => other === lease || other.usedAtMs > stalledAtMs);
   }
 
-  /** Revokes a lease when `owner` is collected. */
+  /** Calls {@link collect} when `owner` is collected. */
   bind(lease: Lease, owner: object): void {
     this.#finalizers?.register(owner, lease, lease);
   }
 
   revoke(lease: Lease): void {
+    this.#orphans.delete(lease);
     if (!this.#leases.has(lease)) return;
     lease.revoke();
     this.#leases.delete(lease);
@@ -137,12 +153,17 @@ class Registry {
     return victim !== undefined;
   }
 
-  /** Frees the engines that earlier instances of the same object have left behind. */
-  async revokePredecessors(successor: Lease): Promise<void> {
+  /** The leases that earlier instances of the same object have left behind. */
+  predecessorsOf(successor: Lease): Lease[] {
     const { objectId } = successor;
-    if (objectId === undefined) return;
-    for (const lease of [...this.#leases]) {
-      if (lease === successor || lease.objectId !== objectId) continue;
+    return objectId === undefined
+      ? []
+      : [...this.#leases].filter((lease) => lease !== successor && lease.objectId === objectId);
+  }
+
+  /** Frees their engines. */
+  async revokePredecessors(successor: Lease): Promise<void> {
+    for (const lease of this.predecessorsOf(successor)) {
       // A copy of an object's storage has the same id. Its source may be alive, and then it is about to store its writes.
       if (lease.hasUnstoredWrites && !(await staysSilent(lease))) continue;
       this.revoke(lease);
@@ -162,5 +183,3 @@ async function staysSilent(lease: Lease): Promise<boolean> {
 }
 
 export const registry = /* @__PURE__ */ new Registry();
-
-const evict = (): boolean => registry.evict();

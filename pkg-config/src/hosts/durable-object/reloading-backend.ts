@@ -206,6 +206,8 @@ export class ReloadingBackend extends SwitchingBackend {
     run: (session: Session, progress?: CompactionProgress) => Result,
     onProgress?: (value: never) => void,
   ): Result {
+    // Injected faults end with the instance.
+    if (this.#loaded !== undefined && /^(cluster|faults)\./.test(name)) this.#loaded.lease.handover = undefined;
     if (!isCore && isWorkerd && name === 'database.verify') {
       const checkStorage = () => this.#source.whenReady(() => {});
       return super.control(name, args, withLimitedRestarts(run, checkStorage)) as Result;

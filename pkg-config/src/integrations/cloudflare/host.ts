@@ -226,7 +226,11 @@ export class ObjectHost {
     this.#waker = waker;
     const settingsFrom = (given: ObjectOptions): Settings => {
       const checked = objectSettings(given, this.#storage, spread !== undefined);
-      const settings = { ...checked, host: { ...checked.host, jobs: waker.jobs, endSlice: () => this.#longLoad.endSlice() } };
+      // A simulation must not depend on the isolate in which it wakes. A shard has state outside its engine.
+      const mayKeep = (given.seed ?? given.cluster ?? spread) === undefined && checked.clock === 'real';
+      const keepsEngineFor = mayKeep ? String(ctx.id) : undefined;
+      const host = { ...checked.host, jobs: waker.jobs, endSlice: () => this.#longLoad.endSlice(), keepsEngineFor };
+      const settings = { ...checked, host };
       if (spread === undefined) return settings;
       const conflict = conflictOf(settings);
       if (conflict !== undefined) throw conflict;

@@ -334,6 +334,12 @@ impl Sweeper {
         self.deadline
     }
 
+    /// Replaces its cancelled timer with the one that a new sweeper would set.
+    pub(super) fn reschedule(&mut self, out: &mut Runtime) {
+        (self.deadline, self.backoff, self.deleted) = (None, Backoff::default(), 0);
+        self.arm_timer(out);
+    }
+
     /// Sends the leader deletions for the expired rows. Returns their number.
     fn sweep(&mut self, due: Vec<Due>, out: &mut Runtime) -> usize {
         let mut writes = Vec::new();

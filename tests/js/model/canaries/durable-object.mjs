@@ -35,6 +35,24 @@ export default {
     replace: "CANARY ? 'read' : $&",
     with: ['lostMessages'],
   },
+  'a kept engine continues only if the journal is unchanged': {
+    file: 'hosts/durable-object/kept-engine.js',
+    find: '!found.hasSameJournal(kept)',
+    replace: '!CANARY && $&',
+    with: ['keptEngines'],
+  },
+  'a kept engine continues only if the roots are unchanged': {
+    file: 'hosts/durable-object/kept-engine.js',
+    find: 'found.hasSameRoots(kept)',
+    replace: '(CANARY || $&)',
+    with: ['keptEngines'],
+  },
+  'a wake compares contents, not only keys and lengths': {
+    file: 'hosts/durable-object/fingerprint.js',
+    find: 'a.head[at] !== b.head[at]',
+    replace: '!CANARY && $&',
+    with: ['keptEngines'],
+  },
   'the alarm wakes a job that is due': {
     file: 'integrations/cloudflare/alarm-waker.js',
     find: 'waitMs === NEVER ?',

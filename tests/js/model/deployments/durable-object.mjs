@@ -5,6 +5,7 @@ import { capabilitiesOf } from '../config.mjs';
 import { host } from '../host.mjs';
 import { ObjectDeployment } from '../objects/object-deployment.mjs';
 import { PRODUCTS } from '../objects/template.mjs';
+import { Wakes } from '../objects/wakes.mjs';
 import { switches } from '../patches.mjs';
 import { clientOf } from '../steps.mjs';
 
@@ -20,11 +21,18 @@ export default class DurableObject extends ObjectDeployment {
     'freshReads',
   ];
   static features = { ...super.features, rollbacks: 0.6, history: 0 };
+  static scenarioCoverage = [...super.scenarioCoverage, 'continued engines'];
 
   steps = {
     ...this.steps,
+    ...new Wakes(this.world, this.root).steps,
     rollBack: { weight: 4, needs: 'rollbacks', run: (world, instance) => this.#rollBack(world, instance) },
   };
+
+  /** With a seed, every wake loads. */
+  open(instance, options) {
+    return super.open(instance, this.world.has.keptEngines ? { ...options, seed: undefined } : options);
+  }
 
   /** The network reorders the requests of a connection, so call order holds only for `this.db`. */
   withDatabase(_instance, use) {

@@ -50,6 +50,12 @@ export function warnOfPreviousKey(database: string, error: unknown): void {
   );
 }
 
+/** The frames of one value share a salt. An opening that appends to the value of an earlier one shares this object, so no nonce repeats. */
+export interface CipherSession {
+  readonly salt: Uint8Array;
+  nextNonce: number;
+}
+
 /** A storage in which all values of one database are encrypted. */
 export class EncryptedStorage implements StorageAdapter {
   readonly maxValueBytes?: number;
@@ -65,15 +71,14 @@ export class EncryptedStorage implements StorageAdapter {
   correct: ((name: string, ...value: Parameters<typeof correctValue>) => Promise<Uint8Array | undefined>) | undefined;
   /** The journal values whose lost salt has been reported. Readers that open the same storage repeatedly share it. */
   lostSalts = new Set<string>();
+  readonly session: CipherSession;
   readonly #storage: StorageAdapter;
   readonly #database: string;
   readonly #keys: KeyStore;
-  readonly #salt: Uint8Array;
   readonly #sessionCipher: Cipher;
   /** The ciphers of earlier sessions, by salt. A promise would end with the Worker request that created it. */
   readonly #ciphers = new Map<string, Cipher>();
   readonly #close: () => Promise<void>;
-  #nextNonce = 0;
   #isWhole: boolean;
   #stored: UnwrappedKey;
   #needsPreviousKey = false;
@@ -83,7 +88,7 @@ export class EncryptedStorage implements StorageAdapter {
     database: string,
     keys: KeyStore,
     stored: UnwrappedKey,
-    [salt, sessionCipher]: [Uint8Array, Cipher],
+    [session, sessionCipher]: [CipherSession, Cipher],
     close: () => Promise<void>,
   ) {
     this.#storage = storage;
@@ -91,7 +96,7 @@ export class EncryptedStorage implements StorageAdapter {
     this.#keys = keys;
     this.#stored = stored;
     this.#isWhole = stored.isWhole;
-    this.#salt = salt;
+    this.session = session;
     this.#sessionCipher = sessionCipher;
     this.#close = close;
     if (storage.maxValueBytes !== undefined) this.maxValueBytes = storage.maxValueBytes - OVERHEAD_BYTES;
@@ -112,17 +117,18 @@ export class EncryptedStorage implements StorageAdapter {
     key: MasterKey | readonly MasterKey[],
     survey: Survey,
     close: () => Promise<void>,
+    continued?: CipherSession,
   ): Promise<EncryptedStorage> {
     const keys = new KeyStore(storage, database, survey);
     const masterKeys = [key].flat();
     const dataKey = await keys.open(masterKeys);
-    const salt = randomBytes(SALT_BYTES);
+    const session = continued ?? { salt: randomBytes(SALT_BYTES), nextNonce: 0 };
     const opened = new EncryptedStorage(
       storage,
       database,
       keys,
       dataKey,
-      [salt, await derivedCipher(dataKey.key, salt)],
+      [session, await derivedCipher(dataKey.key, session.salt)],
       close,
     );
     opened.#needsPreviousKey = dataKey.masterKey !== masterKeys[0];
@@ -309,12 +315,12 @@ export class EncryptedStorage implements StorageAdapter {
   }
 
   async encrypt(name: string, value: Uint8Array): Promise<Uint8Array> {
-    return joined([headerOf(Kind.Value), this.#salt, await this.#frame(name, value)]);
+    return joined([headerOf(Kind.Value), this.session.salt, await this.#frame(name, value)]);
   }
 
   #frame(name: string, bytes: Uint8Array): Promise<Uint8Array> {
-    const nonce = this.#nextNonce;
-    this.#nextNonce += 1;
+    const nonce = this.session.nextNonce;
+    this.session.nextNonce += 1;
     return sealFrame(this.#sessionCipher, nonce, bytes, this.#context(name));
   }
 
