@@ -174,6 +174,9 @@ test('mistakes in ordinary expressions have hints', async (t) => {
     [() => doc.update({ Key, ...request({ UpdateExpression: 'SET name = :empty' }) }), /omit or REMOVE/],
     [() => query('id >= :a AND id < :a'), /BETWEEN .* both bounds/],
     [() => doc.scan(request({ FilterExpression: 'colour != :a' })), /Write <>/],
+    [() => doc.scan(request({ FilterExpression: 'colour IS NULL' })), /attribute_not_exists/],
+    [() => doc.scan(request({ FilterExpression: 'colour like :a' })), /begins_with/],
+    [() => doc.put({ TableName, Item: { ...Key, name: 1 } }), /unless types says/],
     [() => doc.scan(request({ FilterExpression: 'done = true' })), /no literals/],
     [() => doc.scan({ TableName, ProjectionExpression: 'name' }), /expressions\(\) of snowglobe\/schema/],
   ]) {

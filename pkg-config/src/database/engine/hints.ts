@@ -65,12 +65,20 @@ const remedies = (): [RegExp, string | Remedy][] => [
   [/parameter type does not match schema/, withKey('Each value of a key condition must have the type of its attribute.')],
   [/not have the specified index/, 'Index names are case-sensitive, and describeTable() returns them.'],
   [/Index Key .* Actual: NULL/, 'To leave an item out of an index, omit or REMOVE the attribute instead of storing null.'],
+  [
+    /Type mismatch for Index Key/,
+    "Convert the attribute to the index's type, or delete the index and add it again. In defineTable(), a key is a string unless types says 'N' or 'B'.",
+  ],
   [/This attribute is part of the key/, 'Omit it from the update. To change a key, delete the item and put a new one.'],
   [
     /key attribute cannot contain an empty/,
     'A key cannot be empty. For an empty prefix, omit begins_with(). To leave an item out of an index, omit or REMOVE the attribute.',
   ],
   [/only contain one condition per key/, 'For a range of sort keys, use BETWEEN :from AND :to, which includes both bounds.'],
+  [
+    /Expression: Syntax error; token: "#?(?:is|like)"/i,
+    'Write attribute_not_exists(a) for IS NULL, and begins_with() or contains() for LIKE.',
+  ],
   [/Expression: Syntax error; token: "!"/, 'Write <> instead of !=, and NOT instead of !.'],
   [
     /reserved keyword: (?:true|false|null)$/i,
@@ -83,7 +91,7 @@ const remedies = (): [RegExp, string | Remedy][] => [
   ],
   [
     /Expression: Syntax error; token: "['"\d-]/,
-    'An expression has no literals. Write a value as :value with ExpressionAttributeValues, and an unusual name as #name with ExpressionAttributeNames.',
+    'An expression has no literals. Write a value as :value, and an unusual name as #name. Pass them to expressions(), or in ExpressionAttributeValues and ExpressionAttributeNames.',
   ],
   [/Values contains invalid key: Syntax/, "Each name in ExpressionAttributeValues starts with a colon, as in ':id'."],
   [
