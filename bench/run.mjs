@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak`
+// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--write` updates the documented tables; `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -30,6 +30,7 @@ import { measureLive } from './live.mjs';
 import { measureLongTasks } from './long-tasks.mjs';
 import { openPeers } from './peers.mjs';
 import { measurePytest } from './pytest.mjs';
+import { measureRepeatVisit } from './repeat-visit/section.mjs';
 import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
 import { measureRestore } from './restore.mjs';
 import { measureRestoreLatency } from './restore-latency.mjs';
@@ -71,7 +72,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,pytest,edge-calls,edge-concurrent,wakes,beyond-cache,edge,spread,http';
+  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,repeat-visit,pytest,edge-calls,edge-concurrent,wakes,beyond-cache,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -148,6 +149,7 @@ if (sections.has('download')) await measureDownload();
 if (sections.has('start-up')) await measureStartUp({ isQuick: options.quick, baseline, hosts: options.subjects?.split(',') });
 if (sections.has('first')) first();
 if (sections.has('first-paint')) await measureFirstPaint({ rounds: options.quick ? 1 : 3 });
+if (sections.has('repeat-visit')) await measureRepeatVisit({ rounds: positiveOption('rounds') ?? (options.quick ? 1 : 7) });
 if (sections.has('pytest')) await measurePytest({ rounds: options.quick ? 1 : 5 });
 if (sections.has('edge-calls')) await measureEdgeCalls({ rounds, count, baseline });
 if (sections.has('beyond-cache')) await beyondCache();
