@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { ANY_PORT, toolProject, VITE } from '../support/tool-project.mjs';
-import { files, snippet, workerFiles } from '../support/web-guide.mjs';
+import { assertOnlyCore, files, snippet, workerFiles } from '../support/web-guide.mjs';
 
 const DEVELOPMENT = snippet('guide/browser', 'import.meta.hot') + snippet('guide/browser', 'openConsole');
 const IN_PAGE = { ...files, 'db.js': files['db.js'] + DEVELOPMENT };
@@ -156,6 +156,11 @@ describe('the guides for browsers', () => {
     await project.run(VITE, ['build', 'development']);
     // The names contain hashes of the contents.
     assert.deepEqual(await assetsOf('development'), await assetsOf('page'));
+  });
+
+  test('no page gets the full build', () => {
+    for (const [name, { isKit }] of Object.entries(APPS))
+      assertOnlyCore(inProject(name, isKit ? '.svelte-kit/output/client' : 'dist'));
   });
 
   test('SvelteKit renders the page on the server', async () => {

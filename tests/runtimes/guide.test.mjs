@@ -2,7 +2,7 @@
 // The files of schema.md and data-tools.md continue the tutorial.
 
 import assert from 'node:assert/strict';
-import { rm } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,6 +12,8 @@ import { inEachBrowser, serveSite } from '../support/browsers.mjs';
 import { cloudflareProject } from '../support/cloudflare-project.mjs';
 import { examples, filesOf, page } from '../support/manual.mjs';
 import { NEEDS_LTS, nodeLts } from '../support/node-lts.mjs';
+import { packageRoot } from '../support/package.mjs';
+import { assertOnlyCore, files as movieFiles, snippet } from '../support/web-guide.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { Miniflare } from './miniflare.mjs';
 
@@ -158,7 +160,8 @@ describe('backup.md', { ...NEEDS_LTS, timeout: 600_000 }, () => {
   });
 });
 
-const imports = { snowglobe: '/dist/entries/browser.js', 'snowglobe/schema': '/dist/schema.js' };
+// Without `snowglobe`, so that a page that imports the full build fails.
+const imports = { 'snowglobe/core': '/dist/core/entries/browser.js', 'snowglobe/schema': '/dist/schema.js' };
 const EMPTY_PAGE = `<!doctype html><script type="importmap">${JSON.stringify({ imports })}</script>`;
 
 /** A request handler that serves TypeScript as a module. */
@@ -167,12 +170,17 @@ async function moduleOf(source) {
   return (_, response) => response.writeHead(200, { 'content-type': 'text/javascript' }).end(code);
 }
 
+async function buildAndServe(t) {
+  await app.shell('node node_modules/vite/bin/vite.js build');
+  assertOnlyCore(join(app.project, 'dist'));
+  return serveSite(t, {}, join(app.project, 'dist'));
+}
+
 inEachBrowser('the guide', (browser) => {
   if (browser.name !== 'Chromium') return;
 
   browser.test("the tutorial's page keeps its data, and shares it between tabs", NEEDS_LTS, async (t) => {
-    await app.shell('node node_modules/vite/bin/vite.js build');
-    const site = await serveSite(t, {}, join(app.project, 'dist'));
+    const site = await buildAndServe(t);
     const shows = (tab, text) => tab.waitFor((expected) => document.querySelector('main').textContent === expected, text);
 
     const first = await browser.open(`${site.address}/index.html`);
@@ -197,8 +205,7 @@ inEachBrowser('the guide', (browser) => {
       'backup.ts': backupFiles['backup.ts'],
       'page.ts': `import { addBackupControls } from './backup.ts'\n${files['page.ts']}addBackupControls(db, showError)`,
     });
-    await app.shell('node node_modules/vite/bin/vite.js build');
-    const site = await serveSite(t, {}, join(app.project, 'dist'));
+    const site = await buildAndServe(t);
     const tab = await browser.newProfile(t).open(`${site.address}/index.html`);
     const shows = (text) => tab.waitFor((expected) => document.querySelector('main')?.textContent === expected, text);
 
@@ -243,7 +250,7 @@ inEachBrowser('the guide', (browser) => {
     const { address } = await serveSite(t, pages);
     const tab = await browser.newProfile(t).open(address);
     const items = await tab.evaluate(async (address) => {
-      const { Snowglobe } = await import(`${address}/dist/entries/browser.js`);
+      const { Snowglobe } = await import(`${address}/dist/core/entries/browser.js`);
       const { template } = await import(`${address}/old.ts`);
       const old = await Snowglobe.open({ name: 'pantry', storage: 'indexeddb', template });
       await old.documentClient().put({ TableName: 'Pantry', Item: { place: 'fridge', food: 'eggs', quantity: 6 } });
@@ -252,5 +259,56 @@ inEachBrowser('the guide', (browser) => {
       return (await doc.scan({ TableName: 'Pantry', IndexName: 'ByFood' })).Items;
     }, address);
     assert.deepEqual(items, [{ place: 'fridge', food: 'eggs', quantity: 6, category: 'other' }]);
+  });
+
+  browser.test('browser.md shows the last result until the database responds, but not after a deletion', async (t) => {
+    const wasmPath = '/dist/core/snowglobe_core_bg.wasm';
+    const wasm = await readFile(join(packageRoot, wasmPath));
+    let download;
+    const { address } = await serveSite(t, {
+      '/': EMPTY_PAGE + movieFiles['index.html'],
+      '/empty': EMPTY_PAGE,
+      '/db.js': await moduleOf(movieFiles['db.js']),
+      '/tables.js': await moduleOf(movieFiles['tables.js']),
+      '/screen.js': await moduleOf(snippet('guide/browser', '// screen.js')),
+      '/main.js': await moduleOf(movieFiles['main.js'].replace(/^doc\.live.*/m, snippet('guide/browser', "'./screen.js'"))),
+      async [wasmPath](_, response) {
+        await download;
+        response.writeHead(200, { 'content-type': 'application/wasm', 'cache-control': 'no-store' }).end(wasm);
+      },
+    });
+    /** Returns the function that lets the wasm file respond. */
+    function holdDownload() {
+      let release;
+      download = new Promise((resolve) => {
+        release = resolve;
+      });
+      return release;
+    }
+    const put = async (title) =>
+      void (await (await import('/db.js')).doc.put({ TableName: 'Movie', Item: { year: 2013, title } }));
+    const shows = (text) => document.forms[0].onsubmit !== null && document.forms[0].movies.value === text;
+
+    const first = await browser.open(address);
+    await first.evaluate(put, 'Rush');
+    await first.waitFor(shows, 'Rush');
+    await first.close();
+    // This tab has no live query, so its write makes the copy outdated.
+    const writer = await browser.open(`${address}/empty`);
+    await writer.evaluate(put, 'Her');
+    await writer.evaluate(async () => (await import('/db.js')).db.close());
+
+    const release = holdDownload();
+    const second = await browser.open(address);
+    await second.waitFor(shows, 'Rush');
+    release();
+    await second.waitFor(shows, 'Her, Rush');
+
+    // The deletion reloads the page, which can then show nothing but a copy.
+    holdDownload();
+    await writer.evaluate(async () => void (await (await import('snowglobe/core')).Snowglobe.delete({ name: 'movies' })));
+    await second.waitFor(() => performance.getEntriesByType('navigation')[0].type === 'reload');
+    await second.waitFor(shows, '');
+    assert.equal(await second.evaluate(() => localStorage.length), 0);
   });
 });

@@ -1,5 +1,6 @@
 // The code of the guides for browsers, for the tests that run it.
-import { readFileSync } from 'node:fs';
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
 
 const read = (page) => readFileSync(new URL(`../../docs/${page}.md`, import.meta.url), 'utf8');
 
@@ -24,4 +25,11 @@ export function snippet(page, text) {
   const code = blocksOf(read(page)).find((code) => code.includes(text));
   if (code === undefined) throw new Error(`docs/${page}.md has no example with ${text}`);
   return code;
+}
+
+/** One value that is imported from `snowglobe` adds the full wasm file to a build. */
+export function assertOnlyCore(folder) {
+  const modules = readdirSync(folder, { recursive: true }).filter((file) => file.endsWith('.wasm'));
+  assert.ok(modules.length > 0, `${folder} has no wasm file`);
+  for (const file of modules) assert.match(file, /snowglobe_core_bg/);
 }
