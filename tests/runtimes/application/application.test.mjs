@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { after, before } from 'node:test';
 import { scaled } from '../../support/scale.mjs';
-import { bundle, here, json, startWorkerd, worker } from '../connect/workers.mjs';
-import { describe, range, requiresCoverage, seededSuites, steps, test } from './seeds.mjs';
+import { bundleWithCopy, here, json, startWorkerd, worker } from '../connect/workers.mjs';
+import { describe, range, requireStates, seededSuites, steps, test } from './seeds.mjs';
 
 const seeded = seededSuites('application.test.mjs');
 const MISSING = /has had tables, but the journal that created them is missing/;
@@ -12,7 +12,7 @@ const DAY_MS = 24 * 3_600_000;
 
 let workerd;
 before(async () => {
-  const modules = await bundle({ entryPoints: [here('../application/worker.mjs')] });
+  const modules = await bundleWithCopy(here('../application/worker.mjs'));
   const options = worker(modules, ['Shop', 'Plain', 'Gate', 'Store'], {
     r2Buckets: ['ARCHIVE'],
     compatibilityFlags: ['nodejs_als'],
@@ -234,10 +234,22 @@ describe('an object that has lost its journal', () => {
   });
 });
 
+const WAKES = ['a load', 'a continued engine'].flatMap((kind) => [`${kind} with an archive`, `${kind} with encryption`]);
+const STATES = [...WAKES, 'a restore in another isolate', 'a failed upgrade', 'a reset upgrade'];
+const reached = [];
+
 // The reduced seeds have each class of object, both layouts, encryption and an archive.
-seeded('a seeded history loses nothing, and no request hangs', scaled([0, 3, 4, 6], range(0, 8)), (seed) =>
-  post({ seed, steps }),
+seeded(
+  'a seeded history loses nothing, and no request hangs',
+  scaled([3, 6, 12, 16, 28], [0, 1, 2, 3, 6, 12, 16, 28]),
+  async (seed, t) => {
+    const states = await post({ seed, steps });
+    t.diagnostic([...new Set(states)].join(', '));
+    reached.push(...states);
+  },
 );
+
+requireStates('the histories reach each state', STATES, reached);
 
 const STORE_STATES = [
   'a call beside a held one',
@@ -247,18 +259,9 @@ const STORE_STATES = [
   'a reset of the caller',
   'a failed call',
 ];
-const reached = [];
 
 seeded("another object's store keeps its order, and no call hangs", range(0, scaled(8, 40)), async (seed) => {
   reached.push(...(await post({ seed, isStoreOnly: true })));
 });
 
-if (requiresCoverage) {
-  test("the store's histories reach each state", (t) => {
-    for (const state of STORE_STATES) {
-      const rounds = reached.filter((other) => other === state).length;
-      t.diagnostic(`${state}: ${rounds} rounds`);
-      assert.ok(rounds > 0, `no round has ${state}`);
-    }
-  });
-}
+requireStates("the store's histories reach each state", STORE_STATES, reached);

@@ -2,7 +2,7 @@
 
 let plan;
 
-/** A weak reference to the memory of each wasm instance. */
+/** A weak reference to the memory of each wasm instance, except those that stand for another isolate's. */
 export const memories = [];
 
 export const crossingOf = (random) => [random.pick('import', 'export'), 1 + random.below(random.pick(4, 30, 200))];
@@ -44,7 +44,7 @@ export function watchCrossings() {
         module,
         mapValues(imports, (members) => watched('import', members)),
       );
-      memories.push(new WeakRef(exports.memory));
+      if (!new Error().stack.includes('other-isolate')) memories.push(new WeakRef(exports.memory));
       return { exports: watched('export', exports) };
     },
   });

@@ -5,6 +5,7 @@ import { crossingOf } from './crossings.mjs';
 import { configure, REQUESTS, restart, world } from './objects.mjs';
 import { randomOf } from './random.mjs';
 import { StoreRounds } from './store-rounds.mjs';
+import { restoreBookmark, takeBookmark } from './wakes.mjs';
 
 const STORE_STEPS = 12;
 const LANES = 3;
@@ -14,6 +15,11 @@ const BATCH = 25;
 const DAY_MS = 21 * 3_600_000;
 /** The host resets an object that is blocked for 30 seconds. This catches the other hangs. */
 const HANG_MS = 120_000;
+/** It exceeds the backoff of a history's failed upgrades. */
+const UPGRADE_RETRY_MS = 300_000;
+const UPGRADE_FAILED = /The upgrade to version \d+ has failed/;
+const EVENTS =
+  'none none none day day day wake wake wake reset reset alarm compare delete restore restore upgrade upgrade upgrade';
 
 function check(holds, message) {
   if (!holds) throw new Error(message);
@@ -29,12 +35,19 @@ async function unlessHung(work) {
 
 export class History {
   log = [];
+  /** The kinds of wakes and of upgrades that have occurred. */
+  reached = [];
   /** By id, the versions that an item may have; 0 is none. Only an interrupted write leaves more than one. */
   #items = new Map();
   /** The same for the application's own rows, with 1 for a stored one. */
   #notes = new Map();
   #version = 0;
   #wasDeleted = false;
+  #wasRestored = false;
+  /** The storage at an earlier wake, with the state that was expected then. */
+  #bookmark;
+  /** `versions` has the writes of each version's upgrade. See `upgrade()` in objects.mjs for the other fields. */
+  #upgrades = { versions: [], report: (state) => this.reached.push(state) };
 
   /** With `hasTerminations`, its requests and those of other tenants are terminated. */
   constructor(env, seed, hasTerminations = false) {
@@ -52,6 +65,15 @@ export class History {
     this.store = new StoreRounds(env, this.name, seed);
     for (const name of [this.name, `${this.name}-copy`]) configure(this.namespace, name, this.settings);
     this.log.push(`${binding} ${JSON.stringify(this.settings)}`);
+    Object.assign(this.settings, { isolate: 0, upgrades: this.#upgrades, onWake: (kind) => this.#noteWake(kind) });
+  }
+
+  #noteWake(kind) {
+    this.log.push(`  (${kind})`);
+    if (this.binding !== 'SHOP') return;
+    this.reached.push(kind);
+    if (this.settings.hasArchive) this.reached.push(`${kind} with an archive`);
+    if (this.settings.isEncrypted) this.reached.push(`${kind} with encryption`);
   }
 
   /** A stub breaks at a reset. */
@@ -139,6 +161,7 @@ export class History {
     for (const [at, [name, argument]] of operations.entries()) {
       const { value, error, isLate } = results === undefined ? { isLate: true } : (results[at] ?? {});
       if (results !== undefined && at >= results.length) break;
+      if (this.#isRejected(error)) continue;
       // A compaction does not survive another request's rollback.
       const isExcused = isLate || isDisturbed || (name === 'compact' && /rolled back/.test(error));
       check(
@@ -166,6 +189,11 @@ export class History {
     return this.hasTerminations && this.binding === 'LEGACY' && /^InternalServerError.*evicted/.test(error);
   }
 
+  /** Whether a request was rejected unexecuted, after a failure of the upgrade that the history has caused. */
+  #isRejected(error) {
+    return this.#upgrades.mayFail && UPGRADE_FAILED.test(error);
+  }
+
   get #allIds() {
     return Array.from({ length: ITEMS }, (_, id) => id);
   }
@@ -188,9 +216,108 @@ export class History {
     return found;
   }
 
-  async #reset() {
+  /** Selects the isolate of the object's next wake. The one that it leaves keeps its engine. */
+  #place(isolate = this.settings.isolate ^ Number(this.random.chance(0.4))) {
+    this.settings.isolate = isolate;
+    this.log.push(`  next isolate: ${isolate}`);
+  }
+
+  async #reset(isolate = undefined, beforeWake = undefined) {
+    this.#place(isolate);
+    this.settings.beforeWake = beforeWake;
     await this.#object.run({ within: 'reset', operations: [], at: [1, 0] }).catch(() => {});
     await restart(this.namespace, this.name);
+    this.settings.beforeWake = undefined;
+  }
+
+  #put(id) {
+    return this.#sendAll([{ lane: 0, within: 'method', operations: [['write', [[id, ++this.#version, 100]]]] }]);
+  }
+
+  /** A few wakes, with at most one small write after each. */
+  async #wake() {
+    const { random } = this;
+    for (let left = 1 + random.below(4); left > 0; left -= 1) {
+      await (this.binding !== 'LEGACY' && random.chance(0.15) ? this.#takeBookmark() : this.#reset());
+      if (random.chance(0.7)) await this.#put(...this.#ids(0, 1));
+    }
+  }
+
+  #takeBookmark() {
+    this.log.push('  bookmark');
+    this.#bookmark = { items: new Map(this.#items), notes: new Map(this.#notes), version: this.#upgrades.versions.length };
+    return this.#reset(undefined, (storage) => (this.#bookmark.data = takeBookmark(storage)));
+  }
+
+  /** If both isolates restore the bookmark and write the same item, their journals have the same keys and lengths. */
+  async #restore() {
+    const { random } = this;
+    const [id] = this.#ids(0, 1);
+    if (this.#bookmark === undefined) await this.#takeBookmark().then(() => this.#put(id));
+    const { items, notes, version, data } = this.#bookmark;
+    const [own, other] = [this.settings.isolate, 1 - this.settings.isolate];
+    for (const isolate of random.pick([own], [other], [own, other], [own, other])) {
+      await this.#reset(isolate, (storage) => restoreBookmark(storage, data));
+      [this.#items, this.#notes, this.#wasRestored] = [new Map(items), new Map(notes), true];
+      this.#expectUpgrade(version);
+      if (random.chance(0.8)) await this.#put(id);
+      if (isolate === other) this.reached.push('a restore in another isolate');
+    }
+    await this.#reset(own);
+    await this.#compare();
+  }
+
+  /** No request may see or overtake an incomplete upgrade, so its writes count from the moment at which it is due. */
+  #expectUpgrade(fromVersion) {
+    for (const [, writes] of this.#upgrades.versions.slice(fromVersion).flat())
+      for (const [id, version] of writes) this.#items.set(id, [version]);
+  }
+
+  /** Deploys the next version. Its first attempts may fail or be interrupted, each among concurrent requests. */
+  async #upgrade() {
+    const [{ random }, upgrades] = [this, this.#upgrades];
+    const bytes = random.pick(100, 100, 100, 6_000);
+    const writes = Array.from({ length: LANES }, (_, lane) => this.#writes(lane, 2, random.pick(1, BATCH), bytes)).flat();
+    this.#expectUpgrade(upgrades.versions.push(writes) - 1);
+    // A block would wait forever for a timer that the upgrade has set outside it.
+    Object.assign(upgrades, { hasReturned: false, sleepsAt: random.pick(undefined, random.below(writes.length)) });
+    await this.#reset();
+    const faults = [
+      () => ({ failsAt: random.below(writes.length) }),
+      () => ({ interruption: { at: [1 + random.below(writes.length + 4), random.below(40)] } }),
+      ...(this.hasTerminations ? [() => ({ interruption: { crossing: crossingOf(random) } })] : []),
+    ];
+    for (let left = random.below(4); left > 0; left -= 1) await this.#attemptUpgrade(random.pick(...faults)());
+    await this.#attemptUpgrade({});
+    await this.#compare();
+    upgrades.sleepsAt = undefined;
+    const [version] = await this.#alone(['version']);
+    check(version === upgrades.versions.length, `the version is ${version} after the upgrade`);
+  }
+
+  async #attemptUpgrade({ failsAt, interruption }) {
+    const [{ random }, upgrades] = [this, this.#upgrades];
+    this.log.push(`  attempt ${JSON.stringify({ failsAt, interruption, sleepsAt: upgrades.sleepsAt })}`);
+    Object.assign(upgrades, { failsAt, interruption, mayFail: (failsAt ?? interruption) !== undefined });
+    const requests = Array.from({ length: 1 + random.below(LANES) }, (_, lane) => this.#request(lane, undefined));
+    for (const request of requests) {
+      request.operations = [['get', this.#ids(request.lane, 1)], ...request.operations.slice(0, 3)];
+      if (request.within === 'block' && upgrades.sleepsAt !== undefined) request.within = 'method';
+    }
+    await this.#sendAll(requests, interruption !== undefined);
+    if (!upgrades.mayFail) return;
+    upgrades.interruption = undefined;
+    if (interruption !== undefined || random.chance(0.5)) await this.#reset();
+    const codes = async () => (await this.#alone(['status']))[0].problems.map(({ code }) => code);
+    if (failsAt !== undefined) {
+      const isReported = (await codes()).includes('upgradeFailed');
+      check(isReported || upgrades.hasReturned, 'status() does not report the failed upgrade');
+      if (isReported) this.reached.push('a failed upgrade');
+    }
+    upgrades.failsAt = undefined;
+    // A delivery to `onStream()` may have started another attempt.
+    while ((await codes()).includes('upgrading')) await scheduler.wait(5);
+    world.aheadMs += UPGRADE_RETRY_MS;
   }
 
   /** A first checkpoint and a cleanup retain no earlier state. So often, a rollback is to meet one of them. */
@@ -202,14 +329,17 @@ export class History {
 
   async #step(isFirst) {
     const { random } = this;
-    if (this.hasTerminations && !isFirst && random.chance(0.5)) return this.#terminate();
-    const event = isFirst
-      ? 'start'
-      : random.pick(...'none none none none day day day wake wake reset reset alarm compare'.split(' '), 'delete');
+    if (this.hasTerminations && !isFirst && random.chance(0.4)) return this.#terminate();
+    const event = isFirst ? 'start' : random.pick(...EVENTS.split(' '));
     this.log.push(event);
     if (event === 'start') await this.#sendAll([{ lane: 0, within: 'method', operations: this.#writes(0, 3, 10, 300) }]);
     if (event === 'day') world.aheadMs += DAY_MS;
-    if (event === 'wake') await this.#reset();
+    if (event === 'wake') await this.#wake();
+    if (event === 'reset') this.#place();
+    if (event === 'restore' && this.binding !== 'LEGACY') return this.#restore();
+    // Without SQLite, another tenant's termination can fail any attempt.
+    const mayUpgrade = this.binding === 'SHOP' || (this.binding === 'LEGACY' && !this.hasTerminations);
+    if (event === 'upgrade' && mayUpgrade) return this.#upgrade();
     if (event === 'compare') await this.#compare();
     if (event === 'delete' && random.chance(0.5)) return this.#deleteAll();
     const sleepsInside = random.chance(0.5);
@@ -231,6 +361,7 @@ export class History {
   async #terminate() {
     const { random, settings } = this;
     this.log.push('terminate');
+    this.#place();
     const requests = Array.from({ length: 1 + random.below(LANES) }, (_, lane) => this.#request(lane, undefined));
     Object.assign(requests.at(-1), { within: 'reset', end: undefined, at: [0, 0], crossing: crossingOf(random) });
     this.store.addTo(requests);
@@ -259,6 +390,7 @@ export class History {
   async #sendAndApply(requests, isReset) {
     const outcomes = await Promise.allSettled(requests.map((request) => this.#send(request)));
     for (const [at, { status, value, reason }] of outcomes.entries()) {
+      if (requests[at].within === 'transaction' && this.#isRejected(reason?.message)) continue;
       check(status === 'fulfilled' || (isReset && !/waited for too long/.test(reason)), `lane ${at} has failed: ${reason}`);
       this.#apply(requests[at], value, isReset);
     }
@@ -273,13 +405,17 @@ export class History {
     const results = await this.#object.run({ within, operations });
     for (const { error } of results) check(error === undefined, `beside deleteAll(), a request has failed: ${error}`);
     [this.#items, this.#notes, this.#wasDeleted] = [new Map(), new Map(), true];
+    this.#expectUpgrade(0);
     this.#apply({ lane: 0, operations: after }, results.slice(-after.length), false);
   }
 
   async #finish() {
     this.log.push('finish');
     await this.#compare();
-    await this.#reset();
+    // An engine that has taken a checkpoint is not kept, so few wakes of a busy history continue. Among these, the later ones do.
+    for (const id of [0, 3, 6]) await this.#put(id).then(() => this.#reset(this.settings.isolate));
+    await this.#compare();
+    await this.#reset(1 - this.settings.isolate);
     const items = await this.#compare();
     const [index, problems, status] = await this.#alone(['scanIndex'], ['verify'], ['status']);
     const isSame = (pairs) => pairs.length === items.size && pairs.every(([id, version]) => items.get(id) === version);
@@ -289,7 +425,7 @@ export class History {
     const unexpected = status.problems.filter(({ code }) => !/^(archive|stream)/.test(code));
     check(unexpected.length === 0, `status() reports ${JSON.stringify(unexpected)}`);
     if (!this.settings.hasArchive || this.#wasDeleted) return;
-    await connect(this.namespace, this.name).flushArchive();
+    await connect(this.namespace, this.name).flushArchive({ restart: this.#wasRestored });
     const copy = connect(this.namespace, `${this.name}-copy`);
     await copy.restore({ from: this.name });
     while ((await copy.status()).restore !== undefined) await scheduler.wait(10);

@@ -1,11 +1,11 @@
 // Durable Objects whose application uses its storage beside the database: transactions, critical sections, SQL, `deleteAll()` and alarms.
 
 import { DurableObject } from 'cloudflare:workers';
-import { DurableObjectStorage, R2Storage, Snowglobe } from 'snowglobe';
-import { SnowglobeObject } from 'snowglobe/cloudflare';
 import { attribute, key } from '../../support/definitions.mjs';
+import { inTwoIsolates } from '../connect/isolates.mjs';
 import { terminateAt } from './crossings.mjs';
 import { StoreCaller } from './store-caller.mjs';
+import { watchWake } from './wakes.mjs';
 
 export const TableName = 'Orders';
 export const TABLE = {
@@ -107,7 +107,7 @@ function gated({ ARCHIVE: bucket, GATE }) {
   return { ...Object.fromEntries(methods), put };
 }
 
-function optionsOf(ctx, env) {
+function optionsOf({ R2Storage }, ctx, env) {
   const {
     isEncrypted,
     hasArchive,
@@ -132,16 +132,18 @@ async function microtasks(count) {
 
 class Application {
   /** Called after each write of the database. */
-  #onWrite;
+  #writeListeners = new Set();
 
   /** Call it before the database sees `ctx`. */
-  constructor(ctx, env, hasSqlite) {
+  constructor(api, ctx, env, hasSqlite) {
     const { storage } = ctx;
-    Object.assign(this, { ctx, storage, hasSqlite });
+    Object.assign(this, { api, ctx, storage, hasSqlite });
     // It fails while the file is locked: see `restart`.
     if (hasSqlite) storage.kv.put('started', Math.random());
     else ctx.blockConcurrencyWhile(() => storage.put('started', Math.random()));
-    const { loadCrossings, isKept, store } = settings.get(String(ctx.id));
+    const { loadCrossings, isKept, store, beforeWake, onWake } = settings.get(String(ctx.id));
+    beforeWake?.(storage);
+    const onPut = hasSqlite && onWake ? watchWake(storage, onWake) : undefined;
     this.caller = new StoreCaller(env, store, ctx);
     // The host may evict an idle object at any time.
     if (isKept) world.kept.push(this);
@@ -150,7 +152,8 @@ class Application {
       const method = api[name].bind(api);
       api[name] = (...args) => {
         const result = method(...args);
-        if (isWrite(...args)) this.#onWrite?.();
+        if (name === 'put') onPut?.(args[0]);
+        if (isWrite(...args)) for (const listener of this.#writeListeners) listener();
         return result;
       };
     };
@@ -191,6 +194,7 @@ class Application {
       case 'verify':
       case 'flush':
       case 'flushArchive':
+      case 'version':
       case 'status':
         return object.db[name]();
       case 'createBackup':
@@ -198,7 +202,7 @@ class Application {
       case 'deleteTable':
         return void (await object.db.deleteTable({ TableName }));
       case 'migrate':
-        return new DurableObjectStorage(storage).migrateLayout();
+        return new this.api.DurableObjectStorage(storage).migrateLayout();
       case 'deleteAll':
         await storage.deleteAll();
         return object.recreate?.();
@@ -227,8 +231,29 @@ class Application {
   #after([writes, delay]) {
     let left = writes;
     return new Promise((resolve) => {
-      this.#onWrite = () => --left === 0 && resolve(microtasks(delay));
+      this.#writeListeners.add(() => --left === 0 && resolve(microtasks(delay)));
     });
+  }
+
+  /** Repeats the writes of each later version. An interruption may also come after it has returned, while the version is being stored. */
+  async upgrade(db, fromVersion, upgrades) {
+    const { interruption } = upgrades;
+    upgrades.interruption = undefined;
+    let isRunning = true;
+    const abort = () => {
+      if (isRunning) upgrades.report(interruption.crossing ? 'a terminated upgrade' : 'a reset upgrade');
+      this.ctx.abort('terminated by the test');
+    };
+    if (interruption?.crossing) terminateAt(interruption.crossing, abort);
+    if (interruption?.at) void this.#after(interruption.at).then(abort);
+    for (const [at, [, writes]] of upgrades.versions.slice(fromVersion).flat().entries()) {
+      if (at === upgrades.sleepsAt) await scheduler.wait(1);
+      const written = REQUESTS.write(db.documentClient(), writes);
+      // It fails with a write in flight.
+      await (at === upgrades.failsAt ? Promise.all([written, Promise.reject(new Error('thrown by the test'))]) : written);
+    }
+    isRunning = false;
+    upgrades.hasReturned = true;
   }
 
   async #transact({ operations, end, at }) {
@@ -267,80 +292,86 @@ class Application {
   }
 }
 
-export class Shop extends SnowglobeObject {
-  static template = TABLE;
-  static hasSqlite = true;
+const defineShop = (api, hasSqlite) =>
+  class Shop extends api.SnowglobeObject {
+    static template = TABLE;
 
-  #application;
+    #application;
 
-  constructor(ctx, env) {
-    const application = new Application(ctx, env, new.target.hasSqlite);
-    Shop.storageLayout = settings.get(String(ctx.id)).layout;
-    super(ctx, env);
-    this.#application = Object.assign(application, { object: this });
-  }
+    constructor(ctx, env) {
+      const application = new Application(api, ctx, env, hasSqlite);
+      Shop.storageLayout = settings.get(String(ctx.id)).layout;
+      super(ctx, env);
+      this.#application = Object.assign(application, { object: this });
+    }
 
-  options() {
-    return optionsOf(this.ctx, this.env);
-  }
+    options() {
+      const { upgrades } = settings.get(String(this.ctx.id));
+      const version = upgrades?.versions.length;
+      const upgrade = (db, fromVersion) => this.#application.upgrade(db, fromVersion, upgrades);
+      return { ...optionsOf(api, this.ctx, this.env), ...(version > 0 && { version, upgrade }) };
+    }
 
-  run(request) {
-    return this.#application.run(request);
-  }
+    run(request) {
+      return this.#application.run(request);
+    }
 
-  /** The alarm puts the results of `request` into `world.alarms`. */
-  async runOnAlarm(id, request) {
-    await this.ctx.storage.put('alarm-request', { id, request });
-    await this.setAlarm(Date.now());
-  }
+    /** The alarm puts the results of `request` into `world.alarms`. */
+    async runOnAlarm(id, request) {
+      await this.ctx.storage.put('alarm-request', { id, request });
+      await this.setAlarm(Date.now());
+    }
 
-  async onAlarm() {
-    const { id, request } = await this.ctx.storage.get('alarm-request');
-    if (!world.alarms.has(id)) world.alarms.set(id, await this.run(request));
-  }
+    async onAlarm() {
+      const { id, request } = await this.ctx.storage.get('alarm-request');
+      if (!world.alarms.has(id)) world.alarms.set(id, await this.run(request));
+    }
 
-  onStream() {}
+    onStream() {}
 
-  async keys() {
-    return [...(await this.ctx.storage.list()).keys()];
-  }
+    async keys() {
+      return [...(await this.ctx.storage.list()).keys()];
+    }
 
-  /** Stores the first batch of another database without tables, as 0.3.0 did for the subscription of `onStream()` after a loss. */
-  async beginJournal() {
-    const storage = new DurableObjectStorage(this.ctx.storage);
-    await (await Snowglobe.open({ name: 'other', storage, version: 1 })).close();
-    const [key] = await storage.list('other/journal/');
-    await storage.put(key.replace('other', 'snowglobe'), await storage.get(key));
-  }
+    /** Stores the first batch of another database without tables, as 0.3.0 did for the subscription of `onStream()` after a loss. */
+    async beginJournal() {
+      const storage = new api.DurableObjectStorage(this.ctx.storage);
+      await (await api.Snowglobe.open({ name: 'other', storage, version: 1 })).close();
+      const [key] = await storage.list('other/journal/');
+      await storage.put(key.replace('other', 'snowglobe'), await storage.get(key));
+    }
 
-  async deleteKeys(keys) {
-    for (const key of keys) await this.ctx.storage.delete(key);
-  }
-}
-
-export class Legacy extends Shop {
-  static hasSqlite = false;
-}
+    async deleteKeys(keys) {
+      for (const key of keys) await this.ctx.storage.delete(key);
+    }
+  };
 
 /** It has only the adapter, which does not see transactions begin or end. */
-export class Plain extends DurableObject {
-  #application;
+const definePlain = (api) =>
+  class Plain extends DurableObject {
+    #application;
 
-  constructor(ctx, env) {
-    super(ctx, env);
-    this.#application = Object.assign(new Application(ctx, env, true), { object: this });
-    ctx.blockConcurrencyWhile(async () => {
-      this.db = await Snowglobe.open({ ...optionsOf(ctx, env), storage: new DurableObjectStorage(ctx.storage) });
-      this.doc = this.db.documentClient();
-      await this.recreate();
-    });
-  }
+    constructor(ctx, env) {
+      super(ctx, env);
+      this.#application = Object.assign(new Application(api, ctx, env, true), { object: this });
+      ctx.blockConcurrencyWhile(async () => {
+        this.db = await api.Snowglobe.open({ ...optionsOf(api, ctx, env), storage: new api.DurableObjectStorage(ctx.storage) });
+        this.doc = this.db.documentClient();
+        await this.recreate();
+      });
+    }
 
-  async recreate() {
-    if ((await this.db.listTables()).TableNames.length === 0) await this.db.createTable(TABLE);
-  }
+    async recreate() {
+      if ((await this.db.listTables()).TableNames.length === 0) await this.db.createTable(TABLE);
+    }
 
-  run(request) {
-    return this.#application.run(request);
-  }
-}
+    run(request) {
+      return this.#application.run(request);
+    }
+  };
+
+const isolateOf = (ctx) => settings.get(String(ctx.id)).isolate ?? 0;
+
+export const Shop = inTwoIsolates((api) => defineShop(api, true), isolateOf);
+export const Legacy = inTwoIsolates((api) => defineShop(api, false), isolateOf);
+export const Plain = inTwoIsolates(definePlain, isolateOf);

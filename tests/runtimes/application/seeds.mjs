@@ -1,5 +1,6 @@
 // Selects the tests of a run. `SEEDS=300` runs so many seeds. With `FIRST_SEED`, they start there, and are the only tests.
 
+import assert from 'node:assert/strict';
 import * as runner from 'node:test';
 import { scaled } from '../../support/scale.mjs';
 
@@ -30,3 +31,15 @@ export const seededSuites = (file) => (title, defaults, run) =>
       });
     }
   });
+
+/** Registers a test that the default seeds have added each of `states` to `reached`. */
+export function requireStates(title, states, reached) {
+  if (!requiresCoverage) return;
+  runner.test(title, (t) => {
+    for (const state of states) t.diagnostic(`${state}: ${reached.filter((other) => other === state).length} times`);
+    assert.deepEqual(
+      states.filter((state) => !reached.includes(state)),
+      [],
+    );
+  });
+}

@@ -5,11 +5,11 @@ import { after, before } from 'node:test';
 import { scaled } from '../../support/scale.mjs';
 import { crossingOf } from './crossings.mjs';
 import { randomOf } from './random.mjs';
-import { describe, range, requiresCoverage, seededSuites, steps, test } from './seeds.mjs';
+import { describe, range, requireStates, requiresCoverage, seededSuites, steps, test } from './seeds.mjs';
 
 // A closure that waits for V8's background compiler keeps its wasm instance alive, for seconds on a busy machine.
 process.env.MINIFLARE_WORKERD_V8_FLAGS = '--expose-gc --no-concurrent-recompilation';
-const { bundle, here, json, startWorkerd, worker } = await import('../connect/workers.mjs');
+const { bundleWithCopy, here, json, startWorkerd, worker } = await import('../connect/workers.mjs');
 
 const seeded = seededSuites('termination.test.mjs');
 const TENANTS = 3;
@@ -18,7 +18,7 @@ const TERMINATED = { error: 'terminated' };
 
 let workerd;
 before(async () => {
-  const modules = await bundle({ entryPoints: [here('../application/termination-worker.mjs')] });
+  const modules = await bundleWithCopy(here('../application/termination-worker.mjs'));
   const options = worker(modules, ['Shop', 'Plain', 'Gate', 'Store'], {
     r2Buckets: ['ARCHIVE'],
     compatibilityFlags: ['nodejs_compat'],
@@ -178,7 +178,7 @@ seeded('a database on R2 applies each acknowledged write once', [0, 1], async (s
   }
 });
 
-seeded('seeded histories of several tenants lose nothing', scaled([0], [0, 1]), async (seed, t) => {
+seeded('seeded histories of several tenants lose nothing', scaled([9], [0, 9]), async (seed, t) => {
   const { created } = await post('instances');
   await Promise.all(range(seed * TENANTS, TENANTS).map((seed) => post('', { seed, steps, hasTerminations: true })));
   await assertOneInstance();
@@ -186,3 +186,12 @@ seeded('seeded histories of several tenants lose nothing', scaled([0], [0, 1]), 
   t.diagnostic(`${interrupted} instances were interrupted`);
   if (requiresCoverage) assert.ok(interrupted > 0);
 });
+
+const reached = [];
+
+// Concurrent histories replace each other's planned terminations, so only a single one reaches a state reliably.
+seeded('a seeded history of one tenant loses nothing', [15], async (seed) => {
+  reached.push(...(await post('', { seed, steps, hasTerminations: true })));
+});
+
+requireStates('that history reaches each state', ['a load', 'a continued engine', 'a terminated upgrade'], reached);

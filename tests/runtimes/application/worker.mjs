@@ -11,7 +11,7 @@ async function runHistory(env, { seed, steps, hasTerminations, isStoreOnly }) {
   const history = new History(env, seed, hasTerminations);
   try {
     await (isStoreOnly ? history.runStore() : history.run(steps));
-    return Response.json(history.store.reached);
+    return Response.json(isStoreOnly ? history.store.reached : history.reached);
   } catch (error) {
     return new Response([error.message, ...history.log, ...history.store.log].join('\n'), { status: 500 });
   }
