@@ -54,7 +54,11 @@ test('a long cleanup stays within the CPU limit, and resumes after each eviction
   // Enough to rewrite about 50 MB.
   shop.limits.cpuMs = 2_400;
   await shop.root.advance(DAY_MS);
-  assert.ok(shop.root.alarmRuns > 1);
+  const { alarmRuns } = shop.root;
+  assert.ok(alarmRuns > 1);
+  // After a load, it assumes that items were deleted meanwhile. One more run finds none.
+  await shop.root.advance(DAY_MS);
+  assert.ok(shop.root.alarmRuns <= alarmRuns + 1);
   assert.deepEqual([shop.exceeded, shop.root.disk.alarm], [[], undefined]);
 });
 
