@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
+import { Store } from '../js/shared/store.mjs';
 import { source } from './support/source.mjs';
 
 const { StreamReader } = await source('views/table/stream/records.ts');
 const TableName = 'Events';
 
-async function setUp(t) {
-  const db = await Snowglobe.open({ storage: 'memory', clock: 'virtual' });
+async function setUp(t, options = { storage: 'memory', clock: 'virtual' }) {
+  const db = await Snowglobe.open(options);
   t.after(() => db.close());
   const { TableDescription } = await db.createTable({
     TableName,
@@ -59,6 +60,17 @@ test('one read has the newest records, and downloads few others, also across spl
   await write(30, 60_000);
   await assertNewest(readerAt('tail'), 300);
   await assertNewest(follower, 30);
+});
+
+test('one read has the newest records of a shared store, whose sequence numbers have gaps', async (t) => {
+  let now = Date.UTC(2030, 0, 1);
+  const { readerAt, write, assertNewest } = await setUp(t, { storage: new Store().adapter(), clock: () => now });
+  const follower = readerAt('tail');
+  for (const items of [1, 2, 700, 1, 150, 100]) {
+    now += 600_000;
+    await Promise.all(Array.from({ length: items }, () => write(1)));
+    for (const reader of [readerAt('tail'), follower]) await assertNewest(reader, 8_000);
+  }
 });
 
 test('without the search, it reports unread records and gaps', async (t) => {

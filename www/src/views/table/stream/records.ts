@@ -35,7 +35,7 @@ interface Cursor {
 }
 
 /**
- * Where reading starts. The Streams API cannot read backwards, so `tail` finds the last records by a binary search over Snowglobe's evenly spaced
+ * Where reading starts. The Streams API cannot read backwards, so `tail` finds the last records by a binary search over Snowglobe's
  * sequence numbers. Those of other endpoints are opaque, which leaves `latest` and `oldest`.
  */
 export type Start = 'tail' | 'latest' | 'oldest';
@@ -43,6 +43,8 @@ export type Start = 'tail' | 'latest' | 'oldest';
 const KEPT = 200;
 /** The distance between consecutive sequence numbers: `LANES` in src/table/stream.rs. */
 const STRIDE = 100_000n;
+/** Higher sequence numbers follow the date, as in a shared store, and so have gaps. */
+const DATED_FROM = 101n * 10n ** 18n;
 /** The precision of the search, in records. */
 const BLOCK = 50;
 const PAGE_RECORDS = 500;
@@ -107,13 +109,14 @@ export class StreamReader {
 
   /** Skips from a position to the last `KEPT` records of a shard. */
   async #seek(shard: Shard, from: Position): Promise<Position> {
-    const peek = async (position: Position) => {
-      const page = await this.#call('GetRecords', { ShardIterator: await this.#iterator(shard, position), Limit: 1 });
-      return (page['Records'] as StreamRecord[])[0]?.dynamodb.SequenceNumber;
+    const numbersFrom = async (position: Position, Limit: number) => {
+      const page = await this.#call('GetRecords', { ShardIterator: await this.#iterator(shard, position), Limit });
+      return (page['Records'] as StreamRecord[]).map(({ dynamodb }) => BigInt(dynamodb.SequenceNumber));
     };
+    const peek = async (position: Position) => (await numbersFrom(position, 1))[0];
     const first = await peek(from);
     if (first === undefined) return from;
-    const numberAt = (offset: number) => BigInt(first) + BigInt(offset) * STRIDE;
+    const numberAt = (offset: number) => first + BigInt(offset) * STRIDE;
     const at = (offset: number) => ({ ShardIteratorType: 'AT_SEQUENCE_NUMBER', SequenceNumber: String(numberAt(offset)) });
     const end = shard.SequenceNumberRange.EndingSequenceNumber;
     const exists = async (offset: number) =>
@@ -126,7 +129,17 @@ export class StreamReader {
       if (await exists(middle)) low = middle;
       else high = middle;
     }
-    return at(low - KEPT);
+    const last = numberAt(low);
+    if (last < DATED_FROM) return at(low - KEPT);
+    // With gaps, it searches for a page that reaches the last records, and is at least half full.
+    let [early, late, wanted] = [0, low, KEPT];
+    for (let offset = 0; late - early > 1; offset = Math.floor((early + late) / 2)) {
+      const numbers = await numbersFrom(at(offset), 2 * KEPT);
+      if (numbers.every((number) => number < last)) [early, wanted] = [offset, numbers.length / 2];
+      else if (numbers.length < wanted) late = offset;
+      else return at(offset);
+    }
+    return early === 0 ? from : at(early);
   }
 
   async #drain(cursor: Cursor, shard: Shard): Promise<void> {
