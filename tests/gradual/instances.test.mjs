@@ -51,6 +51,22 @@ for (const [first, second] of ORDERS) {
       for (const release of [first, second]) assert.equal((await ids(await join(release))).length, 100);
     });
 
+    test('both deliver the same stream records, whichever has numbered them', async (t) => {
+      const { both, join } = await instances(t);
+      await both[0].updateTable({ TableName, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } });
+      for (const n of range(12)) {
+        await put(both[n % 2], `${n}`);
+        if (n % 5 === 4) await both[n % 2].compact();
+      }
+      const delivered = { old: [], new: [] };
+      for (const [release, records] of Object.entries(delivered)) {
+        const handler = ({ Records }) => void records.push(...Records);
+        await (await join(release)).streams.subscribe(TableName, handler, { startingPosition: 'TRIM_HORIZON' }).drained();
+      }
+      assert.equal(new Set(delivered.old.map(({ eventID }) => eventID)).size, 12);
+      assert.deepEqual(delivered.new, delivered.old);
+    });
+
     test('an idle instance catches up with checkpoints and a new index', async (t) => {
       const { both, join } = await instances(t);
       const [idle] = both;

@@ -86,6 +86,9 @@ const IN_PLACE = {
   replace: '$& modelSwitches.onInPlace();',
 };
 
+/** The model's instances have a seed, but number their stream records as those in production do. */
+const DATED = { file: 'database/shared-log/engines.js', find: '!settings.isSeeded', replace: 'true' };
+
 /** For deployments/sliced.mjs. Most live updates have several parts. */
 const TIME_SLICES = [
   { file: 'base/time-slice.js', find: '!isNode()', replace: 'true' },
@@ -117,7 +120,16 @@ export function installPatches(canaries, checkout, hasSlices) {
   };
   // Another build may have other sources.
   if (!checkout)
-    for (const patch of [...JOURNAL_LIMITS, ...READ_FAULTS, ...WRITE_FAULTS, NEXT_TURN, ...APPEND_PACE, DIGESTS, IN_PLACE])
+    for (const patch of [
+      ...JOURNAL_LIMITS,
+      ...READ_FAULTS,
+      ...WRITE_FAULTS,
+      NEXT_TURN,
+      ...APPEND_PACE,
+      DIGESTS,
+      IN_PLACE,
+      DATED,
+    ])
       apply(patch);
   if (!checkout && hasSlices) for (const patch of TIME_SLICES) apply(patch);
   const errors = new Map();

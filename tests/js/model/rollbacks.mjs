@@ -15,7 +15,6 @@ const FAILOVERS = ['slot', 'part', 'segment', 'root', 'head', 'draft'].flatMap((
 class Client {
   /** The storage events that report a rollback. */
   reports = 0;
-  streamed = new Set();
 
   constructor(world, name, options) {
     const { storage } = world.deployment.connect(name, true, { service: 'chained', maxValueBytes: VALUE_BYTES_MAX });
@@ -48,12 +47,26 @@ class Client {
   }
 
   observe() {
-    return this.call((_, db) => {
+    return this.call(async (_, db) => {
       const onItem = ({ Item }) => (this.liveCount = Number(Item?.n.N));
       db.live({ TableName, Key: { id: { N: `${COUNTER}` } } }, onItem, (error) => (this.liveCount = error));
-      const handler = ({ Records }) => Records.map(({ dynamodb }) => this.streamed.add(Number(dynamodb.Keys.id.N)));
-      return db.streams.subscribe(TableName, handler).drained();
     });
+  }
+
+  /** `streamed` has the delivered items, and `distinct` those with an `eventID` that the handler had not seen. */
+  async subscribe(options) {
+    const [seen, streamed, distinct] = [new Set(), new Set(), new Set()];
+    const handler = ({ Records }) => {
+      for (const { eventID, dynamodb } of Records) {
+        const id = Number(dynamodb.Keys.id.N);
+        streamed.add(id);
+        if (!seen.has(eventID)) distinct.add(id);
+        seen.add(eventID);
+      }
+    };
+    const subscription = await this.call(async (_, db) => db.streams.subscribe(TableName, handler, options));
+    await subscription.drained();
+    return { streamed, distinct, subscription };
   }
 
   close() {
@@ -65,7 +78,11 @@ class Rollbacks {
   /** The ids that must be stored, and those that must not. */
   #kept = new Set();
   #absent = new Set();
+  /** Those in flight during a failover. They may have been executed in the same millisecond as a lost write. */
+  #overlapping = new Set();
   #lastId = 0;
+  /** An unnamed subscription, and a named one that starts just before each failover. */
+  #subscribers = {};
 
   constructor(world) {
     const { random, deployment } = world;
@@ -104,8 +121,14 @@ class Rollbacks {
 
   async begin() {
     for (const client of this.clients) await this.#mustAdd(client);
-    if (this.isObserved) await this.clients[0].observe();
-    this.unobserved = this.#lastId;
+    if (!this.isObserved) return;
+    await this.clients[0].observe();
+    await this.#subscribe('unnamed');
+  }
+
+  async #subscribe(kind, options) {
+    this.#subscribers[kind]?.subscription.close();
+    this.#subscribers[kind] = { ...(await this.clients[0].subscribe(options)), after: this.#lastId };
   }
 
   async failOver(kind, lostWrites) {
@@ -114,13 +137,17 @@ class Rollbacks {
     const reports = clients.map((client) => client.reports);
     let failover;
     let [skipped, hasSegment] = [world.random.below(kind === 'segment' ? 4 : 2), false];
+    let isArmed = false;
     store.keepUndo(([key]) => {
+      if (!isArmed) return;
       const written = /\/slot\/\w+-\w+-/.test(key) ? 'part' : key.split('/')[1];
       const isRoot = written === 'slot' && hasSegment;
       hasSegment = written === 'segment' || (hasSegment && !isRoot);
       if (failover === undefined && (isRoot ? 'root' : written) === kind && skipped-- <= 0)
         failover = { at: host.elapsed, lostFrom: store.rollBack(lostWrites) };
     });
+    if (this.isObserved) await this.#subscribe('named', { name: `${kind} ${lostWrites}` });
+    isArmed = true;
     const writes = [];
     const work = async (client, at) => {
       // The others may be idle, so that the lost slots are not taken again at once.
@@ -138,6 +165,7 @@ class Rollbacks {
     for (const { id, error, sentAt, endedAt } of writes) {
       world.check(error === undefined || lostWrites > 0, `rollback: a failover without a loss causes ${error}`);
       if (error === undefined && (endedAt < failover.lostFrom || sentAt > failover.at)) this.#kept.add(id);
+      if (sentAt <= failover.at && endedAt >= failover.at) this.#overlapping.add(id);
     }
     // The first call of each may be the one that finds the rollback.
     for (const client of clients) await client.contents().catch((error) => lostWrites > 0 || world.fail(`rollback: ${error}`));
@@ -166,9 +194,13 @@ class Rollbacks {
     for (const client of clients) world.check(isDeepStrictEqual(await client.contents(), found), 'rollback: a client differs');
     if (!this.isObserved) return found.ids;
     await host.sleep(3_000);
-    const [{ streamed, liveCount }] = clients;
-    const missed = found.ids.filter((id) => id > this.unobserved && !streamed.has(id));
-    world.check(missed.length === 0, `rollback: a subscription has missed the items ${missed}`);
+    for (const [kind, { streamed, distinct, after }] of Object.entries(this.#subscribers)) {
+      const missed = found.ids.filter((id) => id > after && !streamed.has(id));
+      world.check(missed.length === 0, `rollback: the ${kind} subscription has missed the items ${missed}`);
+      const reused = found.ids.filter((id) => id > after && !distinct.has(id) && !this.#overlapping.has(id));
+      world.check(reused.length === 0, `rollback: the records of the items ${reused} have the IDs of lost ones`);
+    }
+    const [{ liveCount }] = clients;
     world.check(liveCount === found.count, `rollback: a live query shows ${liveCount} instead of ${found.count}`);
     return found.ids;
   }
@@ -177,6 +209,8 @@ class Rollbacks {
   async recreateSlot() {
     const [idle, busy] = this.clients.slice(1);
     this.world.log('a late request recreates a slot');
+    this.#subscribers.named?.subscription.close();
+    delete this.#subscribers.named;
     // Without other writers, its next write reads nothing first.
     for (let write = 0; write < 3; write += 1) await this.#mustAdd(idle).then(() => host.sleep(200));
     const key = this.store.keys('restored/slot/').at(-1);
@@ -210,6 +244,8 @@ class Rollbacks {
 }
 
 export async function checkRollbacks(world, count = FAILOVERS.length) {
+  // Only the adapters of R2 and S3 retry those.
+  world.has.transientErrors = false;
   const rollbacks = new Rollbacks(world);
   await rollbacks.begin();
   const left = [...FAILOVERS];

@@ -143,3 +143,141 @@ simulate('stale reads continue after one has missed a lost segment', async ({ la
   await get().catch(() => {});
   assert.equal((await get()).Item, undefined);
 });
+
+const idOf = ({ dynamodb }) => Number(dynamodb.Keys.id.N);
+
+async function readShard(db, position = { ShardIteratorType: 'TRIM_HORIZON' }) {
+  const StreamArn = (await db.describeTable({ TableName })).Table.LatestStreamArn;
+  const [{ ShardId }] = (await db.describeStream({ StreamArn })).StreamDescription.Shards;
+  return db.getRecords(await db.getShardIterator({ StreamArn, ShardId, ...position }));
+}
+
+simulate('new records follow the lost ones, even if no instance sees the rollback', async ({ lazy, savepoint }) => {
+  const first = lazy();
+  await put(first, 1);
+  const rollBack = savepoint();
+  await Promise.all([2, 3, 4].map((id) => put(first, id)));
+  const { Records: seen, NextShardIterator: ShardIterator } = await readShard(first);
+  await first.close();
+  rollBack();
+  const db = lazy();
+  // The same change as a lost one is still another record.
+  for (const id of [2, 5]) await put(db, id);
+  const { Records } = await readShard(db);
+  const unseen = Records.filter(({ eventID }) => !seen.some((record) => record.eventID === eventID));
+  assert.deepEqual(unseen.map(idOf), [2, 5]);
+  assert.deepEqual((await db.getRecords({ ShardIterator })).Records, unseen);
+  const after = { ShardIteratorType: 'AFTER_SEQUENCE_NUMBER', SequenceNumber: seen.at(-1).dynamodb.SequenceNumber };
+  assert.deepEqual((await readShard(db, after)).Records, unseen);
+  await db.compact();
+  assert.deepEqual((await readShard(lazy())).Records, Records);
+});
+
+simulate('an instance with a seed counts its records, also beside one without', async ({ lazy }) => {
+  const [seeded, other] = [lazy({ seed: 1 }), lazy()];
+  for (const [id, db] of [seeded, seeded, other, seeded].entries()) await put(db, id);
+  const { Records } = await readShard(seeded);
+  const numbers = Records.map(({ dynamodb }) => BigInt(dynamodb.SequenceNumber) - 10n ** 20n);
+  assert.deepEqual([numbers[0], numbers[1], numbers[3] - numbers[2]], [100_000n, 200_000n, 100_000n]);
+  assert.deepEqual((await readShard(other)).Records, Records);
+});
+
+const setStream = (db, StreamEnabled) =>
+  db.updateTable({ TableName, StreamSpecification: StreamEnabled ? template.StreamSpecification : { StreamEnabled } });
+const replaceStream = (db) => setStream(db, false).then(() => setStream(db, true));
+
+/** `lost` precedes the first start. `meanwhile` runs in another instance, before the subscriber finds the rollback. */
+const UNDONE_STARTS = {
+  alone: {},
+  'with earlier records': { lost: (db) => put(db, 2) },
+  'with the end of a stream': { lost: replaceStream },
+  'and the stream is replaced': { lost: replaceStream, meanwhile: replaceStream },
+  'and another instance starts it': { meanwhile: (db, options) => subscribe(db, options).subscription.drained() },
+};
+
+for (const [name, { lost, meanwhile }] of Object.entries(UNDONE_STARTS)) {
+  for (const exclusive of [false, true]) {
+    const title = `${exclusive ? 'an exclusive' : 'a named'} subscription misses nothing if its first start is undone ${name}`;
+    simulate(title, async ({ lazy, savepoint }) => {
+      const [db, options] = [lazy({ staleMs: 60_000 }), { name: 'audit', exclusive }];
+      await put(db, 1);
+      const rollBack = savepoint();
+      await lost?.(db);
+      const { ids, subscription } = subscribe(db, options);
+      await put(db, 3);
+      await subscription.drained();
+      await host.sleep(20_000);
+      rollBack();
+      const other = lazy();
+      for (const id of [4, 5]) await put(other, id);
+      await meanwhile?.(other, options);
+      other.streams.close();
+      await put(other, 6);
+      await host.sleep(130_000);
+      await subscription.drained();
+      assert.deepEqual([...ids], [3, 4, 5, 6]);
+    });
+  }
+}
+
+simulate('a named subscription repeats no record whose position survives a rollback', async ({ lazy, savepoint }) => {
+  const db = lazy();
+  await put(db, 1);
+  const { ids, subscription } = subscribe(db, { name: 'audit' });
+  await put(db, 2);
+  await replaceStream(db);
+  await put(db, 3);
+  await subscription.drained();
+  const rollBack = savepoint();
+  await put(db, 4);
+  await subscription.drained();
+  ids.clear();
+  rollBack();
+  await assert.rejects(put(db, 5));
+  await put(db, 6);
+  await subscription.drained();
+  assert.deepEqual([...ids], [6]);
+});
+
+simulate('TRIM_HORIZON misses nothing if no subscriber sees that its first start is undone', async ({ lazy, savepoint }) => {
+  const [first, options] = [lazy(), { name: 'audit', startingPosition: 'TRIM_HORIZON' }];
+  await first.ready();
+  const rollBack = savepoint();
+  await subscribe(first, options).subscription.drained();
+  await first.close();
+  rollBack();
+  const db = lazy();
+  await put(db, 1);
+  const { ids, subscription } = subscribe(db, options);
+  await subscription.drained();
+  assert.deepEqual([...ids], [1]);
+});
+
+simulate(
+  'a handler that stores its IDs in the database misses nothing, even if they are reused',
+  async ({ lazy, savepoint }) => {
+    const db = lazy({ seed: 1 });
+    await db.createTable({
+      ...ID_TABLE,
+      TableName: 'Handled',
+      AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+    });
+    const [doc, handled] = [db.documentClient({ params: { TableName: 'Handled' } }), []];
+    async function handler({ Records }) {
+      for (const record of Records) {
+        const { Attributes } = await doc.put({ Item: { id: record.eventID }, ReturnValues: 'ALL_OLD' });
+        if (Attributes === undefined) handled.push(record);
+      }
+    }
+    const rollBack = savepoint();
+    const subscription = db.streams.subscribe(TableName, handler, { name: 'audit' });
+    await put(db, 1);
+    await subscription.drained();
+    rollBack();
+    await put(lazy({ seed: 1 }), 2);
+    await host.sleep(3_000);
+    await subscription.drained();
+    assert.deepEqual(handled.map(idOf), [1, 2]);
+    assert.equal(handled[0].eventID, handled[1].eventID);
+  },
+);

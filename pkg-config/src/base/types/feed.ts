@@ -7,6 +7,8 @@ export interface FeedShard {
   readonly oldest: string;
   /** An iterator just past the newest record; absent once the shard is closed. */
   readonly newest?: string;
+  /** The same for a closed shard. An owner of 0.4.0 omits it. */
+  readonly end?: string;
 }
 
 /** A change stream of a table. */

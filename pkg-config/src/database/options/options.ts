@@ -291,6 +291,8 @@ export interface Settings {
   readonly region: string;
   readonly account: string | undefined;
   readonly seed: number;
+  /** Whether the application has chosen the seed. */
+  readonly isSeeded: boolean;
   readonly clock: ClockOption;
   readonly history: number | undefined;
   readonly archive: ArchiveSettings | undefined;
@@ -429,6 +431,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     region,
     account,
     seed,
+    isSeeded: seed === options.seed,
     clock,
     history,
     archive: isCore ? undefined : ownArchiveOf(options, storage, cwd),

@@ -16,6 +16,7 @@ import { type Reorder, reorderRecords } from '../engine/test-hook.js';
 import { type Delivered, type DeliveryOptions, deliver, type Retry } from './delivery.js';
 import { eventBytesMax } from './event-size.js';
 import type { Mutex } from './mutex.js';
+import { NamedProgress } from './named-progress.js';
 import type { Position } from './positions.js';
 import { TimeProgress } from './time-progress.js';
 import { sleep, streamsAdvanced } from './waits.js';
@@ -124,6 +125,8 @@ export class StreamSubscription {
   private isRolledBack = false;
   /** Where an unnamed subscription continues after a rollback. */
   private readonly progress: TimeProgress | undefined;
+  /** The same for a named one. */
+  private readonly named: NamedProgress | undefined;
   private readonly idle = new Set<() => void>();
   private readonly pauses = new Set<{ ref?: () => void; unref?: () => void }>();
 
@@ -144,16 +147,23 @@ export class StreamSubscription {
     if (!isPageBuild && plan.position === undefined)
       this.progress = new TimeProgress(reach.backend.clock.isHost ? Date.now() : 0);
     this.unwatch = reach.backend.onRecord(() => this.wake());
-    this.open();
+    const skipped = this.selected().filter((feed) => !plan.isReadFromOldest(feed));
+    if (!isPageBuild && plan.position !== undefined) this.named = new NamedProgress(skipped);
+    this.start = new Map(skipped.flatMap((feed) => feed.shards.map(({ id, newest }) => [id, newest])));
+    this.open(plan.position?.open(this.start));
     this.resume();
   }
 
-  private open(): void {
-    const skipped = this.selected().filter((feed) => !this.plan.isReadFromOldest(feed));
-    this.start = new Map(skipped.flatMap((feed) => feed.shards.map(({ id, newest }) => [id, newest])));
-    this.opening = this.plan.position?.open(this.start).then(
+  /** Reads the stored position. If that is gone, it registers the subscription again. */
+  private storedPosition(): Promise<Map<string, string>> | undefined {
+    return this.plan.position?.open(this.named?.origin ?? new Map());
+  }
+
+  /** `restored` are its streams after a rollback. */
+  private open(position: Promise<Map<string, string>> | undefined, restored?: readonly Feed[]): void {
+    this.opening = position?.then(
       (stored) => {
-        this.start = stored;
+        this.start = this.named?.resume(stored, restored) ?? stored;
         this.opening = undefined;
         this.resume();
         this.settle();
@@ -234,7 +244,8 @@ export class StreamSubscription {
     for (const feed of this.selected()) {
       if (unfinished.has(feed.table)) continue;
       const present = new Set(feed.shards.map(({ id }) => id));
-      for (const { id, parent, oldest } of feed.shards) {
+      for (const { id, parent, oldest, end } of feed.shards) {
+        if (end !== undefined && this.isFinished(id)) this.named?.advance(id, end);
         if (this.known.has(id) || (parent !== undefined && present.has(parent) && !this.isFinished(parent))) continue;
         this.known.add(id);
         const next = this.start.has(id) ? this.start.get(id) : oldest;
@@ -253,7 +264,7 @@ export class StreamSubscription {
   rewind(isRollback: boolean): void {
     if (!isPageBuild && isRollback) return void this.restart();
     // The stored position may be gone with the rest.
-    if (this.opening === undefined) this.plan.position?.open(new Map()).catch((error) => this.fail(error));
+    if (this.opening === undefined) this.storedPosition()?.catch((error) => this.fail(error));
     const feeds = this.selected();
     for (const reading of this.readings) {
       const newest = feeds.find(({ arn }) => arn === reading.feed.arn)?.shards.find(({ id }) => id === reading.shard)?.newest;
@@ -264,8 +275,7 @@ export class StreamSubscription {
   }
 
   /**
-   * After a rollback, other instances may already have given the lost sequence numbers and shards to new records. So it starts over, once
-   * its handlers have returned.
+   * After a rollback, its shards and its stored position may be gone. So it starts over, once its handlers have returned.
    */
   private restart(): void {
     this.isRolledBack = true;
@@ -277,7 +287,7 @@ export class StreamSubscription {
     this.readings.length = 0;
     this.known.clear();
     this.start = new Map();
-    if (this.progress === undefined) this.open();
+    if (this.progress === undefined) this.open(this.storedPosition(), this.selected());
     else this.progress.rewind();
   }
 
@@ -327,7 +337,7 @@ export class StreamSubscription {
       const unread = () => Object.assign(reading, from, { rest: [], readTo: -1 });
       if ((await this.nextBatch(reading)).length === 0) {
         reading.readTo = news;
-        if (!this.stopped) this.advance(reading, reading.last);
+        if (!this.stopped) this.advancePastRead(reading);
         continue;
       }
       unread();
@@ -349,8 +359,9 @@ export class StreamSubscription {
 
   /** Moves on to the stored position. Resolves with whether that was ahead. */
   private async skipHandled(reading: Reading): Promise<boolean> {
+    if (this.named?.isCatchingUp(reading.shard, reading.next!)) return false;
     // It would register a subscription again that was just removed.
-    const stored = this.stopped ? undefined : (await this.plan.position!.open(new Map())).get(reading.shard);
+    const stored = this.stopped ? undefined : (await this.storedPosition()!).get(reading.shard);
     const isAhead = stored !== undefined && positionOf(stored) > positionOf(reading.next!);
     if (isAhead) reading.next = stored;
     return isAhead;
@@ -387,7 +398,7 @@ export class StreamSubscription {
       if (batch.length === 0) reading.readTo = news;
       else this.progress?.advance(reading.shard, batch.at(-1)!.arrivedMs);
       // Also passes the records that filters have dropped.
-      if (reading.rest.length === 0 && !this.stopped) this.advance(reading, reading.last);
+      if (reading.rest.length === 0 && !this.stopped) this.advancePastRead(reading);
       // A needless await would move GetRecords among an application's requests, and so renumber the saved plans of `shake`.
       if (this.advancing !== undefined) await this.advancing;
     }
@@ -408,6 +419,11 @@ export class StreamSubscription {
         return !this.stopped;
       },
     };
+  }
+
+  private advancePastRead(reading: Reading): void {
+    if (reading.next !== undefined && !this.isRolledBack) this.named?.advance(reading.shard, reading.next);
+    this.advance(reading, reading.last);
   }
 
   private advance(reading: Reading, sequenceNumber: string | undefined): void {

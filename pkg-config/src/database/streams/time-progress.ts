@@ -1,4 +1,4 @@
-// The progress of a subscription by the times of its records. Unlike sequence numbers, those are not used again after a rollback.
+// The progress of a subscription by the times of its records. After a rollback, its shards may be gone, and 0.4.0 reuses sequence numbers.
 import type { ChangeRecord } from '../../base/types/streams.js';
 
 export class TimeProgress {
