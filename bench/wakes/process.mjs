@@ -22,6 +22,8 @@ function configOf(modules, className, folder) {
     services: [
       { name: 'worker', worker },
       { name: 'disk', disk: { path: folder, writable: true } },
+      // The default one loads the system's certificates, which would be a quarter of the SQL object's cold start.
+      { name: 'internet', network: { allow: [] } },
     ],
     sockets: [{ name: 'http', address: '127.0.0.1:0', http: {}, service: { name: 'worker' } }],
   });
