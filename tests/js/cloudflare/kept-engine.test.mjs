@@ -2,6 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { scanAll } from '../../support/ledger.mjs';
 import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
@@ -207,6 +210,26 @@ test('a wake loads after another isolate has uploaded to the archive', async () 
   assert.equal(await tenant.wake(), 'loaded');
 });
 
+test('segments that the archive has released are deleted again if their deletion is lost', async () => {
+  const [tenant, bucket] = [await Tenant.create({ hasSqlite: false }), new SimulatedBucket()];
+  await tenant.use((db) => db.compact());
+  bucket.fault = () => 'lose request';
+  await tenant.deploy({ options: { archive: { storage: bucket } } });
+  await tenant.put([0], { text: 'new' });
+  await tenant.use((db) => db.compact());
+  await tenant.wake();
+  const held = [...tenant.root.disk.values].filter(([key]) => key.includes('/segment/'));
+  bucket.fault = () => undefined;
+  await tenant.use((db) => db.flushArchive());
+  const { values, alarm } = tenant.root.bookmark();
+  const deleted = held.filter(([key]) => !values.has(key));
+  tenant.root.restore({ values: new Map([...values, ...deleted]), alarm });
+  await tenant.put([1]);
+  await tenant.use((db) => db.compact());
+  const left = deleted.map(([key]) => key).filter((key) => tenant.root.disk.values.has(key));
+  assert.deepEqual([deleted.length > 0, left], [true, []]);
+});
+
 test('it has the metrics of a loaded engine, no live query, and reads blocks through the new instance', async () => {
   const tenant = await Tenant.create({ options: { cacheBytes: 0 } });
   await tenant.use((db) => db.compact());
@@ -263,6 +286,41 @@ test('the engine of a collected object stays, and is freed before a living one l
   assert.deepEqual([leases[length].isRevoked, leases.at(-1).isRevoked, await cached()], [true, false, before]);
   assert.ok(before > 14e6);
 });
+
+for (const [title, options] of Object.entries({
+  'direct reads': { cacheBytes: 0 },
+  'encryption, an archive and an upgrade': {
+    encryptionKey: keyOf(1),
+    archive: { storage: new SimulatedBucket() },
+    version: 1,
+    upgrade() {},
+  },
+})) {
+  test(`a kept engine does not keep its earlier instances alive: ${title}`, async () => {
+    setFlagsFromString('--expose-gc');
+    const gc = runInNewContext('gc');
+    const tenant = await Tenant.create({ options, onStream() {} });
+    await tenant.use((db) => db.compact());
+    await tenant.untilAsleep();
+    const contexts = [];
+    for (const kind of ['loaded', 'continued']) {
+      assert.equal(await tenant.wake(), kind);
+      await tenant.use((_, doc) => new Promise((resolve) => doc.live({ TableName }, resolve)));
+      await tenant.put([contexts.length + 1]);
+      // Lets the stream handler store its position.
+      await tenant.root.advance(1_000);
+      contexts.push(new WeakRef(tenant.root.instance.ctx));
+    }
+    // The simulation's own timers refer to the latest instance.
+    await tenant.wake('B');
+    const alive = () => contexts.map((context) => context.deref() !== undefined);
+    for (let round = 0; round < 10 && alive().includes(true); round += 1) {
+      await setImmediate();
+      gc();
+    }
+    assert.deepEqual([alive(), await tenant.wake()], [[false, false], 'continued']);
+  });
+}
 
 const { FIRST_SEED = 0, SEEDS = scaled(3, 20) } = process.env;
 for (const seed of range(Number(FIRST_SEED), Number(FIRST_SEED) + Number(SEEDS))) {

@@ -30,6 +30,10 @@ export class Board extends SnowglobeObject {
     return this.#instance;
   }
 
+  journalValues() {
+    return [...this.ctx.storage.kv.list({ prefix: 'snowglobe/journal/' })].length;
+  }
+
   sockets() {
     return this.ctx.getWebSockets().length;
   }

@@ -166,6 +166,7 @@ describe('live queries', { concurrency: true }, () => {
       await until(client.counts, counts);
     }
     assert.equal(client.connections.length, 1);
+    assert.equal(await call('journalValues'), 1, 'the wake has continued with the kept engine');
   });
 
   test('results equal those of doc.live()', async (t) => {

@@ -30,7 +30,7 @@ const areSame = (a: Samples, b: Samples): boolean =>
 
 /** It is plain data, so it can outlive its object. */
 export class Fingerprint {
-  /** Cleared once it may not describe the engine's state: after a failed call, or the start of a checkpoint. */
+  /** Cleared once it may not describe the engine's state: after a failed call, the start of a checkpoint, or a segment's deletion. */
   isValid = true;
   /** The key of the newest journal value, or an empty string. */
   newestKey = '';
@@ -60,6 +60,11 @@ export class Fingerprint {
     if (key === this.newestKey) this.#journal.set(key, sampleOf(value));
     else if (key.startsWith(this.rootPrefix) || key.startsWith(allSegmentsPrefix(this.database))) this.isValid = false;
     else this.#note(key, value);
+  }
+
+  /** The engine forgets a deleted segment. No sample would show that the deletion was lost, so the segment would stay forever. */
+  noteDeletion(key: string): void {
+    if (key.startsWith(allSegmentsPrefix(this.database))) this.isValid = false;
   }
 
   #note(key: string, value: Uint8Array | undefined): void {

@@ -349,7 +349,10 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
     const kept = this.#witnesses.filter(({ key }) => !keys.has(key));
     const needsId = this.lease.objectId !== undefined && kept.length === 0;
     if (kept.length < this.#witnesses.length) this.#witnesses = needsId ? [...kept, witnessOf(this.#idKey, NOTHING)] : kept;
-    for (const { key, value } of operations) if (value !== undefined) this.fingerprint.noteWrite(key, value);
+    for (const { key, value } of operations) {
+      if (value === undefined) this.fingerprint.noteDeletion(key);
+      else this.fingerprint.noteWrite(key, value);
+    }
     await this.#run(() => this.#batch(operations));
     const last = operations.findLast(({ value }) => value !== undefined);
     // A deletion that is rolled back loses nothing.
