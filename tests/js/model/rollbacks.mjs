@@ -239,7 +239,12 @@ class Rollbacks {
       world.check(error !== undefined, 'rollback: a deleted database accepts a write');
     }
     for (const client of clients) await client.close().catch(() => {});
-    world.check(this.store.keys('restored/head/').length === 0, 'rollback: a deleted database was created again');
+    world.check(!this.store.values.has('restored/head/00000000'), 'rollback: a deleted database was created again');
+    if (this.store.keys('restored/head/').length === 0) return;
+    // A checkpoint has stored its pointer after the deletion had listed the keys.
+    const successor = new Client(world, 'new client', this.options);
+    world.check((await successor.contents()).ids.length === 0, 'rollback: the items of a deleted database have returned');
+    await successor.close();
   }
 }
 
