@@ -1,6 +1,7 @@
 // Reads whole tables and streams while no fault is active, and compares them.
 
 import { isDeepStrictEqual } from 'node:util';
+import { host } from './host.mjs';
 import { tick } from './register.mjs';
 
 export async function scan(instance, doc, input) {
@@ -48,7 +49,8 @@ export async function readStreams(instance, table, region) {
     const changes = [];
     for (const { ShardId, SequenceNumberRange } of Shards.toSorted((one, other) => depth(one) - depth(other))) {
       // A closed shard that has expired is listed until its first read.
-      if (table.hasExpiredHistory && SequenceNumberRange.EndingSequenceNumber !== undefined) continue;
+      const isOld = Number(ShardId.split('-')[1]) < host.now - 86_400_000;
+      if (table.hasExpiredHistory && isOld && SequenceNumberRange.EndingSequenceNumber !== undefined) continue;
       let { ShardIterator } = await call('getShardIterator', { StreamArn, ShardId, ShardIteratorType: 'TRIM_HORIZON' });
       while (ShardIterator !== undefined) {
         const { Records, NextShardIterator } = await call('getRecords', { ShardIterator });
