@@ -282,6 +282,7 @@ export class GuardedStorage implements StorageAdapter, DirectStorage {
   }
 
   #append(key: string, bytes: Uint8Array): Promise<void> | undefined {
+    this.#listed.delete(key);
     const value = this.#growing.grow(key, bytes) ?? this.#growing.begin(key, [bytes]);
     if (isCore || value.length > this.maxAppendedBytes || !this.#canWriteNow) return this.#write(key, value);
     this.fingerprint.noteWrite(key, value);
