@@ -103,6 +103,7 @@ export interface StoredEngine {
   /** For `status()`: see src/js/health.rs. */
   lacksSpace(probes: boolean): boolean;
   resources(): Float64Array;
+  storageStats(): unknown;
   awaits(kind: 'write' | 'read' | 'state', isBehind: boolean): number;
   request(job: Job): number;
   begin(mayCheckpoint: boolean): boolean;

@@ -36,6 +36,7 @@ import { Compactions } from './compactions.js';
 import { Driver, messageOf, reasonOf } from './driver.js';
 import type { Opened } from './fencing.js';
 import type { LogObserver } from './log-observer.js';
+import { needsEarlyCheckpoint } from './long-replay.js';
 import { type ObservedLog, observedLog } from './observed-log.js';
 import { OwnerLog } from './owner-log.js';
 import { Reclamation } from './reclamation.js';
@@ -127,6 +128,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   #directWrite: Promise<void> | undefined;
   /** Whether {@link hasFreeSpace} has to write. */
   #needsTrial: boolean | undefined;
+  /** In a Durable Object: set from a load until its first batch or checkpoint. */
+  #needsEarlyCheckpoint: (() => boolean) | undefined;
   #isTrimDue = false;
   /** Set from an opening that has found an overlong journal until a checkpoint ends. */
   #isOverlong: boolean;
@@ -240,6 +243,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (!isPageBuild && host.pauses) {
       const { mergedBytes, deletedBytes } = host.pauses.limits;
       engine.limitCheckpoints(mergedBytes, deletedBytes);
+      this.#needsEarlyCheckpoint = () => needsEarlyCheckpoint(engine, database, found);
       this.#reclamation = new Reclamation(jobs, this.#log, mergedBytes, () => {
         this.wake();
         return this.#whenIdle();
@@ -639,6 +643,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
 
   #onCheckpointEnd(): void {
     this.#isOverlong = false;
+    this.#needsEarlyCheckpoint = undefined;
     this.#checkpointEnd?.resolve();
     this.#checkpointEnd = undefined;
   }
@@ -654,6 +659,10 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       this.#commitRetry.succeed();
       this.#cleanup.job.update();
       this.#tellSpace();
+    }
+    if (!isPageBuild && this.#needsEarlyCheckpoint && this.#log.journal.lastBatch >= 0) {
+      if (this.#driver.use(this.#needsEarlyCheckpoint)) void this.#request('checkpoint');
+      this.#needsEarlyCheckpoint = undefined;
     }
     this.#cleanup.follow();
     this.hooks.onSettled(this.#outage === undefined);
