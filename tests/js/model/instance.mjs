@@ -129,10 +129,9 @@ export class Instance {
   }
 
   /** A request that has waited for longer than this. */
-  overdue(ms, compactionMs = ms) {
+  overdue(ms) {
     if (this.isPaused) for (const request of this.#pending) request.sentMs = host.elapsed;
-    return [...this.#pending].find(({ what, sentMs }) => host.elapsed - sentMs > (what === 'compact' ? compactionMs : ms))
-      ?.what;
+    return [...this.#pending].find(({ sentMs }) => host.elapsed - sentMs > ms)?.what;
   }
 
   flush() {

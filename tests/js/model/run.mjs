@@ -172,13 +172,13 @@ async function begin(world) {
 }
 
 async function watch(world) {
-  // A full store is merged in small pieces, by thousands of calls in sequence. With stalls, each takes about 0.4 seconds.
-  const compactionMs = (world.has.quotas && world.has.stalls ? 3 : 1) * TIMEOUT_MS;
+  // A full store is merged in small pieces, by thousands of calls in sequence, and writes wait for that. With stalls, each takes about 0.4 seconds.
+  const timeoutMs = (world.has.quotas && world.has.stalls ? 3 : 1) * TIMEOUT_MS;
   while (!world.isStopped) {
     // A run may last for a year.
     await host.sleep(Math.max(60_000, host.elapsed / 100));
     for (const instance of world.instances) {
-      const what = instance.overdue(TIMEOUT_MS, compactionMs);
+      const what = instance.overdue(timeoutMs);
       if (what !== undefined) world.report(`${what} has had no response for ten minutes`);
     }
   }
