@@ -247,6 +247,13 @@ test('it has the metrics of a loaded engine, no live query, and reads blocks thr
   await tenant.put([1]);
 });
 
+test('its trace has no events of the earlier instance', async () => {
+  const tenant = await Tenant.create();
+  const trace = () => tenant.use((db) => db.cluster.trace());
+  assert.notDeepEqual(await trace(), []);
+  assert.deepEqual([await tenant.wake(), await trace()], ['continued', []]);
+});
+
 test('TTL and onStream() take the same alarms as with loads', async () => {
   const run = async (choose) => {
     const events = [];
