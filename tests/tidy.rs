@@ -83,6 +83,7 @@ const CLUSTER_LAYERS: &[&str] = &[
     "suspended",
     "paging",
     "in_place",
+    "restart",
     "fill",
     "local",
     "deliver",
