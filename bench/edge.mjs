@@ -25,9 +25,14 @@ const IDLE_MS = 11_000;
 
 export const number = (value, digits = 0) => value.toLocaleString('en', { maximumFractionDigits: digits });
 
+export async function measureBilledRows(plan) {
+  if (obstacle() !== undefined) return console.log(`\nBilled rows: skipped, because ${obstacle()}`);
+  await withWorkerd((start) => billedRows(start, plan));
+}
+
 export async function measureEdge({ rounds, count, isQuick }) {
   if (obstacle() !== undefined) return console.log(`\nDurable Objects: skipped, because ${obstacle()}`);
-  for (const section of [indexedBatches, billedRows, tenants]) {
+  for (const section of [indexedBatches, tenants]) {
     await withWorkerd((start) => section(start, { rounds, count, isQuick }));
   }
 }

@@ -53,7 +53,6 @@ export function step(name, plan) {
 export async function measureLarge({ scale, rounds }) {
   await inTemporaryFolder((folder) => opening(folder, Math.max(scaled(OPEN.large, scale), OPEN.small), Math.ceil(rounds / 8)));
   await inTemporaryFolder((folder) => overwrites(folder, scaled(OVERWRITES.items, scale)));
-  await inBrowser(scaled(BROWSER.items, scale), rounds);
 }
 
 function opening(folder, largeItems, runs) {
@@ -114,7 +113,8 @@ async function overwrites(directory, items) {
   printTarget(amplification <= amplificationMax, `write amplification: target ${amplificationMax}×`);
 }
 
-async function inBrowser(count, rounds) {
+export async function measureLargePage({ scale, rounds }) {
+  const count = scaled(BROWSER.items, scale);
   const operations = Object.keys(BROWSER.burst);
   const targets = Object.fromEntries(operations.map((operation) => [operation, { subject: 'snowglobe', limit: 1 }]));
   console.log(`\nIn Chromium: ${counted(count)}`);

@@ -1,20 +1,6 @@
-// Prints results as Markdown tables. With --write, each table also replaces the one after `<!-- bench: TITLE -->` in the documentation.
+// Prints results as Markdown tables. It also appends each to the file `BENCH_TABLES`, from which manual/page.mjs takes its figures.
 
-import { readFileSync, writeFileSync } from 'node:fs';
-
-const PAGE = new URL('../docs/reference/performance.md', import.meta.url);
-let isWriting = false;
-
-export function writeTablesToPage() {
-  isWriting = true;
-}
-
-function replaceInPage(title, table) {
-  const marker = `<!-- bench: ${title} -->\n\n`;
-  const [before, after] = readFileSync(PAGE, 'utf8').split(marker);
-  if (after === undefined) return console.log('  (the manual does not show this table)');
-  writeFileSync(PAGE, before + marker + after.replace(/^(\|.*\n)*\n?/, () => `${table}\n\n`).replace(/\n+$/, '\n'));
-}
+import { appendFileSync } from 'node:fs';
 
 function markdown(rows) {
   const widths = rows[0].map((_, column) => Math.max(...rows.map((row) => row[column].length)));
@@ -24,10 +10,10 @@ function markdown(rows) {
   return [header, rule, ...body].join('\n');
 }
 
-/** `rows` starts with the header. All columns but the first are right-aligned. The page omits the column `Target`. */
+/** `rows` starts with the header. All columns but the first are right-aligned. */
 export function printTable(title, rows) {
   console.log(`\n${title}\n\n${markdown(rows)}`);
-  if (isWriting) replaceInPage(title, markdown(rows.map((row) => row.filter((_, column) => rows[0][column] !== 'Target'))));
+  if (process.env.BENCH_TABLES) appendFileSync(process.env.BENCH_TABLES, `${JSON.stringify([title, rows])}\n`);
 }
 
 /** Two significant digits, or three from 100 on. */

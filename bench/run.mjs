@@ -1,8 +1,8 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
-// `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak`
+// `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,large-page,restore,restore-latency,directory,followers,slow-storage,
+// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,billed-rows,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
-// `--write` updates the documented tables; `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
+// `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
 
 import { spawnSync } from 'node:child_process';
@@ -17,7 +17,7 @@ import { measureConsole } from './console.mjs';
 import { measureDirectory } from './directory/section.mjs';
 import { item } from './documents.mjs';
 import { measureDownload } from './download.mjs';
-import { measureConcurrentCalls, measureEdge, measureEdgeCalls, measureLargeObject } from './edge.mjs';
+import { measureBilledRows, measureConcurrentCalls, measureEdge, measureEdgeCalls, measureLargeObject } from './edge.mjs';
 import { obstacle } from './edge-workerd.mjs';
 import { measureFiles } from './files.mjs';
 import { measureFirst } from './first.mjs';
@@ -25,13 +25,13 @@ import { measureFirstPaint } from './first-paint.mjs';
 import { floorSubject } from './floor.mjs';
 import { openHttpSubjects } from './http.mjs';
 import { measureIdleTables } from './idle-tables.mjs';
-import { measureCapacity, measureLarge } from './large.mjs';
+import { measureCapacity, measureLarge, measureLargePage } from './large.mjs';
 import { measureLive } from './live.mjs';
 import { measureLongTasks } from './long-tasks.mjs';
 import { openPeers } from './peers.mjs';
 import { measurePytest } from './pytest.mjs';
 import { measureRepeatVisit } from './repeat-visit/section.mjs';
-import { duration, printComparison, printTable, printTarget, ratio, timeCells, writeTablesToPage } from './report.mjs';
+import { duration, printComparison, printTable, printTarget, ratio, timeCells } from './report.mjs';
 import { measureRestore } from './restore.mjs';
 import { measureRestoreLatency } from './restore-latency.mjs';
 import { measure, summary } from './rounds.mjs';
@@ -72,7 +72,7 @@ const VECTORS = 100_000;
 const VECTORS_QUICK = 10_000;
 const DIMENSIONS = 384;
 const SECTIONS =
-  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,repeat-visit,pytest,edge-calls,edge-concurrent,wakes,beyond-cache,edge,spread,http';
+  'in-process,baseline,chromium,console,stored,indexeddb,kv,browser-quota,idle-tables,tenants,archive,archive-list,large,large-page,restore,restore-latency,directory,followers,slow-storage,shared,postgres,sync,sync-load,live,long-tasks,memory,vectors,tables,files,cold,download,start-up,first,first-paint,repeat-visit,pytest,edge-calls,edge-concurrent,wakes,billed-rows,beyond-cache,edge,spread,http';
 const ALIASES = { ycsb: 'directory', overwrites: 'directory' };
 const SCALE = 0.1;
 const SCALE_QUICK = 0.02;
@@ -85,7 +85,6 @@ const { values: options, positionals } = parseArgs({
     full: { type: 'boolean', default: false },
     scale: { type: 'string' },
     baseline: { type: 'string' },
-    write: { type: 'boolean', default: false },
     items: { type: 'string', default: '1000' },
     subjects: { type: 'string' },
     workloads: { type: 'string' },
@@ -103,7 +102,6 @@ const sections = new Set(
 const scale = positiveOption('scale') ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE);
 // The targets of the directory, beyond-cache, slow-storage and tenants sections apply to the full size.
 const orderScale = options.scale !== undefined || options.quick ? scale : 1;
-if (options.write) writeTablesToPage();
 const rounds = positiveOption('rounds') ?? (options.quick ? 8 : 40);
 const count = Number(options.items);
 const baseline = options.baseline && (await resolveBaseline(options.baseline));
@@ -125,6 +123,7 @@ if (sections.has('archive')) await measureArchive({ rounds: options.quick ? 2 : 
 if (sections.has('archive-list')) await (await import('./archive-list.mjs')).measureArchiveList();
 if (sections.has('soak')) await (await import('./soak.mjs')).measureSoak({ scale });
 if (sections.has('large')) await measureLarge({ scale, rounds });
+if (sections.has('large-page')) await measureLargePage({ scale, rounds });
 if (sections.has('restore')) await measureRestore({ scale });
 if (sections.has('restore-latency')) await measureRestoreLatency({ baseline: baseline?.directory });
 if (sections.has('directory')) await inDirectory();
@@ -155,6 +154,7 @@ if (sections.has('edge-calls')) await measureEdgeCalls({ rounds, count, baseline
 if (sections.has('beyond-cache')) await beyondCache();
 if (sections.has('edge-concurrent')) await measureConcurrentCalls({ rounds, count, baseline });
 if (sections.has('wakes')) await wakes();
+if (sections.has('billed-rows')) await measureBilledRows({ count, isQuick: options.quick });
 if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
 if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });
 if (sections.has('http')) await overHttp();

@@ -24,5 +24,7 @@ await main(async () => {
   await ifPossible(ensureRuntimes);
   await ifPossible(ensurePackaging);
   const env = await ifPossible(ensureBrowser);
-  return become(process.execPath, ['--expose-gc', inRoot('bench', 'run.mjs'), ...process.argv.slice(2)], { env });
+  const args = process.argv.slice(2);
+  const script = args.join() === '--write' ? inRoot('bench', 'manual', 'run.mjs') : inRoot('bench', 'run.mjs');
+  return become(process.execPath, ['--expose-gc', script, ...args], { env });
 });
