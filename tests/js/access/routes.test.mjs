@@ -1,6 +1,5 @@
 // The access rules of every route of `snowglobe serve`: keys, policies, origins and host names.
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
@@ -8,8 +7,8 @@ import { Snowglobe } from '../../../target/js/entries/node.js';
 import { Forks } from '../../../target/js/tools/cli/forks/forks.js';
 import { serve } from '../../../target/js/tools/cli/listener/server.js';
 import { Router } from '../../../target/js/tools/server/routes.js';
-import { cli } from '../../support/package.mjs';
 import { startServer } from '../../support/server.mjs';
+import { runWarmCommand } from '../../support/warm-process.mjs';
 import { ACCOUNT, BASIC, denying, fruit, KEY, operation, send, signed, withHeaders } from './support.mjs';
 
 const START = Date.UTC(2020, 0, 1);
@@ -342,10 +341,8 @@ describe('the command', () => {
     const all = await output(['--private', '--cors', '*'], async (from) => assert.equal((await from(FOREIGN)).status, 200));
     assert.equal(listed + all, '');
     for (const wrong of ['', 'app.example', 'https://app.example/path', 'https://*.example']) {
-      const { status, stderr } = spawnSync(process.execPath, [cli, 'serve', '--port', '0', '--cors', wrong], {
-        timeout: 60_000,
-      });
-      assert.deepEqual([status, String(stderr).startsWith('snowglobe: --cors must be origins')], [2, true], wrong);
+      const { code, stderr } = await runWarmCommand(['serve', '--port', '0', '--cors', wrong]);
+      assert.deepEqual([code, stderr.startsWith('snowglobe: --cors must be origins')], [2, true], wrong);
     }
   });
 
@@ -357,7 +354,7 @@ describe('the command', () => {
     await client.createTable(fruit);
     await client.putItem({ TableName, Item: { id: { S: 'fig' } } });
     const env = { ...process.env, AWS_ACCESS_KEY_ID: 'KEY', AWS_SECRET_ACCESS_KEY: 'secret', AWS_SESSION_TOKEN: '' };
-    const { stdout, stderr } = spawnSync(process.execPath, [cli, 'rehearse', '--record', server.endpoint], { env });
+    const { stdout, stderr } = await runWarmCommand(['rehearse', '--record', server.endpoint], { env });
     assert.match(String(stdout), /"request": "put"/, String(stderr));
   });
 

@@ -9,10 +9,10 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { Snowglobe } from 'snowglobe';
-import { runCommand } from '../../support/command.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { serveDatabase, startServer } from '../../support/server.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
+import { runWarmCommand } from '../../support/warm-process.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { parseCommand } = await load('tools/cli/serve/options.js');
@@ -48,7 +48,7 @@ async function archived({ data, bucket }, options, write = (db) => put(db, 1)) {
 }
 
 async function check(args, code, pattern, env) {
-  const { code: actual, stdout, stderr } = await runCommand(args, env);
+  const { code: actual, stdout, stderr } = await runWarmCommand(args, { env: { ...process.env, ...env } });
   assert.equal(actual, code, stderr);
   assert.match(stdout + stderr, pattern);
   return stdout + stderr;

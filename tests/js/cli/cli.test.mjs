@@ -10,6 +10,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { Snowglobe } from 'snowglobe';
 import { cli, packageRoot, tuningFlags } from '../../support/package.mjs';
 import { startServer } from '../../support/server.mjs';
+import { runWarmCommand } from '../../support/warm-process.mjs';
 
 /** Runs the command to its end. */
 const run = (...args) =>
@@ -37,7 +38,7 @@ describe('the command', () => {
 
   test('says how it is used', async () => {
     for (const args of [[], ['--help'], ['-h'], ['serve', '--help']]) {
-      const { code, stdout, stderr } = await run(...args);
+      const { code, stdout, stderr } = await runWarmCommand(args);
       assert.deepEqual([code, stderr], [0, ''], args.join(' '));
       assert.match(stdout, /^Usage: snowglobe serve \[options\]$/m);
     }
@@ -63,7 +64,7 @@ describe('the command', () => {
       [['serve', '--console', '/no/such/folder'], /^snowglobe: --console: directory not found/],
     ];
     for (const [args, message] of refused) {
-      const { code, stdout, stderr } = await run(...args);
+      const { code, stdout, stderr } = await runWarmCommand(args);
       assert.deepEqual([code, stdout], [2, ''], args.join(' '));
       assert.match(stderr, message);
       assert.match(stderr, /Try 'snowglobe --help'\.\n$/);

@@ -1,7 +1,6 @@
 // `snowglobe copy`: tables from one endpoint into a folder, a file or another endpoint. All endpoints are on this machine.
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
@@ -11,8 +10,9 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { Snowglobe } from 'snowglobe';
-import { cli, tuningFlags } from '../../support/package.mjs';
+import { cli } from '../../support/package.mjs';
 import { startServer } from '../../support/server.mjs';
+import { runFresh, runWarm } from '../../support/warm-process.mjs';
 import { load } from '../support/compiled.mjs';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -79,7 +79,7 @@ async function listen() {
 }
 
 /** Copies with these options. The environment has nothing of the machine's own keys. */
-function copy(args, { env = {}, onStart = () => {} } = {}) {
+function copy(args, { env = {}, onStart } = {}) {
   source.asked.length = 0;
   const own = {
     PATH: process.env.PATH,
@@ -87,18 +87,8 @@ function copy(args, { env = {}, onStart = () => {} } = {}) {
     SNOWGLOBE_CACHE: join(folder, 'cache'),
     AWS_EC2_METADATA_DISABLED: 'true',
   };
-  return new Promise((resolve) => {
-    const options = { cwd: root, env: { ...own, ...env } };
-    const child = execFile(
-      process.execPath,
-      [...tuningFlags, cli, 'copy', '--from', source.url, ...args],
-      options,
-      (error, stdout, stderr) => {
-        resolve({ code: error?.code ?? error?.signal ?? 0, stdout, stderr });
-      },
-    );
-    onStart(child);
-  });
+  const run = onStart === undefined ? runWarm : runFresh;
+  return run(cli, ['copy', '--from', source.url, ...args], { cwd: root, env: { ...own, ...env }, onStart });
 }
 
 /** Sends a signal, and waits until the command has noticed it. */

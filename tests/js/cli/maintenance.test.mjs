@@ -1,26 +1,21 @@
 // `snowglobe verify` and `snowglobe salvage`, on a directory with a flipped bit.
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DirectoryStorage, Snowglobe } from 'snowglobe';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { startServer } from '../../support/server.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
+import { runWarmCommand } from '../../support/warm-process.mjs';
 
-const CLI = fileURLToPath(new URL('../../../pkg/dist/cli.js', import.meta.url));
 const { TableName } = ID_TABLE;
 const ITEMS = 500;
 
-const cli = (...args) =>
-  new Promise((resolve) => {
-    execFile(process.execPath, [CLI, ...args], (error, stdout, stderr) => resolve({ code: error?.code ?? 0, stdout, stderr }));
-  });
+const cli = (...args) => runWarmCommand(args);
 
 async function filled(t, options) {
   const folder = await mkdtemp(join(tmpdir(), 'snowglobe-'));

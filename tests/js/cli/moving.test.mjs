@@ -1,7 +1,7 @@
 // `snowglobe import` and `snowglobe export`: items between files and tables.
 
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
@@ -13,6 +13,7 @@ import { Snowglobe } from 'snowglobe';
 import { cli, tuningFlags } from '../../support/package.mjs';
 import { scaled } from '../../support/scale.mjs';
 import { startServer } from '../../support/server.mjs';
+import { runFresh, runWarmCommand } from '../../support/warm-process.mjs';
 
 let folder;
 let data;
@@ -41,12 +42,7 @@ after(() => rm(folder, { recursive: true }));
 /** Runs the command to its end, with a text as its standard input. */
 function run(args, input = '', variables = {}) {
   const env = { ...process.env, AWS_ENDPOINT_URL: '', AWS_ENDPOINT_URL_DYNAMODB: '', ...variables };
-  return new Promise((resolve) => {
-    const child = execFile(process.execPath, [...tuningFlags, cli, ...args], { env }, (error, stdout, stderr) => {
-      resolve({ code: error?.code ?? 0, stdout, stderr });
-    });
-    child.stdin.end(input);
-  });
+  return runWarmCommand(args, { env, input });
 }
 
 const place = async (name, content) => {
@@ -150,7 +146,9 @@ test('tells of a text among numbers', async () => {
 });
 
 test('an export ends well when nobody reads on', async () => {
-  await run(['import', '-', '--table', 'Copy', '--data', data], '{"year":1,"title":"a"}');
+  const input = '{"year":1,"title":"a"}';
+  const { stdout } = await runFresh(cli, ['import', '-', '--table', 'Copy', '--data', data], { input });
+  assert.equal(stdout, 'Imported 1 item from stdin into Copy\n');
   const child = spawn(process.execPath, [...tuningFlags, cli, 'export', '--table', 'Copy', '--data', data]);
   const complaints = [];
   child.stderr.on('data', (bytes) => complaints.push(String(bytes)));
@@ -237,7 +235,7 @@ test('says what is wrong, and where', async () => {
     [['import', '/no/file', ...at], 2, /^snowglobe: File not found: \/no\/file\n/],
     [['import', ...at], 2, /^snowglobe: An input file is required/],
     [['import', file, '--table', 'Movie'], 2, /^snowglobe: Either --data DIR or --endpoint URL is required\n/],
-    [['import', file, ...at, '--endpoint', 'aws'], 2, /^snowglobe: --data and --endpoint are mutually exclusive\n/],
+    [['import', file, ...at, '--endpoint', 'here'], 2, /^snowglobe: --data and --endpoint are mutually exclusive\n/],
     [['export', '--data', data], 2, /^snowglobe: --table is required\nTry 'snowglobe export --help'\.\n/],
     [['export', '--table', 'Movie', '--data', '/no/folder'], 2, /^snowglobe: --data: directory not found: \/no\/folder\n/],
     [['export', ...at, '--format', 'xml'], 2, /^snowglobe: --format must be json, jsonl, dynamodb or csv, not 'xml'\n/],

@@ -6,17 +6,14 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { delimiter, dirname, join } from 'node:path';
-import { text as textOf } from 'node:stream/consumers';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Worker } from 'node:worker_threads';
 import { transform } from 'esbuild';
-import { Snowglobe } from 'snowglobe';
 import { announced, examples, filesOf } from '../../support/manual.mjs';
 import { cli } from '../../support/package.mjs';
-import { isFullScale, scaled } from '../../support/scale.mjs';
+import { runFresh, runWarm } from '../../support/warm-process.mjs';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -88,44 +85,26 @@ before(async () => {
 });
 after(() => rm(folder, { recursive: true, force: true }));
 
-/** Takes a fraction of the time of a process, because all threads share the compiled wasm code. They also share the working directory. */
-async function runInThread(file, { cwd, env, timeout }) {
-  const previous = process.cwd();
-  process.chdir(cwd);
-  const thread = new Worker(join(cwd, file), { env, execArgv: [], stdout: true, stderr: true });
-  const timer = setTimeout(() => thread.terminate(), timeout);
-  try {
-    const [[code], stdout, stderr] = await Promise.all([once(thread, 'exit'), textOf(thread.stdout), textOf(thread.stderr)]);
-    assert.equal(code, 0, stderr);
-    return { stdout, stderr };
-  } finally {
-    clearTimeout(timer);
-    process.chdir(previous);
-  }
-}
-
 /** Runs a program in a folder of its own, and returns the lines that it prints. */
 async function output(name, code, imports) {
   const place = join(folder, name.replaceAll(/\W+/g, '-'));
   await mkdir(place);
   for (const [file, source] of imports) await writeFile(join(place, `${file}.mjs`), await compile(source));
-  await writeFile(join(place, 'example.mjs'), `import '../before.mjs';\n${await compile(code)}`);
+  const file = join(place, 'example.mjs');
+  // In a reused process, each example gets a new database, and cannot print into the output of a later one.
+  const prelude = `import '../before.mjs?${basename(place)}';\nconst { console } = globalThis;\n`;
+  await writeFile(file, prelude + (await compile(code)));
   // Without the variable by which this test's runner would have the output in its own form.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  const options = { cwd: place, env, timeout: 120_000 };
-  const needsProcess = isFullScale || /node:test|process\./.test(code);
-  const { stdout, stderr } = await (needsProcess
-    ? run(process.execPath, ['example.mjs'], options)
-    : runInThread('example.mjs', options));
+  const needsProcess = SPECIAL[name]?.stops !== undefined || /node:test|process\./.test(code);
+  const { code: exitCode, stdout, stderr } = await (needsProcess ? runFresh : runWarm)(file, [], { cwd: place, env });
+  assert.equal(exitCode, 0, stdout + stderr);
   assert.doesNotMatch(stderr, /^snowglobe: (\S+ ignores |.* but no storage)/m);
   const lines = stdout.trimEnd().split('\n');
   return lines.slice(lines.indexOf('READY') + 1);
 }
 
-describe('examples', { concurrency: scaled(1, 2) }, () => {
-  // V8 keeps the compiled code only while some thread has the module.
-  before(async () => (await Snowglobe.open()).close());
-
+describe('examples', { concurrency: 2 }, () => {
   for (const { name, code, text } of programs) {
     test(name, async () => {
       const { last = '', prints = announced(code), stops } = SPECIAL[name] ?? {};

@@ -1,26 +1,23 @@
 // `snowglobe status`.
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
-import { cli } from '../../support/package.mjs';
 import { serveDatabase, startServer } from '../../support/server.mjs';
 import { until } from '../../support/storage.mjs';
+import { runWarmCommand } from '../../support/warm-process.mjs';
 import { codesOf } from './support.mjs';
 
 const KEY = ['--access-key', 'operator:secret'];
 
 /** Resolves with the exit code, then the output. */
-const status = ({ endpoint }, ...args) =>
-  new Promise((resolve) => {
-    execFile(process.execPath, [cli, 'status', '--endpoint', endpoint, ...args], { env: {} }, (error, stdout, stderr) =>
-      resolve(`${error?.code ?? 0} ${stdout}${stderr}`),
-    );
-  });
+async function status({ endpoint }, ...args) {
+  const { code, stdout, stderr } = await runWarmCommand(['status', '--endpoint', endpoint, ...args], { env: {} });
+  return `${code} ${stdout}${stderr}`;
+}
 
 test('it needs the key, and fails once the server needs action', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'snowglobe-'));

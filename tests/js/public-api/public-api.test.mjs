@@ -2,13 +2,13 @@
 // `UPDATE_API=1 node --test tests/js/public-api/public-api.test.mjs` adds new lines to the snapshot, and never removes one.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { cli, packageRoot } from '../../support/package.mjs';
+import { packageRoot } from '../../support/package.mjs';
 import { startServer } from '../../support/server.mjs';
+import { runWarmCommand } from '../../support/warm-process.mjs';
 import { declaredApi } from './declarations.mjs';
 
 const file = new URL('snapshot.txt', import.meta.url);
@@ -54,16 +54,19 @@ test('declarations', () => {
   );
 });
 
-test('commands and flags', () => {
-  const run = (...args) => execFileSync(process.execPath, [cli, ...args, '--help'], { encoding: 'utf8' });
-  const flags = ['serve', 'console', 'status', 'import', 'export', 'copy', 'restore', 'archive', 'rehearse', 'shake'].flatMap(
-    (command) => {
-      const listed = run(command).match(/(?<=^ {2,6}(?:-\w, )?)--[a-z-]+( [A-Z])?/gm);
-      // The parser accepts them all: it would reject an unknown flag before it prints the help.
-      run(command, ...listed.flatMap((flag) => flag.split(' ')));
-      return listed.map((flag) => `${command} ${flag.split(' ')[0]}`);
-    },
-  );
+test('commands and flags', async () => {
+  const help = async (...args) => {
+    const { code, stdout, stderr } = await runWarmCommand([...args, '--help']);
+    assert.equal(code, 0, stderr);
+    return stdout;
+  };
+  const flags = [];
+  for (const command of ['serve', 'console', 'status', 'import', 'export', 'copy', 'restore', 'archive', 'rehearse', 'shake']) {
+    const listed = (await help(command)).match(/(?<=^ {2,6}(?:-\w, )?)--[a-z-]+( [A-Z])?/gm);
+    // The parser accepts them all: it would reject an unknown flag before it prints the help.
+    await help(command, ...listed.flatMap((flag) => flag.split(' ')));
+    flags.push(...listed.map((flag) => `${command} ${flag.split(' ')[0]}`));
+  }
   check('flag', flags);
 });
 

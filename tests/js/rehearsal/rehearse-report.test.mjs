@@ -1,13 +1,11 @@
 // `snowglobe rehearse`, and its report as text and as a page.
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { promisify } from 'node:util';
-import { cli, tuningFlags } from '../../support/package.mjs';
+import { runWarmCommand } from '../../support/warm-process.mjs';
 
 const EVIL = `<script>alert("1")</script>'&amp;`;
 const table = {
@@ -33,7 +31,9 @@ after(() => rm(folder, { recursive: true, force: true }));
 async function rehearse(given, ...options) {
   const file = join(folder, 'plan.json');
   await writeFile(file, typeof given === 'string' ? given : JSON.stringify(given));
-  return promisify(execFile)(process.execPath, [...tuningFlags, cli, 'rehearse', file, '--requests', '1000', ...options]);
+  const result = await runWarmCommand(['rehearse', file, '--requests', '1000', ...options]);
+  if (result.code !== 0) throw Object.assign(new Error(result.stderr), result);
+  return result;
 }
 
 test('the report is a text, and a page in which texts stay texts', async () => {
