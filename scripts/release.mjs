@@ -35,10 +35,10 @@ export function releaseNotes(version) {
  * Writes the archive of pkg/ to `destination`. Its manifest has no scripts, so installing it builds nothing. In GitHub Actions, the
  * manifest also names the repository, which npm compares with the provenance.
  */
-export async function packPrebuilt(destination, { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository }) {
+export async function packPrebuilt(destination, { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository }, source = pkg) {
   const staging = mkdtempSync(join(tmpdir(), 'snowglobe-release-'));
   try {
-    cpSync(pkg, staging, { recursive: true });
+    cpSync(source, staging, { recursive: true });
     const manifest = JSON.parse(read('pkg/package.json'));
     if (repository) manifest.repository = { type: 'git', url: `git+${server}/${repository}.git` };
     writeFileSync(join(staging, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);

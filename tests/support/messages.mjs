@@ -1,9 +1,9 @@
-// Tables of refused requests: one line a cause, with AWS's sentence. Each line is a test, made of every way into a region.
+// Tables of refused requests: one line a cause, with AWS's sentence. Each line is a test.
 
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { ALL, KEYS_ONLY } from './definitions.mjs';
-import { everyWay } from './region.mjs';
+import { withScaledCalls } from './region.mjs';
 
 const hash = (AttributeName) => ({ AttributeName, KeyType: 'HASH' });
 const range = (AttributeName) => ({ AttributeName, KeyType: 'RANGE' });
@@ -60,7 +60,7 @@ const ITEMS = [
  * @param {[cause: string, operation: string, input: object, message: string | RegExp, name?: string][]} lines
  */
 export function refusals(title, lines) {
-  everyWay(title, (region) => {
+  withScaledCalls(title, (region) => {
     before(async () => {
       const text = JSON.stringify(lines);
       const used = new Set(TABLES.map(({ TableName }) => TableName).filter((name) => text.includes(`"${name}"`)));

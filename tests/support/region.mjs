@@ -10,6 +10,7 @@ import { Agent } from 'node:http';
 import { after, before, describe } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
+import { isFullScale } from './scale.mjs';
 import { startServer } from './server.mjs';
 
 const foreign = process.env.SNOWGLOBE_TEST_ENDPOINT;
@@ -173,6 +174,19 @@ function over(ways, title, define, options) {
 /** Defines a suite that holds for the AWS SDK in the process and over HTTP. */
 export function withSdk(title, define, options) {
   over([InProcess, OverHttp], title, define, options);
+}
+
+/** For suites about the engine's semantics, in which the server has no part. They start one only at full scale. */
+const SCALED_HTTP = isFullScale || foreign ? [OverHttp] : [];
+
+/** Like {@link withSdk}, but over HTTP only at full scale. */
+export function withScaledSdk(title, define, options) {
+  over([InProcess, ...SCALED_HTTP], title, define, options);
+}
+
+/** Like {@link everyWay}, but over HTTP only at full scale. */
+export function withScaledCalls(title, define, options) {
+  over([ByMethod, InProcess, ...SCALED_HTTP], title, define, options);
 }
 
 /** Defines a suite of plain calls that holds for every way in. */

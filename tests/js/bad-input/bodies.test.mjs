@@ -90,6 +90,10 @@ withExchanges('bodies', (region) => {
   });
 
   for (const [operation, right] of Object.entries(RIGHT)) {
+    const turn = Object.keys(RIGHT).indexOf(operation) % 4;
+    /** All operations share the JSON parser, so each but PutItem gets a quarter of its cases. */
+    const shareOf = (cases) => cases.filter((_, at) => isFullScale || operation === 'PutItem' || at % 4 === turn);
+
     test(`${operation}: no JSON`, async () => {
       const text = JSON.stringify(right);
       const bodies = [
@@ -115,14 +119,14 @@ withExchanges('bodies', (region) => {
         '{"a":NaN}',
       ];
       for (let cut = 1; cut < text.length; cut += Math.max(1, Math.floor(text.length / 12))) bodies.push(text.slice(0, cut));
-      for (const body of bodies) {
+      for (const body of shareOf(bodies)) {
         const name = assertRefusal(await region.exchange({ operation, body }), `${operation} ${body}`);
         assert.equal(name, 'SerializationException', `${operation} ${body}`);
       }
     });
 
     test(`${operation}: not an object`, async () => {
-      for (const body of ['[]', '5', '"text"', 'true', '[{}]', '-1e5']) {
+      for (const body of shareOf(['[]', '5', '"text"', 'true', '[{}]', '-1e5'])) {
         assert.equal(
           assertRefusal(await region.exchange({ operation, body }), `${operation} ${body}`),
           'SerializationException',
@@ -150,7 +154,8 @@ withExchanges('bodies', (region) => {
     });
 
     test(`${operation}: invalid UTF-8`, async () => {
-      for (const bytes of [[0xff], [0xc3], [0xc3, 0x28], [0xed, 0xa0, 0x80], [0xf8, 0x88, 0x80, 0x80, 0x80], [0xc0, 0x80]]) {
+      const invalid = [[0xff], [0xc3], [0xc3, 0x28], [0xed, 0xa0, 0x80], [0xf8, 0x88, 0x80, 0x80, 0x80], [0xc0, 0x80]];
+      for (const bytes of shareOf(invalid)) {
         const body = new Uint8Array([...utf8('{"TableName":"'), ...bytes, ...utf8('"}')]);
         const answer = await region.exchange({ operation, body });
         if (answer.status !== 200) assertRefusal(answer, `${operation} ${bytes}`);
@@ -170,8 +175,7 @@ withExchanges('bodies', (region) => {
         `{"Limit":${'9'.repeat(5_000)}}`,
         `{"Limit":1e${'9'.repeat(50)}}`,
       ];
-      const turn = Object.keys(RIGHT).indexOf(operation) % 4;
-      for (const body of bodies.filter((_, at) => isFullScale || operation === 'PutItem' || at % 4 === turn)) {
+      for (const body of shareOf(bodies)) {
         const answer = await region.exchange({ operation, body });
         if (answer.status !== 200) assertRefusal(answer, `${operation} ${body.slice(0, 60)}`);
       }

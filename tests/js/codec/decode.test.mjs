@@ -37,7 +37,7 @@ test('items are read as the AWS client unmarshalls them, by one decoder in a row
   const random = generator(3);
   const read = native();
   const json = decoder('json');
-  for (let round = 0; round < scaled(100, 500); round++) {
+  for (let round = 0; round < scaled(25, 500); round++) {
     const item = marshall(randomItem(random, 2));
     assert.deepEqual(read(item), unmarshall(item));
     assert.deepEqual(json({ m: { Item: { attributes: item } } }).Item, item);

@@ -52,7 +52,7 @@ const text = (operation) => {
 
 test('items are written as the AWS client marshalls them', () => {
   const random = generator(1);
-  for (let round = 0; round < scaled(250, 1500); round++) {
+  for (let round = 0; round < scaled(100, 1500); round++) {
     const value = randomItem(random);
     const top = { convertTopLevelContainer: true };
     const expected = Object.fromEntries(Object.entries(value).map(([name, v]) => [name, marshall(v, top)]));

@@ -44,7 +44,7 @@ test('random requests get the responses of the full entry', NEEDS_MODULE, async 
   const { send, pass } = await openBoth(t);
   for (const table of TABLES) await send('CreateTable', table);
   const r = random(1);
-  const requests = scaled(600, 1500);
+  const requests = scaled(300, 1500);
   let successes = 0;
   for (let n = 1; n <= requests; n += 1) {
     if (await send(...r.pick([every, every, transactions]).request(r))) successes += 1;

@@ -108,7 +108,7 @@ describe('a dropped database is collected', () => {
   });
 });
 
-describe('a dropped database keeps running', () => {
+describe('a dropped database keeps running', { concurrency: true }, () => {
   const observers = {
     'a subscription': (db, done) =>
       db.streams.subscribe(TableName, ({ Records }) => Records.some(({ eventName }) => eventName === 'REMOVE') && done()),

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { tuningFlags } from '../../support/package.mjs';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -19,7 +20,7 @@ const blocks = [...page.matchAll(/^```(?:js (\S+)|text)\n([\s\S]*?)^```$/gm)].ma
 /** What a test in a folder prints if it fails, without indents; undefined if it passes. */
 async function failureOf(file, folder) {
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  const ended = run(process.execPath, ['--test', file], { cwd: folder, env });
+  const ended = run(process.execPath, [...tuningFlags, file], { cwd: folder, env });
   return ended.then(
     () => undefined,
     ({ stdout }) => stdout.replaceAll(/^ +/gm, ''),

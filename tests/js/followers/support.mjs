@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snowglobe } from 'snowglobe';
+import { tuningFlags } from '../../support/package.mjs';
 import { optionsOf } from './counters.mjs';
 
 export const needsSignals = { skip: process.platform === 'win32' && 'not applicable: Windows cannot stop a process' };
@@ -53,6 +54,6 @@ export function sharedDirectory(t) {
       return db;
     },
     peer: (options = {}) =>
-      start([process.execPath, join(import.meta.dirname, 'peer.mjs'), directory, JSON.stringify(options)]),
+      start([process.execPath, ...tuningFlags, join(import.meta.dirname, 'peer.mjs'), directory, JSON.stringify(options)]),
   };
 }

@@ -6,7 +6,7 @@ import { build } from 'esbuild';
 import { packageRoot } from '../../support/package.mjs';
 
 /** The files that an entry reaches only through a dynamic import. */
-async function lazyFiles(entry) {
+async function findLazyFiles(entry) {
   const { metafile } = await build({
     absWorkingDir: join(packageRoot, 'dist'),
     entryPoints: [entry],
@@ -26,6 +26,9 @@ async function lazyFiles(entry) {
   }
   return Object.keys(metafile.inputs).filter((file) => !eager.has(file));
 }
+
+const found = {};
+const lazyFiles = (entry) => (found[entry] ??= findLazyFiles(entry));
 
 test('the entry for browsers leaves nothing to a dynamic import', async () => {
   assert.deepEqual(await lazyFiles('entries/browser.js'), []);

@@ -10,9 +10,12 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Snowglobe } from 'snowglobe';
 import { TABLES } from '../../oracle/requests/tables.mjs';
+import { tuningFlags } from '../../support/package.mjs';
+import { scaled } from '../../support/scale.mjs';
 
+const REQUESTS = scaled(60, 200);
 const runner = fileURLToPath(new URL('../../oracle/run.mjs', import.meta.url));
-const oracle = (...args) => promisify(execFile)(process.execPath, [runner, ...args]).catch((error) => error);
+const oracle = (...args) => promisify(execFile)(process.execPath, [...tuningFlags, runner, ...args]).catch((error) => error);
 
 /** Serves a new database on loopback. `alter` changes the response bodies. */
 async function serve(t, alter = (body) => body) {
@@ -24,7 +27,7 @@ async function serve(t, alter = (body) => body) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => Promise.all([db.close(), once(server.close(), 'close')]));
-  return { db, args: ['--endpoint', `http://127.0.0.1:${server.address().port}`, '--requests', '200'] };
+  return { db, args: ['--endpoint', `http://127.0.0.1:${server.address().port}`, '--requests', `${REQUESTS}`] };
 }
 
 test('there is no default endpoint', async () => {
@@ -37,7 +40,7 @@ test('an identical implementation has no differences, and is left without tables
   const { db, args } = await serve(t);
   const { code, stdout } = await oracle(...args);
   assert.equal(code, undefined, stdout);
-  assert.match(stdout, /identical responses: 200\n/);
+  assert.match(stdout, new RegExp(`identical responses: ${REQUESTS}\n`));
   assert.deepEqual((await db.listTables({})).TableNames, []);
 });
 

@@ -2,14 +2,16 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { load } from 'js-yaml';
 import { packPrebuilt, releaseNotes } from '../../../scripts/release.mjs';
+import { packageRoot } from '../../support/package.mjs';
 import { servePages } from '../../support/page-server.mjs';
+import { isFullScale } from '../../support/scale.mjs';
 
 const workflow = load(await readFile(new URL('../../../.github/workflows/release.yml', import.meta.url), 'utf8'));
 const step = workflow.jobs.npm.steps.at(-1).run;
@@ -58,20 +60,31 @@ test('only a pushed tag publishes, and only if npm is configured', { skip }, asy
   assert.equal((await bash('cat .npmrc')).stdout, `//registry.example/:_authToken=\${NPM_TOKEN}\n`);
 });
 
+const FILES = ['dist/snowglobe_wasm_bg.wasm', 'dist/cli.js', 'console/index.html'];
+
+/** The first bytes of some of the package's files, because npm takes many seconds to compress all of it. */
+async function excerptIn(folder) {
+  for (const file of FILES) {
+    await mkdir(dirname(join(folder, file)), { recursive: true });
+    await writeFile(join(folder, file), (await readFile(join(packageRoot, file))).subarray(0, 1_000));
+  }
+  return folder;
+}
+
 test('a dry run accepts the prebuilt archive, and uploads nothing', { skip }, async (t) => {
   const { cwd, bash } = await workspace(t);
   const registry = await servePages(cwd, {});
   t.after(registry.stop);
   const uploads = [];
   registry.server.on('request', ({ method, url }) => method === 'GET' || uploads.push(url));
-  await packPrebuilt(cwd, { GITHUB_SERVER_URL: 'https://git.example', GITHUB_REPOSITORY: 'owner/snowglobe' });
+  const source = isFullScale ? undefined : await excerptIn(join(cwd, 'excerpt'));
+  await packPrebuilt(cwd, { GITHUB_SERVER_URL: 'https://git.example', GITHUB_REPOSITORY: 'owner/snowglobe' }, source);
   const manifest = JSON.parse((await bash('tar -xzOf ./*.tgz package/package.json')).stdout);
   assert.deepEqual([manifest.private, manifest.scripts], [undefined, undefined]);
   assert.equal(manifest.repository.url, 'git+https://git.example/owner/snowglobe.git');
   const { stdout, stderr } = await bash(step, { npm_config_registry: registry.address });
   assert.ok(stdout.includes(`+ snowglobe@${manifest.version}`), stdout);
-  for (const text of ['dist/snowglobe_wasm_bg.wasm', 'dist/cli.js', 'console/index.html', '(dry-run)'])
-    assert.ok(stderr.includes(text), text);
+  for (const text of [...FILES, '(dry-run)']) assert.ok(stderr.includes(text), text);
   assert.doesNotMatch(stderr, /auto-corrected/);
   assert.deepEqual(uploads, []);
 });

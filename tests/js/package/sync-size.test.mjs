@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { brotliCompressSync } from 'node:zlib';
 import { rolldown } from 'rolldown';
+import { isFullScale } from '../../support/scale.mjs';
 import { printSize } from '../../support/size-limits.mjs';
 
 async function scriptOf(entry, name) {
@@ -26,9 +27,11 @@ async function scriptOf(entry, name) {
 }
 
 test("snowglobe/sync downloads core's module, and not the full one", async (t) => {
-  const [sync, core] = [await scriptOf('snowglobe/sync', 'openReplica'), await scriptOf('snowglobe/core', 'Snowglobe')];
+  const sync = await scriptOf('snowglobe/sync', 'openReplica');
   const modulesOf = (script) => [...new Set(script.match(/snowglobe_\w+\.wasm/g))];
   assert.deepEqual(modulesOf(sync), ['snowglobe_core_bg.wasm']);
+  if (!isFullScale) return;
+  const core = await scriptOf('snowglobe/core', 'Snowglobe');
   const bytes = brotliCompressSync(sync).length - brotliCompressSync(core).length;
   printSize(t, 'sync beyond core, Brotli', bytes);
 });

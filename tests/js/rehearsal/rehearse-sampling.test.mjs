@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { rehearse } from 'snowglobe/testing';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import {
   designOf,
@@ -34,14 +35,17 @@ const kinds = {
     }),
   'a GSI whose keys change': (any) =>
     planOf(indexed(), { bytes: 3_000, keys: any(20, 200), attributes: { group: `{n%${any(2, 5)}}` } }, [
-      line('put', 6, { keys: any(0, 8) / 10 }),
+      line('put', scaled(2, 6), { keys: any(0, 8) / 10 }),
     ]),
   'a GSI that throttles its table': (any) =>
     planOf({ ...provisioned(50), ...indexed(throughput(any(2, 6))) }, { bytes: 2_500, attributes: { id: '{n}' } }, [
       line('put', 3),
     ]),
   'queries of growing collections': (any) =>
-    planOf(sorted, { bytes: 2_000, keys: any(100, 600) }, [line('put', 3), line('query', 1, { limit: any(5, 15) })]),
+    planOf(sorted, { bytes: 2_000, keys: any(100, 600) }, [
+      line('put', scaled(1, 3)),
+      line('query', scaled(0.4, 1), { limit: any(5, 15) }),
+    ]),
   'deletes and missing items': (any) =>
     planOf({}, { bytes: any(3, 6) * 1_000, keys: any(200, 3_000), stored: 0 }, [
       line('put', 3, { keys: 'zipf' }),
@@ -131,8 +135,8 @@ test('auto scaling works at any rate', async () => {
     [80, 115],
     [7_000, 10_000],
   ]) {
-    const scaled = { hours: 24, autoscale: autoscale({ min: 5, max: 20_000 }) };
-    const { places, bill, refused } = await designOf(provisioned(5), {}, [line('put', rate)], scaled);
+    const scaling = { hours: 24, autoscale: autoscale({ min: 5, max: 20_000 }) };
+    const { places, bill, refused } = await designOf(provisioned(5), {}, [line('put', rate)], scaling);
     assert.deepEqual([places[0].provisioned.writes[23], refused[23]], [wanted, 0]);
     near(bill.charges[0].quantity, wanted * 720, 0.002);
   }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rehearse } from 'snowglobe/testing';
+import { scaled } from '../../support/scale.mjs';
 import { near, sum } from './support.mjs';
 
 const TableName = 'Visits';
@@ -68,7 +69,7 @@ test('the same seed gives the same report, and another one another', async () =>
         seed,
         designs: { all: {}, less: { tables: [capacity(200)] } },
       },
-      { requests: 3_000 },
+      { requests: scaled(500, 3_000) },
     );
   const [first, second, other] = [await run(1), await run(1), await run(2)];
   assert.deepEqual(second, first);
@@ -126,7 +127,7 @@ test('a busy key of an index is a key of the index', async () => {
         ],
         hours: 1,
       },
-      { requests: 5_000 },
+      { requests: scaled(500, 5_000) },
     )
   ).designs;
   assert.deepEqual([keys[0].place, keys[0].key, keys[0].isHot], ['Visits/by-state', 'open', true]);

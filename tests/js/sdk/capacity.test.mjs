@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { attribute, key } from '../../support/definitions.mjs';
-import { withSdk } from '../../support/region.mjs';
+import { withScaledSdk } from '../../support/region.mjs';
 
 /** Text that makes an item of `bytes` with a key `id` of one character and the text in `t`. */
 const filler = (bytes) => 'x'.repeat(bytes - 'id'.length - 1 - 't'.length);
 
-withSdk('consumed capacity of a table', (region) => {
+withScaledSdk('consumed capacity of a table', (region) => {
   let TableName;
   const sizes = { a: 100, b: 1024, c: 1025, d: 4096, e: 4097, f: 9000 };
   before(async () => {
@@ -132,7 +132,7 @@ withSdk('consumed capacity of a table', (region) => {
   });
 });
 
-withSdk('consumed capacity of indexes', (region) => {
+withScaledSdk('consumed capacity of indexes', (region) => {
   let TableName;
   before(async () => {
     TableName = await region.table({

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
-import { withSdk } from '../../support/region.mjs';
+import { withScaledSdk } from '../../support/region.mjs';
 
-withSdk('global indexes of several key attributes', (region) => {
+withScaledSdk('global indexes of several key attributes', (region) => {
   let TableName;
   const names = ['tenant', 'region', 'day', 'hour'];
   before(async () => {

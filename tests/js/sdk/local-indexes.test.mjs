@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { ALL, attribute, include, KEYS_ONLY, key } from '../../support/definitions.mjs';
-import { withSdk } from '../../support/region.mjs';
+import { withScaledSdk } from '../../support/region.mjs';
 
-withSdk('local indexes', (region) => {
+withScaledSdk('local indexes', (region) => {
   let TableName;
   before(async () => {
     const local = (IndexName, name, Projection) => ({ IndexName, KeySchema: [key('p'), key(name, 'RANGE')], Projection });

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { attribute, key } from '../../support/definitions.mjs';
-import { withSdk } from '../../support/region.mjs';
+import { withScaledSdk } from '../../support/region.mjs';
 
 const PREDICATE = 'The provided starting key does not match the range key predicate';
 const OUTSIDE = 'The provided starting key is outside query boundaries based on provided conditions';
@@ -31,7 +31,7 @@ const CONDITIONS = [
   ['BEGINS_WITH', 'begins_with(s, :0)', [1], [1, 2], undefined, OUTSIDE],
 ];
 
-withSdk('Query cursors', (region) => {
+withScaledSdk('Query cursors', (region) => {
   const query = (input) => region.documents.query(input);
   const rejects = (input, message) => assert.rejects(query(input), { name: 'ValidationException', message });
   const KeySchema = [key('p'), key('s', 'RANGE')];

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { paginateQuery } from '@aws-sdk/lib-dynamodb';
 import { attribute, key } from '../../support/definitions.mjs';
-import { withSdk } from '../../support/region.mjs';
+import { withScaledSdk } from '../../support/region.mjs';
 import { threads } from '../support/threads.mjs';
 
-withSdk('Query', (region) => {
+withScaledSdk('Query', (region) => {
   let TableName;
   before(async () => {
     TableName = await threads(region);

@@ -4,10 +4,11 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { paginateScan } from '@aws-sdk/lib-dynamodb';
 import { attribute, key } from '../../support/definitions.mjs';
-import { withSdk } from '../../support/region.mjs';
+import { withScaledSdk, withSdk } from '../../support/region.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { threads } from '../support/threads.mjs';
 
-withSdk('Scan', (region) => {
+withScaledSdk('Scan', (region) => {
   let TableName;
   before(async () => {
     TableName = await threads(region);
@@ -39,7 +40,7 @@ withSdk('Scan', (region) => {
 
   test('segments put together are the whole, whatever their number', async () => {
     const whole = (await region.documents.scan({ TableName })).Items.map(name).sort();
-    for (const TotalSegments of [1, 2, 3, 7, 1000]) {
+    for (const TotalSegments of [1, 2, 3, 7, scaled(60, 1000)]) {
       const found = [];
       for (let Segment = 0; Segment < TotalSegments; Segment += 1) {
         let ExclusiveStartKey;

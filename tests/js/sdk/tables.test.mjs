@@ -9,13 +9,13 @@ import {
   waitUntilTableExists,
   waitUntilTableNotExists,
 } from '@aws-sdk/client-dynamodb';
-import { withSdk } from '../../support/region.mjs';
+import { withScaledSdk } from '../../support/region.mjs';
 
 const key = { AttributeName: 'id', KeyType: 'HASH' };
 const S = (AttributeName) => ({ AttributeName, AttributeType: 'S' });
 const N = (AttributeName) => ({ AttributeName, AttributeType: 'N' });
 
-withSdk('tables', (region) => {
+withScaledSdk('tables', (region) => {
   test('a table on demand is active at once and described in full', async () => {
     const TableName = region.name();
     const before = Date.now();
@@ -252,7 +252,7 @@ withSdk('tables', (region) => {
   });
 });
 
-withSdk('lists of tables', (region) => {
+withScaledSdk('lists of tables', (region) => {
   test('pages of names in order', async () => {
     const names = Array.from({ length: 105 }, (_, n) => `list-${String(n).padStart(3, '0')}`);
     for (const TableName of [...names].reverse()) await region.table({ TableName });

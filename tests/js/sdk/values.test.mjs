@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { NumberValue } from '@aws-sdk/lib-dynamodb';
-import { withSdk } from '../../support/region.mjs';
+import { withScaledSdk, withSdk } from '../../support/region.mjs';
 
 const ITEM_BYTES_MAX = 409_600;
 
@@ -159,7 +159,7 @@ withSdk('values', (region) => {
   });
 });
 
-withSdk('sizes', (region) => {
+withScaledSdk('sizes', (region) => {
   let TableName;
   before(async () => {
     TableName = await region.table();

@@ -7,7 +7,7 @@ import * as low from '@aws-sdk/client-dynamodb';
 import * as lib from '@aws-sdk/lib-dynamodb';
 import { Snowglobe } from 'snowglobe';
 import { attribute } from '../../support/definitions.mjs';
-import { everyWay, withSdk } from '../../support/region.mjs';
+import { everyWay, withScaledSdk } from '../../support/region.mjs';
 
 const searched = (AttributeName, SearchSchemaElementType) => ({ AttributeName, SearchSchemaElementType });
 const DIMENSIONS = 13;
@@ -72,7 +72,7 @@ function checkResults(results, expected) {
   }
 }
 
-withSdk('vector indexes', (region) => {
+withScaledSdk('vector indexes', (region) => {
   let TableName;
   before(async () => {
     TableName = await region.table(TABLE);

@@ -8,6 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { Snowglobe } from 'snowglobe';
+import { scaled } from '../../support/scale.mjs';
 import { startServer } from '../../support/server.mjs';
 import { load } from '../support/compiled.mjs';
 
@@ -148,12 +149,12 @@ test('--faults shakes the database and says so, and no request fails', async (t)
   const dynamo = client(server);
   await dynamo.createTable(TABLE);
   let count = 0;
-  // Until two faults have begun and ended.
-  while (server.complaints().split('heal everything').length < 3) {
+  // Until enough faults have begun and ended.
+  while (server.complaints().split('heal everything').length <= scaled(1, 2)) {
     const update = { UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': { N: '1' } } };
     await dynamo.updateItem({ TableName, Key: { id: { S: 'a' } }, ...update });
     count += 1;
-    await pause(5);
+    await pause(scaled(50, 5));
   }
   const { Item } = await dynamo.getItem({ TableName, Key: { id: { S: 'a' } }, ConsistentRead: true });
   assert.equal(Item.n.N, String(count));

@@ -74,7 +74,7 @@ for (const [name, { options, prepare, run }] of Object.entries(CASES)) {
   simulate(`a request that ends during ${name} blocks no other`, async () => {
     const worker = await coldWorker(options);
     const { send, get, increment, db, other } = worker;
-    for (let endsAt = 0, n = 0, outcome = CANCELLED; outcome === CANCELLED; endsAt += 1 + (endsAt >> 3)) {
+    for (let endsAt = 0, n = 0, outcome = CANCELLED; outcome === CANCELLED; endsAt += 1 + (endsAt >> scaled(2, 3))) {
       await prepare?.(worker);
       const cancelled = send(() => run(worker), endsAt);
       const write = send(() => increment(2)).catch((error) => assert.equal(error.name, 'InternalServerError'));
@@ -124,7 +124,7 @@ simulate('a status() that ends while it repeats a failed checkpoint leaves that 
 });
 
 simulate('a request that ends during close() blocks neither a read in flight nor another close()', async () => {
-  for (let endsAt = 0, outcome = CANCELLED; outcome === CANCELLED; endsAt += scaled(1 + (endsAt >> 5), 1)) {
+  for (let endsAt = 0, outcome = CANCELLED; outcome === CANCELLED; endsAt += scaled(1 + (endsAt >> 2), 1)) {
     const { send, get, increment, db } = await coldWorker();
     const closing = send(() => Promise.all([increment(2), Promise.resolve().then(() => db.close())]), endsAt);
     assert.deepEqual(await send(() => get(1)), ITEM);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
@@ -104,7 +105,7 @@ simulate('Workers fill a store, delete from it, and write again', async (store) 
   const write = (id) =>
     request((db) => {
       db.on('storage', () => {});
-      return db.documentClient().put({ TableName, Item: { id, data: randomBytes(50_000) } });
+      return db.documentClient().put({ TableName, Item: { id, data: randomBytes(scaled(80_000, 50_000)) } });
     });
   await assert.rejects(async () => {
     for (let id = 0; ; id += 1) await write(id);

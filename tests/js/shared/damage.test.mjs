@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { scaled } from '../../support/scale.mjs';
 import { Store, TableName } from './store.mjs';
 
 const IDS = [...'abcdefg'];
@@ -44,7 +45,9 @@ for (const [name, { compactsAt, isRecreated, encryptionKey }] of Object.entries(
     await db.close();
 
     for (const [key, value] of intact.values) {
-      for (const [how, damage] of Object.entries(DAMAGE)) {
+      // The slots in the middle of the log are alike, so they share the kinds of damage.
+      const turn = scaled(slots.slice(0, -2), []).indexOf(key);
+      for (const [how, damage] of Object.entries(DAMAGE).filter((_, at) => turn === -1 || at === turn)) {
         const [store, what] = [new Store(new Map(intact.values).set(key, damage(value))), `${key} ${how}`];
         if (how === 'deleted') store.values.delete(key);
         const from = { storage: store.adapter(), encryptionKey };

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
@@ -293,10 +294,13 @@ simulate('a retried deletion stores no further tombstone', async ({ store, write
   assert.deepEqual(store.keys(), ['db/term/00000002-deleted']);
 });
 
-/** Suspends `work` at each of its calls in turn, in a new store. `scenario` gets the world, the function that resumes, and the call's number. */
+/**
+ * Suspends `work` at one call after another, in a new store: at each of the first 16, or of all at full scale.
+ * `scenario` gets the world, the function that resumes, and the call's number.
+ */
 function atEachCall(title, adapterOf, work, scenario) {
   const run = async () => {
-    for (let count = 1; ; count += 1) {
+    for (let count = 1; ; count += scaled(1 + (count >> 4), 1)) {
       const world = worldOf(adapterOf);
       const resume = await world.suspend(count, (options, start) => work(world, options, start));
       if (resume === undefined) return assert.ok(count > 3);

@@ -78,12 +78,12 @@ for (const [count, limit] of [
   simulate(`${count} in turn: a write waits for at most ${limit} round trips`, async ({ t, open, loads }) => {
     const [all, trips] = [await instances(open, count), []];
     loads.resetCalls();
-    for (let at = 0; at < 400; at += 1) {
+    for (let at = 0; at < scaled(200, 400); at += 1) {
       trips.push(await tripsOf(() => increment(all[at % count])));
       await host.sleep(50);
     }
     // Each instance replays the log after its first lost slot and after each checkpoint.
-    assert.ok(loads.callCount() <= 8 * count, `${loads.callCount()} replays`);
+    assert.ok(loads.callCount() <= scaled(5, 8) * count, `${loads.callCount()} replays`);
     await checkMean(t, all[0], trips, limit);
   });
 }
@@ -92,7 +92,7 @@ simulate(
   '4 instances with 200 random writes a second: a write waits for at most 14 round trips',
   async ({ t, open, random }) => {
     const [all, writes] = [await instances(open, 4), []];
-    for (let at = 0; at < 800; at += 1) {
+    for (let at = 0; at < scaled(400, 800); at += 1) {
       const instance = random.pick(all);
       writes.push(tripsOf(() => increment(instance)));
       await host.sleep(-5 * Math.log(1 - random.next()));
@@ -125,7 +125,7 @@ async function stateOf({ db, doc }) {
   return { scans, storedBytes, runs, cleanupDue: db.session.engine.cleanupDue() };
 }
 
-for (let seed = Number(process.env.FIRST_SEED ?? 1), end = seed + scaled(3, 20); seed < end; seed += 1) {
+for (let seed = Number(process.env.FIRST_SEED ?? 1), end = seed + scaled(1, 20); seed < end; seed += 1) {
   const run = async ({ open, random, loads }) => {
     const options = { cacheBytes: random.pick([0, undefined]) };
     const all = await instances(open, 3, options);

@@ -7,6 +7,7 @@ import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
 import { Snowglobe } from 'snowglobe';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
+import { isFullScale } from '../../support/scale.mjs';
 import { startServer } from '../../support/server.mjs';
 import { Store } from '../shared/store.mjs';
 import { loseResponse, openClient, startSite, tableOf, verdicts } from './support.mjs';
@@ -159,7 +160,7 @@ function authorize({ user, TableName, Key }) {
   return user.id === 'reader' ? 'read' : 'write';
 }
 
-for (const [name, start] of Object.entries(BACKENDS)) {
+for (const [at, [name, start]] of Object.entries(BACKENDS).entries()) {
   // With `validate`, the server evaluates the writes first. Without it, the verdicts come from the database's errors.
   for (const hasValidate of [false, true]) {
     test(`${name}, ${hasValidate ? 'with' : 'without'} validate`, async (t) => {
@@ -169,7 +170,9 @@ for (const [name, start] of Object.entries(BACKENDS)) {
         return changes.every(({ newItem }) => !newItem?.isInvalid);
       }
       const site = await start(t, { template, authorize, ...(hasValidate && { validate }) });
-      for (const table of Object.keys(KEYS)) await t.test(table, (t) => scenario(t, site, table, hasValidate && validated));
+      // Each table still runs on each backend, and both with and without `validate`.
+      const tables = Object.keys(KEYS).filter((_, index) => isFullScale || hasValidate === (index === at));
+      for (const table of tables) await t.test(table, (t) => scenario(t, site, table, hasValidate && validated));
     });
   }
 }

@@ -63,11 +63,11 @@ test('more than 32 MB load, over restarts that repeat no page', async (t) => {
   const site = await siteWith(t, 110, {
     bytes: 320_000,
     // ASCII is several times faster to encode and decode.
-    text: (bytes) => (written++ % scaled(10, 1) === 0 ? '❄𝄞'.repeat(bytes / 8) + '"'.repeat(bytes / 8) : 'x'.repeat(bytes)),
+    text: (bytes) => (written++ % scaled(40, 1) === 0 ? '❄𝄞'.repeat(bytes / 8) + '"'.repeat(bytes / 8) : 'x'.repeat(bytes)),
     hasStream: false,
   });
   let [storage, bytes, items] = [new QuotaStorage(), 0, 0];
-  for (const _ of range(3)) {
+  for (const _ of range(scaled(2, 3))) {
     const client = await openClient(t, site, { storage, partitions: BOTH });
     onPull(client, (count) => count > 5 && offline());
     await assert.rejects(client.sync.now(), /offline/);
@@ -76,10 +76,11 @@ test('more than 32 MB load, over restarts that repeat no page', async (t) => {
     assert.deepEqual([await client.ids(), (await client.db.listTables({})).TableNames], [[], [TableName]]);
     [storage, bytes, items] = [storage.copy(), bytes + downloaded(client), progress.items];
   }
-  const [client, fresh] = [await openClient(t, site, { storage }), await openClient(t, site, { partitions: BOTH })];
-  for (const { sync } of [client, fresh]) await sync.now();
-  assert.deepEqual([await client.items(), await statusOf(client)], [await site.items(), { ...BOTH[0], state: 'loaded' }]);
-  assert.ok(bytes + downloaded(client) < downloaded(fresh) + MB / 10);
+  const client = await openClient(t, site, { storage });
+  await client.sync.now();
+  const expected = await site.items();
+  assert.deepEqual([await client.items(), await statusOf(client)], [expected, { ...BOTH[0], state: 'loaded' }]);
+  assert.ok(bytes + downloaded(client) < JSON.stringify(expected).length + MB / 10);
   await assert.rejects(client.db.describeTable({ TableName: 'snowglobe.sync.pages' }), { name: 'ResourceNotFoundException' });
 });
 

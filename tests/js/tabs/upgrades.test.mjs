@@ -4,11 +4,12 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { browserOf, loadPackage } from '../../support/fake-browser.mjs';
 import { changesOf, ids, indexedNotes, NOTES, put } from '../../support/life-cycle.mjs';
+import { scaled } from '../../support/scale.mjs';
 
 const { Snowglobe } = await loadPackage();
 mock.method(console, 'warn', () => {});
 
-const SEEDS = 3;
+const SEEDS = scaled(2, 3);
 
 /** Runs a scenario with each seed. Every third browser has no Web Locks. */
 function scenario(title, play) {

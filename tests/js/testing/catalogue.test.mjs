@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { ShakeError, shake } from 'snowglobe/testing';
+import { isFullScale, scaled } from '../../support/scale.mjs';
 import { db, TableName, table } from './catalogue/app.mjs';
 
 const FILES = ['stale-reads', 'races', 'retries', 'batches', 'pages', 'expiry', 'streams', 'transactions', 'regions'];
@@ -56,13 +57,14 @@ for (const entry of entries) {
     assert.ok(plan.map(faultOf).includes(entry.fault), message);
     assert.ok(cause.match(/[\w.-]+:\d+/g)?.includes(entry.place), `${entry.place} is not named in: ${message}`);
     assert.doesNotMatch(cause, /the first \w+ at \S+ fails in all attempts/, 'retries are no further calls');
+    if (!isFullScale && entry !== entries.find(({ fault }) => fault === entry.fault)) return;
     const replayed = await failureOf(run({ plan, seed }));
     assert.equal(replayed.message.split('\n')[0], cause);
   });
 
   test(`passes when fixed: ${entry.name}`, async (t) => {
     const run = await prepare(t, entry, entry.fixed);
-    assert.equal((await run()).untried, 0);
+    assert.equal((await run({ seeds: scaled(16, undefined) })).untried, 0);
   });
 }
 

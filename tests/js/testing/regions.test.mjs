@@ -6,6 +6,7 @@ import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
 import { Regions, Snowglobe } from 'snowglobe';
 import { shake } from 'snowglobe/testing';
+import { scaled } from '../../support/scale.mjs';
 import { causeOf, failureOf, key, TableName, table, tolerate } from '../support/shaking.mjs';
 
 const NAMES = ['eu-west-1', 'eu-west-2', 'eu-central-1'];
@@ -96,7 +97,7 @@ test('regions converge within a second, and a region sees its own writes', async
       const items = await Promise.all(docs.map((doc) => read(doc, 'shared')));
       assert.equal(new Set(items.map(({ at }) => at)).size, 1);
     },
-    on(eventual, { faults: ['extended', 'paused'], seeds: 120 }),
+    on(eventual, { faults: ['extended', 'paused'], seeds: scaled(60, 120) }),
   );
 });
 
