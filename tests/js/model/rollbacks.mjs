@@ -78,8 +78,6 @@ class Rollbacks {
   /** The ids that must be stored, and those that must not. */
   #kept = new Set();
   #absent = new Set();
-  /** Those in flight during a failover. They may have been executed in the same millisecond as a lost write. */
-  #overlapping = new Set();
   #lastId = 0;
   /** An unnamed subscription, and a named one that starts just before each failover. */
   #subscribers = {};
@@ -143,8 +141,10 @@ class Rollbacks {
       const written = /\/slot\/\w+-\w+-/.test(key) ? 'part' : key.split('/')[1];
       const isRoot = written === 'slot' && hasSegment;
       hasSegment = written === 'segment' || (hasSegment && !isRoot);
-      if (failover === undefined && (isRoot ? 'root' : written) === kind && skipped-- <= 0)
-        failover = { at: host.elapsed, lostFrom: store.rollBack(lostWrites) };
+      if (failover !== undefined || (isRoot ? 'root' : written) !== kind || skipped-- > 0) return;
+      failover = { at: host.elapsed, lostFrom: store.rollBack(lostWrites) };
+      // Only streams depend on the new identity. Items are also safe in a data-only restore, which keeps the server.
+      if (this.isObserved || lostWrites === 0) store.server += 1;
     });
     if (this.isObserved) await this.#subscribe('named', { name: `${kind} ${lostWrites}` });
     isArmed = true;
@@ -165,7 +165,6 @@ class Rollbacks {
     for (const { id, error, sentAt, endedAt } of writes) {
       world.check(error === undefined || lostWrites > 0, `rollback: a failover without a loss causes ${error}`);
       if (error === undefined && (endedAt < failover.lostFrom || sentAt > failover.at)) this.#kept.add(id);
-      if (sentAt <= failover.at && endedAt >= failover.at) this.#overlapping.add(id);
     }
     // The first call of each may be the one that finds the rollback.
     for (const client of clients) await client.contents().catch((error) => lostWrites > 0 || world.fail(`rollback: ${error}`));
@@ -197,7 +196,7 @@ class Rollbacks {
     for (const [kind, { streamed, distinct, after }] of Object.entries(this.#subscribers)) {
       const missed = found.ids.filter((id) => id > after && !streamed.has(id));
       world.check(missed.length === 0, `rollback: the ${kind} subscription has missed the items ${missed}`);
-      const reused = found.ids.filter((id) => id > after && !distinct.has(id) && !this.#overlapping.has(id));
+      const reused = found.ids.filter((id) => id > after && !distinct.has(id));
       world.check(reused.length === 0, `rollback: the records of the items ${reused} have the IDs of lost ones`);
     }
     const [{ liveCount }] = clients;

@@ -7,7 +7,7 @@ import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
 import { preload } from '../support/preload.mjs';
 import { generator } from '../support/random.mjs';
-import { ObjectStore } from './hosts/object-store.mjs';
+import { FATES, ObjectStore } from './hosts/object-store.mjs';
 import { chainedAdapter } from './hosts/services.mjs';
 
 host.installImmediates();
@@ -172,6 +172,55 @@ simulate('new records follow the lost ones, even if no instance sees the rollbac
   await db.compact();
   assert.deepEqual((await readShard(lazy())).Records, Records);
 });
+
+/** Delays the next request of a method by a second. */
+function delayNext(store, delayed) {
+  store.travelMs = ({ method }) => {
+    if (method !== delayed) return 5;
+    store.travelMs = () => 5;
+    return 1_000;
+  };
+}
+
+for (const [name, method] of [
+  ['is in flight', 'create'],
+  ['waits for a read', 'read'],
+]) {
+  simulate(`the record of a write that ${name} at a failover follows the lost ones`, async ({ store, lazy, savepoint }) => {
+    const [db, other] = [lazy(), lazy()];
+    await put(db, 1);
+    const rollBack = savepoint();
+    delayNext(store, method);
+    const read = method === 'read' && idsOf(db);
+    await host.sleep(1);
+    const write = put(db, 2);
+    await host.sleep(20);
+    await put(other, 3);
+    const { Records, NextShardIterator: ShardIterator } = await readShard(other);
+    assert.deepEqual(Records.map(idOf), [1, 3]);
+    await other.close();
+    rollBack();
+    store.server += 1;
+    await Promise.all([read, write]);
+    assert.deepEqual((await db.getRecords({ ShardIterator })).Records.map(idOf), [2]);
+  });
+}
+
+for (const fate of FATES) {
+  simulate(`a write succeeds once if its statement is ${fate} at a failover without a loss`, async ({ store, lazy }) => {
+    const db = lazy();
+    await put(db, 1);
+    const fates = [fate];
+    store.faultOf = ({ method }) => (method === 'create' ? fates.pop() : undefined);
+    const write = db.documentClient().put({ TableName, Item: { id: 2 }, ConditionExpression: 'attribute_not_exists(id)' });
+    await host.sleep(7);
+    assert.deepEqual(fates, []);
+    store.server += 1;
+    await write;
+    await store.settle();
+    assert.deepEqual((await readShard(db)).Records.map(idOf), [1, 2]);
+  });
+}
 
 simulate('an instance with a seed counts its records, also beside one without', async ({ lazy }) => {
   const [seeded, other] = [lazy({ seed: 1 }), lazy()];

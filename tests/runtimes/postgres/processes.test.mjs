@@ -16,8 +16,9 @@ import { serve } from '../../support/example-server.mjs';
 import { filesOf, page } from '../../support/manual.mjs';
 import { tuningFlags } from '../../support/package.mjs';
 import { packedProject } from '../../support/packed.mjs';
-import { missingPostgres, postgres, startPostgres } from '../../support/postgres-server.mjs';
+import { missingPostgres, pg, postgres, startPostgres } from '../../support/postgres-server.mjs';
 import { isFullScale } from '../../support/scale.mjs';
+import { ID_TABLE } from '../../support/storage.mjs';
 
 const CRASHES = Number(process.env.CRASHES ?? 2);
 /** Longer than the adapter's retries. */
@@ -247,6 +248,37 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
     }
     assert.ok(afterPromotion.every((own, at) => own[0] < Math.max(...beforePromotion[at])));
     assert.equal(await visit(last, 'all'), 7);
+  });
+
+  test('a stream reader gets the record of a write that was in flight when a lagging replica was promoted', async (t) => {
+    const pool = new pg.Pool({ connectionString: await createDatabase('stream') }).on('error', () => {});
+    const { TableName } = ID_TABLE;
+    const template = { ...ID_TABLE, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } };
+    const beforeCommit = [];
+    async function query(text, values) {
+      if (text.startsWith('WITH created')) await beforeCommit.pop()?.();
+      return pool.query(text, values);
+    }
+    const open = (client) => Snowglobe.open({ storage: new PostgresStorage(client), template, readTimeoutMs: 120_000 });
+    const put = (db, id) => db.documentClient().put({ TableName, Item: { id } });
+    const db = await open({ query });
+    t.after(() => db.close().finally(() => pool.end()));
+    await put(db, 1);
+    const StreamArn = (await db.describeTable({ TableName })).Table.LatestStreamArn;
+    const [{ ShardId }] = (await db.describeStream({ StreamArn })).StreamDescription.Shards;
+    const lagging = await server.addReplica();
+    await lagging.disconnect();
+    let position;
+    beforeCommit.push(async () => {
+      const other = await open(pool);
+      await put(other, 3);
+      position = await other.getShardIterator({ StreamArn, ShardId, ShardIteratorType: 'LATEST' });
+      await other.close();
+      await lagging.promote();
+    });
+    await put(db, 2);
+    const { Records } = await db.getRecords(position);
+    assert.deepEqual([Records.map(({ dynamodb }) => dynamodb.Keys.id.N), (await db.scan({ TableName })).Count], [['2'], 2]);
   });
 
   test("the manual's other programs run: with a pool in Node, and on the KV of Deno 2.1", async () => {

@@ -27,6 +27,10 @@ export class Chain {
     private readonly encryption: EncryptedStorage | undefined,
   ) {}
 
+  get server(): string {
+    return this.store.server;
+  }
+
   async get(key: string): Promise<LinkedValue | undefined> {
     const stored = await this.reads.run(key, () => this.store.get(key));
     return stored && this.open(key, stored);

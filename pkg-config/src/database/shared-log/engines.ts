@@ -60,6 +60,8 @@ export class LoadedEngine {
   slice: 'included' | 'tooLarge' | undefined;
   /** The last compaction that began on it, whose concurrent deletions it tracks. */
   compaction: object | undefined;
+  /** That of the log before it executed anything. Only this server may commit its changes. */
+  server: string | undefined;
   /** Created by its first commit. */
   driver: Driver | undefined;
   /** The writer epoch of its segments. It is random, so that no two engines use the same key. */
@@ -91,7 +93,7 @@ export class LoadedEngine {
   }
 
   isAtEndOf(log: SharedLog): boolean {
-    return this.isValid && this.generation === log.generation && this.group === log.group;
+    return this.isValid && this.generation === log.generation && this.group === log.group && this.server === log.server;
   }
 
   retain(user: EngineUser): void {
@@ -176,7 +178,7 @@ export class EngineFactory {
     previous.isContinued = true;
     const source = this.#source(log, () => loaded);
     const loaded: LoadedEngine = new LoadedEngine(module, engine, source, generation, log.group, catalogue, undefined);
-    return this.#attach(loaded, log.groups);
+    return this.#attach(loaded, log, log.groups);
   }
 
   /** Fails the later reads of forks. */
@@ -198,7 +200,7 @@ export class EngineFactory {
       undefined,
       state,
     );
-    return this.#attach(loaded, []);
+    return this.#attach(loaded, log, []);
   }
 
   async #fromLog(log: SharedLog, root: Root): Promise<LoadedEngine> {
@@ -239,10 +241,10 @@ export class EngineFactory {
       place,
       undefined,
     );
-    return this.#attach(loaded, groups);
+    return this.#attach(loaded, log, groups);
   }
 
-  #attach(loaded: LoadedEngine, groups: SharedLog['groups']): LoadedEngine {
+  #attach(loaded: LoadedEngine, log: SharedLog, groups: SharedLog['groups']): LoadedEngine {
     const { storage, database, isEncrypted } = this.store;
     const { engine, epoch, generation, group, origin } = loaded;
     const isOverlong = engine.attach('shared', origin === undefined ? 'segments' : 'foreign', {
@@ -259,6 +261,7 @@ export class EngineFactory {
       journalValues: groups.length,
     });
     loaded.isOverlong = isOverlong;
+    loaded.server = log.server;
     return loaded;
   }
 

@@ -79,6 +79,8 @@ export class SharedLog {
   notices: Notices | undefined;
   /** When the last call began that confirmed the end of the log. */
   confirmedAt: Moment | undefined;
+  /** The server of a chained store when the log was last read. */
+  server: string | undefined;
   readonly turns: Turns;
   readonly #writer = randomId();
   #attempts = 0;
@@ -184,7 +186,9 @@ export class SharedLog {
       const isOverrun = ageMs(this.confirmedAt) > SILENCE_MS && (await this.#listHead()) > this.generation + 1;
       if (isOverrun || !entry.fits()) return this.#sync(1).then(() => false);
       const number = this.position + 1;
-      const isCommitted = await this.#claim(number, this.#slotOf(entry, number), entry.keys ?? []);
+      // Changes are executed again after a failover, so that their stream records are numbered after any lost ones.
+      const server = entry.root?.position === undefined ? this.server : undefined;
+      const isCommitted = await this.#claim(number, this.#slotOf(entry, number), entry.keys ?? [], server);
       this.#idleSince = currentMoment();
       if (isCommitted) entry.onCommit(number);
       return isCommitted;
@@ -227,12 +231,12 @@ export class SharedLog {
   copy(): SharedLog {
     if (this.#intact !== undefined) return this.#intact.copy();
     const copy = this.#empty();
-    const { root, position, pointers, notices, confirmedAt } = this;
+    const { root, position, pointers, notices, confirmedAt, server } = this;
     copy.#writers = new Map(this.#writers);
     copy.#since = this.#since;
     copy.#link = this.#link;
     copy.#rollback = this.#rollback;
-    return Object.assign(copy, { root, groups: [...this.groups], position, pointers, notices, confirmedAt });
+    return Object.assign(copy, { root, groups: [...this.groups], position, pointers, notices, confirmedAt, server });
   }
 
   /** Another writer of the same database, which has forgotten all slots. */
@@ -269,13 +273,13 @@ export class SharedLog {
     };
   }
 
-  async #claim(number: number, slot: Slot, keys: readonly string[]): Promise<boolean> {
+  async #claim(number: number, slot: Slot, keys: readonly string[], server: string | undefined): Promise<boolean> {
     const slots = this.#slots!;
     for (let sent = 1; ; sent += 1) {
       const startedAt = currentMoment();
       let failure: { error: unknown } | undefined;
       const after = this.#link;
-      const created = await slots.create(number, slot, this.groups, { after, keys }).catch((error) => {
+      const created = await slots.create(number, slot, this.groups, { after, keys, server }).catch((error) => {
         // The requests have waited for a whole timeout already.
         if (this.writes?.error !== undefined) throw error;
         failure = { error };
@@ -289,6 +293,8 @@ export class SharedLog {
           return true;
         }
       } else if (failure === undefined) await this.turns.afterLoss(slots.keys.key('head', number, this.#writer, 0));
+      // Checked before the read, which then shows all that the new server will ever have of this write.
+      const isFenced = server !== undefined && server !== this.chain!.server;
       await this.#sync(2);
       const last = this.#writers.get(this.#writer);
       if (last?.[1] === slot.attempt) return true;
@@ -297,7 +303,7 @@ export class SharedLog {
         throw new StorageError('failed', 'this instance was suspended for so long that the outcome of its write is unknown');
       }
       // The slot is still free. After a failure, the write may arrive later.
-      if (sent === 1 && !created && failure === undefined) return false;
+      if (isFenced || (sent === 1 && !created && failure === undefined)) return false;
       if (sent === CREATES_MAX) throw failure?.error ?? new StorageError('failed', 'the storage lost a conditional write');
       await delay(Math.random() * RETRY_MS * sent);
     }
@@ -311,6 +317,7 @@ export class SharedLog {
       if (await this.#findAnchor()) await this.#catchUp(LISTING_WINDOW);
     } else if (this.#link === undefined) await this.#catchUp(window);
     if (this.#link !== undefined) await this.#follow(beginsWrite);
+    this.server = this.chain?.server;
     this.#hasOtherWriters ||= position > 0 && this.position > position;
     this.confirmedAt = startedAt;
     this.#idleSince = currentMoment();

@@ -13,10 +13,14 @@ export interface Condition {
   readonly after: Link | undefined;
   /** They only have to exist. */
   readonly keys: readonly string[];
+  /** If set, no other {@link ChainedStore.server} accepts the write. */
+  readonly server?: string | undefined;
 }
 
 /** Each call sees one state of the store, and `listed` has the keys of `prefix` in that state. */
 export interface ChainedStore extends SharedStorage {
+  /** Identifies the primary server of the latest listing. A failover or a restart changes it for good. */
+  readonly server: string;
   /** `after` cannot be deleted before the key is created. Returns the listing, or undefined if it has created nothing. */
   createIf(key: string, value: Uint8Array, condition: Condition, prefix: string): Promise<string[] | undefined>;
   /** Does nothing if the condition fails. */

@@ -28,6 +28,8 @@ const COLUMNS = '(key text COLLATE "C" PRIMARY KEY, value bytea NOT NULL)';
 /** A range read of a compressed value would decompress it from its start. */
 const UNCOMPRESSED = 'ALTER value SET STORAGE EXTERNAL';
 const OR_REPLACE = 'ON CONFLICT (key) DO UPDATE SET value = excluded.value';
+/** A promotion keeps the start time, so a standby has no identity. Every role may call both functions, and no setting affects the text. */
+const SERVER = `CASE WHEN pg_is_in_recovery() THEN '' ELSE (extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint::text END`;
 const USE_PRIMARY = 'Connect to a writable primary server';
 const ROW_SECURITY = 'row-level security could hide rows from this role. Connect as the owner of the table';
 
@@ -73,6 +75,7 @@ const bind = (values: Parameter[], value: Parameter): string => `$${values.push(
 export class PostgresTable implements ChainedStore {
   readonly supportsGetRange = true;
   maxValueBytes?: number;
+  server = '';
   readonly #client: Driver;
   readonly #name: string;
   /** Both names are quoted. */
@@ -115,8 +118,9 @@ export class PostgresTable implements ChainedStore {
     return `EXISTS (SELECT FROM ${this.#table} WHERE key = ${name} AND substr(value, 1, length(${bytes})) = ${bytes} ${lock})`;
   }
 
-  #holds({ after, keys }: Condition, values: Parameter[], lock?: string): string {
+  #holds({ after, keys, server }: Condition, values: Parameter[], lock?: string): string {
     const conditions = [this.#isSameTable, ...(after ? [this.#isStored(after, values, lock)] : [])];
+    if (server !== undefined) conditions.push(`${SERVER} = ${bind(values, server)}::text`);
     if (keys.length > 0) {
       const names = `json_array_elements_text(${bind(values, JSON.stringify(keys.map(objectName)))}::text::json)`;
       conditions.push(
@@ -192,20 +196,23 @@ WHERE key COLLATE "C" BETWEEN $1 AND $2 AND length(key) = length($1) AND ${this.
 
   /**
    * Adds a listing to `query`, each of whose rows contains a space. Every opening and every commit lists keys, so an extra row reports on the
-   * table: `!` and its OID, or only `!` if rows may be hidden.
+   * table: `!OID!SERVER`, or only `!` if rows may be hidden.
    */
   async #listWith(prefix: string, values: Parameter[], query?: string): Promise<{ listed: string[]; others: string[] }> {
-    const start = objectName(prefix);
+    const [start, knownServer] = [objectName(prefix), this.server];
     // Object names have no `!` and no space, and all their characters sort before DEL.
     const [first, last, table] = [start, `${start}\x7f`, this.#table].map((value) => bind(values, value));
     const rows = await this.#execute(
       `${query ? `${query} UNION ALL ` : ''}SELECT key FROM ${this.#table} WHERE key COLLATE "C" BETWEEN ${first} AND ${last} AND ${this.#isSameTable}
-UNION ALL SELECT CASE WHEN row_security_active(${table}::text) THEN '!' ELSE '!' || ${table}::text::regclass::oid END`,
+UNION ALL SELECT CASE WHEN row_security_active(${table}::text) THEN '!' ELSE '!' || ${table}::text::regclass::oid || '!' || ${SERVER} END`,
       values,
     );
     const report = rows.find((row) => row.startsWith('!'));
     if (report === '!') throw this.#error('denied', ROW_SECURITY);
-    if (report) this.#seen.oid ??= Number(report.slice(1));
+    const [, oid, server] = report?.split('!') ?? [];
+    if (oid) this.#seen.oid ??= Number(oid);
+    // A response of the previous server may arrive after one of its successor.
+    if (server && this.server === knownServer) this.server = server;
     const isOther = (row: string): boolean => row.includes(' ');
     return { listed: keysOf(rows.filter((row) => row !== report && !isOther(row))), others: rows.filter(isOther) };
   }

@@ -16,8 +16,8 @@ const rollback = (file, find, replace) => ({
 export default {
   'a slot requires its predecessor': rollback(
     'shared-log/log',
-    '{ after, keys }',
-    '{ after: CANARY ? undefined : after, keys }',
+    '{ after, keys, server }',
+    '{ after: CANARY ? undefined : after, keys, server }',
   ),
   'a long slot requires its parts': rollback(
     'shared-log/slots',

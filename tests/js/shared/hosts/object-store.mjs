@@ -9,6 +9,8 @@ const LATE_MS = [30, 300, 3_000];
 
 export class ObjectStore {
   values = new Map();
+  /** Identifies the primary server of a chained store. A failover increments it. */
+  server = 1;
   /** When each key was last written. */
   writtenAt = new Map();
   /** Returns the fate of a call that is to fail. */

@@ -186,10 +186,15 @@ export function customAdapter({ store, call }, { isShared = true, maxValueBytes,
 export function chainedAdapter({ store, call }, { maxValueBytes }, register) {
   const { values } = store;
   const fail = (fate) => Promise.reject(Object.assign(new Error(`the call was ${fate}`), { name: 'DiskError' }));
-  const send = (method, key, isWrite, apply) => call({ service: 'chained', method, key, isWrite }, apply, fail);
+  async function send(method, key, isWrite, apply) {
+    const [server, result] = await call({ service: 'chained', method, key, isWrite }, () => [store.server, apply()], fail);
+    if (method !== 'batch') adapter.server = Math.max(adapter.server, server);
+    return result;
+  }
   const isStored = ({ key, start }) =>
     values.has(key) && Buffer.compare(values.get(key).subarray(0, start.length), start) === 0;
-  const holds = ({ after, keys = [] }) => (after === undefined || isStored(after)) && keys.every((key) => values.has(key));
+  const holds = ({ after, keys = [], server = store.server }) =>
+    server === store.server && (after === undefined || isStored(after)) && keys.every((key) => values.has(key));
   const batchIf = (operations, condition) => {
     const changes = operations.map(({ key, value }) => [key, value && new Uint8Array(value)]);
     return send('batch', changes.map(([key]) => key).join(), true, () => void (holds(condition) && store.commit(changes)));
@@ -203,6 +208,7 @@ export function chainedAdapter({ store, call }, { maxValueBytes }, register) {
   };
   const adapter = {
     ...customAdapter({ store, call }, { maxValueBytes, supportsGetRange: true }),
+    server: store.server,
     put: (key, value) => batchIf([{ key, value }], {}),
     delete: (key) => batchIf([{ key }], {}),
     batch: (operations) => batchIf(operations, {}),
