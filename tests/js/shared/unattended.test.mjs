@@ -182,7 +182,7 @@ test('a dropped table leaves the store when its instance closes', async (t) => {
 });
 
 for (const slots of [1, 2, 4, 6]) {
-  test(`an opening repeats a cleanup that was interrupted after ${slots} slots`, async (t) => {
+  test(`an opening completes a cleanup that was interrupted after ${slots} slots`, async (t) => {
     const { store, time, open, a } = await withSecret(t);
     t.mock.method(console, 'error', () => {});
     await remove(a, 'secret');
@@ -201,7 +201,9 @@ for (const slots of [1, 2, 4, 6]) {
     assert.equal(await reopenAfter(0), interrupted);
     const last = await reopenAfter(2);
     assert.ok(last > interrupted && !hasSecret(store));
-    assert.equal(await reopenAfter(1_000), last);
+    // From the second step on, it is continued. That assumes deletions meanwhile, which cost one more cleanup.
+    const final = slots > 2 ? await reopenAfter(24) : last;
+    assert.equal(await reopenAfter(1_000), final);
   });
 }
 

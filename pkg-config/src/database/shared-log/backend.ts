@@ -559,7 +559,7 @@ export class SharedBackend extends SwitchingBackend {
     const compaction = new Compaction(['compact']);
     while (!compaction.isDone) {
       this.check();
-      await compaction.step((step) => this.#task(inOrder(() => this.#rounds.run(step))));
+      await compaction.step(this.#rounds.store, (step) => this.#task(inOrder(() => this.#rounds.run(step))));
     }
     if (this.#rounds.store.space.isReleased) await this.#task(() => this.#rounds.upkeep.restoreReserve());
     if (compaction.failure) throw compaction.failure;

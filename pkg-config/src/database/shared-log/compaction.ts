@@ -1,7 +1,8 @@
 // The steps of a compaction or a cleanup. Each may run on another engine, so this has their progress.
 import { reasonOf } from '../owner/driver.js';
+import { deleteProgress, hasProgress, readProgress, storeProgress } from './cleanup-progress.js';
 import type { Step, StepOutcome } from './committer.js';
-import type { LoadedEngine } from './engines.js';
+import type { LoadedEngine, SharedStore } from './engines.js';
 
 /** A step that has filled the store is repeated with smaller merges. */
 const FULL_RETRIES = 2;
@@ -19,6 +20,8 @@ export class Compaction {
   #beganMs = 0;
   #retries = 0;
   #isPartial = false;
+  /** Set if instances continue it from each other: the date at which this one took it up. */
+  #resumedMs: number | undefined;
 
   /** `isNeeded` is asked until the first step has started. */
   constructor(
@@ -26,7 +29,7 @@ export class Compaction {
     private isNeeded?: Step['isNeeded'],
   ) {
     // One checkpoint deletes the segments that the merges have replaced, and the next the slots with copies of their data. Only then does
-    // a commit move the deadline, so an interrupted cleanup is repeated.
+    // a commit move the deadline, so an interrupted cleanup stays due.
     this.#jobs = [...jobs, 'checkpoint', 'checkpoint', 'commit'];
   }
 
@@ -35,6 +38,13 @@ export class Compaction {
     const compaction = new Compaction(jobs);
     compaction.mergeSteps = 1;
     compaction.#isPartial = true;
+    return compaction;
+  }
+
+  /** The cleanup at the deadline. It continues from the stored progress, and stores its own after each step. */
+  static resumable(isDue: Step['isNeeded'], dateMs: number): Compaction {
+    const compaction = new Compaction(['cleanup'], isDue);
+    compaction.#resumedMs = dateMs;
     return compaction;
   }
 
@@ -48,24 +58,54 @@ export class Compaction {
   }
 
   /** @throws if the step fails */
-  async step(run: (step: Step) => Promise<StepOutcome>): Promise<void> {
+  async step(store: SharedStore, run: (step: Step) => Promise<StepOutcome>): Promise<void> {
+    const isResumable = this.#resumedMs !== undefined;
+    const resumes = isResumable && this.isNeeded !== undefined && hasProgress(store);
+    if (resumes) await this.#resume(store);
     const job = this.#jobs[0]!;
-    const outcome = await run({ job, isNeeded: this.isNeeded, prepare: (loaded) => this.#prepare(job, loaded) });
+    // Only the checkpoint of a cleanup postpones the deadline, which keeps other instances from taking the same step.
+    const requested = resumes && job === 'checkpoint' ? 'cleanup' : job;
+    const outcome = await run({
+      job: requested,
+      isNeeded: this.isNeeded,
+      prepare: (loaded) => this.#prepare(requested, loaded),
+    });
     this.isNeeded = undefined;
     if (outcome === 'lost') return;
-    if (outcome === 'done') this.#jobs = [];
-    else if ('error' in outcome) {
+    if (outcome === 'done') {
+      this.#jobs = [];
+      if (job === 'commit' && hasProgress(store)) await deleteProgress(store);
+    } else if ('error' in outcome) {
       if (reasonOf(outcome.error) !== 'full' || ++this.#retries > FULL_RETRIES) throw outcome.error;
     } else if (job === 'checkpoint') {
       this.#jobs.shift();
       this.isPinned = outcome.isPinned || this.#isPartial;
+      if (isResumable && !this.isPinned && !this.isTruncated) await this.#save(store);
     } else {
       this.#unmerged = outcome.unmerged;
       this.#isErased &&= outcome.isErased;
       this.failure = outcome.failure;
       if (!outcome.isUnfinished) this.#jobs.shift();
-      else if (--this.mergeSteps <= 0) this.#jobs = this.#jobs.slice(1, -1);
+      if (isResumable) await this.#save(store);
+      if (outcome.isUnfinished && --this.mergeSteps <= 0) this.#jobs = this.#jobs.slice(1, -1);
     }
+  }
+
+  async #resume(store: SharedStore): Promise<void> {
+    const progress = await readProgress(store);
+    // If the clock was set back, deletions during the cleanup would seem to precede it.
+    if (progress === undefined || progress.beganMs > this.#resumedMs!) return;
+    [this.#beganMs, this.#isErased, this.#unmerged] = [progress.beganMs, progress.isErased, progress.unmerged];
+    this.#jobs = this.#jobs.slice(-progress.stepsLeft);
+  }
+
+  #save(store: SharedStore): Promise<void> {
+    return storeProgress(store, {
+      beganMs: this.#beganMs,
+      isErased: this.#isErased,
+      unmerged: this.#unmerged!,
+      stepsLeft: this.#jobs.length,
+    });
   }
 
   #prepare(job: Step['job'], loaded: LoadedEngine): void {

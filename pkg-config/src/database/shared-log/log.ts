@@ -207,6 +207,11 @@ export class SharedLog {
     return { get: plain.get, list: plain.list, batch, put, delete: (key) => batch([{ key }]) };
   }
 
+  /** Like {@link guarded}, for a new key whose value must be encrypted. */
+  async createGuarded(key: string, value: Uint8Array): Promise<void> {
+    await (this.chain?.create(key, value, { after: this.#link, keys: [] }) ?? this.storage.create(key, value));
+  }
+
   /** Lets other instances start from a root. Returns the storage for the deletions that this allows. */
   async publish({ generation, slot }: Pick<Root, 'generation' | 'slot'>): Promise<StorageAdapter> {
     const pointer = this.keys!.key('head', generation, slot);

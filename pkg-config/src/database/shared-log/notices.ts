@@ -11,6 +11,8 @@ export const Notice = {
   Full: 2,
   /** An instance is reclaiming space, until this second of the Unix epoch. */
   Reclaiming: 3,
+  /** A cleanup was unfinished at this generation. The key's value has its progress. */
+  Cleanup: 4,
 } as const;
 
 type Kind = (typeof Notice)[keyof typeof Notice];
@@ -37,7 +39,7 @@ export class Notices {
   }
 
   /** Stores a value, and deletes the smaller ones. */
-  async raise(kind: Kind, value: number, storage = this.storage): Promise<void> {
+  async raise(kind: Kind, value: number, storage: Pick<StorageAdapter, 'put'> = this.storage): Promise<void> {
     if (value <= (this.get(kind) ?? -1)) return;
     const numbers = [kind, value, 0, 0];
     const key = this.keys.key('head', ...numbers);

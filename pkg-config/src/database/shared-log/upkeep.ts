@@ -105,7 +105,7 @@ export class Upkeep {
     const loaded = this.host.loaded();
     if (this.#compaction === undefined && !isDue(loaded)) this.host.tick();
     // Its first batch postpones the deadline, so an instance that loses the slot finds nothing due.
-    if (isDue(loaded)) this.#compaction ??= new Compaction(['cleanup'], isDue);
+    if (isDue(loaded)) this.#compaction ??= Compaction.resumable(isDue, loaded.engine.date());
     if (this.#compaction === undefined) this.#cleanup.pause(CLEANUP_PAUSE_MS);
     else this.#start(this.#step());
     this.#deadline = loaded.engine.cleanupDue();
@@ -121,7 +121,7 @@ export class Upkeep {
 
   /** The commit or the checkpoint that fails emits the event. */
   async #step(): Promise<void> {
-    const [outcome] = await Promise.allSettled([this.#compaction!.step(this.host.run)]);
+    const [outcome] = await Promise.allSettled([this.#compaction!.step(this.store, this.host.run)]);
     if (outcome.status === 'rejected' || this.#compaction!.isDone) this.#compaction = undefined;
     if (outcome.status === 'rejected') this.#cleanup.fail(outcome.reason);
     else if (this.store.host.isRequestScoped) this.#cleanup.pause(CLEANUP_PAUSE_MS);
@@ -267,7 +267,7 @@ export class Upkeep {
     this.#compaction = compaction;
     while (!compaction.isDone) {
       await log.notices!.raise(Notice.Reclaiming, reclaimingUntil());
-      await compaction.step(this.host.run);
+      await compaction.step(this.store, this.host.run);
       space.admitsDeletions = isLong && !compaction.isDone;
     }
     for (
