@@ -113,6 +113,19 @@ test('after a lost response, only the reads are repeated, on a new stub', async 
   assert.deepEqual([(await calls[1]).seen, rpcs, stubs.length], [[0], [1, 2, 1], 2]);
 });
 
+test("a new connection's write behind an interrupted call is not resent, and its next write takes a new stub", async () => {
+  const { shop, binding, doc, stubs, outcomes, all, get } = open();
+  const faults = ['hang', 'lose response', 'lose response'];
+  shop.fault = () => faults.shift();
+  doc.transactGet({ TransactItems: [] });
+  const interrupted = doc.update(appending(0));
+  await undefined;
+  const other = shop.build.connect(binding, 'shop').documentClient();
+  assert.deepEqual(await outcomes([interrupted, other.update(appending(1))]), ['InternalServerError', 'InternalServerError']);
+  const [, { seen }] = await all([other.update(appending(2)), get(0)]);
+  assert.deepEqual([seen, stubs.length], [[0, 1, 2], 2]);
+});
+
 /** Three appends in separate RPCs to an object that is restarting. The runtime would retry the first one last. */
 async function appendDuringRestart(options) {
   const { shop, doc, outcomes, all, get } = open(options);
