@@ -144,7 +144,7 @@ class Rollbacks {
       if (failover !== undefined || (isRoot ? 'root' : written) !== kind || skipped-- > 0) return;
       failover = { at: host.elapsed, lostFrom: store.rollBack(lostWrites) };
       // Only streams depend on the new identity. Items are also safe in a data-only restore, which keeps the server.
-      if (this.isObserved || lostWrites === 0) store.server += 1;
+      if (!world.has.sameServer && (this.isObserved || lostWrites === 0)) store.server += 1;
     });
     if (this.isObserved) await this.#subscribe('named', { name: `${kind} ${lostWrites}` });
     isArmed = true;
@@ -228,10 +228,12 @@ class Rollbacks {
     const { world, clients } = this;
     world.log('another process deletes the database');
     const { storage } = world.deployment.connect('deleter', true, { service: 'chained' });
+    let isDeleted = false;
     const writing = clients.map(async (client) => {
-      while ((await this.#add(client)).error === undefined);
+      while (!isDeleted && (await this.#add(client)).error === undefined);
     });
     await world.deployment.constructor.entry.Snowglobe.delete({ name: 'restored', storage });
+    isDeleted = true;
     await Promise.all(writing);
     for (const client of [...clients, ...clients]) {
       const { error } = await this.#add(client);

@@ -5,11 +5,11 @@ export const common = { without: ['observers', 'manyItems', 'checkpoints', 'leas
 /** These would excuse an error. */
 const FAULTS = ['outages', 'fatalOutages', 'failures', 'stalls', 'commitFaults', 'singleOwner'];
 
-const rollback = (file, find, replace) => ({
+const rollback = (file, find, replace, ...features) => ({
   file: `database/${file}.js`,
   find,
   replace,
-  with: ['onlyRollbacks'],
+  with: ['onlyRollbacks', ...features],
   failsWith: 'rollback:',
 });
 
@@ -44,7 +44,9 @@ export default {
     'shared-log/backend',
     'this.onRewind?.(true)',
     'this.onRewind?.(!CANARY)',
+    'sameServer',
   ),
+  'changes require the server that preceded them': rollback('shared-log/chain', 'this.store.server', 'CANARY ? undefined : $&'),
   'an engine applies every batch in place': {
     file: 'database/shared-log/engines.js',
     find: '.map(({ payload }) => payload);',

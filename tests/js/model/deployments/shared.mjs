@@ -20,7 +20,7 @@ export default class Shared extends SharedDeployment {
     untested: ['regions', 'cluster', 'upgrades', 'clockChanges', 'namedSubscriptions'],
   });
   static features = { ...SharedDeployment.features, singleOwner: 0.3, lambda: 0.25, observers: 0.4, leases: 0.25 };
-  static optInFeatures = ['failedCleanups', 'slowSnapshots', 'onlyRollbacks'];
+  static optInFeatures = ['failedCleanups', 'slowSnapshots', 'onlyRollbacks', 'sameServer'];
 
   constructor(world) {
     const { has } = world;
