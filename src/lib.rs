@@ -5,6 +5,7 @@
 //!
 //! | Module | Owns |
 //! |---|---|
+//! | `scale` | the number of seeds of the unit tests |
 //! | `limits` | quotas and the engine's own bounds, units in their names |
 //! | `features` | the Cargo features, which `snowglobe/core` leaves out |
 //! | `float` | parsing floats |
@@ -79,6 +80,9 @@ pub mod request;
 pub mod request_log;
 pub mod rows;
 pub mod runs;
+#[cfg(test)]
+#[path = "../tests/support/scale.rs"]
+mod scale;
 pub mod shard;
 pub mod sigv4;
 #[cfg(not(target_arch = "wasm32"))]

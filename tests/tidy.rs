@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 
 /// The modules, each of which uses only those above it. `src/lib.rs` says the same, with what each of them owns.
 const LAYERS: &[&str] = &[
+    "scale",
     "limits",
     "features",
     "float",

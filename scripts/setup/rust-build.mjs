@@ -1,22 +1,12 @@
 // The wasm modules of `snowglobe` and `snowglobe/core`: cargo, wasm-bindgen and, for a release, wasm-opt. What it leaves in target/glue
 // and target/glue-core goes into the package as it is.
 
-import {
-  appendFileSync,
-  copyFileSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { basename, join } from 'node:path';
+import { appendFileSync, copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
 import { inGroup } from '../lib/cpu-time.mjs';
-import { cargoTargets, coreGlue, glue, inRoot } from '../lib/paths.mjs';
+import { cargoTargets, coreGlue, glue, root } from '../lib/paths.mjs';
 import { ask, logOf, run, sideBySide } from '../lib/run.mjs';
-import { fingerprint, isDone, unlessDone } from '../lib/stamp.mjs';
+import { filesUnder, fingerprint, isDone, unlessDone } from '../lib/stamp.mjs';
 import { StepFailed } from '../lib/terminal.mjs';
 import { ensureGlueWriter, ensureToolchain } from '../toolchain.mjs';
 import { reordered } from '../wasm/reorder.mjs';
@@ -66,10 +56,10 @@ const CORE = { name: 'wasm-core', folder: coreGlue, targetDir: cargoTargets.core
 
 const RELEASE = { profile: 'release', optimise: 'O1' };
 const INPUTS = [
-  // The simulators are not compiled for wasm.
-  ...readdirSync(inRoot('src'))
-    .filter((name) => name !== 'sim')
-    .map((name) => `src/${name}`),
+  // The simulators and the unit tests are not compiled for wasm.
+  ...filesUnder('src')
+    .map((file) => relative(root, file))
+    .filter((path) => !/^src.sim\b|(\b|_)tests\.rs$/.test(path)),
   ...['Cargo.toml', 'Cargo.lock', '.cargo', 'allocator'],
   ...['rust-build.mjs', 'cold-code.mjs', 'glue'].map((name) => `scripts/setup/${name}`),
   ...['binary', 'calls', 'frame-pointer', 'instructions', 'prune', 'reorder'].map((name) => `scripts/wasm/${name}.mjs`),

@@ -5,7 +5,7 @@ use super::in_place::is_at_rest;
 use crate::table::Progress;
 use crate::time::{CallersClock, Time};
 
-/// Gives it the state of a cluster that was recovered at `now`: it has no metrics, and has not deleted the items that have expired meanwhile.
+/// Gives it the state of a cluster that was recovered at `now`: it has no metrics or trace, and still has the items that have expired meanwhile.
 /// `None` if recovery would do more than that. The cluster must then be discarded.
 pub fn restart_at(cluster: &mut Cluster, now: Time) -> Option<()> {
     let catalog = cluster.latest_catalog();
@@ -16,7 +16,7 @@ pub fn restart_at(cluster: &mut Cluster, now: Time) -> Option<()> {
     cluster.next_deadline().is_none_or(|next| next > now).then_some(())?;
     cluster.step(now);
     cluster.consumers.schedule_sweeps(&mut cluster.runtime);
-    cluster.runtime.metrics_mut().restart(now);
+    cluster.runtime.reset_observations(now);
     cluster.set_callers_clock(CallersClock::default());
     cluster.set_watched(false);
     Some(())

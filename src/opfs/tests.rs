@@ -1,6 +1,7 @@
 use super::faulty_disk::{Disk, Fault};
 use super::format::HEADER_BYTES;
 use super::*;
+use crate::scale::scaled;
 use oorandom::Rand32;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -132,10 +133,10 @@ fn simulate(seed: u64) -> (usize, usize) {
 
 #[test]
 fn crashes_and_io_errors_lose_no_acknowledged_write() {
-    let (failures, compactions): (Vec<_>, Vec<_>) = (0..16).map(simulate).unzip();
+    let (failures, compactions): (Vec<_>, Vec<_>) = (0..scaled(4, 16)).map(simulate).unzip();
     let counts: [usize; 2] = [failures.iter().sum(), compactions.iter().sum()];
     assert!(
-        counts.iter().all(|count| *count > 50),
+        counts.iter().all(|count| *count > scaled(12, 50)),
         "too little coverage: {counts:?}"
     );
 }

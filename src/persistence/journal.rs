@@ -76,7 +76,7 @@ pub struct Journal {
     pub(super) set_back: Option<Time>,
 }
 
-/// What a writer leaves to the next one of its epoch.
+/// The state that a writer leaves to the next one of its epoch.
 #[derive(Clone, Copy, Debug)]
 pub struct Handover {
     /// Whether the epoch has a batch. Only its first one fences earlier epochs.

@@ -2,6 +2,7 @@
 
 use super::{Base, Rebase, Row, TableSnapshot};
 use crate::runs::{Cache, Pager, RunWriter, Sizes};
+use crate::scale::scaled;
 use crate::value::Item;
 use crate::value::flat::{Tag, Writer};
 use crate::value::key::{KeyRange, OrderedBytes, PartitionHash};
@@ -9,8 +10,6 @@ use oorandom::Rand32;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::rc::Rc;
-
-const SEEDS: u64 = 100;
 
 type Model = BTreeMap<Vec<u8>, Row>;
 
@@ -158,7 +157,7 @@ fn check_changes((newer, after): &(TableSnapshot, Model), (older, before): &(Tab
 
 #[test]
 fn reads_and_changes_match_a_map_across_splits_merges_and_checkpoints() {
-    for seed in 0..SEEDS {
+    for seed in 0..scaled(24, 100) {
         let random = &mut Rand32::new(seed);
         let base = (seed % 3 > 0).then(|| empty_base([usize::MAX, 0, 3_000, 10_000][seed as usize % 4]));
         let mut versions = vec![(TableSnapshot::on(base.as_ref(), layout(random)), Model::new())];

@@ -3,12 +3,16 @@
 use super::*;
 use crate::fields::{Decoder, Encoder};
 use crate::ordered::OrderedMap;
+use crate::scale::scaled;
 use crate::value::key::{KeyRange, OrderedBytes};
 use oorandom::Rand32;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-const SEEDS: u64 = 30;
+fn seeds() -> u64 {
+    scaled(9, 30)
+}
+
 const SIZES: Sizes = Sizes {
     block_bytes: 64,
     segment_bytes: 700,
@@ -199,7 +203,7 @@ fn filled(store: &mut Store, random: &mut Rand32) -> (Runs, Model) {
 
 #[test]
 fn reads_match_a_map_during_merges_and_after_restarts() {
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         let random = &mut Rand32::new(seed);
         let mut store = Store::new([0, 2_000, 1 << 20][seed as usize % 3]);
         let (mut runs, mut model) = (Runs::default(), Model::new());
@@ -226,7 +230,7 @@ fn reads_match_a_map_during_merges_and_after_restarts() {
 
 #[test]
 fn a_search_in_place_finds_exactly_the_values_of_a_block() {
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         let random = &mut Rand32::new(seed);
         let model: Model = (0..150).map(|_| (key(random), value(random))).collect();
         let (mut encoded, mut previous) = (Encoder::default(), &[][..]);
@@ -253,7 +257,7 @@ fn a_search_in_place_finds_exactly_the_values_of_a_block() {
 #[test]
 fn skipping_deleted_keys_passes_no_value() {
     let mut skips = 0;
-    for seed in 0..10 * SEEDS {
+    for seed in 0..10 * seeds() {
         let (random, mut store) = (&mut Rand32::new(seed), Store::new(0));
         let (mut runs, mut model) = filled(&mut store, random);
         let (is_forward, from) = (seed % 2 == 0, OrderedBytes::new(&key(random)));
@@ -285,12 +289,12 @@ fn skipping_deleted_keys_passes_no_value() {
             }
         }
     }
-    assert!(skips > SEEDS, "{skips}");
+    assert!(skips > seeds(), "{skips}");
 }
 
 #[test]
 fn a_reader_that_restarts_after_each_miss_completes_without_a_cache() {
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         let mut store = Store::new(0);
         let (runs, model) = filled(&mut store, &mut Rand32::new(seed));
         let found = store.read(|| {
@@ -304,7 +308,7 @@ fn a_reader_that_restarts_after_each_miss_completes_without_a_cache() {
 /// Under memory pressure, every admission check empties the cache.
 #[test]
 fn readers_complete_although_the_cache_is_emptied_before_each_attempt() {
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         let mut store = Store::new(1 << 20);
         let (runs, model) = filled(&mut store, &mut Rand32::new(seed));
         let expected: Vec<_> = model.into_iter().collect();
@@ -330,7 +334,7 @@ fn readers_complete_although_the_cache_is_emptied_before_each_attempt() {
 
 #[test]
 fn a_damaged_byte_fails_some_reads_and_changes_no_result() {
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         let random = &mut Rand32::new(seed);
         let mut store = Store::new(0);
         let (runs, model) = filled(&mut store, random);
@@ -380,7 +384,7 @@ fn unreadable(store: &Store, runs: &Runs, model: &Model) -> Vec<Vec<u8>> {
 #[test]
 fn merges_pass_damage_and_recover_every_entry_if_it_ends() {
     let mut passed = 0;
-    for seed in 0..SEEDS {
+    for seed in 0..seeds() {
         let (random, mut store) = (&mut Rand32::new(seed), Store::new(0));
         let (mut runs, mut model) = filled(&mut store, random);
         let mut flipped = Vec::new();
@@ -430,5 +434,5 @@ fn merges_pass_damage_and_recover_every_entry_if_it_ends() {
         check(&store, &runs, &model, random);
         assert_eq!((runs.runs().count(), runs.sums().entries), (1, runs.sums().count));
     }
-    assert!(passed > 3 * SEEDS, "{passed}");
+    assert!(passed > 3 * seeds(), "{passed}");
 }

@@ -318,6 +318,11 @@ impl Runtime {
     pub fn metrics(&self) -> &Metrics {
         &self.metrics
     }
+    /// Discards the metrics and the trace, which are not stored.
+    pub fn reset_observations(&mut self, now: Time) {
+        self.metrics.restart(now);
+        self.trace.clear();
+    }
     pub fn set_trace_level(&mut self, level: TraceLevel) {
         self.trace.level = level;
     }

@@ -197,6 +197,10 @@ impl Trace {
         self.events.push_back(event);
         self.total += 1;
     }
+    /// Evicts all events.
+    pub(super) fn clear(&mut self) {
+        self.events = VecDeque::new();
+    }
     /// The retained events, oldest first.
     pub fn events(&self) -> impl ExactSizeIterator<Item = &TraceEvent> {
         self.events.iter()

@@ -12,7 +12,7 @@ const SIZES: Sizes = Sizes {
     block_bytes: 1_024,
     segment_bytes: 4 << 10,
 };
-/// What one checkpoint merges: about a tenth of the table.
+/// The bytes that one checkpoint merges: about a tenth of the table.
 const SLICE_BYTES: u64 = 16 << 10;
 /// Several times what a table and its index need.
 const VISITS_MAX: u32 = 150;
@@ -42,7 +42,7 @@ pub fn run_visits(scenario: &Scenario) -> Checked<Coverage> {
     run.pass(DAY_MS);
     run.visit(true)?;
     run.erase_in_visits(true)?;
-    // What those visits have deleted needs a deadline too.
+    // The items that those visits have deleted need a deadline too.
     run.erase_in_visits(false)?;
     run.node.verify()?;
     Ok(run.coverage)
