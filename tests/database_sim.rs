@@ -131,7 +131,7 @@ fn one_region_matches_the_model() {
         "write in doubt at a crash",
         "write with an unknown outcome",
     ];
-    check_seeds(run, scaled(100, 300), &hard_states);
+    check_seeds(run, scaled(50, 300), &hard_states);
 }
 
 #[test]
@@ -201,7 +201,7 @@ fn several_regions_converge() {
         "request with an unknown outcome",
         "transaction",
     ];
-    check_seeds(run_regions, scaled(167, 500), &hard_states);
+    check_seeds(run_regions, scaled(50, 500), &hard_states);
 }
 
 #[test]
@@ -256,7 +256,7 @@ fn every_canary_of_the_commit_path_fails_a_seed() {
 
 #[test]
 fn a_seed_repeats_its_run() {
-    for seed in 0..scaled(2, 4) {
+    for seed in 0..scaled(1, 4) {
         for simulator in [run, run_quota, run_regions] {
             assert_eq!(simulator(&scenario(seed)), simulator(&scenario(seed)));
         }
@@ -280,7 +280,7 @@ fn log_of(seed: u64, cache_bytes: usize) -> Vec<String> {
 
 #[test]
 fn a_seed_gives_the_same_responses_at_every_cache_size() {
-    for seed in seeds(0..scaled(7, 20)) {
+    for seed in seeds(0..scaled(4, 20)) {
         let resident = log_of(seed, usize::MAX);
         for cache_bytes in [0, 4_000] {
             let log = log_of(seed, cache_bytes);

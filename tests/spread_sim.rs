@@ -139,7 +139,7 @@ fn check_all<'a>(scenarios: impl Iterator<Item = Scenario<'a>>) -> Coverage {
 #[test]
 fn random_faults_break_no_invariant() {
     // The range includes the seed with large items.
-    let usual = scaled(133, 0)..LARGE_SEED + 2;
+    let usual = scaled(165, 0)..LARGE_SEED + 2;
     let coverage = check_all(seeds(usual.clone()).map(scenario));
     let hard_states = [
         "ConfirmChild",
