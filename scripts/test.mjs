@@ -10,6 +10,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { scaled } from '../tests/support/scale.mjs';
 import { build, buildKind, buildOptions } from './build.mjs';
 import { browserTestFlags } from './lib/browser-tests.mjs';
 import { inGroup, measure } from './lib/cpu-time.mjs';
@@ -34,6 +35,8 @@ const SLOWEST_SHOWN = 20;
 const OFFLINE = { NODE_EXTRA_CA_CERTS: undefined };
 /** In seconds. A busy machine can exceed the defaults of 5 and 20. */
 const WASM_TIMEOUTS = { WASM_BINDGEN_TEST_DRIVER_TIMEOUT: '120', WASM_BINDGEN_TEST_TIMEOUT: '300' };
+/** For the property tests among the unit tests, which run without optimisation. */
+const FEWER_CASES = { PROPTEST_CASES: process.env.PROPTEST_CASES ?? '64' };
 
 const nodeTests = new NodeTests();
 const staleNativeSeeds = [];
@@ -44,9 +47,10 @@ async function rust(_targets, part, execute = runOpen) {
   for (const args of nativeRuns(part)) {
     const isDoc = args.includes('--doc');
     const flags = ['--target-dir', cargoTargets.native, ...args];
+    const env = args.includes('--lib') ? scaled(FEWER_CASES, {}) : {};
     // A failure is reported by the next command.
     if (!isDoc) await inGroup('compile', () => execute('cargo', ['test', '--no-run', '--quiet', ...flags]));
-    const { code, output } = await inGroup('native', () => execute('cargo', ['test', '--no-fail-fast', ...flags]));
+    const { code, output } = await inGroup('native', () => execute('cargo', ['test', '--no-fail-fast', ...flags], { env }));
     staleNativeSeeds.push(...staleSeeds(output));
     const counts = cargoCounts(output);
     // A crate may have no doctest.
@@ -56,8 +60,8 @@ async function rust(_targets, part, execute = runOpen) {
 }
 
 /** Like `runOpen` at the lowest priority. It prints the output at the end, so that the foreground's does not interleave with it. */
-async function inBackground(command, args) {
-  const outcome = await runInBackground(command, args);
+async function inBackground(command, args, options) {
+  const outcome = await runInBackground(command, args, options);
   process.stdout.write(outcome.output);
   return outcome;
 }
@@ -175,7 +179,7 @@ const recordBuild = (kind) => record('Build', () => build(kind).then(() => NONE)
 /** Returns the rows of the closing table. */
 async function runPlan(plan, part, kind) {
   let built;
-  const rows = await runStages(stagesOf(plan), async ({ suite: name, tests, lane }, signal) => {
+  const runStage = async ({ suite: name, tests, lane }, signal) => {
     const suite = SUITES[name];
     if (suite.built) built ??= recordBuild(kind);
     const lacksPackage = suite.built && (await built).outcome.failed > 0;
@@ -183,7 +187,8 @@ async function runPlan(plan, part, kind) {
       if (lacksPackage) return { ...NONE, failed: 1, note: 'not run: no package' };
       return requireTests(await (lane === 'background' ? suite.runInBackground(tests, part, signal) : suite.run(tests, part)));
     });
-  });
+  };
+  const rows = await runStages(stagesOf(plan), runStage, () => nodeTests.whenLastStarts());
   return built ? [await built, ...rows] : rows;
 }
 

@@ -1,11 +1,12 @@
-// Runs Node test files, one for each core. Each runs as a script: `node --test` would start a second process for it.
+// Runs Node test files. Each runs as a script: `node --test` would start a second process for it.
 
-import { availableParallelism } from 'node:os';
 import { groupOf } from './budgets.mjs';
+import { Cores } from './cores.mjs';
 import { inGroup, measure } from './cpu-time.mjs';
 import { inRoot } from './paths.mjs';
 import { runCaptured, runInBackground } from './run.mjs';
 import { add, hasNodeCounts, NONE, nodeCounts, nodeFailures, result, staleSeeds, withoutNodeCounts } from './tally.mjs';
+import { seconds } from './terminal.mjs';
 
 /** A file that does not exit fails after this time, and the other files still run. */
 const FILE_TIMEOUT_MS = 900_000;
@@ -21,6 +22,8 @@ export class NodeTests {
   times = [];
   staleSeeds = [];
   #print;
+  #cores = new Cores();
+  #onLastStart = () => {};
 
   constructor(print = console.log) {
     this.#print = print;
@@ -28,29 +31,34 @@ export class NodeTests {
 
   /** Returns the sum of the files' counts. */
   run(files, env) {
-    return this.#runAll(files, (file) =>
-      runCaptured(process.execPath, [...FLAGS, file], { env, signal: AbortSignal.timeout(FILE_TIMEOUT_MS) }),
-    );
+    return this.#runAll(this.#cores, files, (file) => {
+      if (file === files.at(-1)) this.#onLastStart();
+      return runCaptured(process.execPath, [...FLAGS, file], { env, signal: AbortSignal.timeout(FILE_TIMEOUT_MS) });
+    });
   }
 
   /** The same at the lowest priority, where a file may take any time. It fails if `signal` aborts. */
   runInBackground(files, env, signal) {
-    return this.#runAll(files, (file) => runInBackground(process.execPath, [...FLAGS, file], { env, signal }));
+    return this.#runAll(new Cores(), files, (file) => runInBackground(process.execPath, [...FLAGS, file], { env, signal }));
   }
 
-  async #runAll(files, execute) {
-    const [queue, counts] = [[...files], []];
-    const drain = async () => {
-      while (queue.length > 0) counts.push(await this.#runFile(queue.shift(), execute));
-    };
-    await Promise.all(Array.from({ length: availableParallelism() }, drain));
+  /** Resolves the next time that `run()` starts its last file. */
+  whenLastStarts() {
+    return new Promise((resolve) => {
+      this.#onLastStart = resolve;
+    });
+  }
+
+  async #runAll(cores, files, execute) {
+    const counts = await Promise.all(files.map((file) => cores.run(() => this.#runFile(file, execute))));
     return counts.reduce(add, NONE);
   }
 
   async #runFile(file, execute) {
     const { value, ...time } = await measure(() => inGroup(groupOf(file), () => execute(file)));
     const { code, output } = value;
-    this.#print(`\n${file}\n${withoutNodeCounts(output).trimEnd()}`);
+    const cpu = time.cpuMs === undefined ? '' : `, ${seconds(time.cpuMs)} CPU`;
+    this.#print(`\n${file} (${seconds(time.elapsedMs)}${cpu})\n${withoutNodeCounts(output).trimEnd()}`);
     this.times.push({ file, ...time });
     this.staleSeeds.push(...staleSeeds(output));
     const failures = nodeFailures(output);

@@ -13,7 +13,7 @@ export const SIMULATED = [
   ...['archive/model/model', 'health/states', 'jobs/record'].map((name) => `tests/js/${name}.test.mjs`),
 ];
 
-/** They take over a minute, and would otherwise end their suite with a single busy core. */
+/** They take over a minute, and would otherwise end a run with a single busy core. */
 export const LONG = [
   ...MODELS,
   ...['life-cycle', 'time-slices', 'worker-tabs'].map((name) => `tests/runtimes/${name}.test.mjs`),
@@ -39,14 +39,19 @@ export function stagesOf(plan) {
   return [...stagesIn('background', 'foreground'), ...stagesIn('exclusive')].filter(({ tests }) => tests.length > 0);
 }
 
-/** Returns the results of `run(stage, signal)`. The signal aborts if the background does not end in time. */
-export async function runStages(stages, run) {
+/**
+ * Returns the results of `run(stage, signal)`. The signal aborts if the background does not end in time. A stage begins once the previous
+ * one has started its last file, which `whenLastStarts()` reports.
+ */
+export async function runStages(stages, run, whenLastStarts) {
   const deadline = new AbortController();
   const running = [];
   for (const stage of stages.filter(({ lane }) => lane !== 'exclusive')) {
+    const lastStart = whenLastStarts();
     running.push(run(stage, deadline.signal));
-    if (stage.lane !== 'background') await running.at(-1);
+    if (stage.lane !== 'background') await Promise.race([running.at(-1), lastStart]);
   }
+  await Promise.all(running.filter((_, at) => stages[at].lane === 'foreground'));
   const timer = setTimeout(() => deadline.abort(), BACKGROUND_TIMEOUT_MS);
   const finish = () => Promise.all(running).finally(() => clearTimeout(timer));
   const results = await (stages.some(({ lane }) => lane === 'background')

@@ -7,6 +7,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Cores } from '../../../scripts/lib/cores.mjs';
 import { NodeTests } from '../../../scripts/lib/node-tests.mjs';
 import { summary } from '../../../scripts/lib/tally.mjs';
 import { MODELS, planOf } from '../../../scripts/lib/test-plan.mjs';
@@ -36,13 +37,14 @@ test('a single suite runs in the foreground, with its long files first', () => {
 test('the background overlaps all but the exclusive tests, and its timeout starts after the foreground', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const running = new Set();
-  const results = runStages(stagesOf(planOf('extended', ['rust', 'js', 'runtimes'])), async (stage, signal) => {
+  const run = async (stage, signal) => {
     const overlapping = [...running.add(stage)].map(nameOf).join(', ');
     t.mock.timers.tick(3_600_000);
     await (stage.lane === 'background' && once(signal, 'abort'));
     running.delete(stage);
     return overlapping;
-  });
+  };
+  const results = runStages(stagesOf(planOf('extended', ['rust', 'js', 'runtimes'])), run, () => new Promise(() => {}));
   await nextTurn();
   assert.equal(running.size, 2);
   t.mock.timers.tick(3_600_000);
@@ -53,6 +55,38 @@ test('the background overlaps all but the exclusive tests, and its timeout start
     'rust background, js background, runtimes foreground',
     'runtimes exclusive',
   ]);
+});
+
+test('a suite overlaps the last files of the previous one, but not the exclusive tests', async () => {
+  const ends = new Map();
+  const run = (stage) => new Promise((end) => ends.set(nameOf(stage), end));
+  let startLast;
+  runStages(stagesOf(planOf('all', ['runtimes', 'console'])), run, () => new Promise((resolve) => (startLast = resolve)));
+  const started = [ends.size];
+  for (const ended of [undefined, undefined, 'console foreground', 'runtimes foreground']) {
+    await nextTurn((ends.get(ended) ?? startLast)());
+    started.push(ends.size);
+  }
+  assert.deepEqual(started, [1, 2, 2, 2, 3]);
+});
+
+test('more files than cores start only while a core is idle, and at most twice as many', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  let idleMs = 0;
+  const [cores, ends] = [new Cores(2, () => idleMs), []];
+  for (let file = 0; file < 6; file += 1) cores.run(() => new Promise((end) => ends.push(end)));
+  const started = [];
+  for (const ms of [100, 900, 100, 900, 900]) {
+    idleMs += ms;
+    await nextTurn(t.mock.timers.tick(1_000));
+    started.push(ends.length);
+  }
+  assert.deepEqual(started.splice(0), [2, 3, 3, 4, 4]);
+  for (const end of ends) {
+    await nextTurn(end());
+    started.push(ends.length);
+  }
+  assert.deepEqual(started, [4, 4, 5, 6, 6, 6]);
 });
 
 const skip = process.platform === 'win32' && 'not applicable: Windows has no nice';
