@@ -7,7 +7,8 @@ export const CWD = Symbol();
 /** Empty if the host has none, or it was deleted. */
 export function workingDirectory(): string {
   try {
-    return isPageBuild ? '' : process.cwd();
+    // An exception would slow down each wake of a Durable Object.
+    return isPageBuild || typeof process === 'undefined' ? '' : process.cwd();
   } catch {
     return '';
   }

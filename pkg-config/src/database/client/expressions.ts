@@ -47,7 +47,7 @@ type ValueKey<Token> = Token extends `${string}:${infer Key}` ? Key : never;
 type NameKey<Token> = Token extends `${string}#${infer Rest}` ? FirstName<Rest> | NameKey<Rest> : never;
 type IfAttribute<Name> = Name extends '' | FunctionName ? never : Lowercase<Name & string> extends Keyword ? never : Name;
 
-/** What a word refers to. It is an object because the compiler caches those, and so analyses each distinct word once. */
+/** The referent of a word. It is an object because the compiler caches those, and so analyses each distinct word once. */
 type WordUses<Word> = {
   value: ValueKey<Tokens<Split<Word, ','>>>;
   name: NameKey<Tokens<Split<Word, ','>>>;

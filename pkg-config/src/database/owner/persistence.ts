@@ -265,7 +265,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     return this.#log.observer;
   }
 
-  /** What it was opened with, for a successor in the same epoch. */
+  /** The state at its opening, for a successor in the same epoch. */
   get opened(): Opened {
     return { ...this.#log.opened, journalTail: this.#log.journal.tail };
   }

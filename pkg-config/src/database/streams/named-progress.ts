@@ -1,4 +1,4 @@
-// What a named subscription needs after a rollback. Its stored position may be lost by then, and another instance may have registered the
+// Resumes a named subscription after a rollback. Its stored position may be lost by then, and another instance may have registered the
 // name again at a later record.
 import { type Feed, positionOf } from '../../base/types/feed.js';
 

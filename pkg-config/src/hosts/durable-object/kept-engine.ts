@@ -1,7 +1,6 @@
 // An evicted object leaves its engine in the isolate. Its next instance takes that engine instead of replaying the journal, if the storage
 // proves that nothing has changed. Only the recovery is skipped: every other step of the load runs as usual.
 
-import type { EventLog } from '../../database/engine/backend.js';
 import type { Engine } from '../../database/engine/engine.js';
 import type { StoredEngine } from '../../database/engine/stored-format.js';
 import { type Settings, storedEngineOptions } from '../../database/options/options.js';
@@ -24,7 +23,7 @@ export interface Continued extends Found<Engine & StoredEngine> {
   readonly cipherSession: CipherSession | undefined;
 }
 
-/** What the next instance needs besides the engine. It must not refer to the object, its storage or its keys. */
+/** The state that the next instance needs besides the engine. It must not refer to the object, its storage or its keys. */
 export interface Handover {
   /** See {@link identityOf}. */
   readonly identity: string;
@@ -59,13 +58,6 @@ async function isUnchanged(guard: GuardedStorage, kept: Fingerprint): Promise<bo
   return found.hasSameRoots(kept) && found.hasSameRecords(kept);
 }
 
-/** The cluster's trace survives `detach()`, but an instance must see only its own events. */
-function withNewTrace(engine: KeptEngine): KeptEngine {
-  const trace = engine.trace.bind(engine);
-  const { noted } = trace(Number.MAX_SAFE_INTEGER) as EventLog;
-  return Object.assign(engine, { trace: (after: number) => trace(Math.max(after, noted)) });
-}
-
 /** Moves the engine of an earlier instance to `lease`, and sets `guard.continued`, unless the database has to be recovered. */
 export async function takeKeptEngine(
   identity: string,
@@ -84,8 +76,7 @@ export async function takeKeptEngine(
     const engine = track(predecessor.passTo(lease), lease, revoked) as KeptEngine;
     registry.revoke(predecessor);
     const [group, journalBytes = 0, journalValues = 0] = engine.detach(Date.now()) ?? [];
-    if (group !== undefined)
-      return guard.continueWith({ ...opened, engine: withNewTrace(engine), group, journalBytes, journalValues });
+    if (group !== undefined) return guard.continueWith({ ...opened, engine, group, journalBytes, journalValues });
     engine.free();
   }
   guard.journalAfter = undefined;
