@@ -45,6 +45,12 @@ test('reads after a long replay write nothing, and the first write takes one che
   }
 });
 
+test('small writes that each follow a load take a checkpoint after 32 values', async () => {
+  const tenant = Object.assign(new Tenant(), { text: '' });
+  while (tenant.roots === 0 && tenant.items < 40) await tenant.visit(1);
+  assert.equal(tenant.items, 33);
+});
+
 test('a short journal, a few large commits and a kept engine are not worth its rows', async () => {
   for (const [commits, bytes, options] of [
     [200, 10, { seed: 1 }],

@@ -10,13 +10,16 @@ import type { Opened } from './fencing.js';
  */
 const BYTES_MIN = 256 * 1024;
 const COMMITS_MIN = 32;
+/** Each load is billed for reading every value. From this number on, that costs more than the checkpoints. */
+const VALUES_MIN = 32;
 
 export function needsEarlyCheckpoint(engine: StoredEngine, database: string, opened: Opened): boolean {
   const checkpointed = opened.checkpoint?.group ?? 0;
   if (opened.journalTail !== undefined || opened.group - checkpointed < COMMITS_MIN) return false;
   const { storedBytes, isStorageFull } = resourcesOf(engine);
   const segmentBytes = (engine.storageStats() as { storedBytes: number }).storedBytes;
-  if (isStorageFull || storedBytes - segmentBytes < BYTES_MIN) return false;
+  const isLong = opened.journalValues >= VALUES_MIN || storedBytes - segmentBytes >= BYTES_MIN;
+  if (isStorageFull || !isLong) return false;
   // Each attempt adds an epoch, so trying at powers of two is an exponential backoff that needs no billed record.
   const values = [...opened.keys].flatMap((key) => journalValue(database, key) ?? []);
   const epochs = new Set(values.filter(({ first }) => first > checkpointed).map(({ term }) => term));
