@@ -9,6 +9,7 @@ const table = Uint32Array.from({ length: 256 }, (_, byte) => {
 /** The checksum of `bytes`, as an unsigned number. */
 export function crc32(bytes: Uint8Array): number {
   let remainder = 0xffff_ffff;
-  for (const byte of bytes) remainder = (remainder >>> 8) ^ table[(remainder ^ byte) & 0xff]!;
+  // Indexed, because an iterator is slower, and a shared store checks every commit.
+  for (let at = 0; at < bytes.length; at += 1) remainder = (remainder >>> 8) ^ table[(remainder ^ bytes[at]!) & 0xff]!;
   return (remainder ^ 0xffff_ffff) >>> 0;
 }

@@ -126,10 +126,11 @@ export class Admission<Own extends Flow> {
   /** The units that are asked of a partition's limit in this step, including those of throttled requests. */
   demandOn(limit: Limit): Demand[] {
     const { place = 0, cohorts = [] } = this.users.get(limit) ?? {};
-    return cohorts.flatMap(({ flow, points }) =>
-      flow.isScan
-        ? []
-        : points.map(({ share, locations }): Demand => [locations[place]!, flow.requests * share * flow.units[place]!]),
-    );
+    const demands: Demand[] = [];
+    for (const { flow, points } of cohorts) {
+      if (flow.isScan) continue;
+      for (const { share, locations } of points) demands.push([locations[place]!, flow.requests * share * flow.units[place]!]);
+    }
+    return demands;
   }
 }
