@@ -5,7 +5,6 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { before, test } from 'node:test';
 import { inRoot } from '../../../scripts/lib/paths.mjs';
-import { tuningFlags } from '../../support/package.mjs';
 import { NEEDS_MODULE } from './support.mjs';
 
 const testsIn = (folder) =>
@@ -43,9 +42,10 @@ const hasFailed = ({ failure }) => failure !== undefined;
 /** Returns the results of each file's tests. */
 function runOnCore() {
   const reporter = `--test-reporter=${new URL('rerun/reporter.mjs', import.meta.url)}`;
+  const preload = `--require=${inRoot('scripts', 'lib', 'test-context.cjs')}`;
   // With NODE_TEST_CONTEXT, the child would ignore the reporter.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, SNOWGLOBE_TEST_ENTRY: 'snowglobe/core' };
-  const args = [...tuningFlags, reporter, inRoot('tests', 'js', 'core', 'rerun', 'main.mjs'), ...FILES];
+  const args = [preload, reporter, inRoot('tests', 'js', 'core', 'rerun', 'main.mjs'), ...FILES];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     env,
     encoding: 'utf8',

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
@@ -179,32 +179,35 @@ const OUTAGES = {
   },
 };
 
-for (const [name, Storage] of Object.entries({ 'one owner': QuotaStorage, 'a shared store': SharedStorage })) {
-  for (const [kind, interrupt] of Object.entries(OUTAGES)) {
-    for (const isRepaired of [false, true]) {
-      test(`${name}: after an outage of ${kind}, checkpoints are ${isRepaired ? 'healthy' : 'still failing'}`, async (t) => {
-        const storage = new Storage();
-        const opened = await openOn(t, storage);
-        const { db, create, put } = opened;
-        await create('Items');
-        let attempts = 0;
-        const failCheckpoints = (changes) => changes.some(isCheckpoint) && ++attempts && fail();
-        storage.onChange = failCheckpoints;
-        await put('Items', 0);
-        await assert.rejects(db.compact());
-        assert.deepEqual(await codes(db), ['checkpointFailing']);
+// Concurrent, because a full storage is probed only after seconds.
+describe('failing checkpoints', { concurrency: true }, () => {
+  for (const [name, Storage] of Object.entries({ 'one owner': QuotaStorage, 'a shared store': SharedStorage })) {
+    for (const [kind, interrupt] of Object.entries(OUTAGES)) {
+      for (const isRepaired of [false, true]) {
+        test(`${name}: after an outage of ${kind}, checkpoints are ${isRepaired ? 'healthy' : 'still failing'}`, async (t) => {
+          const storage = new Storage();
+          const opened = await openOn(t, storage);
+          const { db, create, put } = opened;
+          await create('Items');
+          let attempts = 0;
+          const failCheckpoints = (changes) => changes.some(isCheckpoint) && ++attempts && fail();
+          storage.onChange = failCheckpoints;
+          await put('Items', 0);
+          await assert.rejects(db.compact());
+          assert.deepEqual(await codes(db), ['checkpointFailing']);
 
-        await interrupt(storage, opened);
-        storage.onChange = isRepaired ? () => {} : failCheckpoints;
-        await until(async () => (await db.status()).state !== 'critical');
-        assert.deepEqual(await codes(db), isRepaired ? [] : ['checkpointFailing']);
-        const before = attempts;
-        await db.status();
-        assert.equal(attempts, before);
-      });
+          await interrupt(storage, opened);
+          storage.onChange = isRepaired ? () => {} : failCheckpoints;
+          await until(async () => (await db.status()).state !== 'critical');
+          assert.deepEqual(await codes(db), isRepaired ? [] : ['checkpointFailing']);
+          const before = attempts;
+          await db.status();
+          assert.equal(attempts, before);
+        });
+      }
     }
   }
-}
+});
 
 test('a backfill that needs a damaged block is a failed job', async (t) => {
   const storage = new QuotaStorage();
