@@ -11,12 +11,13 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Snowglobe } from 'snowglobe';
 import { TableName } from './killed-writer.mjs';
+import { tuningFlags } from './package.mjs';
 
 const WRITER = fileURLToPath(new URL('killed-writer.mjs', import.meta.url));
 
 /** Has a process write until so many writes were answered, and kills it. `answered` gets how often each item was written. */
 async function killAfter(writes, directory, round, answered) {
-  const child = spawn(process.execPath, [WRITER, directory, round], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, [...tuningFlags, WRITER, directory, round], { stdio: ['ignore', 'pipe', 'inherit'] });
   const closed = once(child, 'close');
   let [count, synchronous] = [0, 0];
   for await (const line of createInterface({ input: child.stdout })) {

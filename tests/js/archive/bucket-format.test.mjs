@@ -156,7 +156,7 @@ function expectedCut(shards, at) {
 }
 
 test('cuts are the latest consistent ones, and retention keeps them and the backups', async () => {
-  const seeds = scaled(8, 32);
+  const seeds = scaled(3, 32);
   let [retreats, deleted] = [0, 0];
   for (let seed = 1; seed <= seeds; seed += 1) {
     const { below, pick } = generator(seed);

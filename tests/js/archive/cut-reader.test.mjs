@@ -1,5 +1,7 @@
 // The pieces of one shard. The spread simulator covers cuts across shards.
 
+import '../../support/large-buffers.mjs';
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { backUp, backupsOf, codes, incarnationOf, setUp, TableName } from './histories-support.mjs';
 
 const DISPOSABLE = { restoreIfEmpty: true };
@@ -30,7 +31,7 @@ const assertNoStart = (site, incarnation) =>
 
 for (const [name, start] of Object.entries(STARTS)) {
   describe(`a deleted rehearsal by ${name}`, () => {
-    for (const hasBackup of [true, false]) {
+    for (const hasBackup of scaled([name === 'restoreIfEmpty'], [true, false])) {
       test(`spares a stopped database ${hasBackup ? 'with' : 'without'} a backup, which starts once it is chosen`, async (t) => {
         const site = await setUp(t);
         const db = await site.open('production', DISPOSABLE);

@@ -1,5 +1,6 @@
 // Directories that share one archive, on a clock that a test can advance.
 
+import '../../support/tmpfs.mjs';
 import { cp, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ID_TABLE } from '../../support/storage.mjs';

@@ -1,5 +1,6 @@
 // IDs that differ only in case, or that Windows reserves: in a directory, and in copies between it and a bucket.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import fs, { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';

@@ -1,5 +1,6 @@
 // The round trips, connections and memory that reading a log takes.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ID_TABLE } from '../../support/storage.mjs';

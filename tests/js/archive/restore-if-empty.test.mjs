@@ -164,7 +164,7 @@ test('a kill before any write to the directory or the bucket loses nothing', asy
   }
   await using(optionsOf(bucket, { storage, encryptionKey: KEY }));
   assert.ok(states.length > 20);
-  for (const [copy, kept] of states.filter((_, at) => at % scaled(3, 1) === 0)) {
+  for (const [copy, kept] of states.filter((_, at) => at % scaled(5, 1) === 0)) {
     for (const target of [kept, newDirectory()]) {
       await using(optionsOf(copy, { storage: target, encryptionKey: KEY }), async (db) => {
         assert.deepEqual([await scanAll(db), await ttlStatus(db), await problems(db)], [items, 'ENABLED', []]);

@@ -1,5 +1,6 @@
 // A source database with every kind of index, for the tests of restores.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -190,7 +190,7 @@ test('an alarm that is years away fires on time', async () => {
 test('an upgrade that is interrupted at any storage call completes at the next wake', async () => {
   const { TimeToLiveSpecification, StreamSpecification, PointInTimeRecoverySpecification, ...plain } = template;
   const index = (IndexName) => ({ IndexName, KeySchema: [key('id')], Projection: { ProjectionType: 'ALL' } });
-  for (let calls = 0, isInterrupted = true; isInterrupted; calls += scaled(3, 1)) {
+  for (let calls = 0, isInterrupted = true; isInterrupted; calls += scaled(5, 1)) {
     const members = { template: plain };
     const object = objectOf(members);
     await put(object, { id: 1 });
@@ -342,12 +342,14 @@ for (const isBusy of [true, false]) {
   });
 }
 
-/** Writes 6,000 items of 1 KB, nearly all of which end up in segments. */
+const ITEMS = scaled(3_000, 6_000);
+
+/** Writes 6 MB of items, nearly all of which end up in segments. */
 async function fill(object, attributes) {
-  for (let first = 0; first < 6_000; first += 1_000) {
+  for (let first = 0; first < ITEMS; first += 1_000) {
     const items = Array.from({ length: 1_000 }, (_, at) => ({
       id: first + at,
-      text: incompressibleString(1_000),
+      text: incompressibleString(6_000_000 / ITEMS),
       ...attributes,
     }));
     await object.request(({ instance }) => Promise.all(items.map((Item) => instance.doc.put({ TableName, Item }))));
@@ -375,7 +377,7 @@ test('the backfill of stored items completes on the alarm, across evictions', as
   await object.advance(HOUR_MS);
   assert.equal(object.hasNearAlarm, false);
   const { Table } = await object.request(({ instance }) => instance.db.describeTable({ TableName }));
-  assert.deepEqual([Table.GlobalSecondaryIndexes[0].IndexStatus, Table.GlobalSecondaryIndexes[0].ItemCount], ['ACTIVE', 6_000]);
+  assert.deepEqual([Table.GlobalSecondaryIndexes[0].IndexStatus, Table.GlobalSecondaryIndexes[0].ItemCount], ['ACTIVE', ITEMS]);
   assert.deepEqual(messages, []);
 });
 

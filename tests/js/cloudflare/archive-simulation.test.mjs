@@ -9,16 +9,19 @@ import { running } from './simulated-isolate.mjs';
 
 const { Timeline } = await load('database/archive/timeline.js');
 
-const { SEED, SEEDS = SEED === undefined ? scaled(3, 5) : 1 } = process.env;
-const seeds = Array.from({ length: Number(SEEDS) }, (_, n) => Number(SEED ?? 1) + n);
+const { SEED, SEEDS = SEED === undefined ? scaled(1, 5) : 1 } = process.env;
+/** Seed 6 alone covers every kind of event. */
+const firstSeed = Number(SEED ?? (SEEDS === 1 ? 6 : 1));
+const seeds = Array.from({ length: Number(SEEDS) }, (_, n) => firstSeed + n);
 const seen = new Set();
 
 console.warn = console.error = () => {};
 
 for (const seed of seeds) {
-  test(`every restore keeps the guarantees: seed ${seed}`, async () => {
+  test(`every restore keeps the guarantees: seed ${seed}`, async (t) => {
     const history = new History(seed);
     await history.run();
+    t.diagnostic([...history.seen].join(', '));
     for (const event of history.seen) seen.add(event);
   });
 }
@@ -39,7 +42,7 @@ if (SEED === undefined) {
       return { ...point, header: { ...point.header, needs: point.header.needs.map(([group, shard]) => [group, shard, 0]) } };
     });
     let failure = '';
-    for (let seed = 1; seed < 20 && !/differs? from the ledger/.test(failure); seed += 1) {
+    for (let seed = firstSeed; seed < firstSeed + 20 && !/differs? from the ledger/.test(failure); seed += 1) {
       failure = await new History(seed).run().then(() => '', String);
     }
     assert.match(failure, /differs? from the ledger/);

@@ -1,10 +1,12 @@
 // The archive of a SnowglobeObject on simulated objects: its alarm, outages, retention and destroy().
 
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { scanAll } from '../../support/ledger.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { ArchivedShop, DAY_MS, restore } from './archive-support.mjs';
 import { sleep, time } from './simulated-object.mjs';
@@ -54,7 +56,7 @@ for (const [name, splitBytes] of Object.entries({ 'one object': undefined, 'a sp
       assert.deepEqual(shop.bucket.calls, {});
     });
 
-    for (const fault of ['lose request', 'hang']) {
+    for (const fault of scaled([splitBytes ? 'hang' : 'lose request'], ['lose request', 'hang'])) {
       test(`a bucket that fails (${fault}) delays no write, and gets all of them later`, async () => {
         const shop = await shopOf({ splitBytes });
         shop.bucket.fault = () => fault;
@@ -186,8 +188,8 @@ test('a slow onAlarm() does not delay uploads', async () => {
 test('a load skips a long journal that waits for the bucket, and all of it is uploaded later', async () => {
   const shop = await shopOf({ splitBytes: undefined }, [0]);
   shop.bucket.fault = DOWN;
-  const times = [];
-  for (const id of range(1, 300)) {
+  const [times, last] = [[], scaled(149, 299)];
+  for (const id of range(1, last + 1)) {
     await shop.put([id], { bytes: randomBytes(100_000) });
     await shop.root.advance(100);
     times[id] = time.now;
@@ -205,7 +207,7 @@ test('a load skips a long journal that waits for the bucket, and all of it is up
     };
     return application(instance);
   };
-  assert.equal((await shop.wait(shop.doc.get({ TableName, Key: { id: 299 } }))).Item.id, 299);
+  assert.equal((await shop.wait(shop.doc.get({ TableName, Key: { id: last } }))).Item.id, last);
   assert.ok(listed < 100, `${listed} values`);
   shop.bucket.fault = UP;
   await shop.untilAsleep();

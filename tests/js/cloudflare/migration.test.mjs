@@ -361,7 +361,7 @@ test('a class with spread rejects a version', async () => {
 });
 
 const FIRST_SEED = Number(process.env.FIRST_SEED ?? 0);
-for (const seed of range(FIRST_SEED, FIRST_SEED + Number(process.env.SEEDS ?? scaled(6, 20)))) {
+for (const seed of range(FIRST_SEED, FIRST_SEED + Number(process.env.SEEDS ?? scaled(3, 20)))) {
   test(`through resets, errors and deployments, a request sees only whole versions (seed ${seed})`, async () => {
     const { next: random } = generator(seed);
     const upgradeTo = (version) => async (db) => {

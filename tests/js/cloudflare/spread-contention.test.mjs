@@ -49,7 +49,7 @@ for (const [name, itemsOf] of Object.entries(PATTERNS)) {
   test(`32 clients that update ${name} commit at least half as often as one`, async (t) => {
     const { shop, ids } = await spreadShop();
     const clients = range(0, 32).map((client) => writer(shop, itemsOf(ids, client)));
-    const one = await repeat(shop, clients.slice(0, 1));
+    const one = await repeat(shop, clients.slice(0, 1), scaled(700, DURATION_MS));
     const all = await repeat(shop, clients, scaled(700, DURATION_MS));
     t.diagnostic(`ratio ${(all.rate / one.rate).toFixed(2)}`);
     assert.ok(all.rate >= one.rate / 2, `${all.rate} against ${one.rate}`);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { ALL, include, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { time } from './simulated-object.mjs';
 import { INDEXED, itemOf, PLAIN, range, Shop, TableName } from './spread-support.mjs';
@@ -104,7 +105,8 @@ async function assertFinished(shop) {
 }
 
 test('the constructor does not wait for a backfill', async () => {
-  const shop = await filledShop(30_000, (id) => itemOf(id, { text: incompressibleString(380, id) }));
+  const [count, bytes] = scaled([10_000, 1_200], [30_000, 380]);
+  const shop = await filledShop(count, (id) => itemOf(id, { text: incompressibleString(bytes, id) }));
   await shop.deploy({ template: INDEXED });
   // The whole backfill takes several times as long.
   shop.limits.blockedMs = 500;
@@ -113,7 +115,7 @@ test('the constructor does not wait for a backfill', async () => {
   assert.deepEqual(await statuses(shop), ['CREATING']);
   await shop.untilAsleep();
   const { Table } = await shop.wait(shop.db.describeTable({ TableName }));
-  assert.deepEqual([Table.GlobalSecondaryIndexes[0].ItemCount, shop.exceeded, messages], [30_001, [], []]);
+  assert.deepEqual([Table.GlobalSecondaryIndexes[0].ItemCount, shop.exceeded, messages], [count + 1, [], []]);
 });
 
 for (const [kind, splitBytes] of Object.entries({ 'without spread': undefined, 'with spread': 1e9 })) {

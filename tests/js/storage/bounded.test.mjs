@@ -1,5 +1,6 @@
 // A storage holds a small multiple of the data, however writes, openings and crashes are timed.
 
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';
@@ -23,7 +24,11 @@ class MeasuredStorage extends CrashingStorage {
 
   /** Without the reserve, which has tests of its own. */
   get bytes() {
-    return [...this.entries].reduce((sum, [key, value]) => sum + (key.includes('/reserve/') ? 0 : value.length), 0);
+    let sum = 0;
+    this.entries.forEach((value, key) => {
+      if (!key.includes('/reserve/')) sum += value.length;
+    });
+    return sum;
   }
 
   async put(key, value) {
@@ -44,12 +49,12 @@ const versionOf = async (db, id) => (await db.documentClient().get({ TableName, 
 const keysOf = (storage, kind) => storage.list(`snowglobe/${kind}/`);
 
 // Merges run in proportion to each flush, and the previous checkpoint is retained. Large groups therefore need more room.
-for (const [together, factor] of [
-  [3, 2.5],
-  [100, 3.5],
+for (const [together, factor, items] of [
+  [3, 2.5, 600],
+  [scaled(50, 100), 3.5, scaled(300, 600)],
 ]) {
   test(`steady overwrites, ${together} at a time, keep the storage within ${factor} times the data`, async () => {
-    const [items, itemBytes, passes] = [600, 32_000, scaled(Math.ceil(factor), 5)];
+    const [itemBytes, passes] = [32_000, scaled(Math.ceil(factor), 5)];
     const storage = new MeasuredStorage();
     const db = await Snowglobe.open({ storage });
     await db.createTable(ID_TABLE);
@@ -86,7 +91,7 @@ test('close() completes a checkpoint, so short openings leave no segments behind
   assert.ok(storage.peak < 11 * MB, `${storage.peak / MB} MB`);
 });
 
-for (const changes of scaled([2, 9], [1, 2, 4, 9])) {
+for (const changes of scaled([2], [1, 2, 4, 9])) {
   test(`owners that crash ${changes} changes after their first write leave a bounded storage`, async (t) => {
     t.mock.method(console, 'error', () => {});
     let storage = await filled();

@@ -1,8 +1,11 @@
 // Bursts of writes under a memory limit. All databases of a process share the limit, so these tests have a file of their own.
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
+import { TenantStorage } from '../support/tenant-storage.mjs';
 import { wasmMemoryBytes } from '../support/wasm-memory.mjs';
 
 const memoryLimitBytes = 64 * MB;
@@ -11,14 +14,16 @@ const INDEXED = {
   GlobalSecondaryIndexes: [{ IndexName: 'ByGroup', KeySchema: [key('group')], Projection: ALL }],
 };
 
-for (const [name, options] of [
-  ['real clock', {}],
-  ['custom clock, relaxed', { clock: Date.now, durability: 'relaxed' }],
+for (const [name, options, table] of [
+  ['real clock', {}, INDEXED],
+  ['custom clock, relaxed', { clock: Date.now, durability: 'relaxed' }, scaled({}, INDEXED)],
 ]) {
   test(`${name}: a burst waits until the queue is full, and stays within the limit`, async (t) => {
-    const { db, client, create, put, remove, ids } = await openOn(t, new QuotaStorage(), { memoryLimitBytes, ...options });
+    // Without range reads, the test takes twice as long.
+    const storage = scaled(new TenantStorage(), new QuotaStorage());
+    const { db, client, create, put, remove, ids } = await openOn(t, storage, { memoryLimitBytes, ...options });
     const putAll = (all, bytes) => all.map((id) => put('Things', id, bytes, { group: id % 7 }));
-    await create('Things', INDEXED);
+    await create('Things', table);
     await Promise.all(putAll(range(2_000, 1_000), 500));
     for (const first of [0, 25, 50, 75]) await Promise.all(putAll(range(25, first), 350_000));
     // A merge that is still running would take a part of the memory.

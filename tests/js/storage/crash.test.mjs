@@ -1,6 +1,7 @@
 // The power fails at every single change that a storage is asked for, in three ways. Whatever is left must open as a state that the database
 // had, and no answer may have been given that is not in it.
 
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
@@ -125,21 +126,27 @@ async function stored(storage) {
   }
 }
 
-// With a stride of three, each change fails with one of the tears.
+async function runWithoutFaults(whole, steps) {
+  const states = await statesOf(steps);
+  assert.equal(await live(whole, steps), steps.length);
+  assert.equal(await stored(whole.recover()), states.at(-1));
+  assert.ok(whole.changes >= steps.length, `${whole.changes} changes`);
+  return { states, whole };
+}
+
+// With a stride, each tear starts at another change.
 for (const [what, steps, maxValueBytes, Storage, stride = 1] of [
   ['short values', small, 400, CrashingStorage],
   ['whole values', small, 8 * 1024 * 1024, CrashingStorage],
   ['values that grow', small, 8 * 1024 * 1024, AppendingStorage],
-  ['a checkpoint', large, 8 * 1024 * 1024, CrashingStorage, scaled(3, 1)],
+  ['a checkpoint', large, 8 * 1024 * 1024, CrashingStorage, scaled(8, 1)],
 ]) {
+  let reference;
   for (const [offset, tear] of ['nothing', 'part', 'all'].entries()) {
     test(`power fails at every change, leaving ${tear} of it: ${what}`, async () => {
-      const states = await statesOf(steps);
-      const whole = new Storage({ maxValueBytes });
-      assert.equal(await live(whole, steps), steps.length);
-      assert.equal(await stored(whole.recover()), states.at(-1));
-      assert.ok(whole.changes >= steps.length, `${whole.changes} changes`);
-      for (let failAt = 1 + (offset % stride); failAt <= whole.changes; failAt += stride) {
+      reference ??= runWithoutFaults(new Storage({ maxValueBytes }), steps);
+      const { states, whole } = await reference;
+      for (let failAt = 1 + ((3 * offset) % stride); failAt <= whole.changes; failAt += stride) {
         const storage = new Storage({ maxValueBytes, failAt, tear });
         const answered = await live(storage, steps);
         assert.ok(storage.dead, `change ${failAt} was reached`);
@@ -191,7 +198,7 @@ test('a storage that refuses any one change loses nothing that is answered befor
   const states = await statesOf(large);
   const whole = new AppendingStorage();
   await live(whole, large);
-  for (let refused = 1; refused <= whole.changes; refused += scaled(5, 1)) {
+  for (let refused = 1; refused <= whole.changes; refused += scaled(9, 1)) {
     const storage = new AppendingStorage();
     let changes = 0;
     for (const method of ['put', 'append', 'batch']) {
@@ -221,7 +228,7 @@ test('a page that is left at any time, and comes back, goes on with everything',
   await until(async () => (await whole.list('')).some(isRoot));
   const beforeClose = whole.changes;
   await undisturbed.close();
-  for (let left = 2; left <= beforeClose; left += scaled(5, 1)) {
+  for (let left = 2; left <= beforeClose; left += scaled(9, 1)) {
     const storage = new AppendingStorage();
     const db = await Snowglobe.open({ storage, seed: 1 });
     let changes = 0;

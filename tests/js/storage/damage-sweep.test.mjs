@@ -1,6 +1,7 @@
 // Deletes, truncates and flips a bit in each stored value of a closed database, one at a time.
 // `SWEEP_BITS=50` flips that many bits per value, and covers every state in every storage.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DirectoryStorage, Snowglobe } from 'snowglobe';

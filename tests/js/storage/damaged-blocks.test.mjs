@@ -1,5 +1,6 @@
 // A block that stays damaged fails only the requests that need it, and salvage in place removes it.
 
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';
@@ -7,7 +8,7 @@ import { Snowglobe, StorageError } from 'snowglobe';
 import { MERGING, MERGING_ITEMS } from '../../released/merging.mjs';
 import { isKept, RETAINED, RETAINED_ITEMS } from '../../released/retained.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
-import { isFullScale } from '../../support/scale.mjs';
+import { isFullScale, scaled } from '../../support/scale.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import {
@@ -115,7 +116,8 @@ test('an upgrade to a new version fails with the error of its stalled backfill',
 test('a full storage reclaims the space around a damaged block, and is salvaged within its quota', async () => {
   const store = new Store();
   const options = { storage: LAYOUTS.locked(store), template: ID_TABLE };
-  const add = (db, id) => put(db, id, { text: incompressibleString(700, id) });
+  const itemBytes = scaled(3_500, 700);
+  const add = (db, id) => put(db, id, { text: incompressibleString(itemBytes, id) });
   store.quota = 12_000_000;
   await withDatabase(options, async (db) => {
     for (let first = 0; (await failing(range(100), (id) => add(db, first + id), 'full')).length === 0; ) first += 100;
@@ -123,7 +125,7 @@ test('a full storage reclaims the space around a damaged block, and is salvaged 
   });
   flipBit(store, keysIn(store, 'segment')[5]);
   await withDatabase(options, async (db) => {
-    assert.ok((await failing(range(6_000), (id) => remove(db, id))).length < 8);
+    assert.ok((await failing(range(4_200_000 / itemBytes), (id) => remove(db, id))).length < 8);
     await db.compact();
     assert.ok(store.bytes < 9_000_000, `${store.bytes}`);
     await add(db, -1);
@@ -174,7 +176,7 @@ for (const layout of ['locked', 'shared']) {
     ['retries a read that times out', 2, true],
     ['passes a block whose reads always time out', Number.POSITIVE_INFINITY, true],
   ]) {
-    if (!isFullScale && layout === 'shared' && Number.isFinite(failures)) continue;
+    if (!isFullScale && (layout === 'shared') !== (hangs && failures > 3)) continue;
     test(`${layout}: a merge ${title}`, async () => {
       const [store, sector, isLasting] = [new Store(), { at: 100_000, failures, hangs }, failures > 3];
       // All other calls settle within microtasks, so they cannot time out.
@@ -196,7 +198,7 @@ for (const layout of ['locked', 'shared']) {
           inputs.filter((key) => store.values.has(key)),
           isLasting ? [sector.key] : [],
         );
-        assert.ok((await check(db)).length < 10);
+        if (isLasting || isFullScale) assert.ok((await check(db)).length < 10);
         assert.equal((await codes(db)).includes('dataDamaged'), isLasting);
       });
       sector.failures = 0;

@@ -1,5 +1,6 @@
 // Encryption at rest: what is stored tells nothing, and another key opens nothing.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -152,7 +153,7 @@ describe('encryption', () => {
       await stored(storage);
       for (const [name, value] of storage.entries) {
         if (name.includes('/term/') || isCloseMarker(name)) continue;
-        for (let at = 0; at < value.length; at += 1) {
+        for (let at = 0; at < value.length; at += scaled(7, 1)) {
           const changed = Buffer.from(value);
           changed[at] ^= 1 << (at % 8);
           const found = await opened(new Storage({ entries: storage.entries.set(name, changed) }), KEY);
@@ -188,7 +189,7 @@ describe('encryption', () => {
     assert.equal(await openedWith(preallocated().fill(0, length + 20, length + 40)), 1);
     assert.equal(await openedWith(preallocated().fill(0, length - 20, length)), 'damaged');
     // Damage before a torn write is still damage.
-    for (let at = 0; at < length; at += 3) {
+    for (let at = 0; at < length; at += scaled(11, 3)) {
       const changed = Buffer.from(value.subarray(0, -5));
       changed[at] ^= 0x81;
       assert.equal(await openedWith(changed), 'damaged', `byte ${at}`);

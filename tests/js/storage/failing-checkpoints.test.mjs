@@ -1,5 +1,6 @@
 // The memory budget while a database's journal works and its checkpoints fail.
 
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
 import { Snowglobe } from 'snowglobe';
@@ -7,15 +8,15 @@ import { incompressibleBytes } from '../../support/incompressible.mjs';
 import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
-import { LAYOUTS, range, TableName, withDatabase } from '../support/layouts.mjs';
+import { clientOf, LAYOUTS, range, TableName, withDatabase } from '../support/layouts.mjs';
 
 const MB = 2 ** 20;
 const LIMIT_BYTES = 64 * MB;
 const ITEM_BYTES = 50_000;
 const DATA = incompressibleBytes(ITEM_BYTES, 1);
 
-const put = (db, id, version = 0) => db.documentClient().put({ TableName, Item: { id, version, data: DATA } });
-const get = async (db, id) => (await db.documentClient().get({ TableName, Key: { id }, ConsistentRead: true })).Item;
+const put = (db, id, version = 0) => clientOf(db).put({ TableName, Item: { id, version, data: DATA } });
+const get = async (db, id) => (await clientOf(db).get({ TableName, Key: { id }, ConsistentRead: true })).Item;
 const problemsOf = async (db) => (await db.status()).problems.map(({ code }) => code);
 
 /** Wasm memory never shrinks, so a measurement needs a new instance, as after a trap. */
@@ -90,7 +91,7 @@ async function reopenAfter(open, layout, writes, options) {
   return { db, grownBytes };
 }
 
-for (const [layout, writes] of Object.entries({ locked: 1_600, fenced: 240, shared: 240 })) {
+for (const [layout, writes] of Object.entries({ locked: scaled(400, 1_600), fenced: 240, shared: 240 })) {
   test(`${layout}: a journal of ${writes} overwrites is replayed in a few MB`, async (open) => {
     const { db, grownBytes } = await reopenAfter(open, layout, writes);
     assert.ok(grownBytes < 8 * MB, `${grownBytes / MB} MB`);

@@ -1,5 +1,6 @@
 // A directory on a simulated disk that has no free block, or no free inode.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';

@@ -1,6 +1,7 @@
 // Many databases under the memory limit of one process. Time is virtual and finalizers never run, so each run builds the same heap.
 // MEMORY_SEEDS is the number of ways to fragment it.
 
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
 import { incompressibleBytes, incompressibleString } from '../../support/incompressible.mjs';
@@ -92,7 +93,7 @@ function fragmentedTest(name, run) {
 
 test('reads evict from the coldest caches, but not from a resident database, and writes still succeed', async (open) => {
   const resident = await open(eightMb.copy(), { cacheBytes: Number.POSITIVE_INFINITY });
-  const [hot, ...others] = await Promise.all(range(9).map(() => open(eightMb.copy())));
+  const [hot, ...others] = await Promise.all(range(scaled(5, 9)).map(() => open(eightMb.copy())));
   await readAll(hot, 100);
   const misses = [await missesOf(hot), await missesOf(resident)];
   for (const db of others) {
@@ -101,6 +102,9 @@ test('reads evict from the coldest caches, but not from a resident database, and
   }
   await readAll(resident, 800);
   assert.deepEqual([await missesOf(hot), await missesOf(resident)], misses);
+  const coldMisses = await missesOf(others[0]);
+  await readAll(others[0], 100);
+  assert.ok((await missesOf(others[0])) > coldMisses, 'the coldest cache was evicted');
   for (const db of others) await put(db, 800, 200);
 });
 
@@ -185,7 +189,7 @@ test(
     let next = count;
     for (const rest of range(7)) {
       for (let id = rest; id < count; id += 8) await remove(id);
-      for (const _retry of range(30)) next = await fill(db, next, LARGE_BYTES);
+      for (const _retry of range(scaled(10, 30))) next = await fill(db, next, LARGE_BYTES);
     }
     await put(db, 0);
     for (let id = 7; id < count; id += 8) await remove(id);
@@ -284,7 +288,7 @@ const casesOf = (transport, cases) =>
   cases.filter((_, at) => isFullScale || at % 2 === Object.keys(TRANSPORTS).indexOf(transport));
 
 for (const [name, send] of Object.entries(TRANSPORTS)) {
-  for (const kind of casesOf(name, ['checkpoint before', 'memory', 'checkpoint during', 'checkpoint after'])) {
+  for (const kind of casesOf(name, ['checkpoint during', 'memory', ...scaled([], ['checkpoint before', 'checkpoint after'])])) {
     fragmentedTest(`large responses stay within a fragmented memory: ${kind}, ${name}`, async (open, random) => {
       const storage = kind === 'memory' ? kind : newStorage();
       const [db, filler] = [await open(storage), await open('memory')];
@@ -318,17 +322,18 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
     });
   }
 
-  fragmentedTest(`items do not take the memory that pages have added: ${name}`, async (open, random) => {
-    const filler = await open('memory');
-    const db = await open('memory');
-    await send(db, 'BatchWriteItem', putBatch(3));
-    let id = await fragment(filler, random);
-    for (const _round of range(150)) {
-      assert.equal((await send(db, 'Scan', { TableName })).Count, 3);
-      await send(db, 'DescribeTable', { TableName });
-      await put(filler, id++, 200_000).catch((error) => assert.match(error.message, NO_MEMORY));
-    }
-  });
+  if (isFullScale || name === 'over HTTP')
+    fragmentedTest(`items do not take the memory that pages have added: ${name}`, async (open, random) => {
+      const filler = await open('memory');
+      const db = await open('memory');
+      await send(db, 'BatchWriteItem', putBatch(3));
+      let id = await fragment(filler, random);
+      for (const _round of range(150)) {
+        assert.equal((await send(db, 'Scan', { TableName })).Count, 3);
+        await send(db, 'DescribeTable', { TableName });
+        await put(filler, id++, 200_000).catch((error) => assert.match(error.message, NO_MEMORY));
+      }
+    });
 
   fragmentedTest(`a write whose response does not fit is not reported as rejected: ${name}`, async (open, random) => {
     const [db, filler] = [await open('memory'), await open('memory')];
@@ -345,7 +350,7 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
 fragmentedTest(
   'concurrent checkpoints, merges and a backfill of large items stay within a fragmented memory',
   async (open, random) => {
-    const all = await Promise.all(range(3).map(() => open(newStorage())));
+    const all = await Promise.all(range(scaled(2, 3)).map(() => open(newStorage())));
     for (const db of all) for (const id of range(24)) await put(db, id, LARGE_BYTES);
     const filler = await open('memory');
     const first = await fragment(filler, random);
@@ -386,7 +391,7 @@ fragmentedTest('a backfill completes with small buffers in a fragmented memory',
 });
 
 test('concurrent backfills wait for memory without failing', async (open) => {
-  const all = await Promise.all(range(20).map(() => open(eightMb.copy())));
+  const all = await Promise.all(range(scaled(10, 20)).map(() => open(eightMb.copy())));
   await Promise.all(all.map(addIndex));
   await until(async () => {
     const jobs = (await Promise.all(all.map((db) => db.storageStats()))).flatMap(({ jobs = [] }) => jobs);

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { ENCRYPTION_KEY, OPTIONS, read } from '../../released/program.mjs';
-import { isFullScale } from '../../support/scale.mjs';
+import { isFullScale, scaled } from '../../support/scale.mjs';
 import { AppendingStorage, CrashingStorage, isRoot } from '../../support/storage.mjs';
 
 const FIXTURES = new URL('../../released/fixtures/', import.meta.url);
@@ -85,7 +85,7 @@ for (const [at, release] of RELEASES.entries()) {
     if (!isFullScale && at > 0 && kind !== at % 2) return [];
     return (at === 0 && isFullScale ? TEARS : [TEARS[(at + kind) % 3]]).map((tear) => ({ Storage, tear }));
   });
-  for (const { Storage, tear } of cases) {
+  for (const [turn, { Storage, tear }] of cases.entries()) {
     test(`power fails while format ${at + 2} is migrated, leaving ${tear} of a change: ${Storage.name}`, async () => {
       const { before, entries, options } = await fixture(release);
       const legacy = (storage) => [...entries.keys()].filter((key) => !/\/(key$|term\/)/.test(key) && storage.entries.has(key));
@@ -94,7 +94,10 @@ for (const [at, release] of RELEASES.entries()) {
       const whole = new Storage({ entries: new Map(entries) });
       assert.equal(await live(options, whole), steps.length);
       assert.deepEqual(legacy(whole), []);
-      for (let failAt = 1; failAt <= whole.changes; failAt += 1) {
+      // At the reduced scale, the cases that share a path divide its changes among them.
+      const stride = scaled(at === 0 ? cases.length : RELEASES.length - 1, 1);
+      assert.ok(whole.changes >= stride, `${whole.changes} changes`);
+      for (let failAt = 1 + ((at + turn) % stride); failAt <= whole.changes; failAt += stride) {
         const storage = new Storage({ entries: new Map(entries), failAt, tear });
         const answered = await live(options, storage);
         const next = storage.recover();

@@ -1,5 +1,6 @@
 // The package's own storages in Node against the tests that it has for storages of others.
 
+import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,6 +8,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { DirectoryStorage, MemoryStorage } from 'snowglobe';
 import { storageTests } from 'snowglobe/testing';
+import { isFullScale } from '../../support/scale.mjs';
 
 describe('MemoryStorage', () => {
   const storage = new MemoryStorage();
@@ -17,5 +19,18 @@ describe('DirectoryStorage', async () => {
   // On a disk in memory, where there is one: thousands of files are flushed.
   const directory = await mkdtemp(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'snowglobe-own-'));
   after(() => rm(directory, { recursive: true, force: true }));
-  for (const { name, run } of storageTests(() => DirectoryStorage.open(directory))) test(name, run);
+  // A directory is listed without pagination, so a few keys take the same path as thousands.
+  for (const { name, run } of storageTests(() => DirectoryStorage.open(directory)))
+    if (isFullScale || !name.endsWith('thousands')) test(name, run);
+
+  test('list returns the keys of a prefix in order', async (t) => {
+    const storage = await DirectoryStorage.open(directory);
+    t.after(() => storage.close());
+    for (const key of ['a/many/2', 'a/many/11', 'a/many/10', 'b/man/1', 'b/many2/1', 'b/many', 'b/Many/1'])
+      await storage.put(key, Uint8Array.of(1));
+    assert.deepEqual(await storage.list('a/many/'), ['a/many/10', 'a/many/11', 'a/many/2']);
+    assert.deepEqual(await storage.list('a/many/1'), ['a/many/10', 'a/many/11']);
+    assert.deepEqual(await storage.list('b/many/'), []);
+    assert.deepEqual(await storage.list('b/many'), ['b/many', 'b/many2/1']);
+  });
 });

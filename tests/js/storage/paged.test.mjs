@@ -1,5 +1,6 @@
 // Databases that are larger than their cache: what they read, what they return, and what damage costs.
 
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
@@ -118,9 +119,14 @@ test('opening, a get and a GSI query read a few blocks', async () => {
 });
 
 for (const [name, storageOf, options] of [
-  ['range reads', () => new MemoryStorage()],
   ['range reads of short values', () => Object.assign(new MemoryStorage(), { maxValueBytes: 50_000 })],
-  ['five methods', () => new CrashingStorage()],
+  ...scaled(
+    [],
+    [
+      ['range reads', () => new MemoryStorage()],
+      ['five methods', () => new CrashingStorage()],
+    ],
+  ),
   ['encryption', () => new AppendingStorage(), { encryptionKey: new Uint8Array(32) }],
 ]) {
   test(`without a cache, items, indexes, backups and copies are complete after a restart: ${name}`, async () => {
@@ -274,7 +280,7 @@ test('a crash at any storage call of a backfill and its merges loses nothing, an
   };
   const whole = compacted.recover();
   await run(whole);
-  for (let failAt = 1; failAt <= whole.changes; failAt += scaled(3, 1)) {
+  for (let failAt = 1; failAt <= whole.changes; failAt += scaled(5, 1)) {
     const storage = compacted.recover({ failAt, tear: failAt % 2 === 0 ? 'all' : 'nothing' });
     const isAcknowledged = await run(storage);
     const next = storage.recover();

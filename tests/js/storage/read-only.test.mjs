@@ -1,5 +1,6 @@
 // The option `readOnly`. `READER_SEEDS=200` runs more schedules beside a writer.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { appendFile, cp, readdir, rename, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

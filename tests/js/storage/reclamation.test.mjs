@@ -1,4 +1,5 @@
 // The reclamation of a nearly full storage: what waits for it, and what a crash during it leaves.
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StorageError } from 'snowglobe';
@@ -31,8 +32,7 @@ class SharedStorage extends MeteredStorage {
 }
 
 for (const [name, { itemBytes = 10_000, table, puts = [], isShared }] of Object.entries({
-  'small items': {},
-  'with a stream': { table: KEYS_ONLY, itemBytes: 30_000 },
+  'small items, with a stream': { table: KEYS_ONLY },
   'behind puts': { puts: [100], itemBytes: 50_000 },
   'in a shared store, with a stream': { isShared: true, table: KEYS_ONLY, itemBytes: 30_000 },
   'in a shared store, behind more puts than one slot takes': {
@@ -41,6 +41,8 @@ for (const [name, { itemBytes = 10_000, table, puts = [], isShared }] of Object.
     itemBytes: 200_000,
   },
   ...(isFullScale && {
+    'with a stream': { table: KEYS_ONLY, itemBytes: 30_000 },
+    'small items': {},
     'large items': { itemBytes: 200_000 },
     'in a shared store': { isShared: true, itemBytes: 20_000 },
     'in a shared store, behind puts': { isShared: true, puts: [100], itemBytes: 50_000 },

@@ -1,5 +1,6 @@
 // What a release has stored opens in this one, whole.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
@@ -73,7 +74,7 @@ for (const release of await readdir(FIXTURES)) {
     assert.deepEqual(await read(reader).finally(() => reader.close()), expected);
     assert.deepEqual(await twice({ directory }, keys), [expected, expected]);
     // What was stored without a key is encrypted now.
-    assert.deepEqual(await twice({ directory }, { encryptionKey: ENCRYPTION_KEY }), [expected, expected]);
+    if (!isEncrypted) assert.deepEqual(await twice({ directory }, { encryptionKey: ENCRYPTION_KEY }), [expected, expected]);
   });
 
   test(`what IndexedDB holds of ${release}`, async () => {

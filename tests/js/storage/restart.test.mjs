@@ -1,5 +1,6 @@
 // What a database keeps from one life to the next, in every store that Node has.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

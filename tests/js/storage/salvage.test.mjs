@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
+import { isFullScale } from '../../support/scale.mjs';
 import { Store } from '../shared/store.mjs';
 import {
   ADD_INDEX,
@@ -18,7 +19,9 @@ import {
   withDatabase,
 } from '../support/layouts.mjs';
 
-for (const [title, adapterOf, keys] of VARIANTS) {
+for (const [title, adapterOf, keys] of VARIANTS.filter(
+  ([name]) => isFullScale || !['fenced, encrypted', 'shared'].includes(name),
+)) {
   test(`${title}: a damaged block costs only its items, and the copy is an ordinary database`, async () => {
     const store = new Store();
     const options = { storage: adapterOf(store), version: 3, ...keys };

@@ -1,10 +1,12 @@
 // Snapshots as streams, and restores that write to the storage while they read.
 
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { attribute, key } from '../../support/definitions.mjs';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { isFullScale } from '../../support/scale.mjs';
 import { AppendingStorage } from '../../support/storage.mjs';
 
 const TableName = 'Files';
@@ -117,13 +119,17 @@ test('after a crash, a restore is complete or absent, and no segment leaks', asy
   t.mock.method(console, 'error', () => {});
   const whole = new AppendingStorage();
   await (await Snowglobe.restore(snapshot, { storage: whole })).close();
+  const outcomes = new Set();
   for (let failAt = 1; failAt <= whole.changes; failAt += failAt < whole.changes - 8 ? 11 : 3) {
+    // At the reduced scale, one early crash stands for the others.
+    if (!isFullScale && failAt !== 12 && failAt < whole.changes - 8) continue;
     const crashed = new AppendingStorage({ failAt, tear: 'all' });
     await Snowglobe.restore(snapshot, { storage: crashed })
       .then((db) => db.close())
       .catch(() => assert.ok(crashed.dead));
     const storage = crashed.recover();
     const isAbsent = (await storage.list('snowglobe/manifest/')).length === 0;
+    outcomes.add(isAbsent);
     const db = await (isAbsent ? Snowglobe.restore(snapshot, { storage }) : Snowglobe.open({ storage }));
     await db.scan({ TableName, IndexName: 'bySize' });
     await db.compact();
@@ -133,4 +139,5 @@ test('after a crash, a restore is complete or absent, and no segment leaks', asy
     const bytes = segments.reduce((sum, [, value]) => sum + value.length, 0);
     assert.ok(bytes < storedBytes + 500_000 && storedBytes < 2.2 * snapshot.length, `call ${failAt}: ${bytes}, ${storedBytes}`);
   }
+  assert.equal(outcomes.size, 2);
 });

@@ -1,9 +1,11 @@
 // A storage that fills up: deletions keep working, and writes resume by themselves.
+import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage } from 'snowglobe';
 import { ALL, attribute, key } from '../../support/definitions.mjs';
 import { incompressibleBytes, incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { isFull, MB, openOn, QuotaStorage, range } from '../support/quota-storage.mjs';
 
@@ -15,11 +17,23 @@ const START = Date.UTC(2030, 0);
 
 for (const [name, isExclusive, options] of [
   ['locked', true, {}],
-  ['fenced', false, {}],
-  ['relaxed', true, { durability: 'relaxed' }],
-  ['virtual clock', true, { clock: 'virtual' }],
-  ['frozen clock', true, { clock: () => START }],
-  ['encrypted', true, { encryptionKey: new Uint8Array(32) }],
+  ...scaled(
+    [
+      ['fenced, virtual clock', false, { clock: 'virtual' }],
+      [
+        'relaxed, encrypted, frozen clock',
+        true,
+        { durability: 'relaxed', encryptionKey: new Uint8Array(32), clock: () => START },
+      ],
+    ],
+    [
+      ['fenced', false, {}],
+      ['relaxed', true, { durability: 'relaxed' }],
+      ['virtual clock', true, { clock: 'virtual' }],
+      ['frozen clock', true, { clock: () => START }],
+      ['encrypted', true, { encryptionKey: new Uint8Array(32) }],
+    ],
+  ),
 ]) {
   test(`${name}: deleting a tenth of a full database makes it writable, also after reopening`, async (t) => {
     const storage = new QuotaStorage(6 * MB, isExclusive);
@@ -83,7 +97,7 @@ for (const clock of ['real', 'virtual']) {
 test('overwrites continue in a storage that is two thirds full', async (t) => {
   const { create, put, events } = await openOn(t, new QuotaStorage(6 * MB));
   await create('Things');
-  for (const at of range(800)) await put('Things', at % 200);
+  for (const at of range(scaled(500, 800))) await put('Things', at % 200);
   assert.deepEqual(events, []);
 });
 
@@ -264,7 +278,7 @@ test('a crash at any step of reclaiming space loses nothing, and the next owner 
   await Promise.all(range(20).map((id) => first.remove('Things', id)));
   await first.db.close();
   assert.ok(crashes.length > 10);
-  for (const crash of crashes) {
+  for (const crash of crashes.filter((_, at) => at % scaled(2, 1) === 0)) {
     const { db, ids, put, remove } = await openOn(t, crash);
     await Promise.all(range(20).map((id) => remove('Things', id)));
     await put('Things', 40);

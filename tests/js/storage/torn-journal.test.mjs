@@ -1,5 +1,6 @@
 // Any sector of an unacknowledged write may be zeros, also the first of a journal file. Damage to an acknowledged one is still reported.
 
+import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
