@@ -5,7 +5,7 @@ import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { build } from 'esbuild';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchShell } from '../support/chromium.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { servePages } from '../support/page-server.mjs';
 import { EXPECTED } from './smoke.mjs';
@@ -22,7 +22,7 @@ describe('Chromium', () => {
   before(async () => {
     packed = await packedProject();
     server = await servePages(packed.project, { '/': PAGE });
-    browser = await launchChromium();
+    browser = await launchShell();
     page = await browser.context.newPage();
     page.on('pageerror', (error) => complaints.push(String(error)));
     page.on('console', (message) => {

@@ -97,13 +97,15 @@ describe('the tutorial', { ...NEEDS_LTS, timeout: 600_000 }, () => {
   });
 
   const { 'worker/paged.ts': paged, ...automatic } = migration;
-  for (const [folder, changes] of Object.entries({ automatic, paged: { ...automatic, 'worker/index.ts': paged } })) {
-    test(`schema.md compiles, and migrates the Worker's items: ${folder}`, async (t) => {
+  for (const [variant, changes] of Object.entries({ automatic, paged: { ...automatic, 'worker/index.ts': paged } })) {
+    test(`schema.md compiles, and migrates the Worker's items: ${variant}`, async (t) => {
+      const folder = 'release';
       const release = Object.entries({ ...files, ...changes }).map(([name, code]) => [`${folder}/${name}`, code]);
       await app.write(Object.fromEntries(release));
-      await app.shell(`cd ${folder}; wrangler types worker/env.d.ts; ${folder === 'paged' ? '' : 'tsc;'} tsc -p worker`);
+      // The variants differ only in the Worker's code.
+      await app.shell(`cd ${folder}; [ -e worker/env.d.ts ] || { wrangler types worker/env.d.ts; tsc; }; tsc -p worker`);
 
-      const durableObjectsPersist = join(app.project, folder, 'objects');
+      const durableObjectsPersist = join(app.project, `${variant}-objects`);
       const miniflare = new Miniflare({ ...(await workerOptions(files['wrangler.jsonc'])), durableObjectsPersist });
       t.after(() => miniflare.dispose());
       const client = async () => connect(await miniflare.getDurableObjectNamespace('PANTRY'), 'smith').documentClient();
@@ -114,7 +116,7 @@ describe('the tutorial', { ...NEEDS_LTS, timeout: 600_000 }, () => {
 
       await miniflare.setOptions({ ...(await workerOptions(files['wrangler.jsonc'], folder)), durableObjectsPersist });
       const response = await miniflare.dispatchFetch('http://localhost:8787/?migrate=smith', { method: 'POST' });
-      assert.equal(await response.text(), folder === 'paged' ? 'Migrated' : 'Not found');
+      assert.equal(await response.text(), variant === 'paged' ? 'Migrated' : 'Not found');
       const { Items } = await (await client()).scan({ TableName: 'Pantry', IndexName: 'ByFood' });
       assert.equal(Items.filter(({ category }) => category === 'other').length, items.length);
     });
@@ -206,7 +208,7 @@ inEachBrowser('the guide', (browser) => {
       'page.ts': `import { addBackupControls } from './backup.ts'\n${files['page.ts']}addBackupControls(db, showError)`,
     });
     const site = await buildAndServe(t);
-    const tab = await browser.newProfile(t).open(`${site.address}/index.html`);
+    const tab = await browser.open(`${site.address}/index.html`);
     const shows = (text) => tab.waitFor((expected) => document.querySelector('main')?.textContent === expected, text);
 
     await tab.evaluate(() => {
@@ -248,7 +250,7 @@ inEachBrowser('the guide', (browser) => {
     const pages = { '/': EMPTY_PAGE, '/old.ts': await moduleOf(files['schema.ts']) };
     for (const [file, source] of Object.entries(migration)) pages[`/${file}`] = await moduleOf(source);
     const { address } = await serveSite(t, pages);
-    const tab = await browser.newProfile(t).open(address);
+    const tab = await browser.open(address);
     const items = await tab.evaluate(async (address) => {
       const { Snowglobe } = await import(`${address}/dist/core/entries/browser.js`);
       const { template } = await import(`${address}/old.ts`);

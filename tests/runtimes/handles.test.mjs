@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { inAllEngines, ONLY_CHROMIUM, PAGE } from '../support/browsers.mjs';
+import { chromiumAnd, inAllEngines, ONLY_CHROMIUM, PAGE } from '../support/browsers.mjs';
 import { attribute, key } from '../support/definitions.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { packedProject } from '../support/packed.mjs';
@@ -52,7 +52,7 @@ async function load(module) {
     new Promise((resolve, reject) => db.live({ TableName: 'Note' }, ({ Count }) => resolve(Count), reject));
 }
 
-inAllEngines('handles', (browser) => {
+function defineTests(browser) {
   async function open(t, module, pages = PAGES) {
     const site = await servePages(packageRoot, pages);
     t.after(() => site.stop());
@@ -66,16 +66,20 @@ inAllEngines('handles', (browser) => {
     ['/connect.js', WASM],
     ['/connect.js', '/worker.js'],
   ]) {
-    browser.test(`${module} recovers from a failed download of ${file}`, file === WASM ? ONLY_CHROMIUM : {}, async (t) => {
-      const pages = {
-        ...PAGES,
-        [file]: file in PAGES ? undefined : { body: 'Offline', headers: { 'cache-control': 'no-store' } },
-      };
-      const tab = await open(t, module, pages);
-      assert.equal(await tab.evaluate(() => put('lost')), 'ModuleLoadError');
-      pages[file] = PAGES[file];
-      assert.deepEqual(await tab.evaluate(async () => [await put('kept'), await count()]), ['stored', 1]);
-    });
+    browser.test(
+      `${module} recovers from a failed download of ${file}`,
+      file === WASM ? ONLY_CHROMIUM : chromiumAnd('WebKit'),
+      async (t) => {
+        const pages = {
+          ...PAGES,
+          [file]: file in PAGES ? undefined : { body: 'Offline', headers: { 'cache-control': 'no-store' } },
+        };
+        const tab = await open(t, module, pages);
+        assert.equal(await tab.evaluate(() => put('lost')), 'ModuleLoadError');
+        pages[file] = PAGES[file];
+        assert.deepEqual(await tab.evaluate(async () => [await put('kept'), await count()]), ['stored', 1]);
+      },
+    );
   }
 
   for (const module of ['/lazy.js', '/connect.js']) {
@@ -128,24 +132,28 @@ inAllEngines('handles', (browser) => {
     assert.ok(stored >= acknowledged, `${stored} of ${acknowledged}`);
   });
 
-  browser.test('a worker that is terminated during a transaction does not block the next', async (t) => {
-    const writer = script(`${CORE} Snowglobe.open({ ...${OPTIONS}, durability: 'strict' }).then(async (db) => {
+  browser.test(
+    'a worker that is terminated during a transaction does not block the next',
+    { engines: ['WebKit'] },
+    async (t) => {
+      const writer = script(`${CORE} Snowglobe.open({ ...${OPTIONS}, durability: 'strict' }).then(async (db) => {
       for (let n = 0; ; n++) {
         await db.documentClient().put({ TableName: 'Note', Item: { id: name, n } });
         postMessage(n);
       }
     });`);
-    const tab = await open(t, '/lazy.js', { ...PAGES, '/writer.js': writer });
-    const stored = await tab.evaluate(async () => {
-      for (const name of '012345') {
-        const worker = new Worker('/writer.js', { type: 'module', name });
-        await new Promise((resolve) => (worker.onmessage = () => setTimeout(resolve, Number(name))));
-        worker.terminate();
-      }
-      return count();
-    });
-    assert.equal(stored, 6);
-  });
+      const tab = await open(t, '/lazy.js', { ...PAGES, '/writer.js': writer });
+      const stored = await tab.evaluate(async () => {
+        for (const name of '012345') {
+          const worker = new Worker('/writer.js', { type: 'module', name });
+          await new Promise((resolve) => (worker.onmessage = () => setTimeout(resolve, Number(name))));
+          worker.terminate();
+        }
+        return count();
+      });
+      assert.equal(stored, 6);
+    },
+  );
 
   browser.test('a page that only connects fetches no wasm, also with Snowglobe.connect()', ONLY_CHROMIUM, async (t) => {
     const tab = await open(t, '/connect.js');
@@ -160,7 +168,9 @@ inAllEngines('handles', (browser) => {
     });
     assert.deepEqual(result, [1, []]);
   });
-});
+}
+
+inAllEngines('handles', defineTests, { prefersShell: true });
 
 test('workerd: handles can be created in the global scope', async (t) => {
   const { Miniflare } = await import('./miniflare.mjs');

@@ -50,7 +50,7 @@ async function openStore() {
 
 const TAKEN = [true, 'StorageError', 'taken'];
 
-inAllEngines('IndexedDB', (browser) => {
+function defineTests(browser) {
   const inPage = (title, body) =>
     browser.test(title, async (t) => {
       const page = await browser.open((await serveSite(t, {}, compiled)).address);
@@ -214,4 +214,6 @@ inAllEngines('IndexedDB', (browser) => {
     });
     assert.deepEqual(seen, ['1', 2]);
   });
-});
+}
+
+inAllEngines('IndexedDB', defineTests, { prefersShell: true });

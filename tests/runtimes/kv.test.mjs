@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { openKv } from 'snowglobe/kv';
 import { runModel } from '../js/kv/model.mjs';
 import { serveSite } from '../support/browsers.mjs';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchShell } from '../support/chromium.mjs';
 import { filesOf, page } from '../support/manual.mjs';
 import { scaled } from '../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
@@ -149,7 +149,7 @@ test('Chromium: tabs pass the model on core, watch each other, and keep their va
   const site = await serveSite(t, { '/perform.mjs': { body, headers: { 'content-type': 'text/javascript' } } });
   const modules = new Set();
   site.server.on('request', ({ url }) => url.endsWith('.wasm') && modules.add(url));
-  const browser = await launchChromium();
+  const browser = await launchShell();
   t.after(() => browser.close());
   const open = async () => {
     const tab = await browser.context.newPage();

@@ -85,9 +85,12 @@ async function read(name) {
 describe('a page that ends while it writes', () => {
   let server;
   let browser;
+  let reader;
   before(async () => {
     server = await servePages(packageRoot, { '/': PAGE, '/other': '<!doctype html>' });
     browser = await launchChromium();
+    [reader] = browser.context.pages();
+    await reader.goto(server.address);
   });
   after(async () => {
     await browser?.close();
@@ -95,7 +98,7 @@ describe('a page that ends while it writes', () => {
   });
 
   for (const [durability, ends] of [
-    ['strict', Object.keys(ENDS)],
+    ['strict', scaled(['closed', 'crashed'], Object.keys(ENDS))],
     ['relaxed', ['reloaded', 'left for another', 'closed']],
   ]) {
     for (const end of ends) {
@@ -115,12 +118,10 @@ describe('a page that ends while it writes', () => {
           await ENDS[end](page);
           await page.close();
         }
-        const page = await browser.context.newPage();
-        await page.goto(server.address);
-        const there = new Set(await page.evaluate(read, name));
+        const there = new Set(await reader.evaluate(read, name));
         let lost = answered.filter((id) => !there.has(id));
         for (const life of durability === 'relaxed' ? new Set(lost.map((id) => id[0])) : []) {
-          const submitted = () => page.evaluate((key) => JSON.parse(localStorage.getItem(key)), `${name} ${life}`);
+          const submitted = () => reader.evaluate((key) => JSON.parse(localStorage.getItem(key)), `${name} ${life}`);
           await until(submitted);
           const exempt = await submitted();
           lost = lost.filter((id) => !exempt.includes(id));
@@ -131,7 +132,6 @@ describe('a page that ends while it writes', () => {
           predecessors.every((id) => there.has(id)),
           "a worker's stored writes have no gap",
         );
-        await page.close();
       });
     }
   }

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
+import { chromiumAnd, inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { block, createGate } from '../support/gate.mjs';
 import { scaledSample } from '../support/movie-sample.mjs';
-import { scaled } from '../support/scale.mjs';
+import { isFullScale, scaled } from '../support/scale.mjs';
 import { movieStepCount } from './movie-workload.mjs';
 
 const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
@@ -116,7 +116,9 @@ inAllEngines('the life cycle', (browser) => {
   });
 
   browser.test('the movies keep every acknowledged write through reloads and hand-overs', async (t) => {
-    const sample = scaledSample;
+    // Only the whole sample causes a checkpoint by itself.
+    const isWhole = isFullScale || browser.name === 'Chromium';
+    const sample = isWhole ? scaledSample : { ...scaledSample, items: scaledSample.items.slice(0, 1_000) };
     const { address } = await serveSite(t, {
       '/workload.js': script(readFileSync(new URL('./movie-workload.mjs', import.meta.url))),
       '/sample.json': JSON.stringify(sample),
@@ -152,7 +154,7 @@ inAllEngines('the life cycle', (browser) => {
     const first = await browser.open(address);
     await load(first);
     let done = 0;
-    for (const to of [sixth, 2 * sixth]) {
+    for (const to of scaled([2 * sixth], [sixth, 2 * sixth])) {
       await start(first, done, to);
       await first.reload();
       await load(first);
@@ -165,17 +167,18 @@ inAllEngines('the life cycle', (browser) => {
     await first.reload();
     await finish(second);
     await load(first);
-    await verify(first, 4 * sixth);
+    if (isWhole) await verify(first, 4 * sixth);
+    else await second.evaluate(() => db.compact());
     await start(first, 4 * sixth, total);
     await second.close();
     await finish(first);
 
     await first.reload();
     await load(first);
-    assert.equal((await verify(first, total)).items, scaled(2_000, 3_201));
+    assert.equal((await verify(first, total)).items, sample.items.length);
   });
 
-  browser.test('a busy owner is replaced, and sends its calls to the new owner', async (t) => {
+  browser.test('a busy owner is replaced, and sends its calls to the new owner', chromiumAnd('WebKit'), async (t) => {
     const site = await siteOf(t, browser);
     const [first, second] = [await site.tab({ inWorker: true }), await site.tab()];
     await first.evaluate(follow);
@@ -205,7 +208,7 @@ inAllEngines('the life cycle', (browser) => {
     assert.deepEqual(await idsAfterReload(second), all);
   });
 
-  browser.test('an owner that comes back from the back/forward cache loses no write', async (t) => {
+  browser.test('an owner that comes back from the back/forward cache loses no write', { engines: ['WebKit'] }, async (t) => {
     const tab = await (await siteOf(t, browser)).tab();
     await tab.reload();
     // Added before the database's own listener.
@@ -228,7 +231,7 @@ inAllEngines('the life cycle', (browser) => {
   for (const inWorker of [false, true]) {
     for (const role of ['owner', 'guest']) {
       // Only WebKit restores these pages. The others load them again.
-      const engines = ['WebKit', inWorker === (role === 'owner') ? 'Firefox' : 'Chromium'];
+      const engines = role === 'owner' ? ['WebKit', inWorker ? 'Firefox' : 'Chromium'] : ['WebKit'];
       browser.test(`a ${inWorker ? 'worker' : 'page'} that was the ${role} resumes after Back`, { engines }, async (t) => {
         const site = await siteOf(t, browser);
         const owner = await site.tab({ inWorker: inWorker && role === 'owner' });

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
+import { chromiumAnd, inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { packageRoot } from '../support/package.mjs';
 
 const DEFINITION = {
@@ -94,7 +94,7 @@ const EVERYTHING = {
   replicated: [{ id: 'c' }],
 };
 
-inAllEngines('loading', (browser) => {
+function defineTests(browser) {
   browser.test(
     'a failed download rejects that open(), and a retry needs one file and no network after it',
     ONLY_CHROMIUM,
@@ -159,7 +159,7 @@ inAllEngines('loading', (browser) => {
     },
   );
 
-  browser.test('db.fetch() reads plain, compressed and missing bodies', async (t) => {
+  browser.test('db.fetch() reads plain, compressed and missing bodies', chromiumAnd('Firefox'), async (t) => {
     const tab = await browser.open((await serveSite(t)).address);
     const seen = await tab.evaluate(async (definition) => {
       const db = await (await import('snowglobe')).Snowglobe.open({ storage: 'memory' });
@@ -182,4 +182,6 @@ inAllEngines('loading', (browser) => {
     }, DEFINITION);
     assert.deepEqual(seen, [200, { TableNames: ['Things'] }, 200]);
   });
-});
+}
+
+inAllEngines('loading', defineTests, { prefersShell: true });

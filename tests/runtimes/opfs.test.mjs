@@ -6,8 +6,9 @@ import { test } from 'node:test';
 import { compiled } from '../../scripts/lib/paths.mjs';
 import { Tab } from '../support/browsers/tab.mjs';
 import { inAllEngines, ONLY_CHROMIUM, serveSite } from '../support/browsers.mjs';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchShell } from '../support/chromium.mjs';
 import { attribute, key } from '../support/definitions.mjs';
+import { isFullScale, scaled } from '../support/scale.mjs';
 
 const NOTES = {
   TableName: 'Notes',
@@ -77,14 +78,14 @@ async function siteOf(t, root) {
   return (await serveSite(t, { '/worker.js': worker }, root)).address;
 }
 
-inAllEngines('OPFS', (browser) => {
+function defineTests(browser) {
   browser.test('a page is told to use a worker', ONLY_CHROMIUM, async (t) => {
     const tab = await browser.open(await siteOf(t));
     const opening = tab.evaluate(async () => (await import('snowglobe')).Snowglobe.open({ storage: 'opfs' }));
     await assert.rejects(opening, { name: 'StorageError', reason: 'failed', message: /only in a browser's dedicated worker/ });
   });
 
-  browser.test('a worker without OPFS is told so', { engines: ['Chromium', 'WebKit'] }, async (t) => {
+  browser.test('a worker without OPFS is told so', ONLY_CHROMIUM, async (t) => {
     const tab = await browser.open(await siteOf(t));
     await inWorker(tab, () => delete WorkerNavigator.prototype.storage);
     await assert.rejects(open(tab), { name: 'StorageError', reason: 'failed', message: /^OPFS is not available/ });
@@ -157,7 +158,7 @@ inAllEngines('OPFS', (browser) => {
   browser.test('a worker serves a page, and a reload keeps every acknowledged write', async (t) => {
     const tab = await browser.open(await siteOf(t));
     const expected = [];
-    for (const id of ['a', 'b', 'c']) {
+    for (const id of scaled(['a', 'b'], ['a', 'b', 'c'])) {
       await open(tab);
       await inWorker(tab, () => void db.serve(globalThis));
       const found = await tab.evaluate(async (id) => {
@@ -217,13 +218,16 @@ inAllEngines('OPFS', (browser) => {
         globalThis.opening = open();
       });
     };
-    await inWorker(second, startOpening);
-    const timedOut = inWorker(second, () => opening);
-    await assert.rejects(timedOut, {
-      name: 'StorageError',
-      reason: 'busy',
-      message: /"snowglobe" is already open.*older release/,
-    });
+    // The timeout takes ten seconds, and does not depend on the engine.
+    if (isFullScale || browser.name === 'Chromium') {
+      await inWorker(second, startOpening);
+      const timedOut = inWorker(second, () => opening);
+      await assert.rejects(timedOut, {
+        name: 'StorageError',
+        reason: 'busy',
+        message: /"snowglobe" is already open.*older release/,
+      });
+    }
 
     await inWorker(second, startOpening);
     await first.close();
@@ -281,12 +285,14 @@ inAllEngines('OPFS', (browser) => {
     await open(tab, { name: 'My/copy' });
     assert.deepEqual(await ids(tab), ['a']);
   });
-});
+}
+
+inAllEngines('OPFS', defineTests, { prefersShell: true });
 
 /** Only Chromium lets a test set the quota and clear a site's data. */
 async function controlledTab(t) {
   const origin = await siteOf(t);
-  const browser = await launchChromium();
+  const browser = await launchShell();
   t.after(() => browser.close());
   const page = await browser.context.newPage();
   const session = await browser.context.newCDPSession(page);

@@ -70,7 +70,9 @@ function defineTests(browser) {
   if (browser.name === 'WebKit') return;
 
   for (const storage of ['indexeddb', 'opfs']) {
-    browser.test(`${storage}: a full database reopens, exports and deletes, and then accepts writes`, async (t) => {
+    // opfs.test.mjs and sync.test.mjs fill OPFS in Chromium.
+    const only = storage === 'opfs' ? { engines: ['Firefox'] } : {};
+    browser.test(`${storage}: a full database reopens, exports and deletes, and then accepts writes`, only, async (t) => {
       const tab = await browser.open((await serveSite(t, PAGES)).address);
       const run = (...message) => tab.evaluate(callWorker, ...message);
       await run('open', storage);

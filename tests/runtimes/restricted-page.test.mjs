@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { launchChromium } from '../support/chromium.mjs';
+import { launchChromium, launchShell } from '../support/chromium.mjs';
 import { packedProject } from '../support/packed.mjs';
 import { servePages } from '../support/page-server.mjs';
 import { EXPECTED } from './smoke.mjs';
@@ -37,7 +37,7 @@ describe('a page', () => {
       '/less': { body: HEAD, headers: policy("'self'; connect-src 'self'") },
       '/frame': `${HEAD}<iframe sandbox="allow-scripts" src="/"></iframe>`,
     });
-    browser = await launchChromium();
+    browser = await launchShell();
   });
   after(async () => {
     await browser?.close();

@@ -59,7 +59,7 @@ async function deleteUntilReloaded(tab, storage) {
   await tab.waitFor(() => globalThis.db === undefined);
 }
 
-inAllEngines('signing out', (browser) => {
+function defineTests(browser) {
   const withTwoTabs = (title, path, body) =>
     browser.test(title, async (t) => {
       const { address } = await serveSite(t, PAGES);
@@ -98,4 +98,6 @@ inAllEngines('signing out', (browser) => {
     await deleteUntilReloaded(b, 'opfs');
     await assertOpensEmpty(b, 'opfs');
   });
-});
+}
+
+inAllEngines('signing out', defineTests, { prefersShell: true });

@@ -2,10 +2,11 @@
 // whether a write was lost or done twice.
 
 import assert from 'node:assert/strict';
-import { after, before, beforeEach, describe, test } from 'node:test';
-import { launchChromium } from '../support/chromium.mjs';
+import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
+import { launchShell } from '../support/chromium.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { servePages } from '../support/page-server.mjs';
+import { scaled } from '../support/scale.mjs';
 
 const PAGE = `<!doctype html><link rel="icon" href="data:,">
 <script type="importmap">{"imports":{"snowglobe":"/dist/entries/browser.js"}}</script>`;
@@ -43,7 +44,7 @@ describe('several tabs', () => {
   let name;
   before(async () => {
     server = await servePages(packageRoot, { '/': PAGE });
-    browser = await launchChromium();
+    browser = await launchShell();
   });
   after(async () => {
     await browser?.close();
@@ -51,6 +52,10 @@ describe('several tabs', () => {
   });
   beforeEach((t) => {
     name = t.name;
+  });
+  // The first page keeps the browser open.
+  afterEach(async () => {
+    for (const page of browser.context.pages().slice(1)) await page.close();
   });
 
   async function tab({ options = {}, prepare } = {}) {
@@ -111,7 +116,8 @@ describe('several tabs', () => {
   });
 
   for (const [end, leave] of Object.entries({
-    closed: (page) => page.close(),
+    // sync.test.mjs and life-cycle.test.mjs close an owner too.
+    ...scaled({}, { closed: (page) => page.close() }),
     reloaded: (page) => page.reload(),
     crashed: async (page) => {
       const session = await page.context().newCDPSession(page);
@@ -179,9 +185,9 @@ describe('several tabs', () => {
 
   test('an encrypted database: a tab needs its key, and whoever takes over knows the latest', async () => {
     const keyOf = (byte) => `new Uint8Array(32).fill(${byte})`;
-    const withKey = async (byte, act) => {
-      const page = await browser.context.newPage();
-      await page.goto(server.address);
+    const withKey = async (byte, reused) => {
+      const page = reused ?? (await browser.context.newPage());
+      if (reused === undefined) await page.goto(server.address);
       const failure = await page.evaluate(
         async ([source, name, begin]) => {
           const encryptionKey = source && new Function(`return ${source}`)();
@@ -192,18 +198,19 @@ describe('several tabs', () => {
         },
         [byte && keyOf(byte), name, begin.toString()],
       );
-      if (act !== undefined) await act(page);
       return { page, failure };
     };
-    const first = await withKey(1, (page) => page.evaluate((table) => db.createTable(table).then(() => undefined), COUNTERS));
+    const first = await withKey(1);
+    await first.page.evaluate((table) => db.createTable(table).then(() => undefined), COUNTERS);
     const second = await withKey(1);
     assert.deepEqual([first.failure, second.failure], [undefined, undefined]);
-    assert.equal((await withKey(2)).failure, 'key');
-    assert.equal((await withKey(undefined)).failure, 'key');
+    const third = await withKey(2);
+    const failureWith = async (byte) => (await withKey(byte, third.page)).failure;
+    assert.deepEqual([third.failure, await failureWith(undefined)], ['key', 'key']);
     await second.page.evaluate(() => db.changeKey(new Uint8Array(32).fill(3)));
     await first.page.close();
     assert.equal(await second.page.evaluate(() => add('n')), 1);
-    assert.deepEqual([(await withKey(1)).failure, (await withKey(3)).failure], ['key', undefined]);
+    assert.deepEqual([await failureWith(1), await failureWith(3)], ['key', undefined]);
   });
 
   test('without Web Locks, tabs share a database all the same', async () => {

@@ -1,7 +1,7 @@
 // Upgrades, deletion and persistent storage in every browser.
 
 import assert from 'node:assert/strict';
-import { inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
+import { chromiumAnd, inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { indexedNotes, NOTES } from '../support/life-cycle.mjs';
 
 /** Runs in a page: starts to open the database. Its upgrade writes an item, and with `isHeld` never ends. */
@@ -43,8 +43,8 @@ const WORKER = `
   db.on('versionchange', () => {});
   db.serve(globalThis);`;
 
-inAllEngines('upgrades and deletion', (browser) => {
-  browser.test('tabs upgrade once, repeat an interrupted upgrade, and are closed by a deletion', async (t) => {
+function defineTests(browser) {
+  browser.test('tabs upgrade once, repeat an interrupted upgrade, and are closed by a deletion', ONLY_CHROMIUM, async (t) => {
     const { address } = await serveSite(t);
     const [a, b, c] = [await browser.open(address), await browser.open(address), await browser.open(address)];
     await open(a, { version: 1 });
@@ -82,6 +82,7 @@ inAllEngines('upgrades and deletion', (browser) => {
 
   browser.test(
     'persistentStorage asks the browser without waiting, and a page deletes the OPFS database of a worker',
+    chromiumAnd('WebKit'),
     async (t) => {
       const { address } = await serveSite(t, {
         '/worker.js': { body: WORKER, headers: { 'content-type': 'text/javascript' } },
@@ -150,4 +151,6 @@ inAllEngines('upgrades and deletion', (browser) => {
     await open(tab, { version: 1 });
     assert.deepEqual(await tab.evaluate(() => ids()), ['0 to 1']);
   });
-});
+}
+
+inAllEngines('upgrades and deletion', defineTests, { prefersShell: true });

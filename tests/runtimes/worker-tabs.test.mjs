@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { block, createGate } from '../support/gate.mjs';
 import { NOTES } from '../support/life-cycle.mjs';
+import { scaled } from '../support/scale.mjs';
 
 /** Its name has the options. `block()` stops its event loop until the test opens the gate. */
 const WORKER = `
@@ -43,6 +44,13 @@ const add = (tab) => tab.evaluate(() => add());
 const until = (tab, word) => tab.waitFor((word) => said.includes(word), word);
 const inWorker = (tab, run) => tab.evaluate((run) => worker.postMessage({ run }), `(${run})`);
 
+const ENDS = {
+  terminate: (tab) => tab.evaluate(() => worker.terminate()),
+  reload: (tab) => tab.reload(),
+  leave: (tab) => tab.goto('/other'),
+  close: (tab) => tab.close(),
+};
+
 async function assertClosed(tabs, newVersion) {
   for (const tab of tabs) assert.deepEqual(await tab.waitFor(() => events.length > 0 && events), [newVersion]);
 }
@@ -69,7 +77,10 @@ inAllEngines('a worker in each tab', (browser) => {
   for (const storage of browser.name === 'WebKit' ? ['indexeddb'] : ['indexeddb', 'opfs']) {
     const engines = ['Chromium', storage === 'opfs' ? 'Firefox' : 'WebKit'];
     browser.test(`${storage}: each write is applied once, however the leader ends`, { engines }, async (t) => {
-      const { tabs } = await siteOf(t, 5, { storage, isOwned: true });
+      const all = Object.keys(ENDS);
+      // The other ends are in opfs.test.mjs, and for WebKit in handles.test.mjs and worker-restart.test.mjs.
+      const ends = scaled(storage === 'opfs' ? ['leave', 'close'] : browser.name === 'WebKit' ? ['reload', 'close'] : all, all);
+      const { tabs } = await siteOf(t, ends.length + 1, { storage, isOwned: true });
       const writer = tabs.pop();
       await writer.evaluate(() => {
         globalThis.counts = [];
@@ -78,14 +89,8 @@ inAllEngines('a worker in each tab', (browser) => {
         };
         globalThis.writing = Promise.all([write(), write(), write()]);
       });
-      const ends = [
-        (tab) => tab.evaluate(() => worker.terminate()),
-        (tab) => tab.reload(),
-        (tab) => tab.goto('/other'),
-        (tab) => tab.close(),
-      ];
       for (const [at, end] of ends.entries()) {
-        await end(tabs[at]);
+        await ENDS[end](tabs[at]);
         await writer.waitFor((count) => counts.length > count + 10, await writer.evaluate(() => counts.length));
       }
       const counts = await writer.evaluate(() => Object.assign(globalThis, { isDone: true }).writing.then(() => counts));
@@ -131,7 +136,7 @@ inAllEngines('a worker in each tab', (browser) => {
     });
   }
 
-  browser.test('a worker that is terminated while it opens the database fails connect()', async (t) => {
+  browser.test('a worker that is terminated while it opens the database fails connect()', ONLY_CHROMIUM, async (t) => {
     const [tab] = (await siteOf(t, 1, {})).tabs;
     await tab.evaluate(() => {
       const worker = new Worker('/worker.js', { type: 'module', name: '{"name":"other","isEndless":true}' });

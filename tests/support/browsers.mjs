@@ -28,6 +28,9 @@ const EVIDENCE_TIMEOUT_MS = 10_000;
 /** The option of a test in `inAllEngines` that does not depend on the engine. */
 export const ONLY_CHROMIUM = { engines: ['Chromium'] };
 
+/** The option of a test of a behaviour that differs in one other engine. */
+export const chromiumAnd = (engine) => ({ engines: ['Chromium', engine] });
+
 /** An empty page that can `import('snowglobe')`. */
 export const PAGE = `<!doctype html><link rel="icon" href="data:,">
 <script type="importmap">{"imports":{"snowglobe":"/dist/entries/browser.js"}}</script>`;
@@ -148,7 +151,10 @@ function inBrowsers(defaults, title, define, options = {}) {
   }
 }
 
-/** Calls `define` with each browser, inside a suite of its own. Define the tests with `browser.test`. WebKit ignores `options.quotaBytes`. */
+/**
+ * Calls `define` with each browser, inside a suite of its own. Define the tests with `browser.test`. WebKit ignores `options.quotaBytes`.
+ * `options.prefersShell` selects Chromium's headless shell, which is cheaper, and has no back/forward cache.
+ */
 export const inAllEngines = (title, define, options) => inBrowsers(BROWSER_NAMES, title, define, options);
 
 /** Like `inAllEngines`, but by default only in Chromium, for which it prefers the headless shell. */

@@ -45,8 +45,11 @@ export async function launchChromium({ preferences, args = QUIET, ...options } =
   };
 }
 
+/** For tests that need neither the browser's settings nor the back/forward cache. */
+export const launchShell = (options) => launchChromium({ executablePath: preferShell(chromiumPath()), ...options });
+
 /** For tests of a user interface. Except at full scale, all pages share one renderer process, so none of them may crash or block. */
 export function launchLightChromium(options) {
   const oneRenderer = isFullScale ? [] : ['--renderer-process-limit=1', '--disable-site-isolation-trials'];
-  return launchChromium({ executablePath: preferShell(chromiumPath()), args: [...QUIET, ...oneRenderer], ...options });
+  return launchShell({ args: [...QUIET, ...oneRenderer], ...options });
 }
