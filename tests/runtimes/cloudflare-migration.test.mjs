@@ -1,21 +1,18 @@
-// In workerd, encrypted and archived tenants are deployed with a new index and an `upgrade`.
+// An `upgrade` in workerd, beside failures, critical sections, sockets and restores. cloudflare-tenants-guide.test.mjs has the ordinary case.
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { startProxy } from '../support/console-proxy.mjs';
-import { scaled } from '../support/scale.mjs';
 import { until } from '../support/storage.mjs';
 import { bundle, here, startWorkerd, worker } from './connect/workers.mjs';
 
 const ITEMS = 5;
 const LARGE = 2_500;
-const PLAIN = Array.from({ length: scaled(4, 200) }, (_, n) => `tenant ${n}`);
 /** An upgrade waits for the disk after its record, its writes and its version. */
 const SYNCS = [1, 2, 3];
-const SPECIAL = {
+const TENANTS = {
   ...Object.fromEntries(SYNCS.map((nth) => [`sync ${nth}`, { hasNoTimer: true }])),
   reset: { resets: true },
   failing: { fails: true },
@@ -23,7 +20,6 @@ const SPECIAL = {
   transaction: {},
   live: {},
   restored: {},
-  inspected: {},
   large: { pageSize: 100 },
 };
 
@@ -52,24 +48,12 @@ const codesOf = async (name) => (await send(name, 'db', 'status')).problems.map(
 before(async () => {
   folder = await mkdtemp(join(tmpdir(), 'snowglobe-migration-'));
   await deploy(1);
-  for (const name of PLAIN) await send(name, 'object', 'fill', ITEMS, {});
-  for (const [name, settings] of Object.entries(SPECIAL))
+  for (const [name, settings] of Object.entries(TENANTS))
     await send(name, 'object', 'fill', name === 'large' ? LARGE : ITEMS, settings);
   beforeMigration = Date.now();
   await deploy(2);
 });
 after(() => workerd?.dispose().then(() => rm(folder, { recursive: true })));
-
-test('each listed tenant is migrated by its next request', async () => {
-  const names = [];
-  for (let cursor = null; cursor !== undefined; ) {
-    const page = await send('', 'tenants', cursor);
-    names.push(...page.tenants.map(({ name }) => name));
-    cursor = page.cursor;
-  }
-  assert.deepEqual(names.sort(), [...PLAIN, ...Object.keys(SPECIAL)].sort());
-  for (const name of PLAIN) assert.deepEqual([await send(name, 'count'), await codesOf(name)], [ITEMS, []]);
-});
 
 test('an upgrade that is reset halfway is completed by a later request', async () => {
   await assert.rejects(send('reset', 'object', 'report'), /reset by the test/);
@@ -119,21 +103,4 @@ test('a restore from before the migration is migrated again', async () => {
   await until(async () => (await codesOf('restored')).length === 0);
   assert.equal(await send('restored', 'object', 'storedVersion'), 1);
   assert.equal(await send('restored', 'count'), ITEMS);
-});
-
-test("the console's first request migrates a tenant, and reads its new index", async (t) => {
-  const proxy = await startProxy(t, `${(await workerd.ready).origin}/inspected`, ['--access-key', 'console:secret']);
-  const response = await fetch(proxy.origin, {
-    method: 'POST',
-    headers: {
-      'x-snowglobe-token': proxy.token,
-      'content-type': 'application/x-amz-json-1.0',
-      'x-amz-target': 'DynamoDB_20120810.Scan',
-    },
-    body: JSON.stringify({ TableName: 'Orders', IndexName: 'ByForm' }),
-  });
-  assert.deepEqual(
-    (await response.json()).Items.map(({ form }) => form),
-    Array(ITEMS).fill({ N: '2' }),
-  );
 });

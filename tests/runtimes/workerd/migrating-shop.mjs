@@ -1,7 +1,7 @@
 // The Worker of cloudflare-migration.test.mjs. `globalThis.VERSION` stands for a release, and keys of a tenant vary its upgrade.
 
 import { R2Storage } from 'snowglobe';
-import { connect, listTenants, SnowglobeObject } from 'snowglobe/cloudflare';
+import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 
 const TableName = 'Orders';
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -28,7 +28,7 @@ export class Shop extends SnowglobeObject {
 
   options() {
     const upgrade = (db, from) => from === 1 && this.#migrate(db);
-    return { ...archiveOf(this.env), credentials: { console: 'secret' }, version: globalThis.VERSION, upgrade };
+    return { ...archiveOf(this.env), version: globalThis.VERSION, upgrade };
   }
 
   async #migrate(db) {
@@ -89,7 +89,6 @@ export class Shop extends SnowglobeObject {
 }
 
 const methodsOf = (env, name) => ({
-  tenants: (cursor) => listTenants(env.SHOP, { ...archiveOf(env), cursor }),
   object: (method, ...args) => env.SHOP.getByName(name)[method](...args),
   db: (method, ...args) => connect(env.SHOP, name)[method](...args),
   count: () => countNew(connect(env.SHOP, name).documentClient()),
@@ -104,8 +103,6 @@ const methodsOf = (env, name) => ({
 
 export default {
   async fetch(request, env) {
-    const tenant = new URL(request.url).pathname.split('/')[1];
-    if (tenant) return connect(env.SHOP, decodeURIComponent(tenant)).fetch(request);
     const [name, method, ...args] = await request.json();
     try {
       return Response.json({ result: await methodsOf(env, name)[method](...args) });
