@@ -106,7 +106,9 @@ server_login_retry = 0.1
 `,
     );
   await configurePooler();
-  await run('initdb', '-D', 'data', '-U', 'postgres', '-E', 'UTF8', '--auth=password', '--pwfile=password', '--no-sync');
+  // initdb then stores passwords as MD5 hashes. Checking a SCRAM secret takes most of the CPU time of a connection.
+  const authentication = ['--auth-host=password', '--auth-local=md5', '--pwfile=password'];
+  await run('initdb', '-D', 'data', '-U', 'postgres', '-E', 'UTF8', ...authentication, '--no-sync');
 
   const settings = { fsync, listen_addresses: '127.0.0.1', unix_socket_directories: '', jit: false };
   const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);

@@ -11,7 +11,10 @@ import { freePorts } from './free-ports.mjs';
 
 export const CREDENTIALS = { accessKeyId: 'tests', secretAccessKey: 'tests-secret', service: 's3', region: 'us-east-1' };
 
-/** Starts `weed` with one bucket. `signedFetch` sends requests with {@link CREDENTIALS}. */
+/**
+ * Starts `weed` with one bucket. `signedFetch` sends requests with {@link CREDENTIALS}.
+ * SeaweedFS 4.18 delays further writes until it has run for 15 seconds, so start it before the tests that do not need it.
+ */
 export async function startS3(weed, signedFetch) {
   const folder = await mkdtemp(join(tmpdir(), 'snowglobe-s3-'));
   const credentials = [{ accessKey: CREDENTIALS.accessKeyId, secretKey: CREDENTIALS.secretAccessKey }];

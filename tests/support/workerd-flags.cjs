@@ -13,14 +13,24 @@ const Module = require('node:module');
 
 const MINIFLARE = /[\\/]miniflare[\\/]dist[\\/]src[\\/]index\.js$/;
 const ANCHOR = 'function serializeConfig(config) {';
-const flags = ['--single-threaded-gc', ...(process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? [])];
+/** As in v8-tuning.cjs, and only where that is loaded, so not in benchmarks: most isolates end before optimised code pays for itself. */
+const TUNING = ['--invocation-count-for-turbofan=20000', '--wasm-tiering-budget=100000000'];
+const isTuned = require.resolve('../../scripts/lib/v8-tuning.cjs') in require.cache;
+const flags = [
+  '--single-threaded-gc',
+  ...(isTuned ? TUNING : []),
+  ...(process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? []),
+];
 
 function withFlags(source) {
   assert.ok(source.includes(ANCHOR), 'Miniflare has changed: pass the V8 flags in another way');
   return source.replace(ANCHOR, `${ANCHOR} config.v8Flags = ${JSON.stringify(flags)};`);
 }
 
+/** Miniflare grows the buffer of a configuration by 4 KB, and copies all modules each time. */
+const withLargerSteps = (source) => source.replace('MIN_SINGLE_SEGMENT_GROWTH = 4096', 'MIN_SINGLE_SEGMENT_GROWTH = 2 ** 22');
+
 const compile = Module.prototype._compile;
 Module.prototype._compile = function (source, filename, ...rest) {
-  return compile.call(this, MINIFLARE.test(filename) ? withFlags(source) : source, filename, ...rest);
+  return compile.call(this, MINIFLARE.test(filename) ? withLargerSteps(withFlags(source)) : source, filename, ...rest);
 };
