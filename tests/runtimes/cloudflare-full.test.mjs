@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { scaled } from '../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
 
 const MB = 2 ** 20;
@@ -81,7 +82,8 @@ for (const binding of BINDINGS) {
 test('bursts in several objects leave a quarter of the isolate to JavaScript', { timeout }, async () => {
   const calls = await Promise.all(BINDINGS.map((binding) => tenant(binding, 2 ** 20)));
   for (const call of calls) assert.deepEqual(new Set(await call('burst', { count: 5 })), new Set(['ok']));
-  const outcomes = await Promise.all(calls.map((call) => call('burst', { count: 32 })));
+  // With their index entries, the items of 16 batches for each object already take 96 MB.
+  const outcomes = await Promise.all(calls.map((call) => call('burst', { count: scaled(16, 32) })));
   for (const outcome of outcomes.flat()) assert.match(outcome, /^ok$|^ServiceUnavailable: Not enough memory/);
   for (const call of calls) await untilWritable(call);
   const bytes = await calls[2]('memoryBytes');

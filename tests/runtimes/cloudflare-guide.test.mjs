@@ -31,12 +31,14 @@ before(async () => {
 });
 after(() => app.remove());
 
+const bundles = {};
+
 /** Runs a file as a Worker. `shop(name)` connects to one of its objects. */
 async function start(file, { alias, builtIns, ...options }) {
   await rm(join(app.project, 'bundle'), { recursive: true, force: true });
-  const modules = await bundleWorker(join(app.project, file), app.project, alias, builtIns);
+  bundles[file] ??= await bundleWorker(join(app.project, file), app.project, alias, builtIns);
   const miniflare = new Miniflare({
-    modules,
+    modules: bundles[file],
     compatibilityDate: '2026-04-26',
     cf: false,
     durableObjects: { SHOP: { className: 'Shop', useSQLite: true } },
@@ -118,16 +120,13 @@ test('the examples of the archive and of recovery restore and list tenants', { t
   });
 });
 
-test('setup: the Worker stores an order, until destroy()', () =>
-  withWorker('src/index.ts', {}, async ({ origin, stub }) => {
+test('setup: the Worker stores an order, until destroy(), and errors keep their names', () =>
+  withWorker('src/index.ts', {}, async ({ origin, stub, doc }) => {
     const printed = await (await fetch(origin, { method: 'POST' })).text();
     assert.ok(guide.includes(`prints \`${printed}\``), printed);
     await stub().destroy();
     assert.deepEqual(await (await fetch(origin)).json(), []);
-  }));
 
-test('errors keep their names', () =>
-  withWorker('src/index.ts', {}, async ({ doc }) => {
     const put = { TableName: 'Orders', Item: { id: '1' }, ConditionExpression: 'attribute_not_exists(id)' };
     await doc().put(put);
     await assert.rejects(doc().put(put), { name: 'ConditionalCheckFailedException' });

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { scaled } from '../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
 
 const DAY_MS = 24 * 3_600_000;
@@ -78,13 +79,15 @@ describe('in a large SnowglobeObject,', options, () => {
 
 describe('a compaction of several slices', options, () => {
   const { call, storedMb } = tenant('SHOP', 'busy');
+  // Each compaction reads and writes more than the 32 MB of an invocation.
+  const filledMb = scaled(22, 30);
   let removedMb = 0;
-  before(() => call('fill', 'First', 30));
+  before(() => call('fill', 'First', filledMb));
 
   async function compactBeside(...args) {
     await call('remove', 'First', ++removedMb);
     const times = await call('during', 'compact', ...args);
-    assert.equal(Math.floor(await storedMb()), 30 - removedMb);
+    assert.equal(Math.floor(await storedMb()), filledMb - removedMb);
     return times;
   }
 
@@ -105,7 +108,7 @@ describe('a compaction of several slices', options, () => {
   test('is completed by close()', async () => {
     await call('remove', 'First', ++removedMb);
     await call('during', 'compact', ['close'], 1);
-    assert.equal(Math.floor(await storedMb()), 30 - removedMb);
+    assert.equal(Math.floor(await storedMb()), filledMb - removedMb);
   });
 
   test('does not create a destroyed database again', async () => {

@@ -20,11 +20,14 @@ import { Miniflare } from './miniflare.mjs';
 const weed = await findProgram('weed');
 const timeout = 240_000;
 
+const aws = new AwsClient({ ...CREDENTIALS, retries: 0 });
+
 let app;
+let server;
 before(async () => {
-  app = await cloudflareProject();
+  [app, server] = await Promise.all([cloudflareProject(), weed && startS3(weed, (url, init) => aws.fetch(url, init))]);
 });
-after(() => app.remove());
+after(() => Promise.all([app.remove(), server?.stop()]));
 
 const write = (folder, text) =>
   app.write(Object.fromEntries(Object.entries(filesOf(text)).map(([file, code]) => [join(folder, file), code])));
@@ -127,9 +130,6 @@ test('shared-stores.md: the Worker counts in R2', { timeout }, async (t) => {
 
 test('S3', { timeout, skip: !weed && 'SeaweedFS is missing' }, async (t) => {
   await write('s3', await page('preview/shared-stores'));
-  const aws = new AwsClient({ ...CREDENTIALS, retries: 0 });
-  const server = await startS3(weed, (url, init) => aws.fetch(url, init));
-  t.after(server.stop);
   const env = {
     AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,

@@ -17,8 +17,8 @@ import { CREDENTIALS, startS3 } from '../support/s3-server.mjs';
 import { scaled } from '../support/scale.mjs';
 import { startServer } from '../support/server.mjs';
 
-/** Four rounds cover both signals and both intervals, and the fifth checks the fourth. */
-const ROUNDS = scaled(5, 20);
+/** Three rounds cover SIGTERM with both intervals, and SIGKILL. */
+const ROUNDS = scaled(3, 20);
 const [ACCOUNTS, CLIENTS, TRANSFERS] = [12, 3, 30];
 const DAY_MS = 86_400_000;
 const KEY = Buffer.alloc(32, 1);

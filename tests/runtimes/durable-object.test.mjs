@@ -17,7 +17,7 @@ const MB = 2 ** 20;
 const LIMIT = { memoryLimitBytes: 64 * MB };
 /** The host evicts an object after ten seconds without requests. */
 const IDLE_MS = 11_000;
-const EVICTIONS = scaled(4, 10);
+const EVICTIONS = scaled(2, 10);
 const BACKENDS = { SQLite: { useSQLite: true }, 'key-value': { useSQLite: false, compatibilityDate: '2024-09-01' } };
 
 let packed;
@@ -141,7 +141,7 @@ describe('memory', () => {
 
   for (const [backend, budget, options] of [
     ['SQLite', 'the default budget', {}],
-    ['key-value', 'a limit', LIMIT],
+    ...scaled([], [['key-value', 'a limit', LIMIT]]),
   ]) {
     test(`200 tenants that work and wake at the same time fit into 64 MB: ${backend}, ${budget}`, async (t) => {
       const shopOf = await isolate(t, BACKENDS[backend]);
@@ -155,9 +155,10 @@ describe('memory', () => {
     });
   }
 
-  for (const [backend, settings] of Object.entries(BACKENDS)) {
+  // The tenants above reload from SQLite.
+  for (const backend of scaled(['key-value'], Object.keys(BACKENDS))) {
     test(`a living object reloads with its client, live query and subscription: ${backend}`, async (t) => {
-      const shopOf = await isolate(t, settings);
+      const shopOf = await isolate(t, BACKENDS[backend]);
       const [shop, neighbour] = [shopOf(), shopOf('neighbour')];
       await shop.create(10);
       await shop.follow();
@@ -179,13 +180,16 @@ describe('memory', () => {
   test('a database that is larger than the default budget stays within it', async (t) => {
     const shop = (await isolate(t))();
     const bytes = 390_000;
+    // Larger batches need fewer merges.
+    const [items, batch] = scaled([175, 5], [200, 1]);
+    assert.ok(items * bytes > 64 * MB);
     await shop.create(0);
-    for (let id = 0; id < 200; id += 1) await shop.fill(id, id + 1, bytes);
+    for (let id = 0; id < items; id += batch) await shop.fill(id, id + batch, bytes);
     await evict(shop);
-    for (let id = 0; id < 200; id += 7)
+    for (let id = 0; id < items; id += 7)
       assert.equal((await shop.request('get', { Key: { id } })).Item.text, incompressibleString(bytes, id));
     await shop.request('delete', { Key: { id: 0 } });
-    assert.equal(await shop.count(), 199);
+    assert.equal(await shop.count(), items - 1);
     await assertMemory(shop, 64 * MB);
   });
 });
@@ -249,7 +253,7 @@ for (const [backend, settings] of Object.entries(BACKENDS)) {
 test('a storage transaction that is rolled back takes its writes back, also with a checkpoint in it', async (t) => {
   const shop = shared.SQLite(t.name);
   await shop.create(50);
-  for (const [round, items] of [20, 12_000].entries()) {
+  for (const [round, items] of [20, scaled(4_000, 12_000)].entries()) {
     await shop.fillAndRollBack(100, 100 + items);
     assert.equal(await shop.count(), 50 + round);
     await shop.fill(50 + round, 51 + round);

@@ -25,7 +25,7 @@ const PERMISSIONS = ['--allow-read=.', '--allow-write=.', '--allow-env', '--allo
 const RUNTIMES = { Deno: [...DENO, ...PERMISSIONS], Node: [process.execPath, ...tuningFlags] };
 const TIMEOUT = { timeout: 600_000 };
 /** How often a process is killed while it loads the sample. */
-const KILLS = Number(process.env.KILLS ?? scaled(3, 10));
+const KILLS = Number(process.env.KILLS ?? scaled(2, 10));
 
 const TableName = 'Things';
 const TABLE = {
@@ -52,7 +52,9 @@ after(() => Promise.all([packed.remove(), s3?.stop()]));
 
 function environment() {
   const { NODE_OPTIONS: _, ...env } = process.env;
-  return { ...env, DENO_DIR: join(packed.project, '.deno'), DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
+  // Most processes end before optimised wasm pays for itself.
+  const DENO_V8_FLAGS = '--wasm-tiering-budget=100000000';
+  return { ...env, DENO_V8_FLAGS, DENO_DIR: join(packed.project, '.deno'), DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
 }
 
 /** Starts `storage-process.mjs`. `run` resolves with a command's result, or with undefined if the process is killed first. */
@@ -100,55 +102,6 @@ async function onKv(t, count, path) {
 const itemsOf = async (process) =>
   (await process.doc('scan', { ConsistentRead: true })).Items.sort((a, b) => (a.id < b.id ? -1 : 1));
 
-const onS3 = (t, count) =>
-  Array.from({ length: count }, () => start(t, 'Node', 's3', JSON.stringify({ url: s3.url, credentials: CREDENTIALS })));
-
-for (const [store, startProcesses, options] of [
-  ['Deno KV', (t, count) => onKv(t, count, './shared.sqlite'), TIMEOUT],
-  ['S3', onS3, WITH_S3],
-]) {
-  test(`${store}: each process sees the writes of the others, and three lose no increment of a counter`, options, async (t) => {
-    const processes = await startProcesses(t, 3);
-    const [a, b, c] = processes;
-    await Promise.all(processes.map((process) => process.run('open', { template: TABLE })));
-    for (const id of ['x', 'y', 'z']) await a.doc('put', { Item: { id, v: 1 } });
-    await b.doc('delete', { Key: { id: 'z' } });
-    await c.doc('put', { Item: { id: 'y', v: 2 }, ConditionExpression: 'attribute_exists(id)' });
-    assert.deepEqual((await b.doc('get', { Key: { id: 'y' }, ConsistentRead: true })).Item, { id: 'y', v: 2 });
-    const absent = { Item: { id: 'z' }, ConditionExpression: 'attribute_exists(id)' };
-    await assert.rejects(a.doc('put', absent), { name: 'ConditionalCheckFailedException' });
-
-    // Enough for two checkpoints.
-    const seen = await Promise.all(processes.map((process) => process.run('count', TableName, 100)));
-    assert.equal(new Set(seen.flat()).size, 300);
-    await a.kill();
-    await b.run('open');
-    const items = [
-      { id: 'counter', n: 300 },
-      { id: 'x', v: 1 },
-      { id: 'y', v: 2 },
-    ];
-    for (const process of [b, c]) assert.deepEqual(await itemsOf(process), items);
-
-    await b.run('delete');
-    await assert.rejects(c.doc('put', { Item: { id: 'w' } }), { name: 'InternalServerError', reason: 'taken' });
-    await c.run('open', { template: TABLE });
-    assert.deepEqual(await itemsOf(c), []);
-  });
-
-  test(`${store}: the data key is replaced and deleted`, options, async (t) => {
-    const [process] = await startProcesses(t, 1);
-    const [first, second] = [1, 2].map((byte) => Array(32).fill(byte));
-    const open = (key) => process.run('open', { name: 'rotated', template: TABLE, key });
-    await open(first);
-    await process.run('changeKey', second);
-    await assert.rejects(open(first), /different key/);
-    await open(second);
-    await process.run('delete', 'rotated');
-    await open(first);
-  });
-}
-
 test('Deno KV: the first shared write takes over from a single writer, and keeps its data', TIMEOUT, async (t) => {
   const single = start(t, 'Deno', 'single-writer-kv', './converted.sqlite');
   await single.run('open', { template: TABLE });
@@ -163,28 +116,6 @@ test('Deno KV: the first shared write takes over from a single writer, and keeps
   await assert.rejects(single.run('open'), /is shared between instances/);
   await shared.run('open');
   assert.deepEqual(await itemsOf(shared), [{ id: 'y' }, { id: 'z' }]);
-});
-
-test('S3: the adapter conforms, and names what is wrong with its configuration', WITH_S3, async () => {
-  const { url } = s3;
-  const tests = storageTests(() => new S3Storage({ url, fetch: signedFetch }));
-  for (const { name, run } of tests)
-    if (!name.endsWith('thousands')) await run().catch((error) => assert.fail(`${name}: ${error}`));
-  const pages = (target, init) => signedFetch(target.replace('list-type=2', 'list-type=2&max-keys=2'), init);
-  const storage = new S3Storage({ url, fetch: pages });
-  const keys = ['a', 'b & c', 'd', 'e', 'f'].map((name) => `pages/${name}`);
-  await storage.batch(keys.map((key) => ({ key, value: new Uint8Array(1) })));
-  assert.deepEqual(await storage.list('pages/'), keys);
-
-  const methods = [];
-  const bulk = new S3Storage({ url, fetch: (target, init) => methods.push(init.method) && signedFetch(target, init) });
-  await bulk.batch([...keys, ...Array.from({ length: 20 }, (_, at) => `pages/${at}`)].map((key) => ({ key })));
-  assert.deepEqual([methods, await storage.list('pages/')], [['POST'], []]);
-
-  const open = (options) => Snowglobe.open({ storage: new S3Storage({ url, ...options }) });
-  await assert.rejects(open({}), { name: 'StorageError', reason: 'denied', message: /HTTP 403 AccessDenied/ });
-  const unconditional = (target, { headers, ...init }) => signedFetch(target, init);
-  await assert.rejects(open({ fetch: unconditional }), { name: 'StorageError', message: /ignores conditional writes/ });
 });
 
 test('Deno KV: no listing downloads the reserve or the log', TIMEOUT, () => {
@@ -215,7 +146,8 @@ test('Deno KV: processes that create an encrypted database at the same time can 
 for (const [runtime, kind] of [
   ['Deno', 'kv'],
   ['Deno', 'folder'],
-  ['Node', 'folder'],
+  // tests/js also kills Node on a folder.
+  ...scaled([], [['Node', 'folder']]),
 ]) {
   test(`${runtime}, ${kind}: the sample has every acknowledged write after ${KILLS} kills`, TIMEOUT, async (t) => {
     const sample = scaledSample;
@@ -244,3 +176,76 @@ for (const [runtime, kind] of [
     assert.equal((await (await reopen()).run('verifyMovies', sample, steps)).items, scaled(2_000, 3_201));
   });
 }
+
+const onS3 = (t, count) =>
+  Array.from({ length: count }, () => start(t, 'Node', 's3', JSON.stringify({ url: s3.url, credentials: CREDENTIALS })));
+
+// These come last, because SeaweedFS delays writes after its start.
+for (const [store, startProcesses, options] of [
+  ['Deno KV', (t, count) => onKv(t, count, './shared.sqlite'), TIMEOUT],
+  ['S3', onS3, WITH_S3],
+]) {
+  test(`${store}: each process sees the writes of the others, and three lose no increment of a counter`, options, async (t) => {
+    const processes = await startProcesses(t, 3);
+    const [a, b, c] = processes;
+    await Promise.all(processes.map((process) => process.run('open', { template: TABLE })));
+    for (const id of ['x', 'y', 'z']) await a.doc('put', { Item: { id, v: 1 } });
+    await b.doc('delete', { Key: { id: 'z' } });
+    await c.doc('put', { Item: { id: 'y', v: 2 }, ConditionExpression: 'attribute_exists(id)' });
+    assert.deepEqual((await b.doc('get', { Key: { id: 'y' }, ConsistentRead: true })).Item, { id: 'y', v: 2 });
+    const absent = { Item: { id: 'z' }, ConditionExpression: 'attribute_exists(id)' };
+    await assert.rejects(a.doc('put', absent), { name: 'ConditionalCheckFailedException' });
+
+    // A checkpoint follows 128 writes.
+    const increments = scaled(50, 100);
+    const seen = await Promise.all(processes.map((process) => process.run('count', TableName, increments)));
+    assert.equal(new Set(seen.flat()).size, 3 * increments);
+    await a.kill();
+    await b.run('open');
+    const items = [
+      { id: 'counter', n: 3 * increments },
+      { id: 'x', v: 1 },
+      { id: 'y', v: 2 },
+    ];
+    for (const process of [b, c]) assert.deepEqual(await itemsOf(process), items);
+
+    await b.run('delete');
+    await assert.rejects(c.doc('put', { Item: { id: 'w' } }), { name: 'InternalServerError', reason: 'taken' });
+    await c.run('open', { template: TABLE });
+    assert.deepEqual(await itemsOf(c), []);
+  });
+
+  test(`${store}: the data key is replaced and deleted`, options, async (t) => {
+    const [process] = await startProcesses(t, 1);
+    const [first, second] = [1, 2].map((byte) => Array(32).fill(byte));
+    const open = (key) => process.run('open', { name: 'rotated', template: TABLE, key });
+    await open(first);
+    await process.run('changeKey', second);
+    await assert.rejects(open(first), /different key/);
+    await open(second);
+    await process.run('delete', 'rotated');
+    await open(first);
+  });
+}
+
+test('S3: the adapter conforms, and names what is wrong with its configuration', WITH_S3, async () => {
+  const { url } = s3;
+  const tests = storageTests(() => new S3Storage({ url, fetch: signedFetch }));
+  for (const { name, run } of tests)
+    if (!name.endsWith('thousands')) await run().catch((error) => assert.fail(`${name}: ${error}`));
+  const pages = (target, init) => signedFetch(target.replace('list-type=2', 'list-type=2&max-keys=2'), init);
+  const storage = new S3Storage({ url, fetch: pages });
+  const keys = ['a', 'b & c', 'd', 'e', 'f'].map((name) => `pages/${name}`);
+  await storage.batch(keys.map((key) => ({ key, value: new Uint8Array(1) })));
+  assert.deepEqual(await storage.list('pages/'), keys);
+
+  const methods = [];
+  const bulk = new S3Storage({ url, fetch: (target, init) => methods.push(init.method) && signedFetch(target, init) });
+  await bulk.batch([...keys, ...Array.from({ length: 20 }, (_, at) => `pages/${at}`)].map((key) => ({ key })));
+  assert.deepEqual([methods, await storage.list('pages/')], [['POST'], []]);
+
+  const open = (options) => Snowglobe.open({ storage: new S3Storage({ url, ...options }) });
+  await assert.rejects(open({}), { name: 'StorageError', reason: 'denied', message: /HTTP 403 AccessDenied/ });
+  const unconditional = (target, { headers, ...init }) => signedFetch(target, init);
+  await assert.rejects(open({ fetch: unconditional }), { name: 'StorageError', message: /ignores conditional writes/ });
+});

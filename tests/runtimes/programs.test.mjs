@@ -179,26 +179,34 @@ describe('the packed package', () => {
     });
   }
 
-  for (const [name, { stored }] of Object.entries(programs)) {
-    const [command, ...args] = stored;
-    const warningsOf = async (mode) =>
-      (await run(command, [...args, 'exiting.mjs', `${name}-${mode}`, mode], { cwd: packed.project, env: environment() }))
-        .stderr;
+  // Several of them wait for a timeout of five seconds.
+  describe('a process that exits or stops', { concurrency: 3 }, () => {
+    for (const [name, { stored }] of Object.entries(programs).slice(1)) {
+      test(`${name}: a stopped owner is fenced by one in another container`, (t) =>
+        checkTakeover(t, { command: stored, entry: 'snowglobe', env: environment() }, join(packed.project, `stopped-${name}`)));
+    }
 
-    test(`${name}: an exit without close() uploads the last writes`, async () => {
-      for (const mode of name === 'Node' ? ['followers', 'relaxed'] : ['strict']) {
-        assert.doesNotMatch(await warningsOf(mode), /snowglobe:/);
-        const db = await Snowglobe.restore({ archive: { directory: join(packed.project, `${name}-${mode}`, 'archive') } });
-        assert.equal((await db.scan({ TableName: 'Things' }).finally(() => db.close())).Count, 2);
-      }
-    });
+    for (const [name, { stored }] of Object.entries(programs)) {
+      const [command, ...args] = stored;
+      const warningsOf = async (mode) =>
+        (await run(command, [...args, 'exiting.mjs', `${name}-${mode}`, mode], { cwd: packed.project, env: environment() }))
+          .stderr;
 
-    test(`${name}: an exit that cannot upload them warns`, async () => {
-      const causes = { exit: 'await db.close', ...(name === 'Node' && { down: 'offline', hanging: 'did not finish' }) };
-      for (const [mode, cause] of Object.entries(causes))
-        assert.match(await warningsOf(mode), new RegExp(`exits before the last writes .* are archived .*${cause}`));
-    });
-  }
+      test(`${name}: an exit without close() uploads the last writes`, async () => {
+        for (const mode of name === 'Node' ? ['followers', 'relaxed'] : ['strict']) {
+          assert.doesNotMatch(await warningsOf(mode), /snowglobe:/);
+          const db = await Snowglobe.restore({ archive: { directory: join(packed.project, `${name}-${mode}`, 'archive') } });
+          assert.equal((await db.scan({ TableName: 'Things' }).finally(() => db.close())).Count, 2);
+        }
+      });
+
+      test(`${name}: an exit that cannot upload them warns`, async () => {
+        const causes = { exit: 'await db.close', ...(name === 'Node' && { down: 'offline', hanging: 'did not finish' }) };
+        for (const [mode, cause] of Object.entries(causes))
+          assert.match(await warningsOf(mode), new RegExp(`exits before the last writes .* are archived .*${cause}`));
+      });
+    }
+  });
 
   /** Has one program hold a folder and another one try to open it, before the first is killed and after. */
   async function checkOwner(t, [command, ...args], hold, attempt) {
@@ -224,11 +232,6 @@ describe('the packed package', () => {
     test(`${name}: a folder has one owner, until that is killed`, { timeout: 300_000 }, (t) =>
       checkOwner(t, stored, 'hold.mjs', 'try.mjs'),
     );
-  }
-
-  for (const [name, { stored }] of Object.entries(programs).slice(1)) {
-    test(`${name}: a stopped owner is fenced by one in another container`, (t) =>
-      checkTakeover(t, { command: stored, entry: 'snowglobe', env: environment() }, join(packed.project, `stopped-${name}`)));
   }
 
   test('Bun 1.1 and Deno 2.7 are new enough, and an older Deno is told so', {

@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { packedProject } from '../support/packed.mjs';
+import { scaled } from '../support/scale.mjs';
 import { bundleWorker } from '../support/workerd.mjs';
 import { startWorkerd } from './connect/workers.mjs';
 
@@ -55,14 +56,15 @@ const get = async (worker, id) => (await send(worker, 'doc', 'get', { Key: { id 
 const INCREMENT = { UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 }, ReturnValues: 'ALL_NEW' };
 
 test('concurrent requests of both Workers, from their first on, lose no increment', async () => {
+  const increments = scaled(4, 10);
   const seen = await times(16, async (n) => {
     const values = [];
-    while (values.length < 10)
+    while (values.length < increments)
       values.push((await send(either(n), 'doc', 'update', { Key: { id: 'counter' }, ...INCREMENT })).Attributes.n);
     return values;
   });
-  assert.equal(new Set(seen.flat()).size, 160);
-  assert.equal((await get('a', 'counter')).n, 160);
+  assert.equal(new Set(seen.flat()).size, 16 * increments);
+  assert.equal((await get('a', 'counter')).n, 16 * increments);
 });
 
 test('concurrent requests share an opening', async () => {
@@ -70,9 +72,11 @@ test('concurrent requests share an opening', async () => {
 });
 
 test('checkpoints, cache misses and a backfill need no background work, and survive a restart', async () => {
+  // A checkpoint follows 512 KB.
+  const items = scaled(40, 80);
   const itemOf = (n) => ({ id: `item ${n}`, group: `group ${n % 4}`, text: incompressibleString(30_000, n) });
   await times(8, async (client) => {
-    for (let n = client; n < 80; n += 8) await send(either(n), 'doc', 'put', { Item: itemOf(n) });
+    for (let n = client; n < items; n += 8) await send(either(n), 'doc', 'put', { Item: itemOf(n) });
   });
   const KeySchema = [{ AttributeName: 'group', KeyType: 'HASH' }];
   await send('a', 'db', 'updateTable', {
@@ -86,9 +90,9 @@ test('checkpoints, cache misses and a backfill need no background work, and surv
 
   await workerd.setOptions(options);
   await times(8, async (client) => {
-    for (let n = client; n < 80; n += 8) assert.deepEqual(await get(either(n + 1), `item ${n}`), itemOf(n));
+    for (let n = client; n < items; n += 8) assert.deepEqual(await get(either(n + 1), `item ${n}`), itemOf(n));
   });
-  assert.equal((await send('a', 'doc', 'scan', { IndexName: 'byGroup' })).Count, 80);
+  assert.equal((await send('a', 'doc', 'scan', { IndexName: 'byGroup' })).Count, items);
   await send('b', 'db', 'compact');
   assert.deepEqual(await send('a', 'db', 'verify'), []);
   await times(8, async (n) => assert.deepEqual(await send(either(n), 'getReadOnly', 'item 1'), itemOf(1)));
@@ -113,9 +117,11 @@ test('a cancelled request blocks no other', async (t) => {
     await send(worker, 'doc', 'put', { Item: ITEM });
     await send(worker, 'db', 'compact');
   }
+  const all = ['a', 'b', 'c'];
+  let cases = 0;
   const afterCancelling = (name, cancel) =>
     t.test(name, async () => {
-      const workers = ['a', 'b', 'c'];
+      const workers = scaled([all[cases++ % all.length]], all);
       for (const worker of workers) {
         await send(worker, 'close');
         await cancel(worker);

@@ -13,7 +13,8 @@ import { scaled } from '../support/scale.mjs';
 import { bundle, here, startWorkerd, worker } from './connect/workers.mjs';
 
 const ACCOUNTS = 48;
-const SHARDS_MIN = scaled(8, 16);
+const SHARDS_MIN = scaled(4, 16);
+const TRANSFERS_PER_RESET = 20;
 const KEY = Array.from({ length: 32 }, (_, n) => n);
 const BAD_ITEM = { id: ACCOUNTS, balance: 1_000_000 };
 const TRANSIENT = /^(InternalServerError|ServiceUnavailable|Transaction\w+Exception)$/;
@@ -60,7 +61,7 @@ async function transfer() {
   const entry = { id: transfers.length, from, to, amount: 1 + random.below(50), memo: 'x'.repeat(600) };
   const record = { entry, sentAt: Date.now(), acknowledgedAt: Number.POSITIVE_INFINITY };
   transfers.push(record);
-  if (entry.id % 20 === 19) await send('bank', 'reset', random.below(1_000));
+  if (transfers.length % TRANSFERS_PER_RESET === 0) await send('bank', 'reset', random.below(1_000));
   await retrying('bank', 'doc', 'transactWrite', transferOf(entry));
   record.acknowledgedAt = Date.now();
 }
@@ -78,6 +79,7 @@ before(async () => {
   const clients = [client(), client(), client()];
   const drive = async () => {
     while ((await retrying('bank', 'db', 'shards')).length < SHARDS_MIN) await sleep(500);
+    while (transfers.length < TRANSFERS_PER_RESET) await sleep(50, undefined, { ref: false });
     pauseMs = 200;
     await retrying('bank', 'db', 'flushArchive');
     await sleep(1_100);

@@ -267,10 +267,10 @@ test('the calls of several connections keep their order, and share an RPC', asyn
   assert.deepEqual([await stub().executed(), (await read('a')).n], [2, 2]);
 });
 
-test('a thousand concurrent gets of a 400 KB item succeed', async () => {
+test(`${env.GETS} concurrent gets of a 400 KB item succeed`, async () => {
   const { doc, read } = open();
   await doc.put({ TableName, Item: { id: 'a', data: new Uint8Array(400_000) } });
-  await times(1_000, async () => assert.equal((await read('a')).data.length, 400_000));
+  await times(env.GETS, async () => assert.equal((await read('a')).data.length, 400_000));
 });
 
 test('responses that exceed an RPC message arrive', async () => {

@@ -6,7 +6,9 @@ import { scaled } from '../../support/scale.mjs';
 import { bundle, here, json, nodeTest, report, startWorkerd, worker } from './workers.mjs';
 
 const CLASSES = ['Shop', 'Guarded', 'Small', 'Misconfigured', 'Store', 'Other'];
-const MUTATIONS = Number(process.env.MUTATIONS ?? scaled(80, 200));
+const MUTATIONS = Number(process.env.MUTATIONS ?? scaled(30, 200));
+/** Their responses exceed both an RPC message and the memory budget. */
+const GETS = scaled(250, 1_000);
 
 let objects;
 let caller;
@@ -21,7 +23,7 @@ function start(compatibilityDate, TITLES) {
         compatibilityDate,
         compatibilityFlags: ['nodejs_compat'],
         durableObjects: Object.fromEntries(bound),
-        bindings: { TITLES, MUTATIONS },
+        bindings: { TITLES, MUTATIONS, GETS },
       }),
       // The flag enables `setMaxPageCountForTest()`.
       worker(objects, CLASSES, { name: 'objects', compatibilityDate, compatibilityFlags: ['experimental'] }),

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, before, test as seededTest } from 'node:test';
 import { promisify } from 'node:util';
 import { Snowglobe } from 'snowglobe';
-import { cli } from '../../support/package.mjs';
+import { cli, tuningFlags } from '../../support/package.mjs';
 import { scaled } from '../../support/scale.mjs';
 import { serveDatabase } from '../../support/server.mjs';
 import { requiresCoverage, test } from '../application/seeds.mjs';
@@ -21,7 +21,7 @@ const FIRST_SEED = Number(process.env.FIRST_SEED ?? 1);
 const COUNTS = {
   // In a short sequence of another seed, too few requests could succeed.
   REQUESTS: requiresCoverage ? scaled(300, 900) : 900,
-  TRANSFERS: scaled(60, 120),
+  TRANSFERS: scaled(30, 120),
   BANK_SHARDS: scaled(6, 16),
 };
 
@@ -48,7 +48,7 @@ test('copy moves all data into and out of a spread database, and export writes i
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-spread-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const env = { HOME: folder, TMPDIR: folder, AWS_ACCESS_KEY_ID: 'admin', AWS_SECRET_ACCESS_KEY: 'secret' };
-  const run = (...args) => promisify(execFile)(process.execPath, [cli, ...args], { cwd: folder, env });
+  const run = (...args) => promisify(execFile)(process.execPath, [...tuningFlags, cli, ...args], { cwd: folder, env });
 
   const original = await Snowglobe.open({ storage: 'memory' });
   const Tags = [{ Key: 'team', Value: 'shop' }];

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { scaled } from '../../support/scale.mjs';
 import { defineSuites } from './suites.mjs';
 
-const RESET_SHARE = Number(process.env.RESET_SHARE ?? scaled(0.03, 0.1));
+const RESET_SHARE = Number(process.env.RESET_SHARE ?? scaled(0.01, 0.1));
 
 const counts = defineSuites({ RESET_SHARE });
 

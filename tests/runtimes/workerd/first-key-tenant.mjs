@@ -47,9 +47,11 @@ const withOrders = (Base) =>
     async fill(mb) {
       await this.open?.();
       const data = crypto.getRandomValues(new Uint8Array(MB / ITEMS_PER_MB));
-      for (let id = 0; id < mb * ITEMS_PER_MB; id += 1) {
-        await this.doc.put({ TableName, Item: { id, data } });
-        if (id % 64 === 0) await this.ctx.storage.sync();
+      const ids = Array.from({ length: mb * ITEMS_PER_MB }, (_, id) => id);
+      // Large batches need fewer merges.
+      while (ids.length > 0) {
+        await Promise.all(ids.splice(0, 64).map((id) => this.doc.put({ TableName, Item: { id, data } })));
+        await this.ctx.storage.sync();
       }
     }
 
