@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../free-ports.mjs';
-import { scaled } from '../scale.mjs';
 import { LOG_LINES_MAX } from './evidence.mjs';
 
 const TIMEOUT_MS = 180_000;
@@ -61,8 +60,6 @@ async function startDriver({ WEBKIT_DRIVER, XVFB }, sinkPort) {
       // On Linux x86-64, a signal can overwrite a pointer that this WebAssembly interpreter keeps below the stack pointer, which crashes
       // the page at random. Other modules meet it too: https://github.com/oven-sh/bun/issues/17841.
       JSC_useWasmIPInt: 'false',
-      // Pages end before the optimising compilers pay for themselves.
-      ...scaled({ JSC_useOMGJIT: 'false', JSC_useFTLJIT: 'false' }, {}),
       NO_AT_BRIDGE: '1',
       http_proxy: sink,
       https_proxy: sink,
