@@ -10,9 +10,10 @@
 // starts with that text counts.
 
 import { readFileSync } from 'node:fs';
-import { createRequire, register } from 'node:module';
+import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { builtFile } from '../../support/built-file.mjs';
+import { installHooks } from './patch-hooks.mjs';
 
 /** What the patched code reads: the active canary, the factor by which the limits of the journal are divided, and the storage faults. */
 export const switches = {
@@ -140,6 +141,6 @@ export function installPatches(canaries, checkout, hasSlices) {
       errors.set(name, error);
     }
   }
-  register('./patch-hooks.mjs', import.meta.url, { data: { own, root, sources } });
+  installHooks({ own, root, sources });
   return errors;
 }

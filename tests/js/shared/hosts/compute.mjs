@@ -24,7 +24,8 @@ globalThis.clearTimeout = (timer) => currentContext().clear(timer);
 /** A long-running process, and the base of the other contexts. */
 export class Process {
   run(work) {
-    return contexts.run(this, work);
+    // The first store enables Node's promise hooks, which would also slow the deployments that have no contexts.
+    return contexts.run(this === OUTSIDE ? undefined : this, work);
   }
 
   /** Handles a request of a client. */
