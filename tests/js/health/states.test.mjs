@@ -3,8 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { tuningFlags } from '../../support/package.mjs';
-import { deploymentsIn } from '../model/processes.mjs';
+import { deploymentsIn, FLAGS } from '../model/processes.mjs';
 
 const MAIN = fileURLToPath(new URL('states/main.mjs', import.meta.url));
 /** These add only an archive, time slices or further databases to another deployment. */
@@ -14,6 +13,6 @@ const all = deploymentsIn(new URL('../model/', import.meta.url)).filter((name) =
 
 for (const name of process.env.MODEL_DEPLOYMENT?.split(',') ?? all) {
   test(`${name} reports and leaves each of its degraded states`, () => {
-    execFileSync(process.execPath, [...tuningFlags, MAIN, name], { stdio: 'pipe' });
+    execFileSync(process.execPath, [...FLAGS, MAIN, name], { stdio: 'pipe' });
   });
 }

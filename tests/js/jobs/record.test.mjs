@@ -6,12 +6,10 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { deploymentsIn } from '../model/processes.mjs';
+import { deploymentsIn, FLAGS } from '../model/processes.mjs';
 
 const RECORD = new URL('record.txt', import.meta.url);
 const MAIN = fileURLToPath(new URL('record/main.mjs', import.meta.url));
-/** The runs are too short to gain from optimised code. */
-const FLAGS = ['--no-opt', '--liftoff-only', '--single-threaded-gc'];
 
 const { MODEL_DEPLOYMENT, UPDATE_RECORD } = process.env;
 // `tenants` has the background work of `locked`, for a hundred databases. `followers` has that of `archived`.

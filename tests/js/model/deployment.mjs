@@ -19,11 +19,9 @@ const OUTCOMES = {
 export const bytesOf = (values) => [...values].reduce((sum, value) => sum + (value?.byteLength ?? 0), 0);
 
 export class Deployment {
-  /** The number of seeds that CI runs. */
+  /** A number of seeds, or a list. CI's are chosen to enable the host's own faults, and to reach `scenarioCoverage`. */
   static seeds = scaled(10, 20);
-  /** Later seeds that CI also runs, because they reach a situation in `scenarioCoverage`. */
-  static coverageSeeds = [];
-  /** The same for seeds that have found a bug. */
+  /** Seeds that also run, because they have found a bug. */
   static regressionSeeds = [];
   /** The number of seeds for the call order workload. It is 0 if the deployment does not promise call order. */
   static callOrderSeeds = scaled(1, 2);

@@ -32,16 +32,18 @@ function run(seed, { with: on = [], without: off = [] } = selection, canary = un
   return model.runSeed(seed, { forced, canary, linesMax });
 }
 
-export function seeds(count) {
-  const text = MODEL_SEEDS ?? String(count);
+/** Takes a list of seeds, or their number. */
+export function seeds(chosen) {
+  if (MODEL_SEEDS === undefined && Array.isArray(chosen)) return chosen;
+  const text = MODEL_SEEDS ?? String(chosen);
   const [first, end] = text.includes('..') ? text.split('..').map(Number) : [0, Number(text)];
   assert.ok(Number.isInteger(first) && end > first, 'MODEL_SEEDS must be a count such as 1000, or a range such as 500..1000');
   return Array.from({ length: end - first }, (_, at) => first + at);
 }
 
 /** The seeds of the main workload. `MODEL_SEEDS` replaces all of them. */
-export function mainSeeds({ seeds: count, coverageSeeds = [], regressionSeeds = [] }) {
-  const all = new Set([...seeds(count), ...(MODEL_SEEDS === undefined ? [...coverageSeeds, ...regressionSeeds] : [])]);
+export function mainSeeds({ seeds: chosen, regressionSeeds = [] }) {
+  const all = new Set([...seeds(chosen), ...(MODEL_SEEDS === undefined ? regressionSeeds : [])]);
   return [...all].slice(0, isQuick ? QUICK_SEEDS : undefined);
 }
 

@@ -28,7 +28,7 @@ function runFake(env, { rare = 9, caughtBy = 0, brokenAt = Number.NaN } = {}) {
         return { failure: fails ? { message: 'lost' } : undefined, trace: Array(10).fill(''), coverage };
       },
       async checkWorkloads() {
-        const all = mainSeeds({ seeds: 4, coverageSeeds: [3, 9], regressionSeeds: [50] });
+        const all = mainSeeds({ seeds: [0, 1, 2, 3, 9], regressionSeeds: [3, 50] });
         checkCoverage('seeds', await checkSeeds(all, {}, 'seeds'), ['rare']);
       },
     });

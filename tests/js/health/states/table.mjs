@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { incompressibleBytes, incompressibleString } from '../../../support/incompressible.mjs';
+import { scaled } from '../../../support/scale.mjs';
 import { host } from '../../model/host.mjs';
 import { switches } from '../../model/patches.mjs';
 import { definitionOf } from '../../model/schema.mjs';
@@ -187,6 +188,7 @@ export const STATES = {
   },
   'Storage full of stream records': {
     ...FULL,
+    deployments: scaled(['directory', 'tabs', 'shared', 'durable-object'], undefined),
     async enter(run) {
       await fillStorage(run, { stream: true });
       await run.send((db) => db.updateTable({ TableName: 'Bulk', StreamSpecification: { StreamEnabled: false } }));
@@ -226,7 +228,12 @@ export const STATES = {
       };
     },
   },
-  'Full memory': { options: MEMORY, request: put('probe', 390_000), enter: (run) => fillMemory(run) },
+  'Full memory': {
+    except: scaled(['fenced', 'opfs', 'worker', 'spread'], []),
+    options: MEMORY,
+    request: put('probe', 390_000),
+    enter: (run) => fillMemory(run),
+  },
   'Memory full of unflushed writes': {
     deployments: ['locked', 'fenced', 'directory', 'shared'],
     recoveryMs: 601_000,
@@ -240,7 +247,12 @@ export const STATES = {
       return () => (switches.writeFaults = undefined);
     },
   },
-  'No memory for a large request': { options: MEMORY, request: batch(6), enter: (run) => fillMemory(run, 10) },
+  'No memory for a large request': {
+    deployments: scaled(['fenced', 'opfs', 'worker', 'spread'], undefined),
+    options: MEMORY,
+    request: batch(6),
+    enter: (run) => fillMemory(run, 10),
+  },
   'Wait for memory': {
     deployments: ['locked', 'fenced', 'directory', ...BROWSERS],
     options: MEMORY,

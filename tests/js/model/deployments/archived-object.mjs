@@ -6,7 +6,6 @@ import OwnClass from './durable-object-storage.mjs';
 
 export default class ArchivedObject extends OwnClass {
   static seeds = scaled(1, 2);
-  static coverageSeeds = [];
   static regressionSeeds = [];
   static callOrderSeeds = 0;
   static scenarioCoverage = ['restores'];

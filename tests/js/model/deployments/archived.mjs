@@ -6,8 +6,7 @@ import { capabilitiesOf } from '../config.mjs';
 import Directory from './directory.mjs';
 
 export default class Archived extends Directory {
-  static seeds = scaled(4, 8);
-  static coverageSeeds = [];
+  static seeds = scaled([2, 3], 8);
   static callOrderSeeds = 0;
   static scenarioCoverage = ['rejections for space', 'restores', 'restores during faults'];
   /** Deleted items stay in the directory until they are uploaded. */

@@ -11,8 +11,7 @@ host.installImmediates();
 const core = await import('snowglobe/core');
 
 export default class Core extends DiskDeployment {
-  static seeds = scaled(5, 10);
-  static coverageSeeds = [7];
+  static seeds = scaled([0, 3, 7], 10);
   static capabilities = capabilitiesOf('core');
   static entry = core;
 

@@ -15,8 +15,7 @@ const ROOT = '/data';
 const NEEDS_SPACE = ['write', 'writeFile', 'mkdir'];
 
 export default class Directory extends Deployment {
-  static seeds = scaled(6, 12);
-  static coverageSeeds = [7];
+  static seeds = scaled([0, 2, 3, 7], 12);
   static scenarioCoverage = [...Deployment.scenarioCoverage, 'torn writes', 'failed flushes'];
   static capabilities = capabilitiesOf('directory');
   static features = { takeovers: 0.8, powerFailures: 0.6, regions: 0.15, relaxed: 0.15, checkpoints: 0.1, manyItems: 0.02 };

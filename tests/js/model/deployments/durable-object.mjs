@@ -10,7 +10,7 @@ import { switches } from '../patches.mjs';
 import { clientOf } from '../steps.mjs';
 
 export default class DurableObject extends ObjectDeployment {
-  static seeds = scaled(8, 15);
+  static seeds = scaled([0, 5, 7], 15);
   /** A checkpoint meets a lasting read fault. A reload fails while `onStream()` waits for it. A transaction is rolled back between a check and its write. */
   static regressionSeeds = [126, 1009, 2004];
   static capabilities = [

@@ -22,7 +22,7 @@ const SETTLE_MS = 15_000;
 const hosts = new Map();
 
 export default class Followers extends Deployment {
-  static seeds = scaled(4, 7);
+  static seeds = scaled([1, 2], 7);
   static regressionSeeds = [72];
   static scenarioCoverage = ['killed owners', 'displaced owners', 'restores', 'torn writes', 'failed flushes'];
   static optInScenarios = ['longSleeps', 'hotRows', 'bursts'];

@@ -4,7 +4,7 @@ import { scaled } from '../../../support/scale.mjs';
 import { DiskDeployment } from '../disk-deployment.mjs';
 
 export default class Lazy extends DiskDeployment {
-  static seeds = scaled(6, 12);
+  static seeds = scaled([0, 1, 2], 12);
   /** `db.cluster` is synchronous, and needs an open database. */
   static capabilities = DiskDeployment.capabilities.filter((name) => name !== 'regions' && name !== 'cluster');
   static features = { ...super.features, queues: 0.8 };

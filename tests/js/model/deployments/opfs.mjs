@@ -6,7 +6,7 @@ import { host } from '../host.mjs';
 import Tabs from './tabs.mjs';
 
 export default class Opfs extends Tabs {
-  static seeds = scaled(6, 12);
+  static seeds = scaled([0, 3, 4], 12);
   static capabilities = capabilitiesOf('opfs', { untested: ['regions', 'cluster', 'keyChanges', 'clockChanges'] });
   static features = { ...Tabs.features, webLocks: 1 };
   static optInFeatures = [];

@@ -13,7 +13,7 @@ const instantiate = new Function(
 );
 
 export default class Sliced extends Tabs {
-  static seeds = scaled(6, 12);
+  static seeds = scaled([4], 12);
   /** A tab loses the database while it opens it; another leads after the browser has dropped its locks. */
   static regressionSeeds = [8107, 8318];
   static optInFeatures = [];

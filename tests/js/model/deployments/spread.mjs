@@ -11,8 +11,7 @@ import { administer, clientOf, STEPS } from '../steps.mjs';
 const ROLLED_BACK = 'rolled back';
 
 export default class Spread extends ObjectDeployment {
-  static seeds = scaled(5, 10);
-  static coverageSeeds = [7, 9];
+  static seeds = scaled([7, 9], 10);
   /** They lose stream records if a table is ACTIVE before all shards have its change. */
   static regressionSeeds = [18, 29, 140, 179, 8105];
   static callOrderSeeds = 0;

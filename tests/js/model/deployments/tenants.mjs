@@ -20,7 +20,7 @@ const ITEM_BYTES = 100_000;
 const WRITES = 4;
 
 export default class Tenants extends DiskDeployment {
-  static seeds = scaled(1, 2);
+  static seeds = scaled([2], 3);
   static callOrderSeeds = 0;
   static optInScenarios = Object.keys(SCENARIOS);
   static scenarioCoverage = ['tenant requests'];

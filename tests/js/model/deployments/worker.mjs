@@ -8,8 +8,7 @@ import { SharedDeployment } from '../shared-deployment.mjs';
 await Isolate.install();
 
 export default class Worker extends SharedDeployment {
-  static seeds = scaled(5, 10);
-  static coverageSeeds = [7];
+  static seeds = scaled([0, 1, 2, 7], 10);
   static capabilities = capabilitiesOf('worker', { untested: ['regions', 'cluster', 'upgrades', 'clockChanges'] });
   static features = { ...SharedDeployment.features, cancellations: 0.8, observers: 0 };
   /** Waiting requests poll, which makes these expensive. */

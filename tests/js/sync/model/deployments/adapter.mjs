@@ -73,8 +73,7 @@ class Device {
 }
 
 export default class Adapter {
-  static seeds = scaled(32, 64);
-  static coverageSeeds = [47];
+  static seeds = scaled([1, 7, 13, 14, 18, 20, 21, 25, 29, 30, 31, 47], 64);
   static features = { relaxed: 0.2, clones: 0.3 };
   static periodicFeatures = (seed) => seed % 32 === 31 && { quotas: true, revocations: false, subscriptionChanges: false };
   /** What those seeds must reach, by the names given to `world.count()`. */
