@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { SHARED_CLEANUP, VisitedStore } from '../../released/shared-cleanup.mjs';
+import { TableName } from './store.mjs';
 
 const DAY = 24;
 const notices = (store) => store.keys('head').filter((key) => /-0+4-\w+-0+-0+$/.test(key));
@@ -38,6 +39,18 @@ test('what is deleted during a cleanup is erased by the next one', async () => {
   assert.equal(await busyVisits(store, 22), 3);
   assert.equal(await busyVisits(store, 41), 4);
   assert.equal(store.has('second secret'), false);
+});
+
+test('close() erases a table that was dropped during a continued cleanup', async () => {
+  const store = await afterOneStep();
+  await store.use(22, (_, db) => db.deleteTable({ TableName }));
+  assert.equal(store.has('second secret'), false);
+});
+
+test('close() also completes the cleanup that is due after one that began days ago', async () => {
+  const store = await afterOneStep();
+  await store.use(3 * DAY, async () => {});
+  assert.deepEqual([notices(store), await store.visit(100 * DAY)], [[], false]);
 });
 
 test('the progress is encrypted, and a continued step postpones the next', async () => {

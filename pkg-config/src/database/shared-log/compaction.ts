@@ -10,6 +10,8 @@ const FULL_RETRIES = 2;
 export class Compaction {
   /** Whether a long read has kept garbage from being deleted. */
   isPinned = false;
+  /** Whether a table may have been dropped too late for it. Only the engine on which it began still knows that afterwards. */
+  mayMissDrop = false;
   /** The error of a merge that it could not complete. */
   failure: Error | undefined;
   /** The checkpoints after which it leaves further merges to a later cleanup. */
@@ -114,6 +116,7 @@ export class Compaction {
       if (this.#unmerged === undefined) [loaded.compaction, this.#beganMs] = [this, engine.date()];
       engine.resumeCompaction(this.#unmerged);
     } else if (job === 'commit' && !this.isPinned && !Number.isNaN(engine.cleanupDue())) {
+      this.mayMissDrop = loaded.compaction !== this && engine.hasDroppedData();
       engine.finishCompaction(this.#isErased, loaded.compaction === this ? undefined : this.#beganMs);
     }
   }

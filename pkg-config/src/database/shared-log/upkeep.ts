@@ -65,6 +65,8 @@ export class Upkeep {
   /** The state after the last recovery, if that has failed. The times are those of the first rejection. */
   #refusal: { readonly position: number; since?: { readonly elapsed: number; readonly now: number } } | undefined;
   #isReported = false;
+  /** See {@link Compaction.mayMissDrop}. */
+  #mayHaveMissedDrop = false;
   /** The log position after the last recovery under a pin. It gets no notice, because the end of the pin frees more. */
   #pinnedPosition = 0;
   /** Whether a deletion was committed during the last reclamation, which has then not freed its space. */
@@ -122,6 +124,7 @@ export class Upkeep {
   /** The commit or the checkpoint that fails emits the event. */
   async #step(): Promise<void> {
     const [outcome] = await Promise.allSettled([this.#compaction!.step(this.store, this.host.run)]);
+    if (this.#compaction?.mayMissDrop) this.#mayHaveMissedDrop = true;
     if (outcome.status === 'rejected' || this.#compaction!.isDone) this.#compaction = undefined;
     if (outcome.status === 'rejected') this.#cleanup.fail(outcome.reason);
     else if (this.store.host.isRequestScoped) this.#cleanup.pause(CLEANUP_PAUSE_MS);
@@ -298,13 +301,21 @@ export class Upkeep {
   }
 
   get #hasDropped(): boolean {
-    return elapsedMs() >= this.#coldUntil && this.host.loaded().engine.hasDroppedData();
+    return elapsedMs() >= this.#coldUntil && this.#storesDropped(this.host.loaded());
+  }
+
+  #storesDropped({ engine }: LoadedEngine): boolean {
+    return this.#mayHaveMissedDrop || engine.hasDroppedData();
   }
 
   /** Before closing: completes the job in progress, erases dropped tables, and leaves a reserve. */
   async finish(): Promise<void> {
     await this.#complete();
-    if (this.#hasDropped) this.#compaction ??= new Compaction(['cleanup'], ({ engine }) => engine.hasDroppedData());
+    await this.#cleanup.running?.catch(() => {});
+    // After a cleanup that began long ago, the next is due at once. It would otherwise start now, and be left unfinished in turn.
+    if (this.host.isHealthy()) this.cleanUp();
+    await this.#complete();
+    if (this.#hasDropped) this.#compaction ??= new Compaction(['cleanup'], (loaded) => this.#storesDropped(loaded));
     await this.#complete();
     await this.restoreReserve();
   }
