@@ -10,6 +10,7 @@ import { buildSite } from '../../scripts/lib/site.mjs';
 import { launchLightChromium } from '../support/chromium.mjs';
 import { announced, examples, page as markdownOf } from '../support/manual.mjs';
 import { servePages } from '../support/page-server.mjs';
+import { isFullScale } from '../support/scale.mjs';
 
 const BASE = '/manual/';
 const folder = await mkdtemp(join(tmpdir(), 'snowglobe-site-'));
@@ -89,25 +90,48 @@ function headingOf(example) {
   return element.textContent.replace('\u200b', '').trim();
 }
 
-test('every example with a button prints what its comments say', async (t) => {
-  const ran = [];
-  for (const file of await readdir(site, { recursive: true })) {
-    if (!file.endsWith('.html') || !(await readFile(join(site, file), 'utf8')).includes('class="run"')) continue;
+const letters = (text) => text.toLowerCase().replace(/[^a-z]/g, '');
+
+/** What a program needs from the site's runtime: its language, its imports, and the README's database if it has no imports. */
+const needsOf = ({ code, language }) => [
+  language,
+  ...Array.from(code.matchAll(/from '(.+?)'/g), ([, specifier]) => specifier),
+  ...(code.includes('import ') ? [] : ['README']),
+];
+
+// tests/js/docs runs all examples in Node. At the reduced scale, one runs here only if it needs something that no earlier one did.
+test('the examples with a button print what their comments say', async (t) => {
+  const covered = new Set();
+  const isSelected = (program) => isFullScale || needsOf(program).some((need) => !covered.has(need));
+  for (const file of (await readdir(site, { recursive: true })).sort()) {
+    if (!file.endsWith('.html')) continue;
+    const sections = (await readFile(join(site, file), 'utf8'))
+      .split(/<h\d id="/)
+      .filter((html) => html.includes('class="run"'));
+    if (sections.length === 0) continue;
     const name = file.slice(0, -'.html'.length);
     const programs = examples(await markdownOf(name.replace(/^repository/, '..')));
+    const hasButton = ({ heading }) => sections.some((html) => letters(html.split('"', 1)[0]) === letters(heading));
+    if (!isFullScale && !programs.filter(hasButton).some(isSelected)) continue;
     await open(name);
     for (const example of await runnable().all()) {
       const [heading, language] = [await example.evaluate(headingOf), await example.locator('.lang').textContent()];
+      const program = programs.find((one) => one.heading.replaceAll('`', '') === heading && one.language === language);
+      if (!isSelected(program)) continue;
+      for (const need of needsOf(program)) covered.add(need);
       await t.test(`${name}: ${heading}`, async () => {
-        const { code } = programs.find((one) => one.heading.replaceAll('`', '') === heading && one.language === language);
-        const expected = announced(code);
+        const expected = announced(program.code);
         await example.locator('.run').dispatchEvent('click');
         assert.equal(await outputOf(example, expected.length), expected.join('\n'));
       });
-      ran.push(name);
     }
   }
-  assert.equal(ran.filter((name) => name === 'guide/tables').length, examples(await markdownOf('guide/tables')).length);
+  for (const need of ['js', 'ts', 'README', './shop.ts', 'snowglobe/kv', 'snowglobe/sync']) assert.ok(covered.has(need), need);
+});
+
+test('every program of the guide to tables has a button', async () => {
+  const html = await readFile(join(site, 'guide/tables.html'), 'utf8');
+  assert.equal(html.match(/class="run"/g).length, examples(await markdownOf('guide/tables')).length);
 });
 
 test('a program imports the edited version of a named block, until Reset', async () => {

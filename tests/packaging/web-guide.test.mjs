@@ -5,6 +5,7 @@ import { readdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
+import { isFullScale, scaled } from '../support/scale.mjs';
 import { ANY_PORT, toolProject, VITE } from '../support/tool-project.mjs';
 import { assertOnlyCore, files, snippet, workerFiles } from '../support/web-guide.mjs';
 
@@ -86,6 +87,9 @@ const APPS = {
   kitWorker: { title: 'SvelteKit with a worker', lists: 2, sources: kit(IN_WORKER), isKit: true },
 };
 
+/** At the reduced scale, each application runs either as a build or on the development server. */
+const BUILT = Object.entries(APPS).filter(([name]) => isFullScale || !['components', 'kitWorker'].includes(name));
+
 async function add(tab, title) {
   await tab.waitFor(() => document.querySelector('form').onsubmit !== null);
   await tab.evaluate((title) => {
@@ -131,8 +135,9 @@ describe('the guides for browsers', () => {
     project = await toolProject();
     const manifest = JSON.stringify({ type: 'module', dependencies: { snowglobe: '*' } });
     await project.write({ 'package.json': JSON.stringify({ type: 'module', workspaces: Object.keys(APPS) }) });
-    for (const [name, { sources, isKit }] of Object.entries(APPS)) {
+    for (const [name, { sources }] of Object.entries(APPS))
       await project.write(within(name, { ...sources, 'package.json': manifest }));
+    for (const [name, { isKit }] of BUILT) {
       const printed = await project.run(VITE, ['build'], {}, name);
       assert.doesNotMatch(printed, /dynamically imported|externalized|EMPTY_IMPORT_META/);
       if (isKit) previews[name] = await project.serve(VITE, ['preview', ...ANY_PORT], name);
@@ -159,8 +164,7 @@ describe('the guides for browsers', () => {
   });
 
   test('no page gets the full build', () => {
-    for (const [name, { isKit }] of Object.entries(APPS))
-      assertOnlyCore(inProject(name, isKit ? '.svelte-kit/output/client' : 'dist'));
+    for (const [name, { isKit }] of BUILT) assertOnlyCore(inProject(name, isKit ? '.svelte-kit/output/client' : 'dist'));
   });
 
   test('SvelteKit renders the page on the server', async () => {
@@ -168,7 +172,7 @@ describe('the guides for browsers', () => {
   });
 
   inEachBrowser('two tabs', (browser) => {
-    for (const [name, app] of Object.entries(APPS)) {
+    for (const [name, app] of BUILT) {
       browser.test(app.title, async (t) => {
         const { address } = await serve(t, name);
         // WebKitGTK has no OPFS, so the page must show the worker's opening error.
@@ -196,7 +200,7 @@ describe('the guides for browsers', () => {
       await shareBetweenTabs(browser, `${address}/index.html`, APPS.opfs);
       assert.doesNotMatch((await readdir(inProject('es/assets'))).join(), /console|embedded/);
     });
-    for (const name of ['kit', 'kitWorker']) {
+    for (const name of scaled(['kitWorker'], ['kit', 'kitWorker'])) {
       browser.test(`${APPS[name].title}: hot reloads of db.js leave one client`, async (t) => {
         const tab = await develop(t, name);
         const lockCount = async () => Object.values(await navigator.locks.query()).flat().length;
@@ -213,7 +217,7 @@ describe('the guides for browsers', () => {
         await tab.waitFor(`async () => isSamePage && (await (${lockCount})()) <= ${locks}`);
       });
     }
-    for (const name of ['components', 'opfs']) {
+    for (const name of scaled(['components'], ['components', 'opfs'])) {
       browser.test(`${APPS[name].title}: the development server`, (t) => develop(t, name));
     }
 
