@@ -11,6 +11,14 @@ test('a table that is not there is told of, and can be made', async () => {
   await page.close();
 });
 
+test('a browser may cache the assets, but not the page that names them', async () => {
+  const page = await fetch(server.endpoint, { headers: { accept: 'text/html' } });
+  const asset = await fetch(new URL(/assets\/[\w-]+\.css/.exec(await page.text())[0], server.endpoint));
+  await asset.arrayBuffer();
+  assert.equal(page.headers.get('cache-control'), 'no-cache');
+  assert.match(asset.headers.get('cache-control'), /immutable/);
+});
+
 test('colours follow the system until a person chooses, and then stay as chosen', async () => {
   const page = await open();
   for (const expected of ['light', 'dark']) {

@@ -1,7 +1,7 @@
 // Serves the console's static files from a folder.
 import { existsSync } from 'node:fs';
 import { readFile, realpath, stat } from 'node:fs/promises';
-import { extname, join, sep } from 'node:path';
+import { dirname, extname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { BodyReply, ServerRequest } from '../../server/messages.js';
 
@@ -56,11 +56,14 @@ export type ConsoleFiles = (request: ServerRequest) => Promise<BodyReply | undef
 /** Returns the handler for the console's files. */
 export async function consoleFiles(given: string): Promise<ConsoleFiles> {
   const folder = await realpath(given);
+  // The names of the bundled assets contain hashes of their contents. Those of another folder may not.
+  const isBundled = given === bundledConsole();
   return async ({ path, headers }) => {
     const file = await consoleFile(folder, path, headers['accept'] ?? '');
     if (file === undefined) return undefined;
     const type = mediaTypes[extname(file).toLowerCase()] ?? 'application/octet-stream';
-    const responseHeaders = { 'content-type': type, 'cache-control': 'no-cache', 'x-content-type-options': 'nosniff' };
+    const caching = isBundled && dirname(file) === join(folder, 'assets') ? 'max-age=31536000, immutable' : 'no-cache';
+    const responseHeaders = { 'content-type': type, 'cache-control': caching, 'x-content-type-options': 'nosniff' };
     return { status: 200, headers: responseHeaders, body: await readFile(file) };
   };
 }
