@@ -1,8 +1,10 @@
 // Everybody can use the console: axe finds nothing on any address, in light and dark, on a desk and on a phone.
+// At the reduced scale, the views alternate between those variants.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UpdateTableCommand } from '@aws-sdk/client-dynamodb';
-import { violationsIn } from './support/axe.mjs';
+import { scaled } from '../support/scale.mjs';
+import { VARIANTS, violationsIn } from './support/axe.mjs';
 import { documents, open } from './support/console.mjs';
 
 const film = encodeURIComponent(JSON.stringify({ year: { N: '1999' }, title: { S: 'The Matrix' } }));
@@ -42,7 +44,7 @@ test('axe finds no fault', async (t) => {
     UpdateExpression: 'SET seen = :yes',
     ExpressionAttributeValues: { ':yes': true },
   });
-  for (const [name, [path, isThere, keys]] of Object.entries(VIEWS)) {
+  for (const [index, [name, [path, isThere, keys]]] of Object.entries(VIEWS).entries()) {
     await t.test(name, async () => {
       const page = await open(path);
       await page.emulateMedia({ reducedMotion: 'reduce' });
@@ -51,8 +53,9 @@ test('axe finds no fault', async (t) => {
         await page.keyboard.press(keys);
       }
       await isThere(page).waitFor();
+      const variants = scaled([VARIANTS[index % VARIANTS.length]], VARIANTS);
       // The grid has most of the page's elements, and is checked once.
-      const faults = await violationsIn(page, name === 'an item' ? ['[role="grid"]'] : []);
+      const faults = await violationsIn(page, name === 'an item' ? ['[role="grid"]'] : [], variants);
       await page.close();
       assert.deepEqual(faults, []);
     });

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startServer } from '../support/server.mjs';
-import { documents, filmOf, open, shot } from './support/console.mjs';
+import { documents, filmOf, open, shot, withFewRows } from './support/console.mjs';
 import { ask, column, found, grid, line, rows, said, setOption, withTable } from './support/items.mjs';
 import { asks, hold } from './support/late.mjs';
 import { postSample } from './support/sample.mjs';
 
 /** The console at the films, for one test. */
 async function films(t, query = '', options) {
-  const page = await open(`/table/Movie/items${query}`, options);
+  const page = await open(`/table/Movie/items${query}`, { preparation: withFewRows, ...options });
   t.after(() => page.close());
   return page;
 }
@@ -22,7 +22,7 @@ test('a film is found by a word of its title in one step', async (t) => {
 });
 
 test('the region in the browser is asked as the endpoint is', async (t) => {
-  const page = await open('/welcome', { kind: 'browser' });
+  const page = await open('/welcome', { kind: 'browser', preparation: withFewRows });
   t.after(() => page.close());
   await page.getByRole('button', { name: /^Load sample data/ }).click();
   await page.getByRole('link', { name: /Movie\s*3,201/ }).click();
@@ -207,8 +207,8 @@ test('C11: a refusal stands below the line in the service’s own words, and no 
     ['SELECT * FRM x', /^ValidationException: Statement wasn't well formed/],
     ['(genre = Drama', /^Syntax error: unmatched \($/],
   ]) {
-    await ask(page, 'year = 1999');
-    await said(page, /^Query.*[1-9]\d+ items/);
+    await ask(page, 'year = 2003 title begins_with "The Matrix"');
+    await said(page, /^Query.*2 items/);
     assert.ok((await found(page)) > 0);
     await ask(page, text);
     await refusal.filter({ hasText: expected }).waitFor();

@@ -7,6 +7,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { moviesTable } from '../../scripts/sample/movies.mjs';
 import { inAllEngines, serveSite } from '../support/browsers.mjs';
 import { startServer } from '../support/server.mjs';
+import { smallSample } from './support/small-sample.mjs';
 
 const dist = fileURLToPath(new URL('../../www/dist/', import.meta.url));
 
@@ -14,7 +15,11 @@ const shows = (text) => document.body.innerText.includes(text);
 
 inAllEngines('the console', (browser) => {
   browser.test('loads the sample, and shows its items after a reload', { engines: ['WebKit'] }, async (t) => {
-    const site = await serveSite(t, { '/': await readFile(`${dist}index.html`, 'utf8') }, dist);
+    const site = await serveSite(
+      t,
+      { '/': await readFile(`${dist}index.html`, 'utf8'), [smallSample.path]: smallSample.body },
+      dist,
+    );
     const tab = await browser.open(site.address);
     await tab.waitFor(() => {
       const button = [...document.querySelectorAll('button')].find(({ textContent }) =>
@@ -23,7 +28,10 @@ inAllEngines('the console', (browser) => {
       button?.click();
       return button !== undefined;
     });
-    await tab.waitFor(() => [...document.querySelectorAll('a')].some(({ textContent }) => /^Movie\s*3,201$/.test(textContent)));
+    await tab.waitFor(
+      (label) => [...document.querySelectorAll('a')].some(({ textContent }) => textContent.replace(/\s/g, '') === label),
+      `Movie${smallSample.count}`,
+    );
     // The console changes its route after the load, which could cancel a pending reload.
     await tab.waitFor(() => location.hash.startsWith('#/region'));
     await tab.reload();

@@ -5,7 +5,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { documents, open, shot } from './support/console.mjs';
+import { isFullScale } from '../support/scale.mjs';
+import { documents, open, shot, withFewRows } from './support/console.mjs';
 import { ask, found, said } from './support/items.mjs';
 
 const run = promisify(execFile);
@@ -47,15 +48,21 @@ const LANGUAGES = {
   }),
 };
 
-for (const [line, operation, count] of [
-  ['genre = Action imdbRating >= 8.5', 'Query', 5],
-  ['matrix', 'Scan', 3],
+// The last field lists the languages that run at the reduced scale, by default all. Each but PartiQL starts a process.
+for (const [line, operation, count, languages] of [
+  ['genre = Action imdbRating >= 8.5', 'Query', 5, ['PartiQL', 'SDK v3']],
+  ['matrix', 'Scan', 3, ['PartiQL', 'Python']],
   ['year = 1999 title contains The imdbVotes > 100000 director <> "it\'s"', 'Query', undefined],
-  ['year = 1999 title = "The Matrix"', 'GetItem', 1],
-  [`SELECT title FROM "Movie" WHERE "year" = 1999 AND title >= 'The M'`, 'PartiQL', undefined],
+  ['year = 1999 title = "The Matrix"', 'GetItem', 1, ['PartiQL', 'SDK v3', 'Python']],
+  [
+    `SELECT title FROM "Movie" WHERE "year" = 1999 AND title >= 'The M'`,
+    'PartiQL',
+    undefined,
+    ['PartiQL', 'SDK v3', 'AWS CLI'],
+  ],
 ]) {
   test(`the code for ${line} finds what the page finds`, async () => {
-    const page = await open('/table/Movie/items');
+    const page = await open('/table/Movie/items', { preparation: withFewRows });
     await ask(page, line);
     await said(page, new RegExp(`^${operation}.*\\d items?( returned, .* scanned)?\\d`));
     const expected = await found(page);
@@ -64,6 +71,7 @@ for (const [line, operation, count] of [
     await page.keyboard.press('c');
     const dialog = page.getByRole('dialog', { name: 'Request as code' });
     for (const [language, runs] of Object.entries(LANGUAGES)) {
+      if (!isFullScale && languages?.includes(language) === false) continue;
       await dialog.getByRole('radio', { name: language }).click();
       const code = await dialog.locator('pre').textContent();
       assert.equal(await runs(code), expected, `${language}:\n${code}`);

@@ -4,8 +4,8 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { openConsole } from 'snowglobe/console';
 import { inEachBrowser, serveSite } from '../support/browsers.mjs';
-import { launchLightChromium } from '../support/chromium.mjs';
 import { NOTES, openTable, panelOf, saveScreenshots, visitAllViews } from '../support/console-panel.mjs';
+import { launchForConsole } from './support/launch.mjs';
 
 const script = (body) => ({ body, headers: { 'content-type': 'text/javascript' } });
 const SHARED = `
@@ -105,7 +105,7 @@ describe('the panel and its application', () => {
   let browser;
   const errors = [];
   before(async () => {
-    browser = await launchLightChromium({ viewport: { width: 1280, height: 860 } });
+    browser = await launchForConsole({ width: 1280, height: 860 });
     browser.context.setDefaultTimeout(120_000);
   });
   after(async () => {

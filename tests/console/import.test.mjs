@@ -340,7 +340,10 @@ test('what is there is left, and an item that the service refuses spoils no othe
     { length: 150 },
     (_, at) => `{"id": "kept", "at": ${at}, "note": ${at === 9 || at === 12 ? DEEP : '"new"'}}`,
   );
-  await dialog(page).getByLabel('Items to import').fill(lines.join('\n'));
+  // Chromium would lay out the text area again for each inserted line.
+  await dialog(page)
+    .getByLabel('File to import')
+    .setInputFiles({ name: 'kept.jsonl', mimeType: 'text/plain', buffer: Buffer.from(lines.join('\n')) });
 
   await fates(page, /149 new.*1 existing: skipped|1 existing: skipped.*149 new/);
   await dialog(page).getByRole('button', { name: 'Import 149 items' }).click();

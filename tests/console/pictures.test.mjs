@@ -63,6 +63,9 @@ const VIEWS = {
   welcome: ['/welcome', (page) => page.getByText('Explore sample data')],
 };
 
+/** At the reduced scale, the other views are compared only on the desktop. */
+const ON_PHONE = ['region', 'items', 'item', 'create'];
+
 let regions;
 let browser;
 let madeBy;
@@ -165,6 +168,7 @@ test('the console looks as it did', async (t) => {
   for (const [size, { width, height }] of Object.entries(SIZES)) {
     await page.setViewportSize({ width, height });
     for (const [name, [path, isThere]] of Object.entries(VIEWS)) {
+      if (size === 'phone' && !isFullScale && !isRenewing && !ON_PHONE.includes(name)) continue;
       await page.evaluate((next) => {
         location.hash = next;
       }, path);

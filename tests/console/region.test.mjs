@@ -1,6 +1,7 @@
 // The region under glass: what it shows of the cluster, and what hands can do to it. By keyboard, as far as there is one way.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { scaled } from '../support/scale.mjs';
 import { startServer } from '../support/server.mjs';
 import { documents, open, press, shot, withMotion } from './support/console.mjs';
 import { source } from './support/source.mjs';
@@ -18,7 +19,8 @@ async function letItSnow(page) {
   await page.getByRole('slider', { name: 'Writes per second' }).waitFor();
 }
 
-for (const kind of ['endpoint', 'browser']) {
+// The story below kills a leader of the endpoint.
+for (const kind of scaled(['browser'], ['endpoint', 'browser'])) {
   test(`a leader that is killed by a key is followed by another one, and comes back (${kind})`, async () => {
     const page = await openRegion(kind);
     await letItSnow(page);

@@ -28,7 +28,7 @@ const [DESKTOP, PHONE] = [
   { width: 1440, height: 900 },
   { width: 390, height: 844 },
 ];
-const VARIANTS = scaled(
+export const VARIANTS = scaled(
   [
     { colorScheme: 'light', ...DESKTOP },
     { colorScheme: 'dark', ...PHONE },
@@ -42,10 +42,10 @@ const VARIANTS = scaled(
 );
 
 /** The violations on a page. `exclude` lists selectors. */
-export async function violationsIn(page, exclude = []) {
+export async function violationsIn(page, exclude = [], variants = VARIANTS) {
   await page.addScriptTag({ path: axe });
   const faults = [];
-  for (const { colorScheme, rules, ...size } of VARIANTS) {
+  for (const { colorScheme, rules, ...size } of variants) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     await page.setViewportSize(size);
     for (const fault of await faultsIn(page, exclude, rules)) faults.push(`${colorScheme} ${size.width} ${fault}`);

@@ -7,9 +7,9 @@ import { after, before } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
-import { launchLightChromium } from '../../support/chromium.mjs';
 import { isFullScale, scaled } from '../../support/scale.mjs';
 import { startServer } from '../../support/server.mjs';
+import { launchForConsole } from './launch.mjs';
 import { postSample } from './sample.mjs';
 
 // The SDK's version is pinned.
@@ -27,11 +27,7 @@ const complaints = [];
 const SLOWNESS = Number(process.env.SLOW ?? 1);
 
 before(async () => {
-  // Drawing animations without a GPU would keep a core busy. `withMotion` turns them on for a page.
-  const opening = launchLightChromium({
-    viewport: { width: 1440, height: 900 },
-    reducedMotion: scaled('reduce', 'no-preference'),
-  });
+  const opening = launchForConsole({ width: 1440, height: 900 });
   try {
     server = await startServer('--memory', '--region', 'local-1', '--control');
     assert.equal(await postSample(server.endpoint), FILMS);
@@ -98,6 +94,9 @@ export async function open(path = '/region', { kind = 'endpoint', from = server,
 
 /** A `preparation` for a test of animations. */
 export const withMotion = (page) => page.emulateMedia({ reducedMotion: 'no-preference' });
+
+/** A `preparation` for a test that reads few of the grid's rows. Each row on the screen costs layout and locator time. */
+export const withFewRows = (page) => page.setViewportSize({ width: 1440, height: scaled(480, 900) });
 
 /** Presses a button by the keyboard, once it can be pressed. */
 export async function press(page, name) {
