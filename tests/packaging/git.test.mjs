@@ -11,6 +11,8 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { cache, root } from '../../scripts/lib/paths.mjs';
 import { result } from '../support/result.mjs';
+import { isFullScale } from '../support/scale.mjs';
+import { TOOL_TUNING } from '../support/tool-project.mjs';
 
 const run = promisify(execFile);
 
@@ -50,7 +52,7 @@ describe('npm', () => {
   /** npm's own variables would tell it that it runs within the checkout. */
   function environment(more) {
     const own = Object.entries(process.env).filter(([name]) => !/^npm_|^NODE_TEST_CONTEXT$|^INIT_CWD$/i.test(name));
-    return { ...Object.fromEntries(own), SNOWGLOBE_CACHE: cache, ...more };
+    return { ...Object.fromEntries(own), ...TOOL_TUNING, SNOWGLOBE_CACHE: cache, npm_config_prefer_offline: 'true', ...more };
   }
 
   /** Installs into a project of its own, and does there what people do first. */
@@ -83,13 +85,16 @@ describe('npm', () => {
     await check('from-git', `git+file://${join(folder, 'repository')}`);
   });
 
-  test('packs the checkout as the package', { timeout: 600_000 }, async () => {
-    const packed = join(folder, 'packed');
-    await mkdir(packed);
-    await run('npm', ['pack', '--pack-destination', packed], { cwd: root, env: environment() });
-    const [archive] = await readdir(packed);
-    await check('from-archive', join(packed, archive));
-  });
+  // An installation from git packs its clone in the same way.
+  if (isFullScale) {
+    test('packs the checkout as the package', { timeout: 600_000 }, async () => {
+      const packed = join(folder, 'packed');
+      await mkdir(packed);
+      await run('npm', ['pack', '--pack-destination', packed], { cwd: root, env: environment() });
+      const [archive] = await readdir(packed);
+      await check('from-archive', join(packed, archive));
+    });
+  }
 
   test('says why the package could not be built', async () => {
     const bin = join(folder, 'bin');

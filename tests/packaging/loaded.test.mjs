@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { HOOKS, writeNotes } from '../support/notes-project.mjs';
+import { scaled } from '../support/scale.mjs';
 import { toolProject } from '../support/tool-project.mjs';
 
 const same = 'const same = (seen, wanted) => expect(seen).toEqual(wanted);';
@@ -55,7 +56,7 @@ for (const pool of ['forks', 'vmThreads']) {
 test('Vitest, the package linked', async () => {
   await project.link();
   assert.match(
-    await project.run('node_modules/vitest/vitest.mjs', ['run', '--environment=jsdom']),
-    /^ +Tests +12 passed \(12\)$/m,
+    await project.run('node_modules/vitest/vitest.mjs', ['run', '--environment=jsdom', ...scaled(['one.test.js'], [])]),
+    scaled(/^ +Tests +6 passed \(6\)$/m, /^ +Tests +12 passed \(12\)$/m),
   );
 });

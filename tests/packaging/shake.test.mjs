@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { linkSdk } from '../support/notes-project.mjs';
+import { scaled } from '../support/scale.mjs';
 import { toolProject } from '../support/tool-project.mjs';
 
 /** With lines that are gone when the file runs, if it has types. */
@@ -206,12 +207,13 @@ describe('a mistake is named by its lines', () => {
   for (const kind of ['installed', 'linked']) {
     test(`in Vitest, the package ${kind}`, async () => {
       if (kind === 'linked') await project.link();
-      const printed = await failureOf(vitest());
-      assert.ok(printed.includes(expected('cart.ts', typed)), printed);
-      assert.match(printed, /Caused by: AssertionError/);
-      assert.match(printed, SHOWN);
-      const page = await failureOf(vitest('--environment=jsdom'));
-      assert.ok(page.includes(expected('cart.ts', typed)), page);
+      for (const environment of scaled([kind === 'linked' ? 'jsdom' : 'node'], ['node', 'jsdom'])) {
+        const printed = await failureOf(vitest(`--environment=${environment}`));
+        assert.ok(printed.includes(expected('cart.ts', typed)), printed);
+        if (environment === 'jsdom') continue;
+        assert.match(printed, /Caused by: AssertionError/);
+        assert.match(printed, SHOWN);
+      }
     });
   }
 });

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { scaled } from '../support/scale.mjs';
 import { toolProject } from '../support/tool-project.mjs';
 
 const program = (imports) => `
@@ -46,7 +47,7 @@ describe('a simulated page', () => {
   });
 
   for (const kind of ['installed', 'linked']) {
-    for (const environment of ['jsdom', 'happy-dom']) {
+    for (const environment of scaled([kind === 'linked' ? 'happy-dom' : 'jsdom'], ['jsdom', 'happy-dom'])) {
       test(`Vitest with ${environment}, the package ${kind}`, async () => {
         if (kind === 'linked') await project.link();
         assert.match(await vitest(environment), /1 passed/);

@@ -17,11 +17,14 @@ const tools = fileURLToPath(new URL('../packaging/node_modules', import.meta.url
 export const VITE = 'node_modules/vite/bin/vite.js';
 export const ANY_PORT = ['--host', '127.0.0.1', '--port', '0'];
 
+/** Variables that save CPU time in a tool and its child processes. esbuild and tsc are Go programs. */
+export const TOOL_TUNING = { NODE_OPTIONS: tuningFlags.map((flag) => JSON.stringify(flag)).join(' '), GOGC: '400' };
+
 /** What a tool is run in: nothing of the test runner around it, and nobody is told of it. */
 function environment() {
-  const env = { ...process.env, NO_COLOR: '1', NEXT_TELEMETRY_DISABLED: '1', CI: 'true' };
+  const env = { ...process.env, ...TOOL_TUNING, NO_COLOR: '1', NEXT_TELEMETRY_DISABLED: '1', CI: 'true' };
   // No tool downloads anything, and Node would parse the certificates at every start.
-  for (const name of ['NODE_OPTIONS', 'NODE_TEST_CONTEXT', 'NODE_ENV', 'NODE_EXTRA_CA_CERTS']) delete env[name];
+  for (const name of ['NODE_TEST_CONTEXT', 'NODE_ENV', 'NODE_EXTRA_CA_CERTS']) delete env[name];
   return env;
 }
 
@@ -63,7 +66,7 @@ export async function toolProject() {
 
     /** Starts a Node program that serves, and waits for a line that has its address. */
     async serve(program, args, folder = '.') {
-      const child = spawn(process.execPath, [...tuningFlags, join(project, program), ...args], {
+      const child = spawn(process.execPath, [join(project, program), ...args], {
         cwd: join(project, folder),
         env: environment(),
         stdio: ['ignore', 'pipe', 'inherit'],
