@@ -26,11 +26,14 @@ before(async () => {
   server = await servePages(folder, handlers);
   // Each run starts a worker, which would otherwise download and compile its scripts again.
   server.server.prependListener('request', ({ url }, response) => {
-    if (url.endsWith('.js')) response.setHeader('cache-control', 'max-age=600');
+    if (/\.(?:js|css|woff2|svg)$/.test(url)) response.setHeader('cache-control', 'max-age=600');
   });
   browser = await launchLightChromium({ viewport: { width: 1280, height: 900 }, reducedMotion: 'reduce' });
   browser.context.setDefaultTimeout(120_000);
   browser.context.on('request', (request) => requested.push(request.url()));
+  // VitePress would otherwise prefetch every page that the sidebar shows.
+  if (!isFullScale)
+    await browser.context.addInitScript("Object.defineProperty(navigator.connection, 'saveData', { value: true })");
   page = await browser.context.newPage();
 });
 after(async () => {
@@ -42,6 +45,11 @@ after(async () => {
 async function open(name) {
   await page.goto(`${server.address}${BASE}${name}.html`);
   await page.waitForFunction(() => document.querySelector('#app').__vue_app__ !== undefined);
+}
+
+/** For a test that replaces the example, and so needs no fresh page. */
+async function showIndex() {
+  if (!page.url().endsWith('/index.html')) await open('index');
 }
 
 const press = (example, name) => example.locator('.toolbar').getByRole('button', { name }).click();
@@ -174,14 +182,14 @@ test('a failed download of the engine is explained, and the next Run succeeds', 
   const program = "import { Snowglobe } from 'snowglobe'; await Snowglobe.open(); console.log('open')";
   handlers[path] = (_, response) => response.writeHead(503).end();
   t.after(() => delete handlers[path]);
-  await open('index');
+  await showIndex();
   assert.match(await run(program), /^The engine could not be loaded/);
   delete handlers[path];
   assert.equal(await run(program), 'open');
 });
 
 test('output is text, and is bounded', async () => {
-  await open('index');
+  await showIndex();
   assert.equal(await run("console.log('<b>one</b>'); throw new Error('<b>two</b>')"), '<b>one</b>\nError: <b>two</b>');
   assert.equal(await page.locator('.output b').count(), 0);
   for (const flood of ['for (;;) console.log(1)', "console.log('long '.repeat(100_000))"]) {
@@ -191,7 +199,7 @@ test('output is text, and is bounded', async () => {
 });
 
 test('errors are explained, and no run sees the data of another', async () => {
-  await open('index');
+  await showIndex();
   assert.match(await run('\nconst = 1'), /^SyntaxError: .*\(2:7\)$/);
   assert.match(await run("import 'node:fs'"), /^Error: Cannot import 'node:fs' in this page\. Use one of snowglobe, /);
   assert.equal(await run("setTimeout(() => { throw new RangeError('late') })"), 'RangeError: late');
@@ -210,7 +218,7 @@ for (const [action, act] of Object.entries({
   navigation: () => page.getByRole('link', { name: 'Start the tutorial' }).click(),
 })) {
   test(`${action} ends an endless loop`, async () => {
-    await open('index');
+    await showIndex();
     // The browser releases the lock when the worker ends.
     await edit(runnable(), "await navigator.locks.request('loop', () => { console.log('looping'); for (;;); })");
     await press(runnable(), 'Run');

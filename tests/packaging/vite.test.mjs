@@ -8,6 +8,7 @@ import { EXPECTED } from '../runtimes/smoke.mjs';
 import { launchLightChromium } from '../support/chromium.mjs';
 import { NOTES } from '../support/life-cycle.mjs';
 import { servePages } from '../support/page-server.mjs';
+import { scaled } from '../support/scale.mjs';
 import { ANY_PORT, toolProject } from '../support/tool-project.mjs';
 
 describe('Vite', () => {
@@ -52,7 +53,10 @@ describe('Vite', () => {
       await page.goto(new URL('/sync.html', server.address).href);
       assert.equal(await page.evaluate(() => globalThis.seen), true);
     });
+  }
 
+  // web-guide.test.mjs builds with Vite 7.
+  for (const version of scaled(['vite-5'], ['vite-5', 'vite-7'])) {
     test(`${version} builds a page with one copy of the module, and without a warning about the package`, async (t) => {
       const printed = await project.run(`node_modules/${version}/bin/vite.js`, ['build']);
       assert.doesNotMatch(printed, /dynamically imported|externalized/);
