@@ -10,7 +10,6 @@ import { inRoot, pkg } from './lib/paths.mjs';
 import { run, runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
 import { main } from './lib/terminal.mjs';
-import { generateReference } from './reference.mjs';
 import { findProgram } from './setup/conda.mjs';
 import { ensureNpm, ensureSite, ensureTools, extraTool } from './setup/npm.mjs';
 import { pythonLinter } from './setup/python.mjs';
@@ -28,11 +27,6 @@ async function cargoDeny() {
   // It reads the manifests of the crates for all platforms, which no build downloads.
   await run('cargo: fetch the dependencies', 'cargo', ['fetch', '--locked'], { hint: 'check the network.' });
   return runOpen(command, ['--offline', '--locked', 'check', 'licenses', 'bans', 'sources']);
-}
-
-async function publint() {
-  await ensureTools();
-  return runOpen(...extraTool('publint/src/cli.js', 'run', pkg, '--strict', '--pack', 'npm'));
 }
 
 const SOURCE_CHECKS = {
@@ -55,9 +49,8 @@ const PACKAGE_CHECKS = {
   'types: tests': () => tsc('tsconfig.tests.json'),
   'types: console': () => tsc('www', 'tsconfig.json'),
   'types: site': () => ensureSite().then(() => tsc('site', 'tsconfig.json')),
-  publint,
-  'generated reference': () => generateReference({ check: true }),
   'types: reference generators': () => tsc('scripts', 'reference', 'tsconfig.json'),
+  publint: () => runOpen(...extraTool('publint/src/cli.js', 'run', pkg, '--strict', '--pack', 'npm')),
 };
 
 await main(async () => {
@@ -65,6 +58,11 @@ await main(async () => {
   const checks = new Checks();
   // The release build uses one core for minutes, so the source checks run alongside it.
   await Promise.all([checks.run({ build: () => build(buildKind({})) }), inGroup('compile', () => checks.run(SOURCE_CHECKS))]);
-  await inGroup('compile', () => checks.run(PACKAGE_CHECKS));
+  await ensureTools();
+  // It takes as long as the other checks together.
+  const reference = {
+    'generated reference': () => runOpen(process.execPath, [inRoot('scripts', 'reference.mjs'), '--check', '--no-build']),
+  };
+  await inGroup('compile', () => Promise.all([checks.run(PACKAGE_CHECKS), checks.run(reference)]));
   return checks.finish('lint');
 });
