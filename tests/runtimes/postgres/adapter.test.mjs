@@ -202,6 +202,24 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     await roundTrip(storage);
   });
 
+  for (const [name, connect] of Object.entries({ pg_postmaster_start_time: newPool, pg_is_in_recovery: newSql })) {
+    test(`a role that may not call ${name}() works, with one warning for each instance`, async (t) => {
+      const warn = t.mock.method(console, 'warn', () => {});
+      const user = `without_${name}`;
+      await createRole(user);
+      await server.sql(`CREATE SCHEMA AUTHORIZATION ${user}`);
+      const running = await open(t, storageIn(user, connect({ user })));
+      assert.equal(await running.kv.increment('count'), 1);
+      await server.sql(`REVOKE EXECUTE ON FUNCTION ${name}() FROM PUBLIC`);
+      t.after(() => server.sql(`GRANT EXECUTE ON FUNCTION ${name}() TO PUBLIC`));
+      assert.equal(await running.kv.increment('count'), 2);
+      const later = await open(t, storageIn(user, connect({ user })));
+      assert.deepEqual([await later.kv.increment('count'), await running.kv.increment('count')], [3, 4]);
+      assert.equal(warn.mock.callCount(), 2);
+      assert.match(warn.mock.calls[0].arguments[0], /grant this role EXECUTE/);
+    });
+  }
+
   test('row-level security is an error, not an empty database', async (t) => {
     await createRole('hidden');
     await server.sql('CREATE SCHEMA AUTHORIZATION hidden');

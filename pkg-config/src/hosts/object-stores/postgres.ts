@@ -28,8 +28,10 @@ const COLUMNS = '(key text COLLATE "C" PRIMARY KEY, value bytea NOT NULL)';
 /** A range read of a compressed value would decompress it from its start. */
 const UNCOMPRESSED = 'ALTER value SET STORAGE EXTERNAL';
 const OR_REPLACE = 'ON CONFLICT (key) DO UPDATE SET value = excluded.value';
-/** A promotion keeps the start time, so a standby has no identity. Every role may call both functions, and no setting affects the text. */
+/** A promotion keeps the start time, so a standby has no identity. No setting affects the text. */
 const SERVER = `CASE WHEN pg_is_in_recovery() THEN '' ELSE (extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint::text END`;
+const SERVER_HIDDEN =
+  'snowglobe: a stream reader can skip a write that is in flight at a PostgreSQL failover. To prevent that, grant this role EXECUTE on pg_postmaster_start_time() and pg_is_in_recovery(), and restart this instance';
 const USE_PRIMARY = 'Connect to a writable primary server';
 const ROW_SECURITY = 'row-level security could hide rows from this role. Connect as the owner of the table';
 
@@ -44,6 +46,10 @@ const isTransient = (error: unknown): boolean =>
   !(error instanceof StorageError) && /^(?:$|08|40|57P0|53300|XX000)/.test(sqlState(error));
 
 const isTableMissing = (error: unknown): boolean => sqlState(error) === '42P01';
+
+/** Every role may call the functions of {@link SERVER}, unless an administrator has revoked that. */
+const isServerHidden = (error: unknown): boolean =>
+  sqlState(error) === '42501' && /pg_is_in_recovery|pg_postmaster_start_time/.test(Object(error).message);
 
 /** An escape string means the same with either setting of `standard_conforming_strings`. */
 const stringLiteral = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
@@ -76,6 +82,7 @@ export class PostgresTable implements ChainedStore {
   readonly supportsGetRange = true;
   maxValueBytes?: number;
   server = '';
+  #isServerHidden = false;
   readonly #client: Driver;
   readonly #name: string;
   /** Both names are quoted. */
@@ -246,7 +253,7 @@ INSERT INTO ${this.#table} (key, value) SELECT key, substr($3::bytea, start, len
 
   /** Executes a statement on the table, and returns its only column. */
   async #execute(text: string, values: Parameter[]): Promise<string[]> {
-    const send = () => this.#send(text, values);
+    const send = () => this.#sendWithServer(text, values);
     const attempt = this.#seen.exists ? send : () => this.#withTable(send);
     try {
       const column = await withRetries(attempt, isTransient);
@@ -255,6 +262,18 @@ INSERT INTO ${this.#table} (key, value) SELECT key, substr($3::bytea, start, len
     } catch (error) {
       throw await this.#translate(error);
     }
+  }
+
+  /** Earlier releases need no privilege for the server's identity, so a role without it continues without that check. */
+  async #sendWithServer(text: string, values: Parameter[]): Promise<string[]> {
+    try {
+      if (!this.#isServerHidden) return await this.#send(text, values);
+    } catch (error) {
+      if (!isServerHidden(error)) throw error;
+      if (!this.#isServerHidden) console.warn(SERVER_HIDDEN);
+      [this.#isServerHidden, this.server] = [true, ''];
+    }
+    return this.#send(text.replaceAll(SERVER, "''"), values);
   }
 
   /** Creates the table if `send` misses it. */
