@@ -91,7 +91,7 @@ async function reopenAfter(open, layout, writes, options) {
   return { db, grownBytes };
 }
 
-for (const [layout, writes] of Object.entries({ locked: scaled(400, 1_600), fenced: 240, shared: 240 })) {
+for (const [layout, writes] of Object.entries({ locked: 1_600, fenced: 240, shared: 240 })) {
   test(`${layout}: a journal of ${writes} overwrites is replayed in a few MB`, async (open) => {
     const { db, grownBytes } = await reopenAfter(open, layout, writes);
     assert.ok(grownBytes < 8 * MB, `${grownBytes / MB} MB`);
