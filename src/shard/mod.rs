@@ -192,7 +192,7 @@ impl std::fmt::Debug for Shard {
 impl Drop for Shard {
     fn drop(&mut self) {
         // Tasks that have not been polled yet refer to the node that holds them.
-        drop(self.node.scheduler.take_spawned());
+        self.node.scheduler.drop_unstarted();
     }
 }
 
@@ -282,7 +282,7 @@ impl Shard {
         // The cluster's own tickets, which an unsplit database has issued, are far below these.
         self.last_ticket = self.last_ticket.wrapping_add(1);
         let (node, ticket) = (Rc::clone(&self.node), Ticket(self.last_ticket | 1 << 31));
-        self.node.spawn(async move {
+        let task = async move {
             let result = response.await;
             let completed = Completed {
                 ticket,
@@ -292,7 +292,13 @@ impl Shard {
             };
             node.executor().pending.receipts.defer(ticket);
             node.executor().pending.completed.push_back(completed);
-        });
+        };
+        // A request of either shard may be waiting for a message, so none is queued.
+        if matches!(input, Input::Message(_)) {
+            self.node.spawn(task);
+        } else {
+            self.node.enqueue(task);
+        }
         self.run(executor, live, now);
         executor.pending.receipts.resume(ticket);
         let completed = &mut executor.pending.completed;
@@ -320,7 +326,7 @@ impl Shard {
         tracker::track(node, &executor.cluster);
         // A future cannot keep a borrow between polls, so the node holds the executor while they run.
         std::mem::swap(executor, &mut node.executor());
-        node.scheduler.run(&mut self.tasks);
+        node.run(&mut self.tasks);
         std::mem::swap(executor, &mut node.executor());
         tracker::track(node, &executor.cluster);
         if node.state().has_writes() {

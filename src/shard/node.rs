@@ -23,6 +23,8 @@ use crate::replica::{Canary, is_in};
 use crate::request::plan::{Outcome, Work};
 use crate::table::Catalog;
 use std::cell::{Cell, Ref, RefCell, RefMut};
+use std::future::poll_fn;
+use std::pin::pin;
 use std::rc::Rc;
 
 /// No borrow of a field is held across a wait.
@@ -220,6 +222,19 @@ impl Node {
         };
         self.executor().check_resources(estimate)?;
         self.wait(|| self.claim_space(bytes)).await
+    }
+
+    /// The same for a client's write, which later requests follow. While a full shard reclaims space, they overtake it instead, so that
+    /// reads and deletions continue.
+    pub async fn await_space_in_order(&self, estimate: MemoryEstimate) -> Result<(), Error> {
+        let mut claim = pin!(self.await_space(estimate));
+        poll_fn(|context| {
+            if !self.executor().gate.limits.is_some_and(|limits| limits.is_paused) {
+                self.scheduler.hold_queue();
+            }
+            claim.as_mut().poll(context)
+        })
+        .await
     }
 
     /// One attempt of [`Node::await_space`].

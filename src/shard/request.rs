@@ -236,7 +236,7 @@ async fn run(node: &Rc<Node>, request: Request<'_>, Plan { work, reply }: Plan, 
         // Its plan depends on the current catalog, so it cannot wait.
         Work::Control(_) => node.executor().admit(estimate)?,
         _ => {
-            node.await_space(estimate).await?;
+            node.await_space_in_order(estimate).await?;
             node.executor().admit(estimate)?;
         }
     }

@@ -165,7 +165,11 @@ pub async fn await_witness(node: &Rc<Node>) {
     }
     arrived.set(position + 1);
     if let Witness::Awaited(deadline) = awaited {
-        node.within(deadline.since(now), || witness.get() != awaited).await;
+        let has_replied = || {
+            node.scheduler.hold_queue();
+            witness.get() != awaited
+        };
+        node.within(deadline.since(now), has_replied).await;
     }
     // The first caller is polled before the call that it has spawned, so it is the last to see the reply.
     node.until(|| resumed.get() == position).await;
@@ -335,12 +339,12 @@ mod tests {
             caller.detector.witness.set(Witness::Replied);
         });
         (before..3).for_each(request);
-        node.scheduler.run(&mut tasks);
+        node.run(&mut tasks);
         assert!(order.borrow().is_empty());
         // A fourth one arrives in the step of the reply or the timeout.
         request(3);
         node.scheduler.advance_to(node.scheduler.deadline().unwrap());
-        node.scheduler.run(&mut tasks);
+        node.run(&mut tasks);
         order.take()
     }
 

@@ -397,7 +397,8 @@ impl WriteRows {
 async fn write_locally(node: &Node, mut writes: Vec<Write>) -> Reply<Vec<Result<Box<Written>, Error>>> {
     let rows: Vec<RowId> = writes.iter().map(RowId::of_write).collect();
     let grows = writes.iter().any(grows);
-    node.await_space(MemoryEstimate::of_writes(writes.iter())).await?;
+    node.await_space_in_order(MemoryEstimate::of_writes(writes.iter()))
+        .await?;
     await_release(node, &rows, grows).await;
     admit_writes(node, &rows, grows)?;
     let locked: Vec<bool> = rows.iter().map(|row| node.fence.is_locked(row)).collect();

@@ -3,6 +3,8 @@
 //! Tasks are polled in the order in which they were spawned, until none makes progress. There are no wakers: every wait is a condition. While
 //! the cluster is stalled, no wait ends, and the task whose work has stalled it continues first. So the code between two waits is atomic
 //! even if it [executes](Node::execute) work on stored rows.
+//!
+//! A request may need several tasks, so clients' requests [start one at a time](Node::enqueue), each when no task can continue.
 
 use super::node::Node;
 use super::tracker;
@@ -11,6 +13,7 @@ use crate::error::Error;
 use crate::request::plan::Outcome;
 use crate::time::{Calendar, Span, Time};
 use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -25,6 +28,9 @@ pub struct Scheduler {
     has_progressed: Cell<bool>,
     deadline: Cell<Option<Time>>,
     spawned: RefCell<Vec<Task<'static, ()>>>,
+    /// The requests that have not started, in arrival order.
+    queue: RefCell<VecDeque<Task<'static, ()>>>,
+    is_queue_held: Cell<bool>,
 }
 
 impl Scheduler {
@@ -32,18 +38,24 @@ impl Scheduler {
         self.now.set(self.now.get().max(now));
     }
 
-    pub fn run(&self, tasks: &mut Vec<Task<'static, ()>>) {
+    fn poll_until_idle(&self, tasks: &mut Vec<Task<'static, ()>>) {
         let mut context = Context::from_waker(Waker::noop());
         self.has_progressed.set(true);
         while self.has_progressed.replace(false) {
             self.deadline.set(None);
-            tasks.append(&mut self.take_spawned());
+            self.is_queue_held.set(false);
+            tasks.append(&mut self.spawned.take());
             tasks.retain_mut(|task| task.as_mut().poll(&mut context).is_pending());
         }
     }
 
-    pub fn take_spawned(&self) -> Vec<Task<'static, ()>> {
-        self.spawned.take()
+    /// Keeps queued requests from overtaking a waiting task. Its condition calls this at each poll, so a hold cannot outlast the wait.
+    pub fn hold_queue(&self) {
+        self.is_queue_held.set(true);
+    }
+
+    pub fn drop_unstarted(&self) {
+        drop((self.spawned.take(), self.queue.take()));
     }
 
     pub fn deadline(&self) -> Option<Time> {
@@ -60,12 +72,33 @@ impl Node {
         self.scheduler.calendar.get().date(self.now())
     }
 
+    /// Runs all tasks as far as they can get.
+    pub fn run(&self, tasks: &mut Vec<Task<'static, ()>>) {
+        loop {
+            self.scheduler.poll_until_idle(tasks);
+            let may_start = !self.scheduler.is_queue_held.get() && !self.is_blocked();
+            let Some(request) = self.scheduler.queue.borrow_mut().pop_front_if(|_| may_start) else {
+                return;
+            };
+            tasks.push(request);
+        }
+    }
+
     pub fn spawn(self: &Rc<Self>, task: impl Future<Output = ()> + 'static) {
+        self.scheduler.spawned.borrow_mut().push(self.task_of(task));
+    }
+
+    /// Spawns a client's request once all earlier ones have run as far as they can get.
+    pub fn enqueue(self: &Rc<Self>, request: impl Future<Output = ()> + 'static) {
+        self.scheduler.queue.borrow_mut().push_back(self.task_of(request));
+    }
+
+    fn task_of(self: &Rc<Self>, future: impl Future<Output = ()> + 'static) -> Task<'static, ()> {
         let node = Rc::clone(self);
-        self.scheduler.spawned.borrow_mut().push(Box::pin(async move {
+        Box::pin(async move {
             node.until(|| true).await;
-            task.await;
-        }));
+            future.await;
+        })
     }
 
     /// Waits until `poll` returns a value. It is called whenever anything may have changed.

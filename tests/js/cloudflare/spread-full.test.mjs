@@ -64,3 +64,15 @@ test('a full root deletes the index that fills it', async () => {
   await shop.put([own], { isChanged: true });
   assert.equal((await shop.wait(shop.doc.get({ TableName, Key: { id: own } }))).Item.isChanged, true);
 });
+
+test('reads and deletions continue between the writes that a full shard rejects', async () => {
+  const { shop, own } = await fullShop();
+  const [{ doc }, Key] = [shop, { id: own }];
+  const round = () => [
+    assert.rejects(doc.put({ TableName, Item: { ...Key, data: randomBytes(390_000) } }), FULL),
+    doc.get({ TableName, Key }),
+    doc.delete({ TableName, Key }),
+  ];
+  await shop.wait(Promise.all(range(0, 3).flatMap(round)));
+  assert.equal((await shop.wait(doc.get({ TableName, Key }))).Item, undefined);
+});

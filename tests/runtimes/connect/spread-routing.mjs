@@ -94,6 +94,16 @@ test('a client of the previous release, which sends no hint, reaches every shard
   for (const id of ids) assert.deepEqual((await open().documentClient().get({ TableName: 'KeysS', Key: { id } })).Item, { id });
 });
 
+test('no call overtakes a transaction while its shard loads', async () => {
+  for (const shard of await open().shards()) await assert.rejects(env.SPREAD.getByName(shard.name).reset());
+  const [doc, TableName, Key] = [open().documentClient(), 'KeysS', { id: 'ordered' }];
+  const transact = (version) => doc.transactWrite({ TransactItems: [{ Put: { TableName, Item: { ...Key, version } } }] });
+  const read = async () => (await doc.get({ TableName, Key, ConsistentRead: true })).Item?.version;
+  const put = (version) => doc.put({ TableName, Item: { ...Key, version } });
+  const [, first] = await Promise.all([transact(1), read(), transact(2), put(3)]);
+  assert.deepEqual([first, await read()], [1, 3]);
+});
+
 test('after destroy(), the old map leads to the new database', async () => {
   const Keys = [...'abcdefgh'].map((id) => ({ id: { S: id } }));
   await env.SPREAD.getByName(name).destroy();
