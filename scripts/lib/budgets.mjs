@@ -5,18 +5,21 @@ import { resolve } from 'node:path';
 import { root } from './paths.mjs';
 import { SIMULATED } from './test-schedule.mjs';
 
-/** In CPU minutes of a cold run. Exceeding one fails nothing, but a change that does so makes room in its group. */
+/**
+ * In CPU minutes of a cold run. Together they keep it under an hour on two cores. Exceeding one fails nothing, but a change that does so
+ * makes room in its group.
+ */
 export const BUDGETS = {
-  node: { title: 'Node tests', minutes: 15 },
-  compile: { title: 'Other Rust compilations, lint', minutes: 16 },
-  browsers: { title: 'Suites in browsers', minutes: 7 },
-  models: { title: 'Models', minutes: 8 },
-  console: { title: 'Console', minutes: 8 },
+  node: { title: 'Node tests', minutes: 18 },
+  compile: { title: 'Other Rust compilations, lint', minutes: 20 },
+  browsers: { title: 'Suites in browsers', minutes: 11 },
+  models: { title: 'Models', minutes: 7 },
+  console: { title: 'Console', minutes: 9 },
   tools: { title: 'Packaging, site, Python, libraries', minutes: 8 },
-  hosts: { title: 'workerd, Deno, Bun, servers', minutes: 5 },
-  release: { title: 'Release modules and package', minutes: 10 },
-  native: { title: 'Native tests and simulators', minutes: 3 },
-  setup: { title: 'Set-up', minutes: 5 },
+  hosts: { title: 'workerd, Deno, Bun, servers', minutes: 12 },
+  release: { title: 'Release modules and package', minutes: 11 },
+  native: { title: 'Native tests and simulators', minutes: 5 },
+  setup: { title: 'Set-up', minutes: 12 },
 };
 
 /** The group of a Node test file. */
