@@ -5,6 +5,7 @@ import { isCore, isPageBuild } from '../../base/edition.js';
 import { delay } from '../../base/host-timers.js';
 import { isFull, StorageError } from '../../base/storage-error.js';
 import type { EncodedRequest, StorageState } from '../../database/engine/backend.js';
+import type { Session } from '../../database/engine/session.js';
 import type { ResponseKind, SessionHooks, SessionPersistence } from '../../database/engine/session-persistence.js';
 import type { SupersededError } from '../../database/engine/superseded-error.js';
 import type { LiveQuery, Task } from '../../database/engine/switching-backend.js';
@@ -166,6 +167,9 @@ export class FailoverBackend extends RemoteBackend {
   #retired: Promise<void> | undefined;
   /** Set if acknowledged writes were lost in a failover, until `flush()` or `close()` has reported it. */
   #loss: StorageError | undefined;
+  #isServingFollower = false;
+  /** The tasks of followers, with the session that they were sent to. */
+  readonly #followerTasks = new WeakMap<Task, Session | undefined>();
 
   /** The database, while this tab is the leader. */
   get local(): FencedDatabase | undefined {
@@ -241,7 +245,23 @@ export class FailoverBackend extends RemoteBackend {
     return this.#retrying;
   }
 
+  /**
+   * Calls a follower's control method, whose task ends with this term. The follower resends it to the next leader, where a second copy
+   * could arrive after its later calls, and undo them.
+   */
+  serveFollower(invoke: () => unknown): unknown {
+    this.#isServingFollower = true;
+    try {
+      return invoke();
+    } finally {
+      this.#isServingFollower = false;
+    }
+  }
+
   protected override dispatch(task: Task): void {
+    if (this.#isServingFollower && task.kind === 'control') this.#followerTasks.set(task, this.session);
+    // The method may cause calls of this tab's own.
+    this.#isServingFollower = false;
     const retried = this.whenRetried(task.kind === 'request' ? task.request : undefined);
     if (retried === undefined) return void this.#run(task);
     let isCancelled = false;
@@ -251,6 +271,10 @@ export class FailoverBackend extends RemoteBackend {
 
   #run(task: Task): void {
     const { session, local } = this;
+    if (this.#followerTasks.has(task) && this.#followerTasks.get(task) !== session) {
+      task.pending.reject(new StorageError('taken', TAKEN));
+      return;
+    }
     if (session === undefined) {
       super.dispatch(task);
       return;
@@ -279,11 +303,12 @@ export class FailoverBackend extends RemoteBackend {
   }
 
   override async flush(): Promise<void> {
+    const [isForFollower, session] = [this.#isServingFollower, this.session];
     try {
       await super.flush();
     } finally {
-      // A flush that reaches the next leader has waited for the end of this tab's term.
-      this.#reportLoss();
+      // A flush that reaches the next leader has waited for the end of this tab's term. A follower gets no response after that.
+      if (!isForFollower || this.session === session) this.#reportLoss();
     }
   }
 

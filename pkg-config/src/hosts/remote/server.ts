@@ -61,6 +61,8 @@ export interface ServerOptions {
   isClosing?(): boolean;
   /** Called before each message is handled. It returns what the message has to wait for, and may end the server. */
   whenReady?(request: Message<'request'> | undefined): Promise<void> | undefined;
+  /** Wraps each call of a control method. */
+  runControl?(invoke: () => unknown): unknown;
   /** If set, the worker's page reports when it is frozen. */
   readonly setFrozen?: ((isFrozen: boolean) => void) | undefined;
   readonly restartable?: Restartable | undefined;
@@ -266,9 +268,10 @@ export class DatabaseServer {
 
   async #control({ number, name, args }: Message<'control'>): Promise<void> {
     const { backend, controls } = this.#served;
-    const { owner } = this.#options;
+    const { owner, runControl } = this.#options;
     const onFault = (value: string): void => this.#transport.batch({ kind: 'update', owner, number, value });
-    const value = await invokeControl(controls, name, name === 'cluster.shake' ? [{ ...(args[0] as object), onFault }] : args);
+    const invoke = () => invokeControl(controls, name, name === 'cluster.shake' ? [{ ...(args[0] as object), onFault }] : args);
+    const value = await (runControl ? runControl(invoke) : invoke());
     this.#sendStatus(() => ({ ...this.#description(name.startsWith('cluster.')), feeds: backend.feeds() }));
     this.#transport.batch({ kind: 'result', owner, number, value });
   }

@@ -724,6 +724,7 @@ export class Tab {
         if (this.#isPageFrozen) this.#dropFollowers();
         return this.backend.whenRetried(request);
       },
+      runControl: (invoke) => this.backend.serveFollower(invoke),
       onEnd,
     });
     this.#followers.set(from, follower);
