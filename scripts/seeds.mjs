@@ -94,7 +94,8 @@ function printResults(results) {
     console.log(`${mark} ${workload.name.padEnd(width)} ${seeds} ${seconds(spentMs).padStart(12)}`);
   }
   const failures = results.flatMap((result) => result.failures);
-  if (failures.length > 0) console.log(`\nTo repeat each failure:\n${failures.join('\n')}`);
+  if (failures.length > 0)
+    console.log(`\nTo repeat each failure (after an edit, run \`npm run build\` first):\n${failures.join('\n')}`);
   console.log(`\n${seedCount(results.reduce((sum, { count }) => sum + count, 0))} run, ${failures.length} failed`);
 }
 
@@ -124,7 +125,7 @@ await main(async () => {
   const inherited = Object.entries(process.env).filter(([name]) => !SELECTORS.test(name));
   const env = { ...Object.fromEntries(inherited), TMPDIR, TEST_SHARED: TMPDIR, NODE_EXTRA_CA_CERTS: undefined };
 
-  say(`Running ${workloads.length} workloads for ${values.minutes} min, with the seeds of ${commit.slice(0, 8)}`);
+  say(`Running the seeds of ${commit.slice(0, 8)} for ${values.minutes} min`);
   const results = await searchSeeds({
     workloads,
     commit,
@@ -133,5 +134,7 @@ await main(async () => {
     runBatch: batchRunner(executables, env),
   });
   printResults(results);
-  return results.some(({ failures }) => failures.length > 0) || results.every(({ count }) => count === 0) ? 1 : 0;
+  if (results.some(({ failures }) => failures.length > 0)) return 1;
+  if (results.every(({ count }) => count === 0)) throw new StepFailed('No seed has ended in time.', 'raise --minutes.');
+  return 0;
 });

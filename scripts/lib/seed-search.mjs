@@ -20,7 +20,8 @@ const countFor = ({ last }, ms) => (last === undefined ? 1 : Math.floor((ms * la
 
 /**
  * `runBatch(workload, first, count, msLeft)` returns `{ failures, isComplete }`, and must do so within `msLeft`. A failure is the command
- * that repeats it. Returns `{ workload, first, count, spentMs, failures }` for each workload, where `count` omits incomplete batches.
+ * that repeats it. Returns `{ workload, first, count, spentMs, failures }` for each workload, where `count` has only the failed seeds of an
+ * incomplete batch.
  */
 export async function searchSeeds({ workloads, commit, durationMs, cores, runBatch, now = () => performance.now() }) {
   const deadline = now() + durationMs;
@@ -48,7 +49,7 @@ export async function searchSeeds({ workloads, commit, durationMs, cores, runBat
     state.last = { count, ms: now() - start };
     state.spentMs += state.last.ms;
     state.failures.push(...failures);
-    if (isComplete) state.count += count;
+    state.count += isComplete ? count : failures.length;
     return true;
   }
 

@@ -50,6 +50,12 @@ test('seeds that the deadline interrupts are not counted', async () => {
   assert.deepEqual([results[0].count, clock], [0, MINUTE_MS]);
 });
 
+test('a seed that has failed before the deadline is counted', async () => {
+  const failing = firstSeed('abc', 'endless');
+  const { results } = await search([{ name: 'endless', seedMs: Number.POSITIVE_INFINITY, failing }], MINUTE_MS);
+  assert.deepEqual([results[0].count, results[0].failures], [1, [failing]]);
+});
+
 test('one cheap seed does not lead to a large batch', async () => {
   let clock = 0;
   const counts = [];
