@@ -46,6 +46,20 @@ async function openAll(seed, count, options, behaviour) {
   return { browser, pages };
 }
 
+test("a follower's close() completes its flush, also if the leader is frozen or has ended", async () => {
+  for (const fault of [undefined, 'freeze', 'kill']) {
+    const { browser, pages } = await openAll(1, 2, { durability: 'relaxed' });
+    const [leader, { tab, db, add }] = pages;
+    await browser.until(add('n'));
+    if (fault) leader.tab[fault]();
+    await browser.until(tab.run(() => Promise.all([db.flush(), db.close()])));
+    if (!fault) leader.tab.kill();
+    const next = await browser.until(open(browser.tab('next')));
+    // A failover may lose the relaxed write before the flush.
+    assert.ok((fault ? [1, 2] : [2]).includes(await browser.until(next.add('n'))));
+  }
+});
+
 test('a tab that cannot open the database leaves it to the next one, and goes on as its guest', async () => {
   const { browser, pages } = await openAll(1, 3);
   const [first, second, third] = pages;

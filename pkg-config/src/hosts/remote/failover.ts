@@ -167,6 +167,7 @@ export class FailoverBackend extends RemoteBackend {
   #retired: Promise<void> | undefined;
   /** Set if acknowledged writes were lost in a failover, until `flush()` or `close()` has reported it. */
   #loss: StorageError | undefined;
+  readonly #flushes = new Set<Promise<void>>();
   #isServingFollower = false;
   /** The tasks of followers, with the session that they were sent to. */
   readonly #followerTasks = new WeakMap<Task, Session | undefined>();
@@ -304,12 +305,21 @@ export class FailoverBackend extends RemoteBackend {
 
   override async flush(): Promise<void> {
     const [isForFollower, session] = [this.#isServingFollower, this.session];
+    const flush = super.flush();
+    this.#flushes.add(flush);
     try {
-      await super.flush();
+      await flush;
     } finally {
+      this.#flushes.delete(flush);
       // A flush that reaches the next leader has waited for the end of this tab's term. A follower gets no response after that.
       if (!isForFollower || this.session === session) this.#reportLoss();
     }
+  }
+
+  /** A follower completes its flushes, as the leader's session does. */
+  override async drain(mayWait: boolean): Promise<void> {
+    await super.drain(mayWait);
+    if (mayWait && this.session === undefined) await Promise.allSettled(this.#flushes);
   }
 
   #reportLoss(): void {
