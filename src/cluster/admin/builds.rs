@@ -40,12 +40,16 @@ pub(super) struct Building {
 
 /// The incomplete backfills of a table, each with its tree; `None` for the rows, which come first.
 fn builds(table: &Rc<Table>, runtime: &Runtime) -> Vec<(Option<Derived>, Rc<Build>)> {
-    let Some(base) = runtime.base(table.id).filter(|base| !base.is_empty()) else {
+    let Some(base) = runtime.base(table.id) else {
         return Vec::new();
     };
     let derived = Derivation::all(table).filter_map(|derivation| {
-        let build = base.derived(&derivation).build()?;
-        Some((Some(derivation.tree), build))
+        // A merge can empty the table during a backfill, which must still end: a TTL sweep stays due until then.
+        let tree = match base.is_empty() {
+            true => base.known(&derivation)?,
+            false => base.derived(&derivation),
+        };
+        Some((Some(derivation.tree), tree.build()?))
     });
     base.build()
         .map(|build| (None, build))

@@ -393,3 +393,23 @@ test('items that were stored before TTL was enabled expire across evictions, and
   assert.equal(object.hasNearAlarm, false);
   assert.equal(await count(object), 0);
 });
+
+for (const merge of ['a cleanup', 'compact()']) {
+  test(`the alarms end if ${merge} empties a table during the backfill of its TTL index`, async () => {
+    const { BillingMode, AttributeDefinitions, KeySchema } = template;
+    const object = objectOf({ template: { TableName, BillingMode, AttributeDefinitions, KeySchema } });
+    // An eviction between two alarms would end them too.
+    object.idleMs = 140_000;
+    await put(object, { id: 1 });
+    await object.request(async ({ instance: { db, doc } }) => {
+      await db.compact();
+      await doc.delete({ TableName, Key: { id: 1 } });
+      await db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ttl' } });
+    });
+    await object.advance(10 * MINUTE_MS);
+    if (merge === 'compact()') await object.request(({ instance }) => instance.db.compact());
+    await object.advance(DAY_MS);
+    assert.equal(object.hasNearAlarm, false);
+    assert.ok(object.alarmRuns <= 10, `${object.alarmRuns} alarms`);
+  });
+}
