@@ -10,6 +10,8 @@ import { administer, clientOf, STEPS } from '../steps.mjs';
 
 const ROLLED_BACK = 'rolled back';
 
+const isServing = ({ instance }) => instance?.host?.instance.database.backend.session?.engine.routingVersion() !== 0;
+
 export default class Spread extends ObjectDeployment {
   static seeds = scaled([7, 9], 10);
   /** They lose stream records if a table is ACTIVE before all shards have its change. */
@@ -165,13 +167,17 @@ export default class Spread extends ObjectDeployment {
     this.#isRolledBack = false;
   }
 
-  /** The root is reset as soon as it has called a shard, and its alarm has to finish the work through further faults. */
+  /**
+   * The root is reset at the first call after it has stopped serving, and its alarm has to finish the work through further faults. A root
+   * that wakes may call its witness earlier, when `destroy()` has not begun.
+   */
   async destroy() {
     const { faults, root } = this;
     await this.quiesce();
+    const isSplit = this.namespace.stored.length > 1;
     let isInterrupted = false;
     const interrupt = () => {
-      if (isInterrupted) return;
+      if (isInterrupted || isServing(root)) return;
       isInterrupted = true;
       faults.add(faults.resets());
       faults.add(faults.lossyNetwork());
@@ -180,5 +186,6 @@ export default class Spread extends ObjectDeployment {
     };
     faults.add({ call: interrupt });
     await super.destroy().catch(({ message }) => this.world.check(isInterrupted, `destroy() failed: ${message}`));
+    this.world.check(isInterrupted || !isSplit, 'the root has called no shard since it stopped serving');
   }
 }
