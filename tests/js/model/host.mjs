@@ -6,6 +6,7 @@ import { generator } from '../support/random.mjs';
 const START_MS = Date.UTC(2030, 0, 1);
 /** The rest of a longer array stays as it is. A space reserve asks for megabytes, and no simulated storage compresses them. */
 const RANDOM_BYTES_MAX = 256;
+const UUID_PATTERN = 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx';
 
 /** Resolves when no microtask is left. */
 const idle = () => new Promise((resolve) => setImmediate(resolve));
@@ -26,6 +27,7 @@ class Host {
   /** Pending timers, the latest first. */
   #timers = [];
   #random = generator(0);
+  #uuids = generator(0);
 
   install() {
     globalThis.setTimeout = (call, ms) => this.schedule(call, ms >= 1 ? ms : 1);
@@ -42,6 +44,8 @@ class Host {
       for (let at = 0; at < drawn; at += 1) bytes[at] = this.#random.below(256);
       return array;
     };
+    // A transaction's token selects the shard that coordinates it.
+    crypto.randomUUID = () => UUID_PATTERN.replaceAll('x', () => this.#uuids.below(16).toString(16));
   }
 
   /** For a bundle, which patches.mjs does not change: time would jump to the next timer whenever a checkpoint or merge yields. */
@@ -56,6 +60,7 @@ class Host {
     this.#overlaps = [];
     this.#timers = [];
     this.#random = generator(~seed);
+    this.#uuids = generator(seed);
   }
 
   /** See `Deployment.scheduler`. */

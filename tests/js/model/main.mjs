@@ -5,7 +5,7 @@ import { scaled } from '../../support/scale.mjs';
 import { PERIODIC_FEATURES, SCENARIOS } from './config.mjs';
 import { host } from './host.mjs';
 import { imports, installPatches } from './patches.mjs';
-import { countOvertaking, runSeed } from './run.mjs';
+import { observeSessions, runSeed } from './run.mjs';
 import { checkCoverage, checkSeeds, isQuick, mainSeeds, name, runModel, seeds, selection } from './runner.mjs';
 
 const { MODEL_BUILD } = process.env;
@@ -21,7 +21,7 @@ const patchErrors = installPatches(canaries, MODEL_BUILD, name === 'sliced');
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);
 await host.until(Deployment.load());
 for (const module of imports) await module;
-await host.until(countOvertaking(Deployment.entry));
+await host.until(observeSessions(Deployment.entry));
 
 async function checkWorkloads() {
   if (!selection.with?.includes('callOrder')) {

@@ -30,19 +30,34 @@ const TIMEOUT_MS = 10 * 60_000;
 /** The world of the seed that is running. */
 let current;
 
+/** Adds checks to all sessions. */
+export async function observeSessions({ Snowglobe }) {
+  const db = await Snowglobe.open({ storage: 'memory' });
+  const prototype = Object.getPrototypeOf(db.session);
+  await db.close();
+  countOvertaking(prototype);
+  rejectFreedRegisters(prototype);
+}
+
 /**
  * Counts the requests that an engine completes before an earlier one although it simulates no latency. A region that stalls as a whole never
  * does that. The order of the responses would not show it, because they also wait for commits and ownership checks.
  */
-export async function countOvertaking({ Snowglobe }) {
-  const db = await Snowglobe.open({ storage: 'memory' });
-  const prototype = Object.getPrototypeOf(db.session);
+function countOvertaking(prototype) {
   const { complete } = prototype;
   prototype.complete = function () {
     if (current.has.callOrder && [...this.waiting.keys()].indexOf(this.ticket) > 0) current.count('overtaking requests');
     complete.call(this);
   };
-  await db.close();
+}
+
+/** Freed memory holds whatever other engines have left there, so a run that reads it cannot be repeated. */
+function rejectFreedRegisters(prototype) {
+  const { register } = prototype;
+  prototype.register = function (word) {
+    if (this.engine.__wbg_ptr === 0) current.report(`register ${word} of a freed engine was read`, new Error('read here'));
+    return register.call(this, word);
+  };
 }
 
 /** Returns `{ failure, config, trace, coverage }`. `failure` is undefined if all checks held. */

@@ -118,6 +118,9 @@ export class Session extends Backend implements EncodedResponse {
   /** The storage's fault when it last settled. */
   private fault: string | undefined;
   private jobs = 0;
+  /** The last values of {@link recordCount} and {@link eventCount}. */
+  private records = 0;
+  private events = 0;
   /** Set if the engine has stored rows. */
   readonly loader: Loader | undefined;
   private defersLoads = false;
@@ -227,12 +230,16 @@ export class Session extends Backend implements EncodedResponse {
     return this.register(Register.Status);
   }
 
+  // The watchers of a superseded session read these when its engine may be freed already.
+
   get recordCount(): number {
-    return this.register(Register.Recorded);
+    if (!this.isSuperseded) this.records = this.register(Register.Recorded);
+    return this.records;
   }
 
   get eventCount(): number {
-    return this.register(Register.Noted);
+    if (!this.isSuperseded) this.events = this.register(Register.Noted);
+    return this.events;
   }
 
   get hasShardWork(): boolean {

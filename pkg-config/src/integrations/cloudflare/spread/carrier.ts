@@ -117,7 +117,8 @@ export class Carrier {
 
   /** Runs after each call of the engine, and so before the journal write that the alarm must cover. */
   #noticeChange(): void {
-    const { hasShardWork } = this.session;
+    // An evicted engine has no registers to read.
+    const hasShardWork = this.session.isSuperseded || this.session.hasShardWork;
     if (!hasShardWork && !this.#hadWork) return;
     this.#hadWork = hasShardWork;
     if (this.session.isOpen) {
