@@ -6,7 +6,7 @@
 //! | Module | Responsibility |
 //! |---|---|
 //! | `map`, `state`, `fence` | ranges and routes; the stored protocol state; locks and holds |
-//! | `node`, `task` | the state that tasks share, and their scheduler |
+//! | `node`, `task`, `queue` | the state that tasks share; their scheduler; the order of clients' requests |
 //! | `message`, `relay`, `retry` | RPCs between shards, the encoding of errors, and retries |
 //! | `request` | routes a request to its lead, which divides it |
 //! | `rows`, `walk`, `transaction`, `streams` | items and batches; Query and Scan; transactions; the Streams API |
@@ -33,6 +33,7 @@ mod message;
 mod node;
 mod outbox;
 mod publication;
+mod queue;
 mod relay;
 mod report;
 mod request;
@@ -264,10 +265,11 @@ impl Shard {
         input: Input<'_>,
     ) -> CallResult {
         let node = Rc::clone(&self.node);
+        let mut owned = None;
         let (is_write, response): (bool, Task<'static, Result<Vec<u8>, Error>>) = match input {
             Input::Request(request) => (
                 !request.operation.is_read(),
-                Box::pin(request::serve(node, OwnedRequest::new(request))),
+                Box::pin(request::serve(node, owned.insert(OwnedRequest::new(request)).clone())),
             ),
             Input::Message(bytes) => (true, Box::pin(message::receive(node, bytes))),
             Input::ListShards => (false, Box::pin(report::list_shards(node))),
@@ -297,7 +299,7 @@ impl Shard {
         if matches!(input, Input::Message(_)) {
             self.node.spawn(task);
         } else {
-            self.node.enqueue(task);
+            self.node.enqueue(task, owned);
         }
         self.run(executor, live, now);
         executor.pending.receipts.resume(ticket);

@@ -8,6 +8,7 @@ use super::message::{Fault, Mailbox};
 use super::outbox::Outbox;
 use super::report::LastCounts;
 use super::rollback::Detector;
+use super::rows::RowId;
 use super::split::{Load, Splitter};
 use super::state::{Meta, Role, Section, ShardState};
 use super::task::Scheduler;
@@ -224,17 +225,21 @@ impl Node {
         self.wait(|| self.claim_space(bytes)).await
     }
 
-    /// The same for a client's write, which later requests follow. While a full shard reclaims space, they overtake it instead, so that
-    /// reads and deletions continue.
-    pub async fn await_space_in_order(&self, estimate: MemoryEstimate) -> Result<(), Error> {
+    /// The same for a client's write of `rows`, which later requests follow. While a full shard reclaims space, only those that depend on
+    /// the rows do, so that other reads and deletions continue.
+    pub async fn await_space_in_order(
+        &self,
+        estimate: MemoryEstimate,
+        rows: &dyn Fn() -> Vec<RowId>,
+    ) -> Result<(), Error> {
         let mut claim = pin!(self.await_space(estimate));
-        poll_fn(|context| {
+        let in_order = poll_fn(|context| {
             if !self.executor().gate.limits.is_some_and(|limits| limits.is_paused) {
                 self.scheduler.hold_queue();
             }
             claim.as_mut().poll(context)
-        })
-        .await
+        });
+        self.holding(rows, in_order).await
     }
 
     /// One attempt of [`Node::await_space`].

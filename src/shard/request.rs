@@ -4,6 +4,7 @@ use super::map::{ROOT, ShardNumber};
 use super::message::{Fault, Reply};
 use super::node::Node;
 use super::retry::{Retry, at_most_once};
+use super::rows::RowId;
 use super::state::Role;
 use super::{control, publication, rollback, rows, streams, support, transaction, walk};
 use crate::error::Error;
@@ -236,7 +237,8 @@ async fn run(node: &Rc<Node>, request: Request<'_>, Plan { work, reply }: Plan, 
         // Its plan depends on the current catalog, so it cannot wait.
         Work::Control(_) => node.executor().admit(estimate)?,
         _ => {
-            node.await_space_in_order(estimate).await?;
+            node.await_space_in_order(estimate, &|| RowId::written_by(&work))
+                .await?;
             node.executor().admit(estimate)?;
         }
     }

@@ -51,6 +51,12 @@ impl RowId {
         RowId::new(write.table.id, write.key.bytes.as_bytes())
     }
 
+    pub(super) fn written_by(work: &Work) -> Vec<Self> {
+        let mut rows = Vec::new();
+        work.for_each_write(&mut |write| rows.push(RowId::of_write(write)));
+        rows
+    }
+
     /// Its partition hash.
     pub fn hash(&self) -> u64 {
         hash_of(&self.key).map_or(0, |hash| hash.0)
@@ -397,7 +403,7 @@ impl WriteRows {
 async fn write_locally(node: &Node, mut writes: Vec<Write>) -> Reply<Vec<Result<Box<Written>, Error>>> {
     let rows: Vec<RowId> = writes.iter().map(RowId::of_write).collect();
     let grows = writes.iter().any(grows);
-    node.await_space_in_order(MemoryEstimate::of_writes(writes.iter()))
+    node.await_space_in_order(MemoryEstimate::of_writes(writes.iter()), &|| rows.clone())
         .await?;
     await_release(node, &rows, grows).await;
     admit_writes(node, &rows, grows)?;
@@ -456,19 +462,25 @@ async fn write_remotely(
 /// BatchWriteItem, and BatchExecuteStatement of writes. The rows of a shard that does not respond are unprocessed.
 ///
 /// Each row is copied for messages, for the journal and for every index. So a large batch is written in slices, each after the last one has
-/// been stored and the outbox has room.
+/// been stored and the outbox has room. Later requests for the rows of the remaining slices wait.
 pub async fn batch_write(node: &Rc<Node>, mut writes: &[Write]) -> Reply<Outcome> {
     let (mut results, started) = (Vec::new(), node.now());
     loop {
         let (slice, rest) = writes.split_at(slice_length(writes));
-        results.extend(write_slice(node, slice).await);
+        let write_and_store = async {
+            results.extend(write_slice(node, slice).await);
+            if !rest.is_empty() {
+                node.flush().await;
+                node.within(LOCK_TIMEOUT, || node.outbox.borrow().has_room_for_bulk())
+                    .await;
+            }
+        };
+        node.holding(|| rest.iter().map(RowId::of_write).collect(), write_and_store)
+            .await;
         writes = rest;
         if writes.is_empty() {
             return Ok(Outcome::BatchWrote(results));
         }
-        node.flush().await;
-        node.within(LOCK_TIMEOUT, || node.outbox.borrow().has_room_for_bulk())
-            .await;
         if node.now() >= started + REQUEST_TIMEOUT {
             results.extend(writes.iter().map(|_| Err(throttled())));
             return Ok(Outcome::BatchWrote(results));

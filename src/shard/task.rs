@@ -7,13 +7,14 @@
 //! A request may need several tasks, so clients' requests [start one at a time](Node::enqueue), each when no task can continue.
 
 use super::node::Node;
+use super::queue::Queue;
 use super::tracker;
 use crate::cluster::{Cluster, Ticket};
 use crate::error::Error;
+use crate::executor::OwnedRequest;
 use crate::request::plan::Outcome;
 use crate::time::{Calendar, Span, Time};
 use std::cell::{Cell, RefCell};
-use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -28,9 +29,7 @@ pub struct Scheduler {
     has_progressed: Cell<bool>,
     deadline: Cell<Option<Time>>,
     spawned: RefCell<Vec<Task<'static, ()>>>,
-    /// The requests that have not started, in arrival order.
-    queue: RefCell<VecDeque<Task<'static, ()>>>,
-    is_queue_held: Cell<bool>,
+    pub queue: RefCell<Queue>,
 }
 
 impl Scheduler {
@@ -43,15 +42,15 @@ impl Scheduler {
         self.has_progressed.set(true);
         while self.has_progressed.replace(false) {
             self.deadline.set(None);
-            self.is_queue_held.set(false);
+            self.queue.borrow_mut().release_holds();
             tasks.append(&mut self.spawned.take());
             tasks.retain_mut(|task| task.as_mut().poll(&mut context).is_pending());
         }
     }
 
-    /// Keeps queued requests from overtaking a waiting task. Its condition calls this at each poll, so a hold cannot outlast the wait.
+    /// Keeps queued requests from overtaking a waiting task. Its condition calls this at each poll.
     pub fn hold_queue(&self) {
-        self.is_queue_held.set(true);
+        self.queue.borrow_mut().hold();
     }
 
     pub fn drop_unstarted(&self) {
@@ -76,8 +75,10 @@ impl Node {
     pub fn run(&self, tasks: &mut Vec<Task<'static, ()>>) {
         loop {
             self.scheduler.poll_until_idle(tasks);
-            let may_start = !self.scheduler.is_queue_held.get() && !self.is_blocked();
-            let Some(request) = self.scheduler.queue.borrow_mut().pop_front_if(|_| may_start) else {
+            if self.is_blocked() {
+                return;
+            }
+            let Some(request) = self.scheduler.queue.borrow_mut().pop(self) else {
                 return;
             };
             tasks.push(request);
@@ -89,8 +90,8 @@ impl Node {
     }
 
     /// Spawns a client's request once all earlier ones have run as far as they can get.
-    pub fn enqueue(self: &Rc<Self>, request: impl Future<Output = ()> + 'static) {
-        self.scheduler.queue.borrow_mut().push_back(self.task_of(request));
+    pub fn enqueue(self: &Rc<Self>, task: impl Future<Output = ()> + 'static, request: Option<OwnedRequest>) {
+        self.scheduler.queue.borrow_mut().push(self.task_of(task), request);
     }
 
     fn task_of(self: &Rc<Self>, future: impl Future<Output = ()> + 'static) -> Task<'static, ()> {

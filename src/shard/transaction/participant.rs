@@ -151,7 +151,7 @@ impl Prepare {
             true => MemoryEstimate::Grow(rows.len() * rows::ROW_OVERHEAD_BYTES),
             false => MemoryEstimate::Delete,
         };
-        node.await_space_in_order(estimate).await?;
+        node.await_space_in_order(estimate, &|| rows.clone()).await?;
         if nonce(node, id).is_some() {
             return Err(Fault::Busy);
         }
