@@ -50,7 +50,7 @@ export class JointInstance {
         this.#callers.delete(caller);
         this.isClosed = this.#callers.size === 0;
         // A flush fails if the database was deleted. Each write reports its own failure.
-        await (this.isClosed ? db.close() : opened.backend.flush().catch(() => {})).finally(() => handlers.clear());
+        await (this.isClosed ? db.close() : opened.backend.flush(true).catch(() => {})).finally(() => handlers.clear());
       },
     };
   }
@@ -74,9 +74,9 @@ function closableBackend(backend: Backend): Backend {
       if (name !== 'database.position') check();
       return backend.control(name, ...rest);
     },
-    async flush() {
+    async flush(isInternal) {
       check();
-      await backend.flush();
+      await backend.flush(isInternal);
     },
     subscribe: (...query) => queries.add(backend.subscribe(...query)),
     // The opening has configured the sessions.

@@ -46,23 +46,41 @@ test('a former leader does not undo a later change of the key', async () => {
   }
 });
 
+/** Returns with the leader frozen, and its last relaxed write not stored. */
+async function freezeAfterWrite(seed) {
+  const { browser, former, follower } = await openTabs(seed, { durability: 'relaxed' });
+  await former.run(() => former.db.flush());
+  await browser.pass(1_000);
+  const lost = former.tab.run(() => former.db.documentClient().put({ TableName, Item: { id: 'lost' } }));
+  // Enough for an ownership check, and less than the delay after which relaxed writes are stored.
+  await browser.pass(50);
+  await lost;
+  former.tab.freeze();
+  return { browser, former, follower };
+}
+
+const assertReportsLoss = ({ db, run }) =>
+  assert.rejects(
+    run(() => db.flush()),
+    { name: 'StorageError', reason: 'taken' },
+  );
+
 test("a follower's flush does not hide the loss of a former leader's relaxed writes", async () => {
   for (const seed of SEEDS) {
-    const { browser, former, follower } = await openTabs(seed, { durability: 'relaxed' });
-    await former.run(() => former.db.flush());
-    await browser.pass(1_000);
-    const lost = former.tab.run(() => former.db.documentClient().put({ TableName, Item: { id: 'lost' } }));
-    // Enough for an ownership check, and less than the delay after which relaxed writes are stored.
-    await browser.pass(50);
-    await lost;
-    former.tab.freeze();
+    const { browser, former, follower } = await freezeAfterWrite(seed);
     await follower.run(() => follower.db.flush());
     assert.equal((await follower.run(() => follower.db.scan({ TableName }))).Count, 0);
     former.tab.thaw();
     await browser.pass(10_000);
-    await assert.rejects(
-      former.run(() => former.db.flush()),
-      { name: 'StorageError', reason: 'taken' },
-    );
+    await assertReportsLoss(former);
   }
+});
+
+test('storing a change of a named subscription does not hide that loss', async () => {
+  const { browser, former, follower } = await freezeAfterWrite(0);
+  assert.equal((await follower.run(() => follower.db.scan({ TableName }))).Count, 0);
+  former.tab.thaw();
+  await browser.pass(10_000);
+  assert.equal(await former.run(() => former.db.streams.removeSubscription(TableName, 'audit')), false);
+  await assertReportsLoss(former);
 });

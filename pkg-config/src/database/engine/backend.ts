@@ -209,8 +209,8 @@ export abstract class Backend {
   abstract readonly recordCount: number;
   abstract readonly eventCount: number;
 
-  /** Resolves when every acknowledged write is stored. */
-  abstract flush(): Promise<void>;
+  /** Resolves when every acknowledged write is stored. If it `isInternal`, it leaves the report of lost writes to the application's next flush. */
+  abstract flush(isInternal?: boolean): Promise<void>;
 
   /** Rejects new requests, and waits for those in flight. Without `mayWait` they fail instead: a clock function may stand still forever. */
   abstract drain(mayWait: boolean): Promise<void>;

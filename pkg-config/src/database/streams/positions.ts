@@ -46,7 +46,7 @@ export class Positions {
   /** The same, and resolves once its effect is stored. */
   async runStored(command: PositionCommand): Promise<string[]> {
     const result = await this.run(command);
-    await this.backend.flush();
+    await this.backend.flush(true);
     return result;
   }
 
@@ -55,7 +55,7 @@ export class Positions {
     if (command.action === 'remove') return this.runStored(command);
     const result = await this.run(command);
     if (command.action === 'list') return result;
-    await this.backend.flush().catch((error) => {
+    await this.backend.flush(true).catch((error) => {
       // A failing storage must not end the subscription. The position is stored when the storage recovers.
       if (!this.backend.isOpen) throw error;
     });

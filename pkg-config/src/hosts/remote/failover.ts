@@ -303,7 +303,7 @@ export class FailoverBackend extends RemoteBackend {
     else this.subscribeOn(session, query);
   }
 
-  override async flush(): Promise<void> {
+  override async flush(isInternal = false): Promise<void> {
     const [isForFollower, session] = [this.#isServingFollower, this.session];
     const flush = super.flush();
     this.#flushes.add(flush);
@@ -312,7 +312,7 @@ export class FailoverBackend extends RemoteBackend {
     } finally {
       this.#flushes.delete(flush);
       // A flush that reaches the next leader has waited for the end of this tab's term. A follower gets no response after that.
-      if (!isForFollower || this.session === session) this.#reportLoss();
+      if (!isInternal && (!isForFollower || this.session === session)) this.#reportLoss();
     }
   }
 
