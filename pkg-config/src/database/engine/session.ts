@@ -230,20 +230,23 @@ export class Session extends Backend implements EncodedResponse {
     return this.register(Register.Status);
   }
 
-  // The watchers of a superseded session read these when its engine may be freed already.
+  /** The memory budget frees an engine without notice, and watchers may read the following registers afterwards. */
+  private get isFreed(): boolean {
+    return (this.engine as { readonly __wbg_ptr?: number }).__wbg_ptr === 0;
+  }
 
   get recordCount(): number {
-    if (!this.isSuperseded) this.records = this.register(Register.Recorded);
+    if (!this.isFreed) this.records = this.register(Register.Recorded);
     return this.records;
   }
 
   get eventCount(): number {
-    if (!this.isSuperseded) this.events = this.register(Register.Noted);
+    if (!this.isFreed) this.events = this.register(Register.Noted);
     return this.events;
   }
 
   get hasShardWork(): boolean {
-    return (this.register(Register.Timed) & Flag.Shard) !== 0;
+    return !this.isFreed && (this.register(Register.Timed) & Flag.Shard) !== 0;
   }
 
   /** Decodes the last response, which is an error. */

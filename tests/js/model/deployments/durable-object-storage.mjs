@@ -20,6 +20,8 @@ export default class OwnClass extends Deployment {
   static seeds = scaled([0, 2, 3], 8);
   /** 143 evicts the engine between the start of a journal write and that of a checkpoint. In 172, the reload for a TTL fails. */
   static regressionSeeds = [143, 172];
+  /** In 479174, a session notifies its watchers before it has noticed the eviction of its engine. */
+  static callOrderSeeds = [...scaled([0], [0, 1]), 479174];
   static capabilities = [
     ...capabilitiesOf('directory', {
       untested: ['outages', 'regions', 'cluster', 'backups', 'keyChanges', 'upgrades', 'clockChanges', 'snapshots'],

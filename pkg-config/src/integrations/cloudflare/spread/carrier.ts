@@ -117,8 +117,7 @@ export class Carrier {
 
   /** Runs after each call of the engine, and so before the journal write that the alarm must cover. */
   #noticeChange(): void {
-    // An evicted engine has no registers to read.
-    const hasShardWork = this.session.isSuperseded || this.session.hasShardWork;
+    const { hasShardWork } = this.session;
     if (!hasShardWork && !this.#hadWork) return;
     this.#hadWork = hasShardWork;
     if (this.session.isOpen) {
