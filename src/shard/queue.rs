@@ -19,6 +19,31 @@ pub struct Queue {
     entries: VecDeque<Entry>,
     is_held: bool,
     held_rows: Vec<Rc<[RowId]>>,
+    blocked: Blocked,
+}
+
+/// The requests at the front that cannot pass the holds. It is kept until a hold ends, so that a new request is examined only once.
+#[derive(Default)]
+struct Blocked {
+    holds: Vec<Rc<[RowId]>>,
+    count: usize,
+    /// Those of the holds and of the requests.
+    rows: BTreeSet<RowId>,
+    /// Ranges are not indexed: no write passes a Query or a Scan, and nothing passes the change of a table.
+    has_range: bool,
+}
+
+impl Blocked {
+    fn follow(&mut self, holds: &[Rc<[RowId]>]) {
+        let is_kept = |(at, known)| holds.get(at).is_some_and(|hold| Rc::ptr_eq(hold, known));
+        if !self.holds.iter().enumerate().all(is_kept) {
+            *self = Blocked::default();
+        }
+        for hold in holds.iter().skip(self.holds.len()) {
+            self.rows.extend(hold.iter().cloned());
+            self.holds.push(Rc::clone(hold));
+        }
+    }
 }
 
 struct Entry {
@@ -68,10 +93,10 @@ impl Footprint {
         }
     }
 
-    fn overlaps(&self, rows: &BTreeSet<&RowId>) -> bool {
+    fn overlaps(&self, rows: &BTreeSet<RowId>) -> bool {
         let has_row_in = |(table, hashes): &(TableId, RangeInclusive<u64>)| {
             let start = RowId::new(*table, &hashes.start().to_be_bytes());
-            let first = rows.range::<RowId, _>(&start..).next();
+            let first = rows.range(start..).next();
             first.is_some_and(|row| row.table == table.0 && hashes.contains(&row.hash()))
         };
         self.rows.iter().any(|row| rows.contains(row)) || self.partitions.iter().any(has_row_in)
@@ -100,8 +125,11 @@ impl Queue {
 
     /// Removes the first request that may start.
     pub fn pop(&mut self, node: &Node) -> Option<Task<'static, ()>> {
+        if self.is_held {
+            return None;
+        }
+        self.blocked.follow(&self.held_rows);
         let position = match self.held_rows.is_empty() {
-            _ if self.is_held || self.entries.is_empty() => return None,
             true => 0,
             false => self.first_independent(node)?,
         };
@@ -109,33 +137,33 @@ impl Queue {
     }
 
     /// The first request that depends neither on the held rows, nor on a request that it would pass.
-    fn first_independent(&self, node: &Node) -> Option<usize> {
-        let mut rows: BTreeSet<&RowId> = BTreeSet::new();
-        rows.extend(self.held_rows.iter().flat_map(|held| held.iter()));
-        // Ranges are not indexed: no write passes a Query or a Scan, and nothing passes the change of a table.
-        let mut may_write = true;
-        for (position, entry) in self.entries.iter().enumerate() {
+    fn first_independent(&mut self, node: &Node) -> Option<usize> {
+        let blocked = &mut self.blocked;
+        loop {
+            let entry = self.entries.get(blocked.count)?;
             let footprint = entry.footprint.get_or_init(|| {
                 let request = entry.request.as_ref();
                 request.map_or_else(Footprint::default, |request| Footprint::of(node, request))
             });
-            if (may_write || !footprint.is_write) && !footprint.overlaps(&rows) {
-                return Some(position);
+            let must_wait = blocked.has_range && footprint.is_write || footprint.overlaps(&blocked.rows);
+            if !must_wait {
+                return Some(blocked.count);
             }
             if !footprint.partitions.is_empty() {
                 if footprint.is_write {
                     return None;
                 }
-                may_write = false;
+                blocked.has_range = true;
             }
-            rows.extend(&footprint.rows);
+            blocked.rows.extend(footprint.rows.iter().cloned());
+            blocked.count += 1;
         }
-        None
     }
 }
 
 impl Node {
-    /// Runs `future`. While it waits, no queued request that depends on these rows starts.
+    /// Runs `future`. While it waits, no queued request that depends on these rows starts. It must not wait for another shard: behind
+    /// a Scan or the change of a table, unrelated requests would depend on that shard too.
     pub async fn holding<T>(&self, rows: impl Fn() -> Vec<RowId>, future: impl Future<Output = T>) -> T {
         let (mut future, held) = (pin!(future), OnceCell::new());
         poll_fn(|context| {

@@ -391,7 +391,9 @@ impl WriteRows {
             row.write(node, action)
         };
         let writes: Option<Vec<Write>> = self.0.into_iter().take(BATCH_ROWS_MAX).map(write).collect();
-        let results = write_locally(node, writes.ok_or_else(not_found)?).await?.into_iter();
+        let results = write_locally(node, writes.ok_or_else(not_found)?, &[])
+            .await?
+            .into_iter();
         let result = |result: Result<Box<Written>, Error>| match result {
             Ok(written) => RowResult::Written(written.before, written.collection_bytes),
             Err(error) => RowResult::Failed(error),
@@ -400,10 +402,16 @@ impl WriteRows {
     }
 }
 
-async fn write_locally(node: &Node, mut writes: Vec<Write>) -> Reply<Vec<Result<Box<Written>, Error>>> {
+/// `later` are the remaining writes of the same request.
+async fn write_locally(
+    node: &Node,
+    mut writes: Vec<Write>,
+    later: &[Write],
+) -> Reply<Vec<Result<Box<Written>, Error>>> {
     let rows: Vec<RowId> = writes.iter().map(RowId::of_write).collect();
     let grows = writes.iter().any(grows);
-    node.await_space_in_order(MemoryEstimate::of_writes(writes.iter()), &|| rows.clone())
+    let unwritten = || writes.iter().chain(later).map(RowId::of_write).collect();
+    node.await_space_in_order(MemoryEstimate::of_writes(writes.iter()), &unwritten)
         .await?;
     await_release(node, &rows, grows).await;
     admit_writes(node, &rows, grows)?;
@@ -462,25 +470,20 @@ async fn write_remotely(
 /// BatchWriteItem, and BatchExecuteStatement of writes. The rows of a shard that does not respond are unprocessed.
 ///
 /// Each row is copied for messages, for the journal and for every index. So a large batch is written in slices, each after the last one has
-/// been stored and the outbox has room. Later requests for the rows of the remaining slices wait.
+/// been stored and the outbox has room. It holds the rows of the remaining slices while it waits for its own storage.
 pub async fn batch_write(node: &Rc<Node>, mut writes: &[Write]) -> Reply<Outcome> {
     let (mut results, started) = (Vec::new(), node.now());
     loop {
         let (slice, rest) = writes.split_at(slice_length(writes));
-        let write_and_store = async {
-            results.extend(write_slice(node, slice).await);
-            if !rest.is_empty() {
-                node.flush().await;
-                node.within(LOCK_TIMEOUT, || node.outbox.borrow().has_room_for_bulk())
-                    .await;
-            }
-        };
-        node.holding(|| rest.iter().map(RowId::of_write).collect(), write_and_store)
-            .await;
+        results.extend(write_slice(node, slice, rest).await);
         writes = rest;
         if writes.is_empty() {
             return Ok(Outcome::BatchWrote(results));
         }
+        node.holding(|| rest.iter().map(RowId::of_write).collect(), node.flush())
+            .await;
+        node.within(LOCK_TIMEOUT, || node.outbox.borrow().has_room_for_bulk())
+            .await;
         if node.now() >= started + REQUEST_TIMEOUT {
             results.extend(writes.iter().map(|_| Err(throttled())));
             return Ok(Outcome::BatchWrote(results));
@@ -501,10 +504,10 @@ pub fn slice_length(writes: &[Write]) -> usize {
     writes.iter().take_while(fits).count()
 }
 
-async fn write_slice(node: &Rc<Node>, writes: &[Write]) -> Vec<Result<Box<Written>, Error>> {
+async fn write_slice(node: &Rc<Node>, writes: &[Write], later: &[Write]) -> Vec<Result<Box<Written>, Error>> {
     let hashes: Vec<u64> = writes.iter().map(|write| write.key.hash.0).collect();
     let results = scatter(node, &hashes, async |shard, parts| match shard == node.number() {
-        true => Ok(write_locally(node, select(writes, parts))
+        true => Ok(write_locally(node, select(writes, parts), later)
             .await?
             .into_iter()
             .map(Some)

@@ -18,15 +18,15 @@ const LINES = range(1, 9);
 /** It does not compress. */
 const NOISE = createHash('shake256', { outputLength: 390_000 }).digest();
 
-/** `id` is a partition key that the root owns. */
+/** The root owns the partition key `id`, and another shard `remoteId`. */
 async function spreadShop(storageBytes) {
   const shop = new Shop({ template });
   await shop.put(range(0, 30), { line: 0 });
   assert.ok((await shop.settledShards()).length > 1);
   if (storageBytes !== undefined) shop.root.limits = { ...shop.limits, storageBytes };
   await shop.deploy({ splitBytes: 1e9 });
-  const [{ id }] = (await shop.wait(shop.doc.scan({ TableName }))).Items;
-  return { shop, id };
+  const { Items } = await shop.wait(shop.doc.scan({ TableName }));
+  return { shop, id: Items[0].id, remoteId: Items.at(-1).id };
 }
 
 /** Each call has `send(doc, db)`, and `apply(versions)`, which returns its result in a sequential execution. */
@@ -92,7 +92,23 @@ test('later calls wait for the last slice of a batch, unless they use other item
   assert.ok(finished.indexOf(5) < finished.indexOf(0));
 });
 
-for (const seed of range(0, scaled(2, 20))) {
+test('a batch that waits for a slow shard delays no call to this one', async () => {
+  const { shop, id, remoteId } = await spreadShop();
+  const { query, put, get } = callsOf(id);
+  await checkOrder(shop, new Map(), [get([1])]);
+  shop.latencyMs = () => 10_000;
+  const items = [{ id: remoteId, line: 1 }, ...LINES.map((line) => ({ id, line, data: NOISE }))];
+  const RequestItems = { [TableName]: items.map((Item) => ({ PutRequest: { Item } })) };
+  const batch = { send: async (doc) => void (await doc.batchWrite({ RequestItems })), apply: () => {} };
+  const [write, start] = [put([9], 1, 10), Date.now()];
+  const prompt = {
+    ...write,
+    send: (doc) => write.send(doc).then(() => assert.ok(Date.now() - start < 1_000, 'it has waited')),
+  };
+  await checkOrder(shop, new Map(), [batch, query([9]), prompt]);
+});
+
+for (const seed of range(0, scaled(1, 20))) {
   test(`random calls keep their order while a nearly full shard reclaims space, seed ${seed}`, async () => {
     const { shop, id } = await spreadShop(2.5e6);
     const [{ pick, below }, calls, versions] = [generator(seed), callsOf(id), new Map()];
