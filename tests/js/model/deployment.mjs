@@ -131,6 +131,9 @@ export class Deployment {
     throw new TypeError(`${this.constructor.name} must implement inject()`);
   }
 
+  /** Called instead of `inject('full')` when a lasting fault fills the storage of a deployment without the capability `outages`. */
+  noteFullStorage() {}
+
   /** Called before the data for a quota is written. */
   prepareQuota() {}
 

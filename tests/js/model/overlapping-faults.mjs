@@ -112,6 +112,7 @@ class Run {
     this.#faults.set(name, fault);
     // The deployment notes what such an outage permits, such as a gap in its archive.
     if (world.can.outages) world.deployment.inject(fault.isFull ? 'full' : 'down')();
+    else if (fault.isFull) world.deployment.noteFullStorage();
     const reads = name === 'reads' && new ReadFaults(world, { delayMs: 0, hangs: 0, failures: 1 });
     if (reads) switches.readFaults = Object.assign(reads, { failsDirectRead: () => true });
     fault.isProven = !(await fault.provoke(this)) && (reads ? reads.failed : fault.hits) > 0;

@@ -6,7 +6,8 @@ import OwnClass from './durable-object-storage.mjs';
 
 export default class ArchivedObject extends OwnClass {
   static seeds = scaled(1, 2);
-  static regressionSeeds = [];
+  /** A full storage leaves a gap, with strict and with relaxed durability. */
+  static regressionSeeds = [497784, 497792];
   static callOrderSeeds = 0;
   static scenarioCoverage = ['restores'];
   static optInScenarios = ['longSleeps', 'hotRows'];
@@ -22,6 +23,10 @@ export default class ArchivedObject extends OwnClass {
 
   open(instance, options) {
     return super.open(instance, { ...options, archive: this.#archive.optionFor(instance) });
+  }
+
+  noteFullStorage() {
+    this.#archive.noteOutage('full');
   }
 
   audit(instance) {
