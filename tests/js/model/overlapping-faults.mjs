@@ -145,7 +145,7 @@ class Run {
       await this.#open();
       world.disturb();
       // Without a lock, a process that has not written may be a reader.
-      if (this.#handles.length > 0 && (world.config.hasLock === false || world.config.service)) await this.put(100);
+      if (this.#handles.length > 0 && (world.deployment.lacksLock || world.config.service)) await this.put(100);
     }
     if (fault.isProven) world.count('failovers with failing checkpoints');
     await this.#check();

@@ -14,8 +14,11 @@ const instantiate = new Function(
 
 export default class Sliced extends Tabs {
   static seeds = scaled([4], 12);
-  /** A tab loses the database while it opens it; another leads after the browser has dropped its locks. */
-  static regressionSeeds = [8107, 8318];
+  /**
+   * A tab loses the database while it opens it; another leads after the browser has dropped its locks.
+   * In 581464, tabs without Web Locks restart while checkpoints fail.
+   */
+  static regressionSeeds = [8107, 8318, 581464];
   static optInFeatures = [];
   static scenarioCoverage = ['waits for a slice'];
 
