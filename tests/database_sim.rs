@@ -178,6 +178,11 @@ fn damage_fails_only_the_requests_that_need_it() {
 }
 
 #[test]
+fn a_compaction_that_cannot_pass_damage_in_a_full_storage_ends() {
+    assert_eq!(run_damage(&scenario(744_523)).err(), None);
+}
+
+#[test]
 fn short_visits_complete_a_cleanup() {
     let hard_states = ["cleanup continued after a crash", "crash during a cleanup"];
     check_seeds(run_visits, scaled(6, 20), &hard_states);

@@ -93,9 +93,14 @@ impl Base {
 
     /// The base of the next checkpoint: `runs` and `build` have the rows of `image`, which lies on this base.
     pub fn successor(&self, runs: Runs, build: Option<Rc<Build>>, image: &TableSnapshot, earliest: u64) -> Rc<Base> {
+        // If the checkpoint fails for lack of space, this base stays current, and the next reclamation must not repeat its work.
+        let kept = MergeDebt {
+            has_reread_damage: self.debt.get().has_reread_damage,
+            ..MergeDebt::default()
+        };
         let successor = Rc::new(Base {
             earliest,
-            debt: Cell::new(self.debt.take()),
+            debt: Cell::new(self.debt.replace(kept)),
             ..Base::new(&self.pager, runs, build)
         });
         self.copy_cuts(&successor, image);
