@@ -14,8 +14,10 @@ const SIZES: Sizes = Sizes {
 };
 /// The bytes that one checkpoint merges: about a tenth of the table.
 const SLICE_BYTES: u64 = 16 << 10;
-/// Several times what a table and its index need.
-const VISITS_MAX: u32 = 150;
+/// Several times what a table and its index need, for each [`USUAL_BYTES`]. In a larger one, the deletions during one merge of all runs
+/// make the next one due.
+const VISITS_MAX: u64 = 150;
+const USUAL_BYTES: u64 = 24 * SLICE_BYTES;
 
 /// Runs a scenario. Its steps fill the table.
 ///
@@ -53,11 +55,13 @@ impl Run<'_> {
     fn erase_in_visits(&mut self, keeps_deleting: bool) -> Checked {
         let (earlier, mut visits) = (self.obsolete.len(), 0);
         self.pass(28 * DAY_MS);
+        let stored_bytes = self.node.database.journal.inventory.listed_bytes();
+        let visits_max = VISITS_MAX * stored_bytes.div_ceil(USUAL_BYTES).max(1);
         // The last deletions are made during the cleanup, not by the process that ends it.
-        let deleting_visits = u32::from(keeps_deleting) * self.dice.pick([3, VISITS_MAX]);
+        let deleting_visits = u64::from(keeps_deleting) * self.dice.pick([3, visits_max]);
         while self.visit(visits < deleting_visits)? {
             visits += 1;
-            ensure!(visits < VISITS_MAX, "a cleanup does not end", "{visits} visits");
+            ensure!(visits < visits_max, "a cleanup does not end", "{visits} visits");
         }
         self.coverage.hit_if(visits > 2, "cleanup continued after a crash");
         let later = self.obsolete.split_off(earlier);
