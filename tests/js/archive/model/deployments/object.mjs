@@ -4,6 +4,7 @@ import { ID_TABLE } from '../../../../support/storage.mjs';
 import { running } from '../../../cloudflare/simulated-isolate.mjs';
 import { ROOT_NAME, SimulatedNamespace } from '../../../cloudflare/simulated-namespace.mjs';
 import { host } from '../../../model/host.mjs';
+import { freeAllEngines } from '../../../model/objects/engines.mjs';
 import { TENANT } from '../world.mjs';
 
 class Server extends SimulatedNamespace {
@@ -66,12 +67,14 @@ class Server extends SimulatedNamespace {
 }
 
 export default class SingleObject {
-  static seeds = 2;
+  /** The first one runs twice. Its runs differ if the second finds an engine of the first. */
+  static seeds = [635205, 0, 1];
   sitesMax = 1;
   splitBytes;
   #namespace = 0;
 
   constructor(world) {
+    freeAllEngines();
     this.world = world;
   }
 
