@@ -148,7 +148,7 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
     throw noArchive(incarnation === undefined ? from : `${from}/${incarnation}`, advice);
   }
   if (incarnation === undefined)
-    warnOfOthers(
+    await warnOfOthers(
       from,
       chosen,
       [...eligible, ...namesakes].filter((other) => createdAt(other.incarnation) <= at),
@@ -167,7 +167,7 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
 }
 
 /** A wrong choice looks like success. */
-function warnOfOthers(from: string, chosen: History, all: readonly History[]): void {
+async function warnOfOthers(from: string, chosen: History, all: readonly History[]): Promise<void> {
   const leftovers = all.filter((other) => other.hasItems && other.isLeftover && other.descendants.has(chosen));
   if (chosen.isDestroyed && leftovers.length > 0)
     console.warn(
@@ -177,9 +177,14 @@ function warnOfOthers(from: string, chosen: History, all: readonly History[]): v
   const heirs = chosen.descendants;
   const isRelated = (other: History): boolean =>
     (other.ending !== undefined && other.descendants.has(chosen)) || (chosen.ending !== undefined && heirs.has(other));
-  const others = all.filter(
-    (other) => other !== chosen && other.hasItems && !isRelated(other) && !contains(chosen, other, all),
+  const unrelated = all.filter((other) => other !== chosen && other.hasItems && !isRelated(other));
+  // A backup makes a live successor a rival, even if it is unchanged.
+  const isRedundant = await mapConcurrently(
+    unrelated,
+    async (other) =>
+      contains(chosen, other, all) && (other.ending !== undefined || (await other.archive.backupNames()).length === 0),
   );
+  const others = unrelated.filter((_, at) => !isRedundant[at]);
   if (others.length === 0) return;
   console.warn(
     `snowglobe: the archive of "${from}" has unrelated incarnations. Restoring ${chosen.incarnation}, and not ` +
