@@ -133,6 +133,16 @@ describe('a successor without changes', () => {
     await assert.rejects(start(), AMBIGUOUS);
     assert.equal(await site.count({ incarnation }), 2);
   });
+
+  test('nor for one that was deleted, even after a backup', async (t) => {
+    const { site, old, start } = await deployment(t, new MemoryBucket());
+    const cancelled = await start();
+    await site.write(old);
+    await old.close();
+    await site.delete('server-0');
+    await backUp(cancelled);
+    await assert.rejects(start(), AMBIGUOUS);
+  });
 });
 
 const CHANGES = {

@@ -50,13 +50,18 @@ export class History {
     return this.states.at(-1).items;
   }
 
-  /** Whether it has only what it was restored with. */
-  get isUnchanged() {
-    return this.parent !== undefined && !this.isFork && this.states.length <= 1 && this.backups.length === 0;
+  get #hasOnlyRestoredItems() {
+    return this.parent !== undefined && !this.isFork && this.states.length <= 1;
   }
 
+  /** Whether it has only what it was restored with. */
+  get isUnchanged() {
+    return this.#hasOnlyRestoredItems && this.backups.length === 0;
+  }
+
+  /** Whether it may lack later writes of its source. A backup does not supply those. */
   get mayBeBehind() {
-    return this.isUnchanged && (this.hasOverlapped || this.parent.mayBeBehind);
+    return this.#hasOnlyRestoredItems && (this.hasOverlapped || this.parent.mayBeBehind);
   }
 
   /** Whether nothing is lost if it is continued instead of another. */
@@ -138,6 +143,14 @@ export class History {
     if (fate === 'destroyed') this.destroyedAt ??= time;
     if (fate === 'continued') this.expiresFrom = time;
     this.mayBeLive = false;
+  }
+
+  /** Its database has checked the bucket. Long after a continuation, that cancels the expiry. */
+  preserve() {
+    if (this.fate !== 'continued' || Date.now() <= this.expiresFrom + STEP_MS) return;
+    // If all successors are behind, the check has even made it live.
+    this.#outlivedHeirs = this.heirs.length;
+    Object.assign(this, { fate: 'replaced', expiresFrom: Number.POSITIVE_INFINITY });
   }
 
   revive() {

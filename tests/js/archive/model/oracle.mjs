@@ -90,6 +90,7 @@ export async function observe(world, site) {
     history.isDamaged = true;
   if (site.isStopped) return;
   check(continues || history.isDamaged, 'conflict: a database that has diverged from its archive is not stopped');
+  history.preserve();
   // An unchanged successor raises no alarm, but it still ends its source.
   const mayHaveSuccessor = world
     .historiesOf()
