@@ -93,10 +93,11 @@ export class History {
     return this.last?.header.uploadedAt ?? 0;
   }
 
-  /** Whether it has ever had items, outside an unfinished restore. One that is unreadable may have. */
+  /** Whether it has ever had items, outside an unfinished restore. One that is unreadable, or has lost the end of its log, may have. */
   get hasItems(): boolean {
     const { last } = this;
-    return last === undefined || (!this.#isRestoring && (last.header.rowsFrom !== undefined || last.header.needs.length > 0));
+    if (last === undefined || last.log < this.lastLog) return true;
+    return !this.#isRestoring && (last.header.rowsFrom !== undefined || last.header.needs.length > 0);
   }
 
   /** Whether the bucket has the state with which it took the place of its predecessors. */
