@@ -124,7 +124,9 @@ export class History {
   get #destroyedAt() {
     const isForked = this.heirs.some(({ isFork, fate }) => isFork && fate !== 'erased');
     if (this.destroyedAt !== undefined && !isForked) return this.destroyedAt;
-    const heirs = this.heirs.filter(({ fate, heirs, destroyedAt }) => fate !== 'erased' || heirs.length > 0 || destroyedAt);
+    const heirs = this.heirs
+      .slice(this.#outlivedHeirs)
+      .filter(({ fate, heirs, destroyedAt }) => fate !== 'erased' || heirs.length > 0 || destroyedAt);
     return this.isDirectory || heirs.length === 0 || this.fate === 'live'
       ? Number.POSITIVE_INFINITY
       : Math.max(...heirs.map((heir) => heir.#destroyedAt));

@@ -4,5 +4,6 @@ import SingleObject from './object.mjs';
 
 export default class Spread extends SingleObject {
   static seeds = 2;
+  static regressionSeeds = [];
   splitBytes = 4_000;
 }
