@@ -68,6 +68,8 @@ export class StreamTrigger implements ContinuousWork {
   readonly #parked = new Set<{ readonly until: number; resume(): void }>();
   readonly #invocations = new Set<Invocation>();
   #subscription: StreamSubscription | undefined;
+  /** By shard, the last record that this subscription has handled. */
+  readonly #handled = new Map<string, string>();
   #activity: Activity | undefined;
   /** Set when a load finds no stored position, as after `deleteAll()`. */
   #isNewDatabase = false;
@@ -120,18 +122,25 @@ export class StreamTrigger implements ContinuousWork {
     this.#isNewDatabase = false;
   }
 
+  /** Stores the subscription's positions. It outlasts an engine that is reloaded after a failed commit, which may have had the latest ones. */
+  async storePositions(session: Session): Promise<void> {
+    await new Positions(session).runStored({ action: 'advance', source: SOURCE, name: this.#name, places: [...this.#handled] });
+  }
+
   #expectDelivery(): void {
     this.#alarm.require(Date.now() + RECOVERY_MS);
   }
 
   #subscribe(backend: Backend): void {
     this.stop();
+    this.#handled.clear();
     // A batch of the previous subscription must not run beside the same records.
     this.#gate = Promise.allSettled([this.#gate, ...[...this.#invocations].map(({ done }) => done)]).then(() => {});
     // A new database reuses the sequence numbers, so a closed subscription must not advance. The
     // reload that closes it may be caused by this very call.
     const advance: Position['advance'] = async (shard, sequenceNumber) => {
       if (subscription.isClosed) return;
+      this.#handled.set(shard, sequenceNumber);
       await backend.control('database.position', [], async (session) => {
         if (subscription.isClosed) return;
         const advanced = this.#position(session).advance(shard, sequenceNumber);

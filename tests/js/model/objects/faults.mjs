@@ -2,6 +2,7 @@
 
 import { LIMITS } from '../../cloudflare/simulated-limits.mjs';
 import { host } from '../host.mjs';
+import { noteLostPositions } from '../observers.mjs';
 import { evictBusyEngines } from './engines.mjs';
 
 const RESETS = ['crash', 'late crash'];
@@ -95,7 +96,11 @@ export class Faults {
     const { limits, objects } = this.#namespace;
     if (kind === 'full') {
       limits.storageBytes = 0;
-      return () => (limits.storageBytes = LIMITS.storageBytes);
+      return () => {
+        limits.storageBytes = LIMITS.storageBytes;
+        // An object reloads its engine after a commit that did not fit, which drops the positions in that commit.
+        noteLostPositions(this.#world);
+      };
     }
     const victim = this.#world.random.pick(objects);
     if (kind === 'slow') {

@@ -76,7 +76,7 @@ export class StreamHandover {
       const { session } = backend;
       if (session === undefined || !this.#trigger.hasHandledClosedShards(backend)) continue;
       // Otherwise a crash could redeliver these records after the child's.
-      await session.flush();
+      await this.#trigger.storePositions(session);
       return true;
     }
     return false;
