@@ -106,7 +106,8 @@ export class Carrier {
     };
     try {
       const result = this.session.executeOnce(operation, bytes, { read });
-      if (result instanceof Pending) await result.promise();
+      // Otherwise the engine would look idle while it waits for other shards, and could be freed.
+      if (result instanceof Pending) await this.session.track(result.promise());
       if (this.#status.isErased) this.#beginErasure();
     } catch (error) {
       if (response === undefined || this.erasure === undefined) throw error;
