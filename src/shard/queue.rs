@@ -53,7 +53,7 @@ struct Entry {
     footprint: OnceCell<Footprint>,
 }
 
-/// What a request accesses.
+/// The read set or write set of a request.
 #[derive(Default)]
 struct Footprint {
     is_write: bool,

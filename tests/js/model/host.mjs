@@ -44,7 +44,7 @@ class Host {
       for (let at = 0; at < drawn; at += 1) bytes[at] = this.#random.below(256);
       return array;
     };
-    // A transaction's token selects the shard that coordinates it.
+    // A connection generates the idempotency tokens of its transactions with it.
     crypto.randomUUID = () => UUID_PATTERN.replaceAll('x', () => this.#uuids.below(16).toString(16));
   }
 

@@ -122,7 +122,7 @@ export class StreamTrigger implements ContinuousWork {
     this.#isNewDatabase = false;
   }
 
-  /** Stores the subscription's positions. It outlasts an engine that is reloaded after a failed commit, which may have had the latest ones. */
+  /** Stores the subscription's positions again, because a reload after a failed commit drops the latest ones from the engine. */
   async storePositions(session: Session): Promise<void> {
     await new Positions(session).runStored({ action: 'advance', source: SOURCE, name: this.#name, places: [...this.#handled] });
   }
