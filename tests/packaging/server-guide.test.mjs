@@ -70,7 +70,8 @@ async function writeAndKill(victim, survivor, round) {
       if (writer === 'a' && n === 2) await victim.kill();
     }
   };
-  const disconnected = (error) => assert.ok(error instanceof TypeError, error);
+  // With `connection: close`, Node's `fetch` accepts a chunked body that the kill has truncated, and parsing it fails.
+  const disconnected = (error) => assert.ok(error instanceof TypeError || error instanceof SyntaxError, error);
   await Promise.all([write(survivor, 'a'), write(survivor, 'b'), write(victim, 'c').catch(disconnected)]);
   return acknowledged;
 }
