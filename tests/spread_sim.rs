@@ -223,6 +223,18 @@ fn a_corrupt_message_causes_no_panic() {
 }
 
 #[test]
+fn a_catalog_that_renames_a_table_or_a_key_causes_no_panic() {
+    for (seed, transmission, offset, mask) in [(607_783, 25, 1_757_112_571, 4), (607_780, 117, 3_496_998_822, 8)] {
+        let corruption = Injection::Corruption {
+            transmission,
+            offset,
+            mask: &[mask],
+        };
+        run(&short_scenario(seed, corruption)).unwrap();
+    }
+}
+
+#[test]
 fn every_canary_fails_a_seed() {
     check_canaries(CANARIES, |seed| failure(seed, 0));
 }

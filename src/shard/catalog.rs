@@ -145,14 +145,30 @@ pub fn install(node: &Node, definitions: Definitions) {
     }
 }
 
+/// Whether a catalog keeps the names and keys of the local tables, on which their stored rows depend.
+fn keeps_keys(node: &Node, catalog: &Catalog) -> bool {
+    let cluster = &node.executor().cluster;
+    local_tables(catalog).iter().all(|new| {
+        local::table(cluster, new.id).is_none_or(|old| {
+            (&old.name, &old.schema, &old.local_indexes, &old.entry_key)
+                == (&new.name, &new.schema, &new.local_indexes, &new.entry_key)
+        })
+    })
+}
+
 /// Installs the catalog of another shard if it is newer.
 pub async fn adopt(node: &Node, bytes: &[u8]) -> Reply<()> {
     let definitions = Definitions::decode(bytes).ok_or(Error::InternalServerError)?;
     // The root takes this shard's acknowledgment for its whole range, so a child must not miss a version.
     node.until(|| !node.fence.holds_all()).await;
-    if definitions.version > node.definitions().version {
-        install(node, definitions);
+    if definitions.version <= node.definitions().version {
+        return Ok(());
     }
+    // Messages have no checksum.
+    if !keeps_keys(node, &definitions.catalog) {
+        return Err(Error::InternalServerError.into());
+    }
+    install(node, definitions);
     Ok(())
 }
 
