@@ -1,6 +1,7 @@
 //! TTL sweeps on demand, for hosts that suspend a database between requests and pay for each wake.
 
 use super::Cluster;
+use super::consumers::ttl::Sweeper;
 use crate::time::{Span, Time};
 use std::fmt::Write;
 
@@ -8,6 +9,11 @@ use std::fmt::Write;
 /// next sweep: the present if an item has expired, and `None` if none is going to.
 pub fn sweep_now(cluster: &mut Cluster) -> Option<Time> {
     cluster.consumers.expedite_sweeps(&mut cluster.runtime)
+}
+
+/// The time of the next sweep. Unlike [`sweep_now`], it changes nothing.
+pub fn next_sweep(cluster: &Cluster) -> Option<Time> {
+    cluster.consumers.sweepers.iter().filter_map(Sweeper::deadline).min()
 }
 
 /// Limits the items that a table's sweeps delete from now on, or removes that limit. Tables without one share that of the empty name.

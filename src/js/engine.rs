@@ -395,6 +395,12 @@ impl Engine {
         crate::cluster::sweep_now(self.database.region.cluster_mut()).map_or(f64::NAN, crate::time::Time::as_ms)
     }
 
+    /// The time of the next sweep, or NaN.
+    #[wasm_bindgen(js_name = nextSweep)]
+    pub fn next_sweep(&self) -> f64 {
+        crate::cluster::next_sweep(self.database.region.cluster()).map_or(f64::NAN, Time::as_ms)
+    }
+
     /// Whether the next `step` has something to do, whatever time it is: rows are copied into an index in slices.
     #[wasm_bindgen(js_name = hasPostponed)]
     pub fn has_postponed(&self) -> bool {

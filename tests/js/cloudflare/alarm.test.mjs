@@ -280,6 +280,34 @@ test('a full storage with expired items causes an alarm a minute at most', async
   assert.deepEqual([object.hasNearAlarm, await count(object)], [false, 0]);
 });
 
+const storedWork = {
+  'an expiry': ({ doc }) => doc.put({ TableName, Item: { id: 1, ttl: inSeconds(60) } }),
+  'a backfill': ({ db }) => {
+    const Create = { IndexName: 'index', KeySchema: [key('id')], Projection: { ProjectionType: 'ALL' } };
+    return db.updateTable({
+      TableName,
+      AttributeDefinitions: [attribute('id', 'N')],
+      GlobalSecondaryIndexUpdates: [{ Create }],
+    });
+  },
+};
+for (const [name, activity] of Object.entries(storedWork)) {
+  test(`${name} sets the alarm while another request waits`, async () => {
+    const object = objectOf();
+    const putAll = ({ doc }) => Promise.all(Array.from({ length: 5_000 }, (_, id) => doc.put({ TableName, Item: { id } })));
+    await object.request(({ instance }) => putAll(instance));
+    void object.call(({ instance }) => {
+      instance.db.faults.next({ operation: 'GetItem', delayMs: DAY_MS });
+      return instance.doc.get({ TableName, Key: { id: 0 } });
+    });
+    await object.advance(2 * MINUTE_MS);
+    assert.equal(object.hasNearAlarm, false);
+    await object.request(({ instance }) => activity(instance));
+    object.reset();
+    assert.equal(object.hasNearAlarm, true);
+  });
+}
+
 test('items expire and reach onStream() with simulated latency', async () => {
   const events = [];
   const object = objectOf({

@@ -157,6 +157,8 @@ export interface Engine {
   hasPostponed(): boolean;
   /** Makes the next `step` delete a slice of the expired items. Returns the time of the next sweep: `now()` then, NaN if no item expires. */
   sweep(): number;
+  /** The time of the next sweep, or NaN. Unlike {@link sweep}, it changes nothing. */
+  nextSweep(): number;
   setNetwork(options: unknown): void;
   /**
    * Faults of the cluster. A target is a replica id, a zone letter, `coordinator`, or an empty string for every replica; lists are

@@ -2,6 +2,9 @@
 
 import type { Session } from './session.js';
 
+/** The timer drives a backfill while a request waits. An immediate alarm would be set again at every tick. */
+const BACKFILL_ALARM_MS = 1_000;
+
 export class SessionTimer {
   readonly #session: Session;
   /** Resolved at the end of the next tick. A virtual clock advances while there are any. */
@@ -41,6 +44,17 @@ export class SessionTimer {
     for (const { until } of this.#sleepers) if (!(deadline <= until)) deadline = until;
     if (Number.isNaN(deadline)) this.#session.clock.cancel();
     else this.#session.clock.schedule(deadline, isNeeded, () => this.#session.tickInBackground(), !isAwaited);
+    if (isNeeded) this.#reportStoredWork();
+  }
+
+  /** A timer does not survive a reset. So a host with an alarm must learn of a backfill or a TTL sweep even while a request waits. */
+  #reportStoredWork(): void {
+    const { clock, engine } = this.#session;
+    if (clock.onIdleDeadline === undefined) return;
+    const [now, sweep] = [engine.now(), engine.nextSweep()];
+    if (engine.hasPostponed()) clock.onIdleDeadline(now + BACKFILL_ALARM_MS);
+    // An overdue sweep waits for blocks, and has been reported.
+    else if (sweep > now) clock.onIdleDeadline(sweep);
   }
 
   wakeSleepers(now: number): void {

@@ -15,7 +15,7 @@ const FORKS = new Set<PropertyKey>(['fork', 'at']);
 const CLEANUP = new Set<PropertyKey>(['free', 'revision', 'isSaved', 'refuseWrites']);
 /** They are part of a task or a storage operation, which has noted its time. In workerd, reading the clock is a call into the runtime. */
 const UNTIMED =
-  /^(call|awaits|begin|poll|complete|revision|isSaved|cleanupDue|hasPostponed|nextDeadline|(settle|hold|release)Receipt)$/;
+  /^(call|awaits|begin|poll|complete|revision|isSaved|cleanupDue|hasPostponed|next(Deadline|Sweep)|(settle|hold|release)Receipt)$/;
 
 /** Stands in for a handle, and has its methods. */
 interface Leased {

@@ -93,6 +93,10 @@ impl Sweeper {
         self.table.id
     }
 
+    pub fn deadline(&self) -> Option<Time> {
+        self.deadline
+    }
+
     /// Its table, and the number of items written to its partition since the last call.
     pub fn take_written(&mut self) -> (&Table, usize) {
         (&self.table, std::mem::take(&mut self.written))
