@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { Agent } from 'node:http';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -66,7 +67,14 @@ async function until(condition) {
 
 const scan = async (doc, TableName = 'Orders') => (await doc.scan({ TableName })).Items;
 const client = (endpoint, secretAccessKey, accessKeyId = 'admin') =>
-  new DynamoDB({ endpoint, region: 'eu-west-1', maxAttempts: 1, credentials: { accessKeyId, secretAccessKey } });
+  new DynamoDB({
+    endpoint,
+    region: 'eu-west-1',
+    maxAttempts: 1,
+    credentials: { accessKeyId, secretAccessKey },
+    // workerd closes a connection after five idle seconds, which fails a request that is sent at that moment.
+    requestHandler: { httpAgent: new Agent({ keepAlive: false }) },
+  });
 const table = (TableName) => ({
   TableName,
   BillingMode: 'PAY_PER_REQUEST',
