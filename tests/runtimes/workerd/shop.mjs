@@ -85,6 +85,8 @@ export class Shop extends DurableObject {
   }
 
   async follow() {
+    // A pending timer prevents an eviction, which would end both. timers.mjs does not count this one.
+    void scheduler.wait(600_000);
     await this.db.updateTable({ TableName, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } });
     this.doc.live({ TableName, Select: 'COUNT' }, ({ Count }) => this.results.push(Count));
     this.subscription = this.db.streams.subscribe(TableName, ({ Records }) => {

@@ -219,6 +219,8 @@ export class Tenant extends SnowglobeObject {
   }
 
   async subscribeByName() {
+    // A pending timer prevents an eviction, which would end the subscription.
+    void scheduler.wait(600_000);
     await this.db.streams.subscribe(TableName, () => {}, { name: 'own' }).drained();
   }
 
