@@ -92,10 +92,13 @@ test('what was done is told of for some seconds, or until somebody closes it', a
     ['Notifications: keep', 1],
   ]) {
     await choose(name);
+    // On a running clock, the notice could be dismissed before the test sees it.
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 600_000));
     await page.keyboard.press('Control+z');
     await notice.waitFor();
     await page.clock.runFor(60_000);
     assert.equal(await notice.count(), count, name);
+    await page.clock.resume();
   }
   await page.getByRole('button', { name: 'Dismiss' }).click();
   await notice.waitFor({ state: 'detached' });

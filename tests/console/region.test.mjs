@@ -10,6 +10,17 @@ const replica = (page, name) => page.getByRole('button', { name });
 const caption = (page, words) => page.getByTestId('caption').filter({ hasText: words }).waitFor();
 const happened = (page, words) => page.locator('.happened li').filter({ hasText: words }).first();
 
+/** Records the captions in the page, because polling misses one that is replaced during a stall. Returns a function that waits for one. */
+async function recordCaptions(page) {
+  const shown = await page.getByTestId('caption').evaluateHandle((element) => {
+    const texts = [];
+    const observer = new MutationObserver(() => texts.push(element.textContent));
+    observer.observe(element, { characterData: true, childList: true, subtree: true });
+    return texts;
+  });
+  return (words) => page.waitForFunction(([texts, words]) => texts.some((text) => words.test(text)), [shown, words]);
+}
+
 /** The region, also where it has no table yet. */
 const openRegion = (kind) => open(kind === 'browser' ? '/region?story=stale' : '/region', { kind });
 
@@ -189,9 +200,10 @@ test('an address offers a story, and a press plays it', async () => {
     ),
   );
   assert.ok(question.y < scene.y + scene.height / 3, `${question.y} in ${JSON.stringify(scene)}`);
-  // Each caption gives way to the next one, however slow the test is.
-  const captions = [/is down\. Its writes wait/, /Snowfall \d has a new leader/].map((words) => caption(page, words));
-  await Promise.all([press(page, 'Create table and run'), ...captions]);
+  const hasShown = await recordCaptions(page);
+  await press(page, 'Create table and run');
+  await hasShown(/is down\. Its writes wait/);
+  await hasShown(/Snowfall \d has a new leader/);
   assert.match(page.url(), /story=leader&seed=42/);
   await press(page, 'Reset');
   await press(page, 'Delete table');
@@ -201,9 +213,10 @@ test('an address offers a story, and a press plays it', async () => {
 test('a shaken globe names the seed that a test repeats it with, and ends well', async () => {
   const page = await open();
   await page.getByRole('heading', { name: 'All replicas healthy' }).waitFor();
-  // The first caption gives way to the second one, however slow the test is.
-  const captions = [/Injecting faults, seed \d+/, /Recovered\..*await db\.cluster\.shake\(\{ seed: \d+ \}\)/];
-  await Promise.all([page.keyboard.press('s'), ...captions.map((words) => caption(page, words))]);
+  const hasShown = await recordCaptions(page);
+  await page.keyboard.press('s');
+  await hasShown(/Injecting faults, seed \d+/);
+  await caption(page, /Recovered\..*await db\.cluster\.shake\(\{ seed: \d+ \}\)/);
   await page.getByRole('heading', { name: 'All replicas healthy' }).waitFor();
   await page.close();
 });
