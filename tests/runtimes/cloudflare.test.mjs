@@ -531,9 +531,12 @@ Resources:
     });
 
     test('a failing handler lets the object sleep, and its attempts are counted across evictions', async (t) => {
-      const shop = await tenant(t, { ...STREAMING, stream: { maximumRetryAttempts: 6, batchSize: 1 }, failsOn: [1] });
+      const stream = { maximumRetryAttempts: 6, batchSize: 1 };
+      // The retries begin after both writes, because a late one would keep the object awake during the longest backoff.
+      const shop = await tenant(t, { ...STREAMING, stream, failsOn: [1], isHeld: true });
       await put(shop, 1);
       await put(shop, 2);
+      await shop.configure({ isHeld: false });
       await untilHandled(shop, 1);
       assert.deepEqual(await ids(shop, 'onStream'), [1, 1, 1, 1, 1, 1, 1, 2]);
       assert.deepEqual(
