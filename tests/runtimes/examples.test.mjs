@@ -118,11 +118,16 @@ describe('examples/cloudflare', { concurrency: true }, () => {
       [400, 'PATCH', `${board}/tasks/${id}`, '{"state":"lost"}'],
       [405, 'GET', `${board}/tasks`],
       [426, 'GET', `${board}/live?query=open`],
-      [200, 'PATCH', `${board}/tasks/${id}`, '{"state":"done"}'],
     ]) {
       assert.equal((await send(...request)).status, status, request.join(' '));
     }
-    const reopened = await (await send('PATCH', `${board}/tasks/${id}`, '{"state":"open"}')).json();
+    const completed = await send('PATCH', `${board}/tasks/${id}`, '{"state":"done"}');
+    assert.equal(completed.status, 200);
+    const { expires } = await completed.json();
+    const response = await send('PATCH', `${board}/tasks/${id}`, '{"state":"open"}');
+    // On a slow machine, TTL may delete the task first.
+    if (response.status === 404 && Date.now() >= expires * 1000) return;
+    const reopened = await response.json();
     assert.deepEqual([reopened.title, reopened.expires], ['Mine', undefined]);
   });
 
