@@ -32,9 +32,23 @@ describe('examples/todo', () => {
     await project?.remove();
   });
 
+  const usedAddresses = new Set();
+
+  /** The system may assign a port twice, and the browser still has the storage and the service worker of that origin. */
+  async function serveOnNewPort(command) {
+    for (;;) {
+      const server = await project.serve(VITE, [command, ...ANY_PORT]);
+      if (!usedAddresses.has(server.address)) {
+        usedAddresses.add(server.address);
+        return server;
+      }
+      await server.stop();
+    }
+  }
+
   /** Each server has its own port, so its storage is empty. */
   async function start(t, command = 'preview') {
-    const [server, page] = await Promise.all([project.serve(VITE, [command, ...ANY_PORT]), browser.context.newPage()]);
+    const [server, page] = await Promise.all([serveOnNewPort(command), browser.context.newPage()]);
     t.after(() => Promise.all([page.close(), server.stop()]));
     return { server, page };
   }
