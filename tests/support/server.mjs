@@ -59,6 +59,8 @@ export async function serveDatabase(db) {
     outgoing.writeHead(answer.status, Object.fromEntries(answer.headers));
     outgoing.end(Buffer.from(await answer.arrayBuffer()));
   });
+  // After a stall of this process, the timeout would close a connection on which a request is already waiting.
+  server.keepAliveTimeout = 0;
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {
