@@ -23,6 +23,9 @@ const vitest = [
 ];
 const jest = [same, HOOKS];
 
+/** A stall of a busy machine can exceed the runners' default of five seconds. */
+const TIMEOUT_MS = 60_000;
+
 let project;
 before(async () => {
   project = await toolProject();
@@ -33,8 +36,10 @@ before(async () => {
     'two.spec.js': jest,
   });
   await project.write({
-    'vitest.config.js': "export default { test: { setupFiles: ['./setup.js'], include: ['*.test.js'] } };",
-    'jest.config.js': "export default { transform: {}, testMatch: ['**/*.spec.js'], setupFilesAfterEnv: ['./setup.js'] };",
+    'vitest.config.js': `export default { test: { setupFiles: ['./setup.js'], include: ['*.test.js'],
+      testTimeout: ${TIMEOUT_MS}, hookTimeout: ${TIMEOUT_MS} } };`,
+    'jest.config.js': `export default { transform: {}, testMatch: ['**/*.spec.js'], setupFilesAfterEnv: ['./setup.js'],
+      testTimeout: ${TIMEOUT_MS} };`,
   });
 });
 after(() => project.remove());

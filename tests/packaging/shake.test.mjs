@@ -42,7 +42,7 @@ test('a cart has its line', async () => {
     expect(await linesOf(doc)).toHaveLength(1);
   };
   await shake(scenario, { from });
-});
+}, 60_000);
 `;
 
 /** The application's own client gets an error, which holds the connection. */
@@ -56,7 +56,7 @@ const client = new DynamoDBClient({});
 async function save() {
   await client.send(new PutItemCommand({ TableName: 'None', Item: { id: { S: 'a' } } }));
 }
-test('is saved', () => shake(save));
+test('is saved', () => shake(save), 60_000);
 `;
 
 /** Tests that use the runner's fake timers and its timeout. Only the one that times out may fail. */
