@@ -396,9 +396,10 @@ Resources:
       const requests = range(25).map((id) => ({ PutRequest: { Item: { id, ttl: first + 5 * id } } }));
       await shop.doc.batchWrite({ RequestItems: { [TableName]: requests } });
       const [{ next }] = await untilEvents(shop, 'alarm ended');
-      const [{ at }] = await events(shop, 'constructor').then((all) =>
-        all.length > 1 ? all.slice(-1) : events(shop, 'alarm'),
-      );
+      // If the first alarm has woken the object, that constructor has deleted the items. A later one belongs to the second alarm.
+      const log = await shop.log();
+      const alarm = log.findIndex(({ event }) => event === 'alarm');
+      const { at } = log[alarm > 1 ? alarm - 1 : alarm];
       assert.ok(next - at >= 30_000, `${next - at}`);
     });
 
