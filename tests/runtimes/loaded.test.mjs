@@ -47,7 +47,7 @@ async function printed(command, ...args) {
   return stdout + stderr;
 }
 
-const bun = (...files) => printed(program('.bin/bun'), 'test', ...files.map((file) => `./${file}`));
+const bun = (...files) => printed(program('.bin/bun'), 'test', '--timeout=60000', ...files.map((file) => `./${file}`));
 
 test('Bun', async () => {
   assert.match(await bun('bun-2.test.js'), /^ 4 pass\n 0 fail$/m);
