@@ -84,6 +84,27 @@ test('items that expire every second cause an alarm every 30 seconds', async () 
   assert.equal(object.hasNearAlarm, false);
 });
 
+for (const [name, delayMs] of Object.entries({ 'a request waits': 300_000, 'requests keep arriving': 0 })) {
+  test(`the alarms for TTL are 30 seconds apart while ${name}`, async () => {
+    const object = objectOf();
+    // A real alarm is late, so a timer or a request has often done its work.
+    object.check = () => {
+      const { alarm } = object.disk;
+      if (alarm !== undefined) alarm.retryAt = alarm.time + 1_500;
+    };
+    // Each item expires just before a sweep.
+    const first = Math.ceil(inSeconds(0) / 5) * 5 + 4;
+    for (let id = 0; id < 60; id += 1) await put(object, { id, ttl: first + 5 * id });
+    const get = ({ instance }) => instance.doc.get({ TableName, Key: { id: 0 } });
+    if (delayMs > 0) await object.request(({ instance }) => void instance.db.faults.next({ operation: 'GetItem', delayMs }));
+    for (let step = 0; step < 300; step += 1) {
+      void object.call(get);
+      await object.advance(1_000);
+    }
+    assert.ok(object.alarmRuns <= 11, `${object.alarmRuns} alarms`);
+  });
+}
+
 test('a steady stream of writes sets the alarm once in eight seconds', async () => {
   const object = objectOf({ onStream() {} });
   let writes = 0;

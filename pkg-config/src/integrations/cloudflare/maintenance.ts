@@ -78,6 +78,8 @@ export class Maintenance implements ContinuousWork {
   /** Takes the engine's next deadline, as a time from now. */
   schedule(waitMs: number): void {
     if (this.#isRunning) return;
+    // A request or a timer has done the work that was due, so the alarm will find none, and would not delay the next one.
+    if (this.needsEngine) this.#notBefore = Date.now() + SPACING_MS;
     this.#deadline = Date.now() + waitMs;
     // Only a backfill is due immediately.
     if (waitMs <= 0) this.#notBefore = 0;
