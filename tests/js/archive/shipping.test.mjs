@@ -268,6 +268,22 @@ describe('a gap follows', () => {
     await assertGap(site, first, lost);
   });
 
+  for (const isArchived of [true, false]) {
+    test(`a single commit that only a later checkpoint has, ${isArchived ? 'in an outage' : 'without the option'}`, async (t) => {
+      const { directory } = HELD_BYTES_MAX;
+      t.after(() => Object.assign(HELD_BYTES_MAX, { directory }));
+      HELD_BYTES_MAX.directory = 100_000;
+      const { site, first } = await withFirstUpload(t, { compression: false });
+      if (isArchived) site.bucket.before = down;
+      else await site.reopen({ archive: undefined });
+      const lost = await site.write(1, { text: 'x'.repeat(150_000) });
+      site.now += 60_000;
+      await site.db.listTables({});
+      await site.db.compact();
+      await assertGap(isArchived ? site : await site.reopen(), first, lost);
+    });
+  }
+
   test('an opening without the option, if that has deleted the journal', async (t) => {
     const { site } = await withFirstUpload(t);
     await site.reopen({ archive: undefined });

@@ -180,7 +180,7 @@ export class Backlog {
   #noteGap(reason: string | undefined): void {
     const { state } = this;
     const { progress, gap, chains } = state;
-    if (reason === undefined || progress === undefined || (chains[0]?.group ?? this.stored) <= progress.group + 1) return;
+    if (reason === undefined || progress === undefined || (chains[0]?.group ?? this.stored) <= progress.group) return;
     if ((gap !== undefined && gap.to === undefined) || this.precedesRestore((state.window?.to ?? NONE) + 1)) return;
     state.gap = { from: state.firstTime ?? state.uploadedAt! };
     console.error(

@@ -33,6 +33,8 @@ export interface NewBase {
   readonly change: Change;
   /** All that the catalog uses. They must be uploaded first. */
   readonly segments: readonly Location[];
+  /** Set unless the checkpoint has committed its last batch itself. That batch may then be much older than `change.time`. */
+  readonly replacesLog?: boolean;
 }
 
 export interface WriterOptions {
@@ -124,7 +126,7 @@ export class ShardWriter {
   }
 
   /**
-   * Continues from a base, after {@link check}. It records a gap unless the base adds at most one batch to the log. `lostSince` is the
+   * Continues from a base, after {@link check}. It records a gap if the log lacks a batch from before the checkpoint. `lostSince` is the
    * time of the first batch that was not archived, if that is known. The clock may have been ahead then, and `setBackTo` a date since.
    */
   async startChain(base: NewBase, lostSince = 0, setBackTo = Number.POSITIVE_INFINITY, isUnchanged = false): Promise<void> {
@@ -135,7 +137,9 @@ export class ShardWriter {
     for (; ; log += 1) {
       const chain = baseName({ log, group }, checksumOf(base.root));
       const since = lostSince > change.time ? 0 : lostSince;
-      const from = previous && lastGroup(previous) + 1 < group ? Math.max(timeAt(previous) + 1, since) : undefined;
+      const lacking = previous === undefined ? 0 : group - lastGroup(previous);
+      const next = Math.max(previous === undefined ? 0 : timeAt(previous) + 1, since);
+      const from = lacking > 1 || (lacking === 1 && base.replacesLog && next < change.time) ? next : undefined;
       const gap = from === undefined ? undefined : { from: Math.min(from, setBackTo, change.time), to: change.time };
       const days = this.options.days(previous);
       const header = nextHeader(previous, { log, chain, first: group, changes: [change], gap, days, isUnchanged });

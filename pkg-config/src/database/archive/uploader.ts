@@ -183,7 +183,8 @@ export class Uploader {
       return backlog.restart(Math.max(pending.group, 1), 'a checkpoint was deleted or damaged before its upload');
     }
     const isUnchanged = base.group <= this.restoredBatch;
-    await this.#attempt(base.group, writer.startChain(base, state.firstTime, setBackTo(state, base.group), isUnchanged));
+    const start = { ...base, replacesLog: state.restartFrom !== undefined };
+    await this.#attempt(base.group, writer.startChain(start, state.firstTime, setBackTo(state, base.group), isUnchanged));
     backlog.advance(writer.progress!, 0);
     state.base = { group: base.group, time: this.primary.now, logBytes: 0 };
     state.isLost = undefined;
