@@ -38,6 +38,8 @@ export class History {
   ending: Ending | undefined;
   /** The incarnations that directly descend from it. */
   readonly heirs = new Set<History>();
+  /** The heirs after whose start it has uploaded or was chosen. Their deletion does not expire it. */
+  readonly outlivedHeirs = new Set<History>();
   /** Whether a descendant was destroyed, and has been erased since. */
   hadDeletedHeir = false;
   readonly #timelines = new Map<number, Timeline>();
@@ -187,6 +189,10 @@ export async function readHistories(
     const claimed = [...endings, own, await destructionOf(history, shardsMax)].filter((ending) => ending !== undefined);
     const extent = claimed.length === 0 ? {} : await history.extent(shardsMax);
     const valid = claimed.filter((ending) => !hasGrown(extent, ending.extent));
+    for (const heir of history.heirs) {
+      const named = heir.origin?.predecessors.filter(({ incarnation }) => incarnation === history.incarnation) ?? [];
+      if (named.length > 0 && named.every((one) => hasGrown(extent, one.extent))) history.outlivedHeirs.add(heir);
+    }
     history.ending = valid.sort((a, b) => PRECEDENCE.indexOf(b.kind) - PRECEDENCE.indexOf(a.kind) || a.time - b.time)[0];
     history.hadDeletedHeir = own !== undefined && valid.includes(own) && (isVoid || noted?.hadDeletedHeir === true);
   };
@@ -201,7 +207,8 @@ function endingByHeirs(history: History): Ending | undefined {
   if (ending === undefined || history.isDestroyed) return ending;
   const heirs = [...history.heirs];
   // A deleted directory may have been a rehearsal beside an idle or stopped database, so only an object takes its ancestors along.
-  if (heirs.some((heir) => heir.ending?.withAncestors) && heirs.every((heir) => heir.isDestroyed && !heir.isErasing)) {
+  const expiresIt = (heir: History): boolean => heir.ending?.withAncestors === true && !history.outlivedHeirs.has(heir);
+  if (heirs.some(expiresIt) && heirs.every((heir) => heir.isDestroyed && !heir.isErasing)) {
     const time = Math.max(ending.time, ...heirs.map((heir) => heir.ending!.time));
     return { kind: 'destroyed', time, extent: ending.extent, withAncestors: true };
   }

@@ -97,7 +97,9 @@ async function handDown(erased: History, all: Set<History>): Promise<void> {
   all.delete(erased);
   for (const other of all) {
     const isAncestor = other.heirs.delete(erased);
-    if (isAncestor) for (const heir of erased.heirs) other.heirs.add(heir);
+    // A noted heir would expire it.
+    const isSpared = erased.ending?.withAncestors && other.outlivedHeirs.has(erased);
+    if (isAncestor && !isSpared) for (const heir of erased.heirs) other.heirs.add(heir);
     other.hadDeletedHeir ||= isAncestor && (erased.isDestroyed || erased.hadDeletedHeir);
     const isNamed = erased.origin?.predecessors.some(({ incarnation }) => incarnation === other.incarnation);
     if (other.ending !== undefined && !other.isErasing && (isAncestor || isNamed))

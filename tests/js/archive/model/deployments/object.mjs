@@ -69,7 +69,7 @@ class Server extends SimulatedNamespace {
 export default class SingleObject {
   /** The first one runs twice. Its runs differ if the second finds an engine of the first. */
   static seeds = [635205, 0, 1];
-  static regressionSeeds = [278634, 275928];
+  static regressionSeeds = [278634, 275928, 86961, 87032];
   sitesMax = 1;
   splitBytes;
   #namespace = 0;
