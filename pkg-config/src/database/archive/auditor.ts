@@ -8,6 +8,7 @@ import { floorOf } from './cut.js';
 import { archiveConflict, ignoreDamage } from './errors.js';
 import { ERASING, type History, historiesOf, listArchives, preserve, readHistories, revive, SHARDS_MAX } from './histories.js';
 import { logKey, lostKey, markerKeys, PAGE_LOGS } from './layout.js';
+import { hasGrown } from './lineage.js';
 import type { OriginWriter } from './origin-writer.js';
 import type { Primary } from './primary.js';
 import { RECENT_MAX, recordOverlap } from './recent-histories.js';
@@ -113,11 +114,15 @@ export class Auditor {
     if (this.#progress !== undefined) await this.origin.record(this.archive, own.notes);
     // Its own origin counts even before the bucket has the commits, or if the bucket has lost it.
     const isLegacy = origin === undefined ? !isNew : origin.kind === 'legacy';
-    const isEnded = (other: History): boolean =>
-      (!own.isComplete || own.origin === undefined) &&
-      (origin?.predecessors.some(({ incarnation }) => incarnation === other.incarnation) === true ||
-        (other.isUnchanged && origin?.covers?.includes(other.incarnation) === true));
-    const live = liveBeside({ isLegacy }, others).filter((other) => !isEnded(other));
+    const isEnded = async (other: History): Promise<boolean> => {
+      if (origin === undefined || (own.isComplete && own.origin !== undefined)) return false;
+      if (other.isUnchanged && origin.covers?.includes(other.incarnation)) return true;
+      const named = origin.predecessors.findLast(({ incarnation }) => incarnation === other.incarnation);
+      return named !== undefined && !hasGrown(await other.extent(SHARDS_MAX), named.extent);
+    };
+    const candidates = liveBeside({ isLegacy }, others);
+    const hasEnded = await mapConcurrently(candidates, isEnded);
+    const live = candidates.filter((_, at) => !hasEnded[at]);
     const all = [own, ...others];
     const rivals = await rivalsOf(own, all, live);
     await recordOverlap([own, ...rivals], all);

@@ -83,7 +83,7 @@ class Server {
 
 export default class Directory {
   static seeds = 4;
-  static regressionSeeds = [187715, 187808, 187826];
+  static regressionSeeds = [187715, 187808, 187826, 151010];
   id = TENANT;
   sitesMax = 2;
   isDirectory = true;
