@@ -142,7 +142,10 @@ export class ShardWriter {
       const from = lacking > 1 || (lacking === 1 && base.replacesLog && next < change.time) ? next : undefined;
       const gap = from === undefined ? undefined : { from: Math.min(from, setBackTo, change.time), to: change.time };
       const days = this.options.days(previous);
-      const header = nextHeader(previous, { log, chain, first: group, changes: [change], gap, days, isUnchanged });
+      // A copy may have uploaded the same state with a later time, which is no step of the clock.
+      const isRepeated = previous !== this.#header && lacking === 0;
+      const time = isRepeated ? Math.max(change.time, timeAt(previous!)) : change.time;
+      const header = nextHeader(previous, { log, chain, first: group, changes: [{ ...change, time }], gap, days, isUnchanged });
       // After a crash, `progress` may be behind uploads whose journal is gone.
       let other = await ArchiveValue.find<LogHeader>(bucket, logKey(id, log)).catch(ignoreDamage);
       if (other === undefined) {

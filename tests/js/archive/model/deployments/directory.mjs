@@ -83,7 +83,7 @@ class Server {
 
 export default class Directory {
   static seeds = 4;
-  static regressionSeeds = [187715, 187808, 187826, 151010];
+  static regressionSeeds = [187715, 187808, 187826, 151010, 630481];
   id = TENANT;
   sitesMax = 2;
   isDirectory = true;
