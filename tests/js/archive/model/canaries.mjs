@@ -56,7 +56,7 @@ export const CANARIES = {
       'this.explicit ?? (CANARY ? undefined : this.backlog.state.days)',
       omissions,
     ),
-    'another live history is critical': canary('conflict', 'auditor', '!isEnded(other)', '$& && !CANARY', intact),
+    'another live history is critical': canary('conflict', 'auditor', '!hasEnded[at]', '$& && !CANARY', intact),
     'a successor with a change is a rival': canary(
       'conflict',
       'histories',
