@@ -60,7 +60,10 @@ export interface Clock {
    */
   schedule(deadline: number, needed: boolean, due: () => void, waitsForIdle?: boolean): void;
   cancel(): void;
-  /** If set, it receives the deadlines that no request waits for, and the clock sets no timer for them. */
+  /**
+   * If set, it receives the deadlines that no request waits for, and the clock sets no timer for them. While a request waits, it still
+   * receives those of TTL sweeps and backfills.
+   */
   onIdleDeadline?: ((deadline: number) => void) | undefined;
   /**
    * Marks the database as observed by the application, until the returned function is called. Otherwise a deadline that no request waits for

@@ -97,7 +97,7 @@ async function handDown(erased: History, all: Set<History>): Promise<void> {
   all.delete(erased);
   for (const other of all) {
     const isAncestor = other.heirs.delete(erased);
-    // A noted heir would expire it.
+    // An inherited heir has no extent for this ancestor, so its deletion would expire it after all.
     const isSpared = erased.ending?.withAncestors && other.outlivedHeirs.has(erased);
     if (isAncestor && !isSpared) for (const heir of erased.heirs) other.heirs.add(heir);
     other.hadDeletedHeir ||= isAncestor && (erased.isDestroyed || erased.hadDeletedHeir);
