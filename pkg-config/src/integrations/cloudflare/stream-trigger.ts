@@ -56,6 +56,8 @@ export class StreamTrigger implements ContinuousWork {
   isHeld = (): boolean => false;
   /** Precedes each delivery. If it rejects, the subscription ends without counting an attempt, and the alarm starts it again. */
   admit = (): Promise<void> | undefined => undefined;
+  /** The earliest time, in epoch ms, at which the alarm starts a closed subscription again, as while {@link admit} would reject. */
+  restartTime = (): number => 0;
   readonly #storage: ObjectStorage;
   readonly #alarm: SharedAlarm;
   readonly #handler: StreamHandler;
@@ -236,7 +238,7 @@ export class StreamTrigger implements ContinuousWork {
     const subscription = this.#subscription;
     if (subscription === undefined) return NEVER;
     // It has failed, for example in `onFailure`.
-    if (subscription.isClosed) return Date.now() + RETRY_MS.max;
+    if (subscription.isClosed) return Math.max(Date.now() + RETRY_MS.max, this.restartTime());
     const retry = [...this.#parked].reduce((first, { until }) => Math.min(first, until), NEVER);
     return Math.min(retry, this.#activity!.isBusy() ? Date.now() + RECOVERY_MS : NEVER);
   }
