@@ -2,6 +2,7 @@
 
 use super::Cluster;
 use super::consumers::ttl::Sweeper;
+use super::runtime::SweepState;
 use crate::time::{Span, Time};
 use std::fmt::Write;
 
@@ -14,6 +15,24 @@ pub fn sweep_now(cluster: &mut Cluster) -> Option<Time> {
 /// The time of the next sweep. Unlike [`sweep_now`], it changes nothing.
 pub fn next_sweep(cluster: &Cluster) -> Option<Time> {
     cluster.consumers.sweepers.iter().filter_map(Sweeper::deadline).min()
+}
+
+/// Begins or ends a pause of all sweeps. Its end makes the next step delete the items that are overdue.
+pub fn allow_sweeps(cluster: &mut Cluster, is_allowed: bool) {
+    match (cluster.runtime.sweeps, is_allowed) {
+        (SweepState::Allowed, false) => cluster.runtime.sweeps = SweepState::Paused,
+        (SweepState::Paused | SweepState::Overdue, false) => {}
+        (SweepState::Allowed | SweepState::Paused, true) => cluster.runtime.sweeps = SweepState::Allowed,
+        (SweepState::Overdue, true) => {
+            cluster.runtime.sweeps = SweepState::Allowed;
+            sweep_now(cluster);
+        }
+    }
+}
+
+/// See [`allow_sweeps`].
+pub fn sweep_state(cluster: &Cluster) -> SweepState {
+    cluster.runtime.sweeps
 }
 
 /// Limits the items that a table's sweeps delete from now on, or removes that limit. Tables without one share that of the empty name.

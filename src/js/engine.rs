@@ -112,6 +112,8 @@ pub struct Engine {
     pub(super) request: Vec<u8>,
     response: Vec<u8>,
     pub(super) memory: Rc<Memory>,
+    /// See [`EngineOptions::version`]. A copy has none.
+    pub(super) wanted_version: Option<f64>,
 }
 
 #[wasm_bindgen]
@@ -126,10 +128,16 @@ impl Engine {
         let memory = Rc::new(options.memory());
         let mut region = Region::new(options.region(&memory)?);
         attach_shard(&mut region, &options, None)?;
-        Ok(Engine::around(region, memory, options.edge(), options.seed))
+        Ok(Engine::opened(region, memory, &options))
     }
 
-    pub(super) fn around(region: Region, memory: Rc<Memory>, edge: Edge, seed: u64) -> Engine {
+    pub(super) fn opened(region: Region, memory: Rc<Memory>, options: &EngineOptions) -> Engine {
+        let mut engine = Engine::around(region, memory, options.edge(), options.seed);
+        engine.wanted_version = options.version;
+        engine
+    }
+
+    fn around(region: Region, memory: Rc<Memory>, edge: Edge, seed: u64) -> Engine {
         Engine {
             database: Database::new(region, Journal::new()),
             pins: None,
@@ -144,6 +152,7 @@ impl Engine {
             request: Vec::new(),
             response: Vec::new(),
             memory,
+            wanted_version: None,
         }
     }
 

@@ -49,6 +49,7 @@ mod subscriptions;
 mod sync;
 #[cfg(feature = "transfers")]
 pub mod transfers;
+mod upgrades;
 
 use wasm_bindgen::JsValue;
 

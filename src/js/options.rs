@@ -38,6 +38,8 @@ pub struct EngineOptions {
     cache_bytes: Option<f64>,
     compresses: Option<bool>,
     numbers_by_date: Option<bool>,
+    /// The application's option `version`.
+    pub version: Option<f64>,
     /// See [`Memory::new`].
     budget_bytes: Option<f64>,
     budget_host: Option<BudgetHost>,
@@ -179,6 +181,7 @@ impl EngineOptions {
             partitions,
             is_paced: self.clock.is_paced,
             numbers_by_date: self.numbers_by_date == Some(true),
+            pauses_sweeps: self.version.is_some(),
             split_bytes: self.cluster.thresholds.split_bytes.map(|bytes| bytes as u64),
             collection_bytes: self.cluster.thresholds.collection_bytes.map(|bytes| bytes as u64),
             heartbeat: (self.cluster.thresholds.heartbeat_ms).map_or(defaults.heartbeat, span_of),

@@ -171,7 +171,7 @@ impl ReplayJob {
     pub fn finish(self) -> Result<Engine, JsValue> {
         let (mut region, mut journal) = self.replay.finish().map_err(corrupt)?;
         attach_shard(&mut region, &self.options, journal.shard_state.take())?;
-        let mut engine = Engine::around(region, self.memory, self.options.edge(), self.options.seed);
+        let mut engine = Engine::opened(region, self.memory, &self.options);
         engine.database.journal = journal;
         Ok(engine)
     }

@@ -243,12 +243,7 @@ impl Restoring {
 
     fn finish(self) -> Result<Engine, JsValue> {
         let region = self.region.finish().map_err(|_| corrupt(Corrupt::Undecodable))?;
-        Ok(Engine::around(
-            region,
-            self.memory,
-            self.options.edge(),
-            self.options.seed,
-        ))
+        Ok(Engine::opened(region, self.memory, &self.options))
     }
 }
 

@@ -61,6 +61,8 @@ pub struct RegionOptions {
     pub is_paced: bool,
     /// Whether the sequence numbers of stream records follow the date, so that a rollback of the store does not repeat them.
     pub numbers_by_date: bool,
+    /// Whether TTL deletes nothing, even during the recovery, until [`crate::cluster::allow_sweeps`].
+    pub pauses_sweeps: bool,
     /// The size at which a partition splits, in bytes; `None` for AWS's 10 GB.
     pub split_bytes: Option<u64>,
     /// The item collection size limit of tables with LSIs, in bytes; `None` for AWS's 10 GB.
@@ -89,6 +91,7 @@ impl Default for RegionOptions {
             throttling: false,
             is_paced: false,
             numbers_by_date: false,
+            pauses_sweeps: false,
             split_bytes: None,
             collection_bytes: None,
             heartbeat: HEARTBEAT,
@@ -151,6 +154,7 @@ impl Region {
             }
         };
         cluster.set_heartbeat(options.heartbeat);
+        crate::cluster::allow_sweeps(&mut cluster, !options.pauses_sweeps);
         Region::around(Executor::new(cluster, options.origin, options.seed, options.memory))
     }
 

@@ -61,6 +61,13 @@ pub struct TimeToLiveChange {
 /// Least time between two changes, as measured on AWS.
 const CHANGE_INTERVAL_MS: u64 = 31 * 60 * 1000;
 
+impl TimeToLive {
+    /// From when it can be changed again, in epoch milliseconds.
+    pub fn changeable_ms(&self) -> u64 {
+        self.changed_ms.saturating_add(CHANGE_INTERVAL_MS)
+    }
+}
+
 impl TimeToLiveChange {
     /// The setting after the change of what there is, at `now_ms`. It holds at once: AWS was never seen to show it on its way.
     ///

@@ -3,7 +3,7 @@
 use super::door::{Door, START, TABLE, network};
 use super::streams::{said, streaming_table};
 use serde_json::json;
-use snowglobe::cluster::sweep_now;
+use snowglobe::cluster::{SweepState, allow_sweeps, sweep_now, sweep_state};
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation;
 use snowglobe::store::snapshot::{SnapshotReader, SnapshotWriter};
@@ -54,6 +54,31 @@ fn items_go_a_moment_after_they_have_expired() {
         None,
         "nothing is to expire, so no timer is set"
     );
+}
+
+#[test]
+fn a_pause_keeps_expired_items_without_a_timer_and_its_end_deletes_them() {
+    let mut door = Door::new(RegionOptions {
+        pauses_sweeps: true,
+        ..RegionOptions::default()
+    });
+    door.ok(Operation::CreateTable, TABLE);
+    door.ok(Operation::UpdateTimeToLive, ENABLE);
+    door.put_expiring(1, 10);
+    door.put_expiring(1, 60);
+    door.put_expiring(2, 60);
+    door.advance_ms(30_000);
+    assert_eq!(sweep_state(door.region.cluster()), SweepState::Paused);
+    door.advance_ms(HOUR_MS);
+    assert_eq!(sweep_now(door.region.cluster_mut()), None);
+    assert_eq!(sweep_state(door.region.cluster()), SweepState::Overdue);
+    assert_eq!((door.scan_count(None), door.region.next_deadline()), (2, None));
+    door.put_expiring(2, 7_200);
+    allow_sweeps(door.region.cluster_mut(), true);
+    door.advance_ms(0);
+    assert_eq!(door.scan_count(None), 1);
+    door.advance_ms(HOUR_MS);
+    assert_eq!(door.scan_count(None), 0);
 }
 
 #[test]

@@ -67,6 +67,7 @@ pub struct Runtime {
     pub numbers_by_date: bool,
     /// How long TTL keeps an item after it has expired.
     pub ttl_lag: Span,
+    pub sweeps: SweepState,
     /// Set in a shard.
     pub expiry_filter: Option<Rc<dyn ExpiryFilter>>,
     /// Number of changes to the network and its faults.
@@ -78,6 +79,17 @@ pub struct Runtime {
     pub paging: Option<Box<stall::Paging>>,
     /// The idempotency tokens that have left the ledger. They outlive a coordinator.
     pub tokens: Tokens,
+}
+
+/// Whether TTL may delete items. The host forbids that while a schema upgrade could still save them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SweepState {
+    /// Sweeps delete expired items.
+    Allowed,
+    /// Sweeps only look for them.
+    Paused,
+    /// Paused, and a sweep has found one. Sweepers set no timer until the pause ends.
+    Overdue,
 }
 
 /// Protects rows from TTL. A later sweep tries them again.
@@ -160,6 +172,7 @@ impl Runtime {
             collection_bytes_max: limits::COLLECTION_BYTES_MAX,
             numbers_by_date: false,
             ttl_lag: Span::ZERO,
+            sweeps: SweepState::Allowed,
             expiry_filter: None,
             network_changes: 0,
             random: Random::new(seed, Purpose::Network),

@@ -11,8 +11,8 @@ mod expiry_queue;
 use super::backfill::Backfill;
 use super::subscription::Subscription;
 use crate::cluster::message::{ActorId, ControlMessage, Message, RequestId, StreamMessage, SweeperId};
-use crate::cluster::runtime::Runtime;
 use crate::cluster::runtime::budget::SWEPT_BYTES_MAX;
+use crate::cluster::runtime::{Runtime, SweepState};
 use crate::cluster::topology::{Route, TableOrIndex};
 use crate::error::Error;
 use crate::features::Feature;
@@ -159,6 +159,7 @@ impl Sweeper {
                 self.deadline = None;
                 self.arm_timer_after(Time::from_micros(self.backoff.retry_at - 1), out);
             }
+            Message::Control(ControlMessage::Tick) if out.sweeps != SweepState::Allowed => self.probe(message, out),
             Message::Control(ControlMessage::Tick) if self.bytes_max(out) == 0 || self.rows_left(out) == 0 => {
                 self.deadline = None;
                 if self.bytes_max(out) == 0 {
@@ -201,6 +202,22 @@ impl Sweeper {
                 self.arm_timer(out);
             }
             other => other.unexpected(),
+        }
+    }
+
+    /// Replaces a sweep during a pause. The queue's earliest expiry is only a lower bound, so it has to read an entry.
+    #[cold]
+    fn probe(&mut self, tick: Message, out: &mut Runtime) {
+        let own = ActorId::Sweeper(self.id);
+        let Ok(due) = self.queue.due(out.date(), 1) else {
+            return out.stall(own, own, tick);
+        };
+        self.deadline = None;
+        // An unreadable entry may have expired. The sweep after the pause reports it, and backs off.
+        if due.is_empty() && !self.queue.is_unreadable {
+            self.arm_timer(out);
+        } else {
+            out.sweeps = SweepState::Overdue;
         }
     }
 
@@ -328,7 +345,7 @@ impl Sweeper {
     /// Returns its deadline.
     pub(super) fn expedite(&mut self, out: &mut Runtime) -> Option<Time> {
         let (own, now) = (ActorId::Sweeper(self.id), out.now());
-        let has_expired = self.has_expired(out.date());
+        let has_expired = out.sweeps != SweepState::Overdue && self.has_expired(out.date());
         self.deadline = has_expired.then_some(now);
         if has_expired {
             out.set_timer(own, Span::ZERO, ControlMessage::Tick.into());
@@ -387,6 +404,9 @@ impl Sweeper {
     }
 
     fn arm_timer_after(&mut self, time: Time, out: &mut Runtime) {
+        if out.sweeps == SweepState::Overdue {
+            return;
+        }
         let Some(first) = self.queue.earliest(out.date()) else {
             return;
         };
