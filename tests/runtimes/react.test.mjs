@@ -41,7 +41,8 @@ async function bundled(input) {
 
 /** Runs in a page. Two components ask the same, under StrictMode, which mounts each twice. */
 const HOOKS = `
-  import { StrictMode, useState } from 'react';
+  import { Fragment, StrictMode, useState } from 'react';
+  import { flushSync } from 'react-dom';
   import { createRoot } from 'react-dom/client';
   import { Snowglobe } from 'snowglobe';
   import { useItem, useQuery } from 'snowglobe/react';
@@ -92,7 +93,13 @@ const HOOKS = `
   };
   const root = createRoot(document.getElementById('app'));
   root.render(<StrictMode><All id="a" /><All id="b" /><One /><Missing /><Found /></StrictMode>);
-  Object.assign(globalThis, { db, doc, root, table });
+  Object.assign(globalThis, { db, doc, root, table, useItem, useQuery, flushSync });
+  globalThis.mount = (Component, isStrict) => {
+    const element = document.createElement('p');
+    const Mode = isStrict ? StrictMode : Fragment;
+    flushSync(() => createRoot(element).render(<Mode><Component /></Mode>));
+    return element;
+  };
 `;
 
 describe('React', () => {
@@ -156,6 +163,72 @@ describe('React', () => {
     await shows('a', '1: lime');
     await page.evaluate(() => root.unmount());
     await page.waitForFunction(() => open === 0);
+  });
+
+  async function openPage(t) {
+    const page = await browser.context.newPage();
+    t.after(() => page.close());
+    await page.goto(server.address);
+    await page.waitForFunction(() => globalThis.mount);
+    return page;
+  }
+
+  test('each binary key shows its own item', async (t) => {
+    const page = await openPage(t);
+    await page.evaluate(async () => {
+      const TableName = 'Files';
+      await db.createTable({ ...table, TableName, AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'B' }] });
+      globalThis.files = [];
+      for (const name of ['a', 'b']) {
+        const id = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(name));
+        await doc.put({ TableName, Item: { id, name } });
+        files.push(mount(() => useItem(doc, { TableName, Key: { id } }).Item?.name));
+      }
+    });
+    await page.waitForFunction(() => files.every((file) => file.textContent));
+    assert.deepEqual(await page.evaluate(() => files.map((file) => file.textContent)), ['a', 'b']);
+  });
+
+  /** Runs in a page. In each series, the query changes just before each of the first results, without a change of props or state. */
+  function changeBeforeResults({ hook, isStrict, series }) {
+    const warnings = [];
+    console.warn = (message) => warnings.push(message);
+    const handlers = [];
+    const client = {
+      live(_, handler) {
+        handlers.push(handler);
+        return () => {};
+      },
+    };
+    let now = 0;
+    const element = mount(
+      () => (globalThis[hook](client, { TableName: 'Fruit', Key: { now } }).loading ? 'loading' : 'loaded'),
+      isStrict,
+    );
+    const texts = series.map((changes) => {
+      for (let result = 0; result <= changes; result++) {
+        if (result < changes) now++;
+        const started = handlers.length;
+        flushSync(() => handlers.at(-1)({}));
+        if (handlers.length === started) break;
+      }
+      return element.textContent;
+    });
+    return { texts, queries: handlers.length, warnings };
+  }
+
+  test('a query that changes before its result loads, or stops with one warning', async (t) => {
+    const page = await openPage(t);
+    for (const hook of ['useQuery', 'useItem']) {
+      for (const isStrict of [false, true]) {
+        const run = (...series) => page.evaluate(changeBeforeResults, { hook, isStrict, series });
+        assert.deepEqual(await run(1), { texts: ['loaded'], queries: 2, warnings: [] });
+        assert.deepEqual(await run(9, 9), { texts: ['loaded', 'loaded'], queries: 19, warnings: [] });
+        const { texts, queries, warnings } = await run(100);
+        assert.deepEqual([texts, queries, warnings.length], [['loading'], 12, 1]);
+        assert.match(warnings[0], /"Fruit" never loads/);
+      }
+    }
   });
 
   test('a server renders what a page shows first', async () => {

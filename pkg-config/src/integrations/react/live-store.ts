@@ -82,17 +82,3 @@ function newStore(client: LiveSource, query: object, loading: object, ended: () 
   };
   return { subscribe, state: () => state };
 }
-
-/** A canonical string that is identical for equal queries. */
-export function keyOf(value: unknown): string {
-  if (value instanceof Set) return `{${[...value].map(keyOf).sort().join()}}`;
-  if (ArrayBuffer.isView(value)) return `<${new Uint8Array(value.buffer, value.byteOffset, value.byteLength).join()}>`;
-  if (Array.isArray(value)) return `[${value.map(keyOf).join()}]`;
-  if (typeof value !== 'object' || value === null)
-    return typeof value === 'bigint' ? `${value}n` : String(JSON.stringify(value));
-  const members = Object.entries(value).filter(([, member]) => member !== undefined);
-  return `{${members
-    .sort(([one], [other]) => (one < other ? -1 : 1))
-    .map(([name, member]) => `${JSON.stringify(name)}:${keyOf(member)}`)
-    .join()}}`;
-}

@@ -13,7 +13,8 @@ import type {
   TypedQueryInput,
 } from 'snowglobe';
 import type { Checks } from '../../database/client/typed-client.js';
-import { keyOf, type LiveSource, type Store, storeOf } from './live-store.js';
+import { type LiveSource, type Store, storeOf } from './live-store.js';
+import { keyOf } from './query-key.js';
 
 /** The part of a document client that the hooks use. */
 export type LiveClient = Pick<DocumentClient, 'live'>;
@@ -120,7 +121,7 @@ function useLive(
         : storeOf(client, query, key!, loading),
     [client, key, loading],
   );
-  const state = useSyncExternalStore(store.subscribe, store.state, () => loading);
+  const state = useStore(store, loading, Object(query).TableName);
   const last = useRef(loading);
   useEffect(() => {
     if (state !== loading) last.current = state;
@@ -129,4 +130,35 @@ function useLive(
     if (key === undefined) return { ...loading, loading: false };
     return keepLast && state === loading ? { ...last.current, loading: true } : state;
   }, [key, keepLast, state, loading]);
+}
+
+/** After this many consecutive results that were never rendered, a query is assumed to change at every render. */
+const MISSED_RESULTS_MAX = 10;
+
+/**
+ * The render that a result causes can have a new query, for example one with the current time. React discards that render and its
+ * subscription if the snapshot is unchanged, so each store has its own loading snapshot. A query that changes at every render would then
+ * render forever, and falls back to the shared one.
+ */
+function useStore(store: Store, loading: object, table: string | undefined): object {
+  const missedResults = useRef(0);
+  const loadingStore = useRef<Store | undefined>(undefined);
+  const [placeholder, getSnapshot] = useMemo(() => {
+    const own = missedResults.current < MISSED_RESULTS_MAX ? {} : loading;
+    return [own, () => (store.state() === loading ? own : store.state())] as const;
+  }, [store, loading]);
+  const snapshot = useSyncExternalStore(store.subscribe, getSnapshot, () => placeholder);
+  const isLoading = snapshot === placeholder;
+  useEffect(() => {
+    const previous = loadingStore.current;
+    loadingStore.current = isLoading ? store : undefined;
+    const isMissed = previous !== undefined && previous !== store && previous.state() !== loading;
+    if (!isLoading) missedResults.current = 0;
+    else if (isMissed && ++missedResults.current === MISSED_RESULTS_MAX) {
+      console.warn(
+        `snowglobe: a query of the table "${table}" never loads, because it or its client changes at each render. Keep values such as Date.now() in state.`,
+      );
+    }
+  }, [store, isLoading, loading, table]);
+  return isLoading ? loading : snapshot;
 }
