@@ -184,6 +184,25 @@ test('mistakes in ordinary expressions have hints', async (t) => {
   }
 });
 
+test('a name that needs a placeholder has a hint', async (t) => {
+  const doc = (await open(t)).documentClient();
+  const scan = (fields) => doc.scan({ TableName, ExpressionAttributeValues: { ':n': 1 }, ...fields });
+  const expected = { name: 'ValidationException', hint: /#name/ };
+  for (const name of ['größe', '名前', '@type', 'set', ...[...'$%&*+-/;?@\\^`{|}~ 😀'].map((sign) => `a${sign}b`)]) {
+    const fields = { FilterExpression: `${name} = :n` };
+    await assert.rejects(() => scan(fields), expected, name);
+    await assert.rejects(() => scan(expressions(fields, { n: 1 })), expected, name);
+    await scan(expressions({ FilterExpression: '#name = :n' }, { name, n: 1 }));
+  }
+  for (const name of ['_id', 'a:b', 'a#b'])
+    await assert.rejects(() => scan({ FilterExpression: `${name} = :n` }), expected, name);
+  for (const FilterExpression of ['a == :n', 'a = :n AND'])
+    await assert.rejects(
+      () => scan({ FilterExpression }),
+      ({ hint }) => hint === undefined,
+    );
+});
+
 test('looking up a key is not a request', async (t) => {
   const traceOf = async (input) => {
     const events = [];

@@ -93,6 +93,11 @@ const remedies = (): [RegExp, string | Remedy][] => [
     /Expression: Syntax error; token: "['"\d-]/,
     'An expression has no literals. Write a value as :value, and an unusual name as #name. Pass them to expressions(), or in ExpressionAttributeValues and ExpressionAttributeNames.',
   ],
+  [
+    // A name with a space, a colon or a # fails at an ordinary word, so this excludes only operators and <EOF>.
+    /Expression: Syntax error; token: "[^=<>(),]/,
+    'If the token is part of an attribute name, write that as a #name, and pass it to expressions() or in ExpressionAttributeNames. A plain name has only ASCII letters, digits and _, starts with a letter, and is not a keyword.',
+  ],
   [/Values contains invalid key: Syntax/, "Each name in ExpressionAttributeValues starts with a colon, as in ':id'."],
   [
     /value used in expression is not defined|ExpressionAttributeValues must not be empty/,
