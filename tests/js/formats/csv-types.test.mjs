@@ -31,6 +31,23 @@ test('in a column of strings, every bare cell is a string', async () => {
     assert.deepEqual(await column(cells), { values: strings(cells), warnings: [] });
 });
 
+test('a quoted cell of DynamoDB JSON with leading spaces stays a string, with a warning', async () => {
+  for (const cell of ['[{"S":"red"}]', '{"a":{"N":"1"}}', '{"SS":["a"]}', '{"N":"1"}']) {
+    const padded = ` ${cell} `;
+    for (const [others, line, reason] of [
+      [[cell, cell], 4, 'a string in a column of JSON values'],
+      [['[1]', '[2]'], 4, 'a string in a column of JSON values'],
+      [[padded], 2, 'which is a string because of its surrounding spaces, the first of 2'],
+      [Array.from({ length: 1_001 }, (_, n) => `a${n}`), 1_003, 'which is a string because of its surrounding spaces'],
+    ]) {
+      const { values, warnings } = await column([...others, padded]);
+      assert.deepEqual([values.at(-1), warnings], [{ S: padded }, [`${line}: x is '${padded}', ${reason} (types)`]]);
+    }
+    assert.deepEqual((await column([cell, `${cell} `, ' text '])).warnings, []);
+  }
+  assert.deepEqual(await column([' [{"S":"a"}] '], { types: { x: 'L' } }), { values: [{ L: [{ S: 'a' }] }], warnings: [] });
+});
+
 test('IP addresses are not numbers with thousands separators', async () => {
   const addresses = ['192.168.100.200', '10.100.100.255'];
   for (const delimiter of ';\t') assert.deepEqual((await column(addresses, {}, delimiter)).values, strings(addresses));

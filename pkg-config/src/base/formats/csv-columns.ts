@@ -275,23 +275,31 @@ function declaredValue(json: unknown, type: Column['type']): AttributeValue | un
   return isTyped(json) && Object.hasOwn(json, type) ? json : undefined;
 }
 
+const stringAmong = (type: InferredType): string => `a string in a column of ${NOUNS[type]}s`;
+const firstOf = (count: number): string => (count > 1 ? `, the first of ${count.toLocaleString('en')}` : '');
+
 function warningsOf({ name, statistics }: Column): ColumnWarning[] {
   const warning = (cell: Cell | undefined, consequence: string, remedy: Remedy): ColumnWarning[] =>
     cell === undefined
       ? []
       : [{ line: cell.line, column: name, reason: `${name} is '${excerpt(cell.text)}', ${consequence}`, remedy }];
-  const { type, runnerUp, firstNull, firstString } = statistics;
+  const { type, runnerUp, firstNull, firstString, paddedTyped, isMostlyTyped } = statistics;
   const expected = type === 'S' ? runnerUp : type;
-  const nulls = type === 'S' ? warning(firstNull, 'which is a string in a column of strings', 'nullText') : [];
+  const padding = isMostlyTyped ? stringAmong('JSON') : 'which is a string because of its surrounding spaces';
+  const strings =
+    type === 'S'
+      ? [
+          ...warning(paddedTyped.first, padding + firstOf(paddedTyped.count), 'types'),
+          ...warning(firstNull, 'which is a string in a column of strings', 'nullText'),
+        ]
+      : [];
   // Sets are not inferred: PostgreSQL writes arrays in the same way, and those can have duplicates.
   if (type === 'S' && firstString?.text.startsWith('{') && parseSetCell(firstString.text) !== undefined)
-    return [...warning(firstString, 'which is a string unless the column has the type SS, NS or BS', 'types'), ...nulls];
-  if (expected === undefined) return nulls;
+    return [...warning(firstString, 'which is a string unless the column has the type SS, NS or BS', 'types'), ...strings];
+  if (expected === undefined) return strings;
   const { count, first } = statistics.mismatches(expected, type !== 'S');
   const hasDecimalComma = expected === 'N' && possibleSeparators(first?.text ?? '').includes(',');
   const consequence =
-    type === 'S'
-      ? `so the ${NOUNS[expected]}s in this column are strings too`
-      : `a string in a column of ${NOUNS[type]}s${count > 1 ? `, the first of ${count.toLocaleString('en')}` : ''}`;
-  return [...warning(first, consequence, hasDecimalComma ? 'decimal' : 'types'), ...nulls];
+    type === 'S' ? `so the ${NOUNS[expected]}s in this column are strings too` : stringAmong(type) + firstOf(count);
+  return [...warning(first, consequence, hasDecimalComma ? 'decimal' : 'types'), ...strings];
 }

@@ -31,6 +31,11 @@ const NUMBERS_PER_CODE = 20;
 /** If strings are the majority when a column has this many, later cells cannot change its type. */
 const DECISIVE_STRINGS = 1_000;
 
+function isPaddedTyped(cell: string): boolean {
+  const trimmed = cell.trim();
+  return trimmed.length < cell.length && parseJsonCell(cell) === undefined && typedValue(parseJsonCell(trimmed)) !== undefined;
+}
+
 class Tally {
   count = 0;
   first: Cell | undefined;
@@ -45,6 +50,8 @@ export class ColumnStatistics {
   /** The bare cells by their apparent type. */
   private readonly cells = { S: new Tally(), N: new Tally(), BOOL: new Tally(), NULL: new Tally(), JSON: new Tally() };
   private readonly placeholders = new Tally();
+  /** Cells of DynamoDB JSON. They do not determine a column's type. */
+  private typedCells = 0;
   private codes = 0;
   private codeNumbers = 0;
   private isText = false;
@@ -56,6 +63,8 @@ export class ColumnStatistics {
   firstAmbiguous: Cell | undefined;
   /** Numbers such as 1.200, which change only if the decimal separator is a comma. */
   readonly pointed = new Tally();
+  /** Strings that would be DynamoDB JSON without their surrounding spaces. */
+  readonly paddedTyped = new Tally();
 
   /** @param candidates the decimal separators that are plausible in this column */
   constructor(
@@ -65,6 +74,7 @@ export class ColumnStatistics {
 
   add(line: number, cell: string): void {
     const { cells } = this;
+    if (isPaddedTyped(cell)) this.paddedTyped.add(line, cell);
     if (this.isText && cell !== 'null') return;
     // The first branch is a shortcut for the most common cells.
     if (isPlainNumber(cell) && (this.separators.has('.') || !cell.includes('.'))) cells.N.add(line, cell);
@@ -76,6 +86,7 @@ export class ColumnStatistics {
       const json = parseJsonCell(cell);
       if (json === undefined) this.addString(line, cell);
       else if (typedValue(json) === undefined) cells.JSON.add(line, cell);
+      else this.typedCells += 1;
     }
   }
 
@@ -126,6 +137,10 @@ export class ColumnStatistics {
     const { type, matches, others } = this.candidate;
     const isClose = matches >= others || (matches > 1 && !this.hasDistinctStrings);
     return matches > 0 && isClose && !this.hasLeadingZeros ? type : undefined;
+  }
+
+  get isMostlyTyped(): boolean {
+    return !this.isText && this.typedCells >= this.cells.S.count;
   }
 
   get firstString(): Cell | undefined {
