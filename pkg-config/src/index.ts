@@ -77,8 +77,10 @@ export type { SdkClientConfig } from './database/client/sdk-config.js';
 export type {
   IndexOf,
   ItemOf,
+  ItemPage,
   KeyOf,
   TableTypes,
+  TypedBatchGetOutput,
   TypedDocumentClient,
   TypedGetInput,
   TypedQueryInput,

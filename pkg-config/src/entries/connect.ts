@@ -20,3 +20,5 @@ export { paginatedBatchGet, paginateListTables, paginateQuery, paginateScan } fr
 export type { ItemOf, KeyOf, TypedDocumentClient } from '../database/client/typed-client.js';
 export type { ConnectOptions } from '../hosts/remote/connection.js';
 export type { Port } from '../hosts/remote/transport.js';
+// An application's declaration files can name a result's type only through an entry that the compiler has loaded.
+export type {} from '../index.js';

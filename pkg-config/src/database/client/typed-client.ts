@@ -79,6 +79,7 @@ type Writes<Tables> = {
 type Reads<Tables> = { [Name in keyof Tables]?: Narrowed<BatchKeys, { Keys: KeyOf<Tables, Name>[] }> };
 type BatchWriteOutput<Tables> = Narrowed<types.BatchWriteOutput, { UnprocessedItems?: Writes<Tables> }>;
 export type TypedBatchGetInput<Tables> = Narrowed<types.BatchGetInput, { RequestItems: Reads<Tables> }>;
+/** A BatchGetItem response whose items and keys have the types of their tables. */
 export type TypedBatchGetOutput<Tables> = Narrowed<
   types.BatchGetOutput,
   { Responses?: { [Name in keyof Tables]?: ItemOf<Tables, Name>[] }; UnprocessedKeys?: Reads<Tables> }
