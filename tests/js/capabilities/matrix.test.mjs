@@ -25,7 +25,7 @@ const RESETS = {
   followers: 'reset on failover',
   ...inBrowsers('reset on failover'),
   object: 'reset on eviction',
-  ...inStores('reset by other writers'),
+  ...inStores('may be reset by other writers'),
 };
 
 /** The title of each row, and the notes on its cells. */
