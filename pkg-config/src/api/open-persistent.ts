@@ -71,8 +71,8 @@ export { deleteDatabase } from './deletion.js';
 // For the entry for browsers. An export of the index would be public.
 export { provideLazyModules } from './lazy-modules.js';
 export { migrateRestored, openMigrated, register } from './life-cycle.js';
-export { markOnChange, storeVersion } from './migration.js';
 export { databaseStatus, inspect, openingStatus } from './status/status.js';
+export { runUpgrade } from './upgrade-steps.js';
 export const Folder = (isPageBuild ? undefined : FolderStorage) as typeof FolderStorage;
 export const TerminationGuard = (isPageBuild ? undefined : Guard) as typeof Guard;
 export const openInWorker = (isPageBuild ? undefined : openJointly) as typeof openJointly;

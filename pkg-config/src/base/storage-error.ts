@@ -56,6 +56,12 @@ export function ignoreFull(error: unknown): undefined {
   throw error;
 }
 
+/** The first StorageError among an error and its causes, if it has that reason. */
+export function storageCause(error: unknown, reason: StorageError['reason']): StorageError | undefined {
+  if (error instanceof StorageError) return error.reason === reason ? error : undefined;
+  return error instanceof Error ? storageCause(error.cause, reason) : undefined;
+}
+
 /** Awaits an operation of the host's storage. @throws StorageError if it fails */
 export async function fromStore<T>(store: string, work: Promise<T>): Promise<T> {
   try {

@@ -139,6 +139,13 @@ test('keeps the version and the stream, records nothing, and leaves TTL off desp
   assert.match(warn.mock.calls[0].arguments[0], /differs from the template.*call UpdateTimeToLive/);
 });
 
+test("a follower's template leaves TTL off too", async (t) => {
+  t.mock.method(console, 'warn', () => {});
+  const options = { storage: { ...newDirectory(), followers: true }, template: ORDERS };
+  await restored({ archive: small.archive }, options);
+  assert.equal(await withDatabase(options, () => withDatabase(options, ttlStatus)), 'DISABLED');
+});
+
 test('is not throttled, and takes items that violate the key type of a later GSI', async () => {
   const archive = { storage: new Store().adapter() };
   const ProvisionedThroughput = { ReadCapacityUnits: 1_000, WriteCapacityUnits: 1 };

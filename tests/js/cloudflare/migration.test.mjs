@@ -348,7 +348,7 @@ test('a full object says how to free space', async () => {
   const shop = await deployed(markAll);
   await codesOf(shop);
   shop.limits.storageBytes = 1;
-  await assert.rejects(get(shop), unavailable(/Deploy without version, and free space/));
+  await assert.rejects(get(shop), unavailable(/for this tenant only, and free space/));
   assert.deepEqual([shop.calls, shop.exceeded], [[], []]);
 });
 

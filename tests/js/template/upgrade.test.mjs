@@ -56,9 +56,11 @@ test('it adds the stream first, then one index at a time, TTL and PITR', async (
   assert.deepEqual(await upgrade(db, full), { result: CLEAN, updates: [] });
 });
 
-test('it removes nothing', async (t) => {
+test('it removes nothing, and reports only the TTL that stays', async (t) => {
   const db = await open(t, full);
-  assert.deepEqual(await upgrade(db, plain), { result: CLEAN, updates: [] });
+  const { result, updates } = await upgrade(db, plain);
+  assert.deepEqual([result.rejections, result.conflicts.length, updates], [[], 1, []]);
+  assert.match(result.conflicts[0], /^Orders, time to live: ttl; in the template: none/);
   assert.equal(await stateOf(db, full), 'same');
 });
 

@@ -5,7 +5,8 @@
 
 import { StorageError } from '../../base/storage-error.js';
 import type { EngineModule } from '../engine/engine.js';
-import { parseSchemaState, type SchemaState } from '../engine/schema-version.js';
+import type { SchemaState } from '../engine/schema-policy.js';
+import { parseSchemaState } from '../engine/schema-version.js';
 import type { Archive } from './archive.js';
 import { ArchivedShard, type ArchivedTable, readerClosed, type ShardDescription } from './archived-shard.js';
 import { invalidRestoreTime } from './errors.js';

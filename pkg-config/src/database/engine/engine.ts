@@ -159,6 +159,11 @@ export interface Engine {
   sweep(): number;
   /** The time of the next sweep, or NaN. Unlike {@link sweep}, it changes nothing. */
   nextSweep(): number;
+  /** These four are in src/js/upgrades.rs. */
+  wantedVersion(): number;
+  allowSweeps(isAllowed: boolean): void;
+  isSweepOverdue(): boolean;
+  ttlChangeableAt(table: string): number;
   setNetwork(options: unknown): void;
   /**
    * Faults of the cluster. A target is a replica id, a zone letter, `coordinator`, or an empty string for every replica; lists are

@@ -4,6 +4,7 @@
 // upgrade's writes, fenced and encrypted like them, and preserved by releases that do not know it.
 import { StorageError } from '../../base/storage-error.js';
 import type { Engine } from './engine.js';
+import { isIncomplete, type SchemaPolicy, type SchemaState, schemaPolicy } from './schema-policy.js';
 
 /** Neither is a table name or an ARN. */
 const VERSION = '#version';
@@ -11,15 +12,6 @@ const UPGRADE = '#upgrade';
 
 /** The version that earlier releases read during an incomplete upgrade, so that they reject every `version` as too old. */
 export const INCOMPLETE = Number.POSITIVE_INFINITY;
-
-export interface SchemaState {
-  /** The version of the last complete upgrade, or 0. */
-  readonly version: number;
-  /** The highest version whose upgrade has changed the data, and so the lowest that may open it. */
-  readonly target: number;
-}
-
-export const isIncomplete = ({ version, target }: SchemaState): boolean => target > version;
 
 const namesOf = (engine: Engine, source: string): string[] => engine.subscriptions('list', source, '', [], []);
 
@@ -37,7 +29,16 @@ export const schemaVersion = (engine: Engine): number => schemaState(engine).ver
 
 /** Whether an opening with this `version` is going to be rejected, so that it must not change the encryption. */
 export const isNewerThan = (engine: Engine, version: number | undefined): boolean =>
-  version !== undefined && schemaState(engine).target > version;
+  version !== undefined && schemaPolicy(schemaState(engine), { version }).stored === 'newer';
+
+/** An engine with a `version` starts with its sweeps paused. Call this whenever its stored version may have changed. */
+export function updateSweeps(engine: Engine, wasCurrent = false): SchemaPolicy | undefined {
+  const version = engine.wantedVersion();
+  if (version === 0) return undefined;
+  const policy = schemaPolicy(schemaState(engine), { version, wasCurrent });
+  engine.allowSweeps(policy.maySweep);
+  return policy;
+}
 
 /** The removals and the additions are in the same commit batch. */
 export function setSchemaState(engine: Engine, state: SchemaState): void {
@@ -49,6 +50,7 @@ export function setSchemaState(engine: Engine, state: SchemaState): void {
     add(VERSION, INCOMPLETE);
     add(UPGRADE, `${state.version}-${state.target}`);
   } else if (state.version > 0) add(VERSION, state.version);
+  updateSweeps(engine);
 }
 
 export const newerVersionError = (database: string, stored: SchemaState, requested: number): StorageError =>

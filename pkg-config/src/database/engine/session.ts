@@ -36,6 +36,7 @@ import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
 import { type CallGate, type ReplicaOwner, SYNC_STATUS } from './replica-hooks.js';
 import { Responder } from './responder.js';
+import { updateSweeps } from './schema-version.js';
 import type { ResponseKind, SessionPersistence } from './session-persistence.js';
 import { SessionTenant } from './session-tenant.js';
 import { SessionTimer } from './session-timer.js';
@@ -164,6 +165,7 @@ export class Session extends Backend implements EncodedResponse {
   ) {
     const { window, numbers } = instanceOf(module);
     super(window, clock, ids);
+    updateSweeps(engine);
     if (persistence !== undefined) {
       const { hooks } = persistence;
       hooks.now = () => clock.now();

@@ -272,7 +272,8 @@ export interface SchemaOptions<Database> {
   version?: number;
   /**
    * Migrates the data to `version`, once for all tabs, after the template was applied. `fromVersion` is 0 for a new database. It is not
-   * a transaction: if it fails or is interrupted, its writes stay, and it runs again from the same version.
+   * a transaction: if it fails or is interrupted, its writes stay, and it runs again from the same version. Until it has returned, TTL
+   * deletes nothing, and the template enables no TTL.
    */
   upgrade?: (db: Database, fromVersion: number) => unknown;
 }
@@ -323,6 +324,8 @@ export interface Settings {
   readonly persistentStorage: boolean;
   readonly template: string | URL | object | undefined;
   readonly version: number | undefined;
+  /** Replaces `version` in a `SnowglobeObject`, which loads whatever is stored, because `status()` and `destroy()` need that. */
+  readonly objectVersion?: number | undefined;
   readonly upgrade: ((db: object, fromVersion: number) => unknown) | undefined;
 }
 
@@ -480,6 +483,7 @@ export function engineOptions(settings: Settings): object {
     account,
     seed,
     history,
+    version: settings.version ?? settings.objectVersion,
     credentials: credentials && expandSecrets(credentials),
     memoryLimitBytes,
     budgetHost: budgetHost(settings.host),

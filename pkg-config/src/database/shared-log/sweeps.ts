@@ -1,5 +1,6 @@
 // Makes writes delete a slice of the expired items, because an engine may not live until its TTL timer. See "TTL" in
 // docs/internals/shared-storage.md.
+import { updateSweeps } from '../engine/schema-version.js';
 import type { Session } from '../engine/session.js';
 import type { LoadedEngine } from './engines.js';
 import { jobsOf, limit, OTHER_TABLES, type Rows, SweepSlice } from './sweep-slice.js';
@@ -33,6 +34,9 @@ export class Sweeps {
   #owed: Rows | undefined;
   #losses = 0;
   #isMakingRoom = false;
+  /** Whether the engine waits for a schema version, and whether one has had this instance's. */
+  #isPaused = false;
+  #wasCurrent = false;
 
   /** In a Worker, a slice follows the commit of its writes, because it could use up the request's storage calls. */
   constructor(
@@ -52,6 +56,14 @@ export class Sweeps {
     this.#loadedAt = session.engine.now();
     if (this.#isTentative) this.#checkedAt = Number.NEGATIVE_INFINITY;
     this.renewLimit();
+    this.#followVersion();
+  }
+
+  #followVersion(): void {
+    if (!this.#session.isOpen) return;
+    const policy = this.#session.use((engine) => updateSweeps(engine, this.#wasCurrent));
+    this.#isPaused = policy?.maySweep === false;
+    this.#wasCurrent ||= policy?.stored === 'current';
   }
 
   /** To be called when a Worker request starts to work. */
@@ -89,6 +101,7 @@ export class Sweeps {
     if (loaded?.slice === 'tooLarge') this.#losses = LOSSES_MAX;
     if (outcome !== 'lost') this.#owed = undefined;
     if (outcome !== 'done') return;
+    if (this.#isPaused) this.#followVersion();
     if (this.isRequestScoped && written !== undefined && this.#hasDue()) this.#owed = written;
     this.#isTentative = false;
   }
@@ -102,7 +115,7 @@ export class Sweeps {
 
   #hasDue(): boolean {
     const session = this.#session;
-    if (!this.isEnabled || !session.isOpen) return false;
+    if (!this.isEnabled || this.#isPaused || !session.isOpen) return false;
     const now = session.engine.now();
     // Such an engine sweeps in the background, without a limit.
     if (!this.isRequestScoped && now - this.#loadedAt > INTERVAL_MS) return false;

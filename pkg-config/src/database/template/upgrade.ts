@@ -4,6 +4,7 @@ import { isPageBuild } from '../../base/edition.js';
 import type { StorageError } from '../../base/storage-error.js';
 import type { TableDescription } from '../../base/types/api.js';
 import type { OperationName } from '../client/operations.js';
+import type { SchemaPolicy } from '../engine/schema-policy.js';
 import { aspects, createTable, definitionAt, isActive, recoveryAt, type Target, untilActive } from './create.js';
 import type { Document, TableDefinition } from './definition.js';
 
@@ -15,6 +16,8 @@ export interface Upgrade {
   readonly conflicts: readonly string[];
   /** Set if a table that the upgrade does not wait for was busy. The other fields are then incomplete. */
   readonly isUnfinished?: boolean;
+  /** Set if a later application has more to do: after the schema upgrade, or once TTL can be changed again. */
+  readonly isDeferred?: boolean;
 }
 
 export interface UpgradeTarget extends Target {
@@ -22,12 +25,31 @@ export interface UpgradeTarget extends Target {
   readonly waitsFor?: (table: TableDescription) => boolean;
   /** Existing tables whose TTL stays off, because it would delete restored items. */
   readonly restored?: readonly string[] | undefined;
+  /** From when a table's TTL can be changed again, in epoch milliseconds. Undefined if the engine is in another thread. */
+  readonly ttlChangeableAt?: (table: string) => number | undefined;
 }
+
+/** AWS gives this temporary rejection no name of its own. */
+const TTL_TOO_SOON = 'modified multiple times';
 
 type Update = readonly [operation: OperationName, input: object, addsIndex?: true];
 
+/** Applies as much of a template as the schema version allows. */
+export async function upgradeTables(
+  target: UpgradeTarget,
+  tables: readonly TableDefinition[],
+  { mayApplyTemplate, mayEnableTtl }: SchemaPolicy,
+): Promise<Upgrade> {
+  const deferred = { rejections: [], conflicts: [], isDeferred: true };
+  if (!mayApplyTemplate) return deferred;
+  if (mayEnableTtl) return upgradeEach(target, tables);
+  const withoutTtl = tables.map((table) => ({ ...table, expiry: undefined }));
+  // The pending `upgrade` may resolve rejections and conflicts, for example by deleting an index that the template redefines.
+  return { ...(await upgradeEach(target, withoutTtl)), ...deferred };
+}
+
 /** Other tabs may apply a template concurrently, so a table whose updates are rejected gets a second attempt. */
-export async function upgradeTables(target: UpgradeTarget, tables: readonly TableDefinition[]): Promise<Upgrade> {
+async function upgradeEach(target: UpgradeTarget, tables: readonly TableDefinition[]): Promise<Upgrade> {
   const results: Upgrade[] = [];
   let damage: Error | undefined;
   for (const table of tables) {
@@ -47,6 +69,7 @@ export async function upgradeTables(target: UpgradeTarget, tables: readonly Tabl
     rejections: results.flatMap(({ rejections }) => rejections),
     conflicts: results.flatMap(({ conflicts }) => conflicts),
     isUnfinished: results.some(({ isUnfinished }) => isUnfinished),
+    isDeferred: results.some(({ isDeferred }) => isDeferred),
   };
 }
 
@@ -66,6 +89,7 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
   const rejections: string[] = [];
   let state = await stateAfterWait(target, TableName);
   let isUnfinished = false;
+  let isDeferred = false;
   for (const [operation, input, addsIndex] of updates(existing, allowed)) {
     if (state === 'changing' || (state === 'backfilling' && addsIndex)) {
       isUnfinished = true;
@@ -73,18 +97,38 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
     }
     await target.call(operation, { TableName, ...input }).catch((error: Error & { $fault?: string }) => {
       if (error.$fault !== 'client') throw error;
-      rejections.push(`${operation} on ${TableName} failed: ${error.message}`);
+      if (operation === 'UpdateTimeToLive' && error.message.includes(TTL_TOO_SOON)) isDeferred = true;
+      else rejections.push(`${operation} on ${TableName} failed: ${error.message}`);
     });
     state = await stateAfterWait(target, TableName);
   }
   if (isUnfinished || state !== 'active') return { rejections, conflicts: [], isUnfinished: true };
-  const actual = aspects((await current()) ?? wanted);
-  const advice = (name: string): string =>
-    !isPageBuild && allowed !== wanted && name === 'time to live' ? '. After a restore, call UpdateTimeToLive' : '';
-  const conflicts = [...aspects(wanted)]
-    .filter(([name, value]) => actual.get(name) !== value)
-    .map(([name, value]) => `${TableName}, ${name}: ${actual.get(name) ?? 'none'}; in the template: ${value}${advice(name)}`);
-  return { rejections, conflicts };
+  const actual = (await current()) ?? wanted;
+  const ttlAdvice = (): string => {
+    if (wanted.expiry === undefined)
+      return '. TTL is still on, and deletes items. Disable it with updateTimeToLive(), or declare it in the template to end this warning';
+    if (isDeferred)
+      return `. TTL is off, because it was changed recently. An opening ${changeableFrom(target, TableName)} will enable it`;
+    return !isPageBuild && allowed !== wanted ? '. After a restore, call UpdateTimeToLive' : '';
+  };
+  const conflicts = conflictsOf(actual, wanted, ttlAdvice()).map((conflict) => `${TableName}, ${conflict}`);
+  return isDeferred ? { rejections, conflicts, isDeferred } : { rejections, conflicts };
+}
+
+/** Of the settings that the template lacks, only TTL counts, because it deletes data. */
+function conflictsOf(actual: TableDefinition, wanted: TableDefinition, ttlAdvice: string): string[] {
+  const [found, declared, ttl] = [aspects(actual), aspects(wanted), 'time to live'];
+  return [...new Set([...declared.keys(), ttl])]
+    .filter((name) => found.get(name) !== declared.get(name))
+    .map(
+      (name) =>
+        `${name}: ${found.get(name) ?? 'none'}; in the template: ${declared.get(name) ?? 'none'}${name === ttl ? ttlAdvice : ''}`,
+    );
+}
+
+function changeableFrom(target: UpgradeTarget, table: string): string {
+  const time = target.ttlChangeableAt?.(table);
+  return time ? `after ${new Date(time).toISOString()}` : 'an hour from now';
 }
 
 async function stateAfterWait(target: UpgradeTarget, TableName: string): Promise<'active' | 'backfilling' | 'changing'> {

@@ -11,6 +11,8 @@ import type { DocumentClient } from '../../database/client/document-client.js';
 import { isReady } from '../../database/client/readiness.js';
 import type { Backend, ResponseReader } from '../../database/engine/backend.js';
 import { blockingJob } from '../../database/engine/restore-state.js';
+import { schemaPolicy } from '../../database/engine/schema-policy.js';
+import { schemaState } from '../../database/engine/schema-version.js';
 import { Session } from '../../database/engine/session.js';
 import {
   type DatabaseOptions,
@@ -34,7 +36,9 @@ import { checkLayout } from './layout.js';
 import { DELETED, LiveSockets } from './live-sockets.js';
 import { LongLoad } from './long-load.js';
 import { Maintenance } from './maintenance.js';
+import { ExpiryTrigger } from './migration/expiry-trigger.js';
 import { Migration } from './migration/migration.js';
+import type { Initiator } from './migration/retries.js';
 import { ObjectSync, type SyncOptions } from './object-sync.js';
 import type { ObjectId, ObjectState } from './platform.js';
 import {
@@ -50,7 +54,7 @@ import {
   withUnits,
 } from './protocol.js';
 import { RequestQueue } from './request-queue.js';
-import { isOutage, isServerError, Schema } from './schema.js';
+import { isOutage, isServerError, type PolicySource, Schema } from './schema.js';
 import type { ServiceHost } from './service.js';
 import { Services } from './services.js';
 import { hintParser, ROOT, requestsUnits } from './shard-map.js';
@@ -112,18 +116,15 @@ const batchedFrames: ResponseReader<Uint8Array> = { ...frames, isBatched: true }
 const NOT_SPREAD = { name: 'UnknownOperationException', status: 400, message: 'The class of this object has no static spread' };
 
 /** @throws TypeError for invalid options */
-function objectSettings(options: ObjectOptions, objectStorage: DurableObjectStorage, isSpread: boolean): Settings {
+function objectSettings(options: ObjectOptions, objectStorage: DurableObjectStorage): Settings {
   expect(isRecord(options), 'The result of options()', options, 'an object');
   const { storage, durability } = options as DatabaseOptions;
   expect(storage === undefined, 'storage', storage, "omitted: the database uses the object's storage");
   expect((durability ?? 'strict') === 'strict', 'durability', durability, "'strict' in a SnowglobeObject");
   const settings = settingsOf({ ...options, storage: objectStorage });
   if (settings.template !== undefined) throw new TypeError('options() does not support template: use static template');
-  if (isSpread && settings.version !== undefined)
-    throw new TypeError('static spread does not support version and upgrade: migrate the items in pages');
   rejectRestoreIfEmpty(settings);
-  // A load must succeed whatever the stored version is, because `status()` and `destroy()` need it.
-  return { ...settings, version: undefined, upgrade: undefined };
+  return { ...settings, objectVersion: settings.version, version: undefined, upgrade: undefined };
 }
 
 const hasDatabase = async ({ storage }: ObjectState, { name }: Settings): Promise<boolean> =>
@@ -132,7 +133,7 @@ const hasDatabase = async ({ storage }: ObjectState, { name }: Settings): Promis
 /** The error for an option that keeps an existing database from splitting. It must stay online, whereas a new one is rejected. */
 async function toleratedConflict(ctx: ObjectState, { spread, options }: Application): Promise<TypeError | undefined> {
   if (spread === undefined) return undefined;
-  const settings = objectSettings(options, new DurableObjectStorage(ctx.storage), true);
+  const settings = objectSettings(options, new DurableObjectStorage(ctx.storage));
   const conflict = conflictOf(settings);
   return conflict !== undefined && (await hasDatabase(ctx, settings)) ? conflict : undefined;
 }
@@ -148,6 +149,8 @@ export class ObjectHost {
   readonly #versioning: Pick<ObjectOptions, 'version' | 'upgrade'>;
   readonly #longLoad: LongLoad;
   readonly #maintenance: Maintenance;
+  /** Set with the option `version`. */
+  readonly #expiryTrigger: ExpiryTrigger | undefined;
   readonly #waker: AlarmWaker;
   readonly #triggers: readonly StreamTrigger[];
   readonly #archive: ObjectArchive;
@@ -225,7 +228,7 @@ export class ObjectHost {
     const waker = new AlarmWaker(this.alarm, () => this.#state === 'destroyed');
     this.#waker = waker;
     const settingsFrom = (given: ObjectOptions): Settings => {
-      const checked = objectSettings(given, this.#storage, spread !== undefined);
+      const checked = objectSettings(given, this.#storage);
       // A simulation must not depend on the isolate in which it wakes. A shard has state outside its engine.
       const mayKeep = (given.seed ?? given.cluster ?? spread) === undefined && checked.clock === 'real';
       const keepsEngineFor = mayKeep ? String(ctx.id) : undefined;
@@ -264,9 +267,14 @@ export class ObjectHost {
       });
     this.#triggers = [trigger, syncTrigger].filter((one) => one !== undefined);
     if (options.version !== undefined) {
-      const admit = () => (this.#state === 'destroyed' ? undefined : this.#instance && this.instance.migration?.admit());
-      upgradeGates.set(ctx.storage, admit);
-      for (const one of this.#triggers) one.admit = admit;
+      const admit = (initiator: Initiator) =>
+        this.#state === 'destroyed' ? undefined : this.#instance && this.instance.migration?.admit(initiator);
+      upgradeGates.set(ctx.storage, () => admit('request'));
+      for (const one of this.#triggers) {
+        one.admit = () => admit('background');
+        one.restartTime = () => this.#instance?.migration?.backgroundTime ?? 0;
+      }
+      this.#expiryTrigger = new ExpiryTrigger(waker);
     }
     const serviceHost: ServiceHost = {
       ctx,
@@ -352,6 +360,7 @@ export class ObjectHost {
     database.events.listen(({ state }) => state !== 'saved' && this.#upgrade?.postpone());
     database.onLoad = async (session, isUnchanged) => {
       const versioned = migration?.attach(session, isUnchanged);
+      this.#expiryTrigger?.attach(session, migration!, versioned!);
       if (this.spread === undefined) this.#upgrade?.attach(session);
       else this.spread.attach(session);
       for (const trigger of this.#triggers) trigger.attach(backend, session);
@@ -390,12 +399,13 @@ export class ObjectHost {
       version,
       upgrade: upgrade as Settings['upgrade'],
       open,
-      applyTemplate: async (session) => {
+      applyTemplate: async (session, policyOf) => {
         // Two applications at once would conflict.
         await this.#upgrade?.run();
         session.check();
-        await this.#reapplyTemplate(session, async () => {});
+        await this.#reapplyTemplate(session, async () => {}, policyOf);
       },
+      sweep: (session) => this.#maintenance.catchUp(session),
       onComplete: () => {
         for (const trigger of this.#triggers) trigger.restart(database.backend);
       },
@@ -430,7 +440,7 @@ export class ObjectHost {
       persistence,
     );
     try {
-      const schema = template === undefined ? undefined : await Schema.ifChanged(storage, settings, template);
+      const schema = template === undefined ? undefined : await Schema.ifChanged(storage, settings, template, this.#policyOf);
       this.#upgrade = await this.spread?.prepare(session, schema, mayApply);
       for (const trigger of this.#triggers) await trigger.prepare(session);
       // An upgrade may begin a backfill or enable TTL. Until here, deadlines are provisional: `catchUp()` follows.
@@ -452,9 +462,15 @@ export class ObjectHost {
     }
   }
 
-  async #reapplyTemplate(session: Session, change: () => Promise<void>): Promise<void> {
+  /** For the applications of the template outside an attempt of the upgrade. */
+  readonly #policyOf: PolicySource = (session) => {
+    const { version, upgrade } = this.#versioning;
+    return schemaPolicy(session.use(schemaState), { version, awaitsUpgrade: upgrade !== undefined });
+  };
+
+  async #reapplyTemplate(session: Session, change: () => Promise<void>, policyOf = this.#policyOf): Promise<void> {
     if (this.#template === undefined) return change();
-    const schema = await Schema.reset(this.#guarded!, this.#settings, this.#template);
+    const schema = await Schema.reset(this.#guarded!, this.#settings, this.#template, policyOf);
     // The first attempt reports an invalid template.
     await schema.read().catch(() => {});
     await change().finally(() => {

@@ -1,10 +1,11 @@
 // Applies `static template` to a database, if the template has changed since it was last applied there.
 
 import { lazyModule } from '../../api/lazy-modules.js';
-import { StorageError } from '../../base/storage-error.js';
+import { StorageError, storageCause } from '../../base/storage-error.js';
 import type { TableDescription } from '../../base/types/api.js';
 import { jsonCaller } from '../../database/client/caller.js';
 import { restoredTables } from '../../database/engine/restore-state.js';
+import type { SchemaPolicy } from '../../database/engine/schema-policy.js';
 import type { Session } from '../../database/engine/session.js';
 import { backfillStall, storageJobs } from '../../database/engine/storage-jobs.js';
 import type { Settings } from '../../database/options/options.js';
@@ -59,27 +60,41 @@ export class MergedTemplate {
   }
 }
 
+/** It is asked at each attempt, because the upgrade may have advanced. */
+export type PolicySource = (session: Session) => SchemaPolicy;
+
 /** A template that a loaded database has yet to get. */
 export class Schema {
   /** By table, the names of its GSIs and vector indexes. It is empty before {@link read}. */
   readonly indexes = new Map<string, readonly string[]>();
   #tables: readonly TableDefinition[] | undefined;
 
-  static async ifChanged(storage: StorageAdapter, settings: Settings, template: string | object): Promise<Schema | undefined> {
+  static async ifChanged(
+    storage: StorageAdapter,
+    settings: Settings,
+    template: string | object,
+    policyOf: PolicySource,
+  ): Promise<Schema | undefined> {
     const [digest, applied] = await Promise.all([digestOf(template), storage.get(templateKey(settings.name))]);
-    return applied?.join() === digest.join() ? undefined : new Schema(storage, settings, template);
+    return applied?.join() === digest.join() ? undefined : new Schema(storage, settings, template, policyOf);
   }
 
   /** Makes every load apply the template again, until that has succeeded. */
-  static async reset(storage: StorageAdapter, settings: Settings, template: string | object): Promise<Schema> {
+  static async reset(
+    storage: StorageAdapter,
+    settings: Settings,
+    template: string | object,
+    policyOf: PolicySource,
+  ): Promise<Schema> {
     await storage.delete(templateKey(settings.name));
-    return new Schema(storage, settings, template);
+    return new Schema(storage, settings, template, policyOf);
   }
 
   private constructor(
     private readonly storage: StorageAdapter,
     private readonly settings: Settings,
     private readonly template: string | object,
+    private readonly policyOf: PolicySource,
   ) {}
 
   /** @throws Error if the template is invalid */
@@ -116,6 +131,7 @@ export class Schema {
       wait: () => session.sleepUntil(session.monotonicTime() + (session.use((engine) => engine.hasPostponed()) ? 0 : POLL_MS)),
       stallOf: async (table) => session.use((engine) => backfillStall(storageJobs(engine), engine, table)),
       restored: session.use(restoredTables),
+      ttlChangeableAt: (table) => session.use((engine) => engine.ttlChangeableAt(table)),
       // The alarm cannot advance a simulated clock.
       waitsFor: (table) => this.settings.clock !== 'real' || (isSmall(table) && !isSplit()),
     };
@@ -125,11 +141,11 @@ export class Schema {
       if ((await definitionAt(target.call, String(table.create.TableName))) === undefined) missing.add(table);
     }
     const ordered = tables.toSorted((a, b) => Number(missing.has(b)) - Number(missing.has(a)));
-    const { rejections, conflicts, isUnfinished } = await upgradeTables(target, ordered);
+    const { rejections, conflicts, isUnfinished, isDeferred } = await upgradeTables(target, ordered, this.policyOf(session));
     if (isUnfinished) return false;
     for (const rejection of rejections) console.error(`snowglobe: the template is not fully applied: ${rejection}`);
     for (const conflict of conflicts) console.warn(`snowglobe: a table differs from the template: ${conflict}`);
-    if (rejections.length === 0) await this.markApplied();
+    if (rejections.length === 0 && !isDeferred) await this.markApplied();
     return true;
   }
 
@@ -143,5 +159,4 @@ export const isServerError = (error: unknown): boolean =>
   (error instanceof Error && ((error as { $fault?: string }).$fault === 'server' || isServerError(error.cause)));
 
 /** Whether the storage has failed for an unknown reason, which may end at any moment. */
-export const isOutage = (error: unknown): boolean =>
-  error instanceof StorageError ? error.reason === 'failed' : error instanceof Error && isOutage(error.cause);
+export const isOutage = (error: unknown): boolean => storageCause(error, 'failed') !== undefined;

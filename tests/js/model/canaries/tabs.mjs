@@ -76,7 +76,7 @@ export default {
     ...FAILOVERS,
   },
   "an upgrade's target is stored with its first change": {
-    file: 'api/migration.js',
+    file: 'api/upgrade-steps.js',
     find: 'if (isUnchanged)',
     replace: 'if (isUnchanged || CANARY)',
     with: ['upgrades'],

@@ -1,5 +1,6 @@
 // The identity by which a tab detects that its database has been upgraded, or deleted and created again, also if it has missed the announcement.
-import { INCOMPLETE, isIncomplete, type SchemaState } from '../../../database/engine/schema-version.js';
+import { isIncomplete, type SchemaState } from '../../../database/engine/schema-policy.js';
+import { INCOMPLETE } from '../../../database/engine/schema-version.js';
 import type { SharedOptions } from '../../remote/protocol.js';
 
 /** The database that a tab works with. */

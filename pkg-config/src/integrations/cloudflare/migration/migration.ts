@@ -1,33 +1,30 @@
-// The options `version` and `upgrade` of a `SnowglobeObject`. See "Migrations" in docs/internals/durable-objects.md.
+// The options `version` and `upgrade` of a `SnowglobeObject`. See docs/internals/upgrades.md.
 import { lazyModule } from '../../../api/lazy-modules.js';
 import type { Report } from '../../../api/status/report.js';
-import { backoffMs } from '../../../base/backoff.js';
 import { withCause } from '../../../base/cause.js';
 import { DatabaseClosedError } from '../../../base/errors.js';
 import { hostMicrotask } from '../../../base/host-timers.js';
-import { storageError } from '../../../base/storage-error.js';
+import { storageCause, storageError } from '../../../base/storage-error.js';
 import type { Backend, EncodedRequest } from '../../../database/engine/backend.js';
 import { blockingJob } from '../../../database/engine/restore-state.js';
+import { type SchemaPolicy, schemaPolicy } from '../../../database/engine/schema-policy.js';
 import { schemaState } from '../../../database/engine/schema-version.js';
 import type { Session } from '../../../database/engine/session.js';
 import type { Settings } from '../../../database/options/options.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import type { ObjectDatabase } from '../../../hosts/durable-object/object-database.js';
+import { RETRY_MS_MAX } from '../alarm.js';
 import type { ObjectStorage } from '../platform.js';
 import { FlatView } from '../request-view.js';
+import type { PolicySource } from '../schema.js';
 import { Attempt, attemptOf } from './attempt.js';
+import { type Attempts, attemptsOf, type Initiator, retryTime } from './retries.js';
 import { type Rejection, type Waiter, Waiters } from './waiters.js';
 
 const KEY = 'snowglobe/upgrade';
-const RETRY_MS = { first: 1_000, max: 5 * 60_000 };
-
-/** The unfinished attempts. It is stored, so fields can only be added. It omits the error, which may quote encrypted data. */
-interface Attempts {
-  readonly version: number;
-  readonly count: number;
-  /** In epoch milliseconds. */
-  readonly retryAt: number;
-}
+/** The alarms that resume an attempt after a reset. They also keep the object awake, which must end if `upgrade` hangs. */
+const WATCH_MS = { interval: 60_000, total: 15 * 60_000 };
+const ROLLBACK = 'see "Roll back a release" in docs/guide/schema.md';
 
 export interface MigrationHost {
   readonly storage: ObjectStorage;
@@ -37,11 +34,12 @@ export interface MigrationHost {
   /** Returns the `db` for `upgrade`. */
   open(backend: Backend): { close(): Promise<void> };
   /** Adds what the template has and the database lacks. */
-  applyTemplate(session: Session): Promise<void>;
+  applyTemplate(session: Session, policyOf: PolicySource): Promise<void>;
+  /** Deletes expired items, as a load does. It never rejects. */
+  sweep(session: Session): Promise<void>;
   onComplete(): void;
 }
 
-const retryTime = (count: number): number => Date.now() + (count === 1 ? 0 : backoffMs(RETRY_MS, count - 2));
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** It shows no data, and precedes `status()` over HTTP. */
@@ -64,9 +62,9 @@ export class Migration {
   #stopWatching: (() => void) | undefined;
   #attempts: Attempts | undefined;
   /** The error of this instance's last attempt. */
-  #failure: { readonly cause: unknown } | undefined;
+  #failure: { readonly cause: unknown; readonly time: number } | undefined;
   /** As of the last engine, if there was one. */
-  #wasCurrent = false;
+  #stored: SchemaPolicy['stored'] = 'older';
 
   constructor(host: MigrationHost) {
     this.#host = host;
@@ -84,24 +82,46 @@ export class Migration {
       this.#attempts = stored?.version === this.#host.version ? stored : undefined;
   }
 
+  policyOf(session: Session, awaitsUpgrade = false): SchemaPolicy {
+    return schemaPolicy(session.use(schemaState), { version: this.#host.version, awaitsUpgrade });
+  }
+
   /** A restore rejects all requests by itself, and brings its own version. */
   #isCurrent(session: Session): boolean {
-    const { version, target } = session.use(schemaState);
-    this.#wasCurrent = (version === this.#host.version && target === version) || session.use(blockingJob) !== undefined;
-    return this.#wasCurrent;
+    const { stored } = this.policyOf(session);
+    this.#stored = stored !== 'current' && session.use(blockingJob) !== undefined ? 'current' : stored;
+    return this.#stored === 'current';
   }
 
   #newerVersion(session: Session): Rejection | undefined {
-    const [{ target }, { version }] = [session.use(schemaState), this.#host];
-    if (target <= version) return undefined;
-    return { message: `The database has version ${target}, but options() returns version ${version}` };
+    if (this.policyOf(session).stored !== 'newer') return undefined;
+    return {
+      message: `The database has version ${session.use(schemaState).target}, but options() returns version ${this.#host.version}`,
+    };
+  }
+
+  #retryTime(initiator: Initiator): number {
+    const failure = this.#failure;
+    // A full object cannot store its count, so the backoff would start over at each eviction.
+    if (initiator === 'background' && failure && storageCause(failure.cause, 'full')) return failure.time + RETRY_MS_MAX;
+    return retryTime(this.#attempts, initiator);
+  }
+
+  /** When background work that waits for the upgrade needs the alarm, in epoch milliseconds. Undefined if nothing has to wait. */
+  get backgroundTime(): number | undefined {
+    const now = Date.now();
+    if (this.#attempt !== undefined)
+      return now + (now - this.#attempt.startedAt < WATCH_MS.total ? WATCH_MS.interval : RETRY_MS_MAX);
+    if (this.#stored === 'current') return undefined;
+    // The deployment that ends a rollback wakes no object.
+    return this.#stored === 'newer' ? now + RETRY_MS_MAX : this.#retryTime('background');
   }
 
   get #lastFailure(): Rejection {
     const message = `The upgrade to version ${this.#host.version} has failed, and a later request retries it`;
     return this.#failure === undefined
       ? { message: `${message}. The object's log has the cause` }
-      : { message, ...this.#failure };
+      : { message, cause: this.#failure.cause };
   }
 
   /** See `ReloadingBackend.hold`. It starts the upgrade. */
@@ -116,18 +136,19 @@ export class Migration {
     if (owner?.state === 'running' || request.operation === 'GetRecords' || session === undefined) return undefined;
     if ((this.#attempt === undefined && this.#isCurrent(session)) || isAccessCheck(request)) return undefined;
     const reject = (rejection: Rejection) => hostMicrotask(() => fail(this.#error(rejection)));
-    return this.#wait(session, request, { bytes: request.bytes.length, resume, reject });
+    return this.#wait(session, request, { bytes: request.bytes.length, resume, reject }, 'request');
   }
 
-  /** For other work that counts as a request. It rejects as a request does, and is undefined if there is nothing to wait for. */
-  admit(): Promise<void> | undefined {
+  /** For other work that needs the upgrade. It rejects as a request does, and is undefined if there is nothing to wait for. */
+  admit(initiator: Initiator): Promise<void> | undefined {
     const { database } = this.#host;
     const { session } = database.backend;
-    if (this.#attempt === undefined && (session?.isOpen ? this.#isCurrent(session) : this.#wasCurrent)) return undefined;
+    if (this.#attempt === undefined && (session?.isOpen ? this.#isCurrent(session) : this.#stored === 'current'))
+      return undefined;
     return new Promise((resume, fail) => {
       const waiter: Waiter = { bytes: 0, resume, reject: (rejection) => fail(this.#error(rejection)) };
       const wait = (loaded: Session) =>
-        this.#attempt === undefined && this.#isCurrent(loaded) ? resume() : this.#wait(loaded, waiter, waiter);
+        this.#attempt === undefined && this.#isCurrent(loaded) ? resume() : this.#wait(loaded, waiter, waiter, initiator);
       database.whenReady(() => wait(database.backend.session!)).catch(fail);
     });
   }
@@ -138,15 +159,14 @@ export class Migration {
     return withCause(backend.serviceError('ServiceUnavailable', 503, `${message}: ${messageOf(cause)}`), cause);
   }
 
-  #wait(session: Session, request: object, waiter: Waiter): () => void {
+  #wait(session: Session, request: object, waiter: Waiter, initiator: Initiator): () => void {
     const { pauses } = this.#host.database;
     // The pause of an upgrade cannot end inside a critical section, nor can its wait for the disk.
     pauses.interrupt(pauses.isInSection);
     if (pauses.isInSection) pauses.repeatSyncs();
     if (this.#attempt === undefined) {
-      const waitMs = (this.#attempts?.retryAt ?? 0) - Date.now();
-      // A longer wait follows a correction of the clock.
-      const rejection = this.#newerVersion(session) ?? (waitMs > 0 && waitMs <= RETRY_MS.max ? this.#lastFailure : undefined);
+      const rejection =
+        this.#newerVersion(session) ?? (this.#retryTime(initiator) > Date.now() ? this.#lastFailure : undefined);
       if (rejection !== undefined) {
         waiter.reject(rejection);
         return () => {};
@@ -160,7 +180,7 @@ export class Migration {
 
   /** It never rejects. */
   async #run(attempt: Attempt, fromVersion: number): Promise<void> {
-    const { database, storage, version } = this.#host;
+    const { database, storage, upgrade, version } = this.#host;
     const count = (this.#attempts?.count ?? 0) + 1;
     // A restore may begin while the database is empty, and must not get this attempt's version.
     const stopWatching = database.backend.onChange(() => {
@@ -169,15 +189,21 @@ export class Migration {
     }, false);
     this.#stopWatching = stopWatching;
     try {
-      const { markOnChange, storeVersion } = await lazyModule('storing');
-      const mark = (): void => {
-        const stopMarking = markOnChange(database.backend, version);
-        this.#stopWatching = () => [stopWatching(), stopMarking()];
-      };
-      await this.#upgrade(attempt, fromVersion, count, mark);
-      await storeVersion(attempt.backend, database.settings.name, version);
+      const { runUpgrade } = await lazyModule('storing');
+      if (upgrade !== undefined) await this.#storeAttempt(attempt, count);
+      await runUpgrade({
+        backend: attempt.backend,
+        name: database.settings.name,
+        version,
+        upgrade: upgrade && (() => this.#withDatabase(attempt, (db) => upgrade(db, fromVersion))),
+        // Without `upgrade`, the load has held nothing back.
+        applyTemplate: async (awaitsUpgrade) => upgrade && this.#applyTemplate(attempt, awaitsUpgrade),
+        onMarking: (stopMarking) => (this.#stopWatching = () => [stopWatching(), stopMarking()]),
+      });
       attempt.check();
-      if (this.#host.upgrade !== undefined) await storage.delete(KEY).catch(() => {});
+      if (upgrade !== undefined) await storage.delete(KEY).catch(() => {});
+      const { session } = database.backend;
+      if (session?.isOpen) await this.#host.sweep(session);
       attempt.check();
       attempt.state = 'completed';
       this.#attempts = this.#failure = undefined;
@@ -190,40 +216,47 @@ export class Migration {
       // Those requests may still change data, which has to lock out lower versions.
       await attempt.settled();
       if (this.#attempt !== attempt) return;
-      this.#attempts = { version, count, retryAt: retryTime(count) };
-      this.#failure = { cause };
+      this.#attempts = attemptsOf(version, count);
+      this.#failure = { cause, time: Date.now() };
       this.#end(this.#lastFailure);
     }
   }
 
-  async #upgrade(attempt: Attempt, fromVersion: number, count: number, mark: () => void): Promise<void> {
-    const { database, storage, upgrade, version } = this.#host;
-    if (upgrade === undefined) return;
+  /** Nothing else survives a reset, as at the CPU limit. */
+  async #storeAttempt(attempt: Attempt, count: number): Promise<void> {
+    const { database, storage, version } = this.#host;
     attempt.check();
-    // Nothing else survives a reset, as at the CPU limit.
-    await putRecord(storage, KEY, { version, count, retryAt: retryTime(count) } satisfies Attempts)
+    await putRecord(storage, KEY, attemptsOf(version, count))
       .then(() => database.pauses.sync(storage))
       .catch((error) => {
         const cause = storageError('the Durable Object', error);
         if (cause.reason !== 'full') throw cause;
-        throw new Error('the object is full. Deploy without version, and free space', { cause });
+        throw new Error(
+          'the object is full. Omit version and upgrade for this tenant only, and free space. ' +
+            'Meanwhile TTL deletes its expired items, including a TTL that the template adds',
+          { cause },
+        );
       });
-    const applyTemplate = () =>
-      attempt.backend.control('database.version', [], (session) => session.track(this.#host.applyTemplate(session)));
-    // The load or a restore may not have completed it, and an earlier attempt may have deleted a table that it redefines.
-    await applyTemplate();
-    attempt.check();
-    mark();
+  }
+
+  #applyTemplate(attempt: Attempt, awaitsUpgrade: boolean): Promise<void> {
+    // After a large backfill, the alarm applies the rest. The attempt may have failed by then.
+    const policyOf = (session: Session) => this.policyOf(session, awaitsUpgrade || attempt.state === 'aborted');
+    return attempt.backend.control('database.version', [], (session) =>
+      session.track(this.#host.applyTemplate(session, policyOf)),
+    );
+  }
+
+  async #withDatabase(attempt: Attempt, use: (db: object) => unknown): Promise<void> {
     const db = this.#host.open(attempt.backend);
     try {
-      await upgrade(db, fromVersion);
+      await use(db);
       attempt.check();
     } catch (error) {
       // Ends its subscriptions.
       db.close().catch(() => {});
       throw error;
     }
-    await applyTemplate();
   }
 
   #end(rejection?: Rejection): void {
@@ -241,7 +274,7 @@ export class Migration {
   reset(): void {
     this.#abort({ message: 'The database was deleted' });
     this.#attempts = this.#failure = undefined;
-    this.#wasCurrent = true;
+    this.#stored = 'current';
   }
 
   /** Called when a restore has replaced the data, to which the earlier failures do not apply. */
@@ -253,13 +286,19 @@ export class Migration {
   addProblems(report: Report, session: Session): void {
     if (this.#attempt === undefined && this.#isCurrent(session)) return;
     const newer = this.#newerVersion(session);
-    if (newer !== undefined) report.add('critical', 'upgradeFailed', newer.message, 'Deploy a higher version, or none');
+    if (newer !== undefined)
+      report.add(
+        'critical',
+        'upgradeFailed',
+        newer.message,
+        `Deploy at least that version, with its template and steps: ${ROLLBACK}`,
+      );
     else if (this.#attempts !== undefined) {
       report.add(
         'critical',
         'upgradeFailed',
         this.#error(this.#lastFailure).message,
-        'Correct upgrade(), or deploy without version',
+        `Correct upgrade(), and keep version and the template: ${ROLLBACK}`,
       );
     }
     if (this.#attempt !== undefined)

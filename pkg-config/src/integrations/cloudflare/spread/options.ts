@@ -40,6 +40,8 @@ export function checkSpread(spread: unknown, env: unknown, id: ObjectId) {
 
 /** The error for an option that a shard does not support, if there is one. */
 export function conflictOf(settings: Settings): TypeError | undefined {
+  if (settings.objectVersion !== undefined)
+    return new TypeError('static spread does not support version and upgrade: migrate the items in pages');
   // Buckets are harmless, because the engine rejects the requests that would use them.
   const name = unsupportedOption('spread', { ...settings, clock: settings.clock !== 'real', buckets: undefined });
   if (name === undefined) return undefined;
