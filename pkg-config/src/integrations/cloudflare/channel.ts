@@ -29,10 +29,9 @@ import {
 import { RequestTrace } from './request-event.js';
 import { FlatView, operationOf } from './request-view.js';
 import { type Router, UNMAPPED_ROOT } from './router.js';
+import { isRetryable, retryWaitMs } from './rpc-retries.js';
 import { ROOT, type Target } from './shard-map.js';
 
-/** The upper bounds of the random waits before each retry. */
-const RETRY_MS = [50, 200, 800];
 /** How often a call returns with a newer map, before the shards have to forward it. */
 const MOVES_MAX = 4;
 
@@ -82,6 +81,8 @@ interface FailedAttempt {
   readonly isTransient: boolean;
   /** Set if the request was not executed, although the status does not tell. */
   readonly isRejected?: boolean;
+  /** Set if a call between shards has failed. The response does not say whether its error was retryable. */
+  readonly isPeerUnreachable?: boolean;
 }
 
 /** Explains the failure of an RPC to the object of that name. @throws TypeError if it is not a `SnowglobeObject` */
@@ -225,6 +226,7 @@ export class ObjectChannel implements RequestChannel {
     const router = this.#router;
     let isMapStale = false;
     let isInDoubt = false;
+    let mayBeRestarting = false;
     for (let retries = 0, moves = 0; ; ) {
       const target = isMapStale ? UNMAPPED_ROOT : router.target(operation, frame);
       call.isUnrouted = isMapStale || moves >= MOVES_MAX;
@@ -243,9 +245,10 @@ export class ObjectChannel implements RequestChannel {
       // The lost attempt of a transaction may still be running.
       const isTransient = result.isTransient || (isInDoubt && failure.name === 'TransactionInProgressException');
       isInDoubt ||= isAmbiguous(failure) && !result.isRejected;
+      mayBeRestarting ||= result.isPeerUnreachable === true || isRetryable(cause);
       const mayRetry = isTransient && (idempotence !== 'none' || this.#isDivertedRead(operation, frame, target));
-      const waitMs = mayRetry && !call.isCancelled ? RETRY_MS[retries++] : undefined;
-      if (waitMs !== undefined) await retryDelay(Math.random() * waitMs);
+      const waitMs = mayRetry && !call.isCancelled ? retryWaitMs(retries++, mayBeRestarting) : undefined;
+      if (waitMs !== undefined) await retryDelay(waitMs);
       if (waitMs !== undefined && !call.isCancelled) continue;
       const error = this.#error(failure, cause);
       if (typeof idempotence === 'string' || !isInDoubt || settles(failure, router.isSpread)) throw error;
@@ -292,7 +295,7 @@ export class ObjectChannel implements RequestChannel {
         : message.replace(/the root, with the id [^)]+/, () => `the root "${router.nameOf(UNMAPPED_ROOT)}"`);
     // A message between shards can be lost like one from here.
     const isTransient = failureCodeOf(result) !== 'rolledBack' || router.target(operation, frame).shard !== target.shard;
-    return { failure: { ...result, message: named }, isTransient };
+    return { failure: { ...result, message: named }, isTransient, isPeerUnreachable: message.includes(' did not respond') };
   }
 
   /** Whether an HTTP exchange is a read that another shard can serve. Its client's own retry might reach another isolate, and so the same shard. */

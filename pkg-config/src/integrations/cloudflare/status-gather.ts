@@ -2,6 +2,8 @@
 import { Report, SHARD_TIMEOUT_MS, unreachable, verdict, withTimeout } from '../../api/status/report.js';
 import type { DatabaseStatus } from '../../api/status/types.js';
 import { commonWindow } from '../../api/status/window.js';
+import { retryDelay } from '../../base/retry-delay.js';
+import { isRetryable, retryWaitMs } from './rpc-retries.js';
 import { FIRST_HASH, lastHashBefore, ROOT, type Route, shardName } from './shard-map.js';
 
 /** The operation of an object that has not split or is the root, and the same as a call between shards. */
@@ -34,10 +36,23 @@ export interface StatusTransport {
   cached(): KnownShards | undefined;
 }
 
+async function withRetries<Result>(call: () => Promise<Result>): Promise<Result> {
+  for (let retries = 0; ; retries += 1) {
+    try {
+      return await call();
+    } catch (error) {
+      // The first call after a reset fails.
+      if (retries === 0) continue;
+      const waitMs = isRetryable(error) ? retryWaitMs(retries, true) : undefined;
+      if (waitMs === undefined) throw error;
+      await retryDelay(waitMs);
+    }
+  }
+}
+
 export async function gatherStatus({ rootName, ask, cached }: StatusTransport): Promise<DatabaseStatus> {
   const statusOf = (shard: number, database?: string): Promise<ObjectStatus> => {
-    // The first call after a reset fails.
-    const attempts = ask(shard, database).catch(() => ask(shard, database));
+    const attempts = withRetries(() => ask(shard, database));
     return withTimeout(SHARD_TIMEOUT_MS, attempts).then(
       (status) => status ?? new Report('').status,
       (error) => unreachable('', error, ACTION),

@@ -1,12 +1,12 @@
 // The archive's calls between shards. All are idempotent, and may outlast the timeout of one call.
 import { delay } from '../../../base/host-timers.js';
 import { errorOf, summaryOf } from '../../../base/serialized-error.js';
+import { isRetryable, retryWaitMs } from '../rpc-retries.js';
 import type { OperationHandler, ServiceHost } from '../service.js';
 import { decodeJson, encodeJson, within } from '../spread/peers.js';
 
 /** Below the timeout of a call. */
 const RESPONSE_MS = 20_000;
-const RETRY_MS = [50, 200, 800];
 
 /** Bounds the replies that are kept for callers that never return. */
 const TICKETS_MAX = 256;
@@ -63,8 +63,10 @@ export async function poll<Result>(host: ServiceHost, shard: number, operation: 
   for (let failures = 0; ; ) {
     const body = encodeJson({ argument, ticket } satisfies Call);
     const reply = await host.callShard(shard, operation, body).then(decodeJson<Reply<Result>>, async (error) => {
-      if (failures === RETRY_MS.length) throw error;
-      await delay(RETRY_MS[failures++]!);
+      // These calls are too few to need jitter.
+      const waitMs = retryWaitMs(failures++, isRetryable(error), () => 1);
+      if (waitMs === undefined) throw error;
+      await delay(waitMs);
       return null;
     });
     if (reply === null) continue;
