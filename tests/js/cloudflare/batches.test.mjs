@@ -237,9 +237,20 @@ test('connections to one object share a stub and its batches, and keep their cal
   assert.deepEqual([seen, rpcs, stubs.length, units], [range(0, 9), [4, 1, 4, 1], 1, [1, 1, 1, 1]]);
 });
 
+test('connections with different location hints share the stub of the first call', async (t) => {
+  const { shop, binding, rpcs, all, get } = open();
+  const { mock } = t.mock.method(binding, 'get');
+  const docs = [{ locationHint: 'weur' }, undefined, { locationHint: 'enam' }].map((options) =>
+    shop.build.connect(binding, 'shop', options).documentClient(),
+  );
+  const calls = range(0, 9).map((n) => docs[n % 3].update(appending(n)));
+  const [{ seen }] = await all([get(0), ...calls]);
+  assert.deepEqual([seen, rpcs, mock.calls.map((call) => call.arguments[1].locationHint)], [range(0, 9), [10], ['weur']]);
+});
+
 test('connections that cannot share a stub send their calls in call order', async () => {
   const variants = {
-    options: (binding) => [binding, { locationHint: 'weur' }],
+    options: (binding) => [binding, { retry: { maxRetries: 1 } }],
     wrapper: (binding) => [{ ...binding }],
   };
   for (const [name, variant] of Object.entries(variants)) {

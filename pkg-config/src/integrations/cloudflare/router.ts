@@ -4,7 +4,7 @@ import { ObjectIds, type ObjectNamespace } from './object-ids.js';
 import { bodyStart, splitRouting } from './protocol.js';
 import { FlatView } from './request-view.js';
 import { NO_MAP, ROOT, ShardMap, type Target } from './shard-map.js';
-import { areEqual, stubOptions } from './stub-options.js';
+import { areEquivalent, stubOptions } from './stub-options.js';
 
 interface ObjectStub {
   snowglobe(frame: Uint8Array, hint: string): Promise<unknown>;
@@ -106,7 +106,7 @@ export class Router {
 
   /** Whether a stub of one can serve the other, for the same {@link keyOf}. */
   isEquivalent(other: Router): boolean {
-    return this.#ids.isEquivalent(other.#ids) && areEqual(this.#stubOptions, other.#stubOptions);
+    return this.#ids.isEquivalent(other.#ids) && areEquivalent(this.#stubOptions, other.#stubOptions);
   }
 
   /** The name of a target's object, as `shards()` reports it. */

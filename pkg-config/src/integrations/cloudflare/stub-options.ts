@@ -19,5 +19,9 @@ const isPlain = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 
 /** Compares plain objects by their fields, and anything else by identity. */
-export const areEqual = (a: unknown, b: unknown): boolean =>
-  a === b || (isPlain(a) && isPlain(b) && Object.keys({ ...a, ...b }).every((name) => areEqual(a[name], b[name])));
+const areEqual = (a: unknown, b: unknown, ignored?: string): boolean =>
+  a === b ||
+  (isPlain(a) && isPlain(b) && Object.keys({ ...a, ...b }).every((name) => name === ignored || areEqual(a[name], b[name])));
+
+/** Whether calls with these options can share a stub. A location hint affects only the call that creates the object, and so only the first. */
+export const areEquivalent = (a: unknown, b: unknown): boolean => areEqual(a, b, 'locationHint');
