@@ -35,7 +35,7 @@ before(async () => {
   const modules = await bundle({ entryPoints: [here('../workerd/first-use.mjs')] });
   const bindings = { kvNamespaces: ['KV'], d1Databases: ['D1'], r2Buckets: ['R2'], serviceBindings: { SERVICE: 'main' } };
   const workers = [
-    worker(modules, [...ALARMS, 'LiveMethod', 'LiveField', 'Statics', 'UsedStatics', 'EarlyUse'], {
+    worker(modules, [...ALARMS, 'LiveMethod', 'LiveField', 'Statics', 'UsedStatics', 'OmittedStatics', 'EarlyUse'], {
       name: 'main',
       ...bindings,
     }),
@@ -105,7 +105,8 @@ test('a static member without effect causes one warning', async () => {
   const ignored = async (name) =>
     (await get(`main/warnings/${name}`)).map((text) => /static (\w+) of \w+ is ignored/.exec(text)?.[1]);
   assert.deepEqual(await ignored('STATICS'), ['options', 'region', 'version']);
-  for (const name of ['STATICS', 'USEDSTATICS']) assert.deepEqual(await ignored(name), []);
+  assert.deepEqual(await ignored('OMITTEDSTATICS'), ['version', 'upgrade']);
+  for (const name of ['STATICS', 'OMITTEDSTATICS', 'USEDSTATICS']) assert.deepEqual(await ignored(name), []);
 });
 
 test('acceptLive() of a spread class tells a wrapper of fetch() from a field', async () => {

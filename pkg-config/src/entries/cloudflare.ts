@@ -34,18 +34,22 @@ type State = ConstructorParameters<typeof DurableObject>[0];
 type IdOf<Context> = Context extends { readonly id: infer Id } ? Id : unknown;
 
 const checkedClasses = new WeakSet<object>();
+const classesWithCheckedOptions = new WeakSet<object>();
 
 const HOOKS = ['options', 'syncOptions', 'onStream', 'onAlarm'] as const;
 
-/** The names of static members without effect, and their remedies. A class that defines a method may read its own statics there. */
-function* ignoredStatics(object: SnowglobeObject): Generator<[string, string]> {
-  const isStatic = (name: string): boolean => Reflect.get(object.constructor, name) !== undefined;
-  const lacks = (name: (typeof HOOKS)[number]): boolean => object[name] === SnowglobeObject.prototype[name];
-  for (const name of HOOKS) if (isStatic(name) && lacks(name)) yield [name, `Define an instance method ${name}() instead`];
+function warnIfStatic({ constructor: Class }: SnowglobeObject, name: string, remedy: string): void {
+  if (Reflect.get(Class, name) !== undefined) console.warn(`snowglobe: static ${name} of ${Class.name} is ignored. ${remedy}`);
+}
+
+/** A static member with the name of an option has an effect only if `options()` returns that option. */
+function warnOfStaticOptions(object: SnowglobeObject, options: ObjectOptions): void {
+  if (classesWithCheckedOptions.has(object.constructor)) return;
+  classesWithCheckedOptions.add(object.constructor);
   for (const name of OPTION_NAMES) {
-    if (name in SnowglobeObject || name === 'template' || !isStatic(name)) continue;
-    if (/^(?:storage|durability|readOnly)$/.test(name)) yield [name, 'A SnowglobeObject has no such option'];
-    else if (lacks('options')) yield [name, 'Return it from an instance method options()'];
+    if (name in SnowglobeObject || name === 'template') continue;
+    if (/^(?:storage|durability|readOnly)$/.test(name)) warnIfStatic(object, name, 'A SnowglobeObject has no such option');
+    else if (!(name in Object(options))) warnIfStatic(object, name, 'Return it from an instance method options()');
   }
 }
 
@@ -58,8 +62,10 @@ function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 's
     if (value !== undefined || !Object.hasOwn(object, name)) continue;
     console.warn(`snowglobe: the ${name} of ${Class.name} is ignored, because it is not static`);
   }
-  for (const [name, remedy] of ignoredStatics(object)) {
-    console.warn(`snowglobe: static ${name} of ${Class.name} is ignored. ${remedy}`);
+  // A class that defines the method may read the static member there.
+  for (const name of HOOKS) {
+    if (object[name] === SnowglobeObject.prototype[name])
+      warnIfStatic(object, name, `Define an instance method ${name}() instead`);
   }
   const { alarm: method } = Object.getPrototypeOf(object) as SnowglobeObject;
   const alarm = isOrWraps(object.alarm, method) ? method : object.alarm;
@@ -139,9 +145,12 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
       const { onFailure } = Object(stream) as SubscribeOptions;
       if (spread !== undefined) this.#rootId = await rootIdOf(state, spread, env);
       // An object that is about to become a shard cannot look up its tenant yet.
-      const options = (rootId = this.#rootId) => {
+      const options = async (rootId = this.#rootId) => {
         this.#rootId = rootId;
-        return spread !== undefined && rootId === undefined ? {} : this.options();
+        if (spread !== undefined && rootId === undefined) return {};
+        const result = await this.options();
+        warnOfStaticOptions(this, result);
+        return result;
       };
       this.#started = await ObjectHost.start(state, {
         options: await options(),

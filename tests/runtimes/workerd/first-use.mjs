@@ -67,6 +67,15 @@ export class UsedStatics extends KvObject {
   }
 }
 
+export class OmittedStatics extends KvObject {
+  static region = 'eu-west-1';
+  static version = 2;
+  static upgrade() {}
+  async options() {
+    return { region: OmittedStatics.region };
+  }
+}
+
 export class EarlyUse extends KvObject {
   kv = openKv(this.db);
 }
