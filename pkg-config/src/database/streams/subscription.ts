@@ -50,6 +50,8 @@ export interface Backoff {
   retries(shard: string, sequenceNumber: string): number;
   /** Resolves when the retry is due. */
   wait(shard: string, retry: Retry): Promise<void>;
+  /** Resolves when a failed read is to be retried. */
+  waitToRead(): Promise<void>;
   /** Called when the subscription is created. */
   attach(activity: Activity): void;
 }
@@ -411,14 +413,17 @@ export class StreamSubscription {
       // The halves of a batch follow immediately: a restart would join them again.
       pause: async (_, retry) => {
         if (retry === undefined || this.stopped) return !this.stopped;
-        const due = backoff.wait(reading.shard, retry);
-        reading.isParked = true;
-        this.settle();
-        await due;
-        reading.isParked = false;
+        await this.park(reading, backoff.wait(reading.shard, retry));
         return !this.stopped;
       },
     };
+  }
+
+  private async park(reading: Reading, due: Promise<void>): Promise<void> {
+    reading.isParked = true;
+    this.settle();
+    await due;
+    reading.isParked = false;
   }
 
   private advancePastRead(reading: Reading): void {
@@ -482,7 +487,9 @@ export class StreamSubscription {
       // An upgrade that has failed after a rollback fences all requests until its next attempt.
       const isFenced = name === 'StorageError';
       if ((isUnconfirmed || isUnread || isFenced) && state?.isTaken === false) {
-        return (await this.pause(STORAGE_RETRY_MS)) ? this.page(reading, limit) : { Records: [] };
+        const { backoff } = this.plan;
+        if (!this.stopped) await (backoff ? this.park(reading, backoff.waitToRead()) : this.pause(STORAGE_RETRY_MS));
+        return this.stopped ? { Records: [] } : this.page(reading, limit);
       }
       if (name !== 'TrimmedDataAccessException' && name !== 'ResourceNotFoundException') throw error;
       const feed = this.selected().find((one) => one.arn === reading.feed.arn);

@@ -10,6 +10,7 @@ import type { Engine, EngineModule } from '../../database/engine/engine.js';
 import type { Session } from '../../database/engine/session.js';
 import { type Job, NEVER } from '../../database/jobs/job.js';
 import { Jobs } from '../../database/jobs/jobs.js';
+import { COMMIT_RETRY } from '../../database/jobs/kinds.js';
 import { TimerWaker } from '../../database/jobs/wakers.js';
 import { engineOptions, type Settings } from '../../database/options/options.js';
 import { changeKeyOf, type StoredDatabase } from '../../database/owner/local-database.js';
@@ -80,6 +81,7 @@ export class ObjectDatabase implements EngineSource {
   /** The error of a shard's commit that does not fit. No reserve bounds its batches, so the retries might fail forever. */
   #overflow: StorageError | undefined;
   #discardTime = 0;
+  #isShardFailing = false;
   /** Why the last checkpoint of the last engine has failed, unless its data was removed. */
   #checkpointError: unknown;
   /** Why nothing is loaded any more. */
@@ -130,7 +132,18 @@ export class ObjectDatabase implements EngineSource {
   }
 
   isReady(): boolean {
-    return this.#current?.guard.isIntactNow() === true && !this.#mustDiscard && !this.#loaded!.lease.isStaying;
+    return (
+      this.#current?.guard.isIntactNow() === true &&
+      !this.#mustDiscard &&
+      !this.#loaded!.lease.isStaying &&
+      this.#dueCommitRetry === undefined
+    );
+  }
+
+  /** After a failed commit, a shard rejects reads too, and no timer retries it. So a request waits for a retry that is due. */
+  get #dueCommitRetry(): Job | undefined {
+    if (isCore || !this.#isShardFailing) return undefined;
+    return [...this.#loaded!.persistence.jobs.own].find(({ kind, waitMs }) => kind === COMMIT_RETRY && waitMs === 0);
   }
 
   get #mustDiscard(): boolean {
@@ -202,6 +215,11 @@ export class ObjectDatabase implements EngineSource {
         this.#unload(this.#overflow!);
         continue;
       }
+      const retry = this.#dueCommitRetry;
+      if (retry !== undefined) {
+        await retry.runIfDue();
+        if (loaded !== this.#current) continue;
+      }
       this.backend.resume();
       return work();
     }
@@ -244,6 +262,7 @@ export class ObjectDatabase implements EngineSource {
         if (isSaved && lease.isStaying) hostMicrotask(() => registry.sweep());
         const isFull = fault !== undefined && error instanceof StorageError && error.reason === 'full';
         this.#overflow = isFull && session.isShard ? error : undefined;
+        this.#isShardFailing = fault !== undefined && session.isShard;
       }
       onSettled(isCommitted);
     };
@@ -262,6 +281,7 @@ export class ObjectDatabase implements EngineSource {
     if (loaded === undefined) return;
     const { guard, persistence, lease } = loaded;
     this.#loaded = this.#overflow = undefined;
+    this.#isShardFailing = false;
     registry.revoke(lease);
     if (lease.terms.module.termination?.isInterrupted) this.#interruptions += 1;
     this.#previous = lease.wasSaved ? guard : undefined;

@@ -71,6 +71,8 @@ export class ReloadingBackend extends SwitchingBackend {
    * end the wait with `resume` or `fail`, but not synchronously.
    */
   hold: Hold | undefined;
+  /** Called before each request is executed. They must not use the backend synchronously. */
+  readonly requestListeners = new Set<(request: EncodedRequest) => void>();
   readonly #source: EngineSource;
   readonly #inFlight = new Share();
   /** The current engine, or else the last one. */
@@ -256,6 +258,7 @@ export class ReloadingBackend extends SwitchingBackend {
       task.pending.onCancel = cancel;
       return;
     }
+    if (!isCore && task.kind === 'request') for (const listener of this.requestListeners) listener(task.request);
     const { lease } = this.#loaded!;
     lease.touch(!isCore && task.kind === 'request' ? task.startedAt : undefined);
     // The response is decoded in the engine's memory, and application code that runs then could evict it.

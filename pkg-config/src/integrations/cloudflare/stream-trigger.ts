@@ -18,15 +18,19 @@ import {
 } from '../../database/streams/streams.js';
 import { type Activity, type Reach, StreamSubscription } from '../../database/streams/subscription.js';
 import { putRecord } from '../../hosts/durable-object/durable-object.js';
+import type { ReloadingBackend } from '../../hosts/durable-object/reloading-backend.js';
 import { RECOVERY_MS, type SharedAlarm } from './alarm.js';
 import type { AlarmWaker, ContinuousWork } from './alarm-waker.js';
 import { withinDepth } from './call-depth.js';
+import { FailedReads } from './failed-reads.js';
 import type { ObjectStorage } from './platform.js';
 import { outsideTransactions } from './removals.js';
 
 /** No table has this name. */
 const SOURCE = '*';
 const RETRIES_KEY = 'snowglobe/stream-retries';
+/** The entry of the retries that counts failed reads. No stream shard has this id. */
+const READS = 'reads';
 const RETRY_MS = { first: 500, max: 60_000 };
 /** As on AWS Lambda. A handler that never returns would block its shard for as long as the object lives. */
 const TIMEOUT_MS = 15 * 60_000;
@@ -68,6 +72,7 @@ export class StreamTrigger implements ContinuousWork {
   /** By shard, the failed batch. It is stored, because the object is evicted during a long backoff. */
   #retries = new Map<string, Retry>();
   readonly #parked = new Set<{ readonly until: number; resume(): void }>();
+  readonly #failedReads: FailedReads;
   readonly #invocations = new Set<Invocation>();
   #subscription: StreamSubscription | undefined;
   /** By shard, the last record that this subscription has handled. */
@@ -92,6 +97,7 @@ export class StreamTrigger implements ContinuousWork {
     this.#delivery = lambdaDelivery(handler, options);
     this.#storage = storage;
     this.#alarm = waker.alarm;
+    this.#failedReads = new FailedReads(waker.alarm, () => this.#countFailedRead());
     waker.add('stream', this);
     this.#handler = handler;
     this.#options = options;
@@ -118,7 +124,8 @@ export class StreamTrigger implements ContinuousWork {
   }
 
   /** Follows a new engine. The subscription has read only committed records, so it continues unless the database was deleted. */
-  attach(backend: Backend, session: Session): void {
+  attach(backend: ReloadingBackend, session: Session): void {
+    this.#failedReads.attach(backend, session);
     session.onRecord(() => this.#expectDelivery());
     if (this.#isNewDatabase || this.#subscription?.isClosed !== false) this.#subscribe(backend);
     this.#isNewDatabase = false;
@@ -174,6 +181,7 @@ export class StreamTrigger implements ContinuousWork {
             return retry?.sequenceNumber === sequenceNumber ? retry.count : 0;
           },
           wait: (shard, retry) => this.#park(shard, retry),
+          waitToRead: () => this.#failedReads.wait(),
           attach: (activity) => {
             this.#activity = activity;
           },
@@ -222,6 +230,13 @@ export class StreamTrigger implements ContinuousWork {
     return new Promise((resume) => this.#parked.add({ until, resume }));
   }
 
+  #countFailedRead(): number {
+    const earlier = this.#retries.get(READS)?.count ?? 0;
+    this.#retries.set(READS, { sequenceNumber: '', count: earlier + 1 });
+    void this.#storeRetries();
+    return earlier;
+  }
+
   /** A failure only causes additional retries. */
   async #storeRetries(): Promise<void> {
     const retries = this.#retries;
@@ -231,7 +246,9 @@ export class StreamTrigger implements ContinuousWork {
   }
 
   get failures(): number {
-    return [...this.#retries.values()].reduce((most, { count }) => Math.max(most, count), 0);
+    // The count of failed reads stays until the next alarm.
+    const current = [...this.#retries].filter(([key]) => key !== READS || this.#failedReads.isWaiting);
+    return current.reduce((most, [, { count }]) => Math.max(most, count), 0);
   }
 
   get nextTime(): number {
@@ -239,7 +256,7 @@ export class StreamTrigger implements ContinuousWork {
     if (subscription === undefined) return NEVER;
     // It has failed, for example in `onFailure`.
     if (subscription.isClosed) return Math.max(Date.now() + RETRY_MS.max, this.restartTime());
-    const retry = [...this.#parked].reduce((first, { until }) => Math.min(first, until), NEVER);
+    const retry = [...this.#parked].reduce((first, { until }) => Math.min(first, until), this.#failedReads.nextTime);
     return Math.min(retry, this.#activity!.isBusy() ? Date.now() + RECOVERY_MS : NEVER);
   }
 
@@ -255,9 +272,14 @@ export class StreamTrigger implements ContinuousWork {
       this.#parked.delete(parked);
       parked.resume();
     }
+    this.#failedReads.retry();
     // The subscription notices that in a microtask.
     await undefined;
     await this.#activity?.settled();
+    if (this.#subscription !== undefined && !this.#failedReads.isWaiting) {
+      this.#failedReads.reset();
+      if (this.#retries.delete(READS)) await this.#storeRetries();
+    }
     if (this.#retries.size === 0 || this.#subscription === undefined || this.nextTime !== NEVER) return;
     // Their records have been trimmed.
     this.#retries.clear();
@@ -285,5 +307,6 @@ export class StreamTrigger implements ContinuousWork {
     this.#subscription = undefined;
     this.#parked.clear();
     subscription?.close();
+    this.#failedReads.reset();
   }
 }

@@ -53,7 +53,7 @@ export default class DurableObject extends ObjectDeployment {
 
   check(object) {
     super.check(object);
-    // A read in flight has a deadline, and may belong to a checkpoint instead of a request. The stream handler retries it on a short timer.
+    // A read in flight has a deadline, and may belong to a checkpoint or to `onStream()` instead of a request.
     if (host.elapsed - Math.max(this.faults.storageFaultMs, this.world.faultyReadsEndMs) <= 250) return;
     // Injected delays of reads and aborts use the object's timers.
     if (this.world.has.callOrder || this.world.hasReadFaults) return;
