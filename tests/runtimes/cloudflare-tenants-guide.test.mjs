@@ -90,6 +90,12 @@ test(`${TENANTS.length} tenants are listed`, async () => {
   assert.deepEqual((await send('tenants')).map(({ name }) => name).sort(), TENANTS.toSorted());
 });
 
+// workerd has no jurisdictions.
+test('a listed tenant is reached', async () => {
+  const tenant = (await send('tenants')).find(({ name }) => name === RESTORED);
+  assert.equal((await send('scanListed', tenant, { TableName: 'Pantry' })).Count, itemsOf(RESTORED).length);
+});
+
 describe('a tenant gets its index and its migration', { concurrency: true }, () => {
   test('at its next request', async () => {
     for (const name of OTHERS) await assertMigrated(name);

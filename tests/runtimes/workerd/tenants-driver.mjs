@@ -3,7 +3,7 @@
 import { connect } from 'snowglobe/cloudflare';
 import application, { Shop as Base } from './src/index.ts';
 import { recover } from './src/recover.ts';
-import { allTenants } from './src/tenants.ts';
+import { allTenants, connectTenant } from './src/tenants.ts';
 
 let migratedAtReset;
 
@@ -33,6 +33,7 @@ const commandsOf = (env) => ({
   db: (name, method) => connect(env.SHOP, name)[method](),
   doc: (name, method, input) => connect(env.SHOP, name).documentClient()[method](input),
   tenants: () => Array.fromAsync(allTenants(env)),
+  scanListed: ({ id, name }, input) => connectTenant(env, id, name).documentClient().scan(input),
   recover: (from, to, at) => recover(env.SHOP, from, to, new Date(at)),
   migratedAtReset: () => migratedAtReset,
 });

@@ -29,7 +29,8 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
   },
   newer: {
     meaning: 'A newer release of Snowglobe, or an application with a higher `version`, wrote the database.',
-    remedy: 'Run that release or version. In a page, reload.',
+    remedy:
+      'Run that release or version. In a page, reload. To undo a release of your application, [roll back only its handlers](docs/guide/schema.md#roll-back-a-release).',
   },
   key: {
     meaning: '`encryptionKey` is missing or wrong, or the stored data key is lost.',
@@ -218,7 +219,7 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
     meaning:
       'The `upgrade` of a Durable Object has failed or was interrupted, or its data has a higher `version`. Requests fail.',
     remedy:
-      'Deploy a corrected `upgrade`, a higher `version`, or none. The next request [retries](docs/reference/durable-objects.md#migrations).',
+      'Deploy the newest template and `version`, with [a corrected `upgrade`](docs/guide/schema.md#roll-back-a-release) if it has failed. The next request [retries](docs/reference/durable-objects.md#migrations). If the object is full, [free space first](docs/guide/troubleshooting.md#a-full-durable-object-cannot-upgrade).',
   },
   previousKey: {
     severity: 'warning',

@@ -201,7 +201,7 @@ export const DEGRADED_STATES: Record<string, DegradedState> = {
     code: 'upgradeFailed',
     deployments: '`SnowglobeObject` with `version`',
     effect: 'All requests fail.',
-    recovery: 'Ends when a retry succeeds, or with a deployment.',
+    recovery: 'Ends when a retry succeeds. After a rollback, deploy the newest template, `version` and `upgrade` again.',
     link: 'docs/reference/durable-objects.md#migrations',
   },
   'Running restore': {
