@@ -192,6 +192,8 @@ export const bundleOptions = (source, dist, name) => ({
   transform: { target: 'es2022', inject: { TextDecoder: [hostText, 'TextDecoder'], TextEncoder: [hostText, 'TextEncoder'] } },
   // Every start-up parses the index, so it has no comments that name its source files.
   ...(name === 'index.js' && { experimental: { attachDebugInfo: 'none' } }),
+  // That warning depends on the machine's load.
+  checks: { pluginTimings: false },
   // What it warns of, a host would meet.
   onLog(level, { message }) {
     if (level === 'warn') throw new Error(message);
