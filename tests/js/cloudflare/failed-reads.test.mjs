@@ -1,11 +1,13 @@
 // While onStream() cannot read its stream, the object has no timer and few alarms. Delivery resumes when the storage works.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { Quota } from '../../support/storage-quota.mjs';
 import { load } from '../support/compiled.mjs';
 import { Instance } from './simulated-instance.mjs';
+import { time } from './simulated-object.mjs';
 import { range, Shop, TableName } from './spread-support.mjs';
 
 const { StreamTrigger } = await load('integrations/cloudflare/stream-trigger.js');
@@ -65,6 +67,17 @@ async function unreadableBacklog(t, idleMs) {
   await shop.root.advance(60_000);
   return { shop, handled };
 }
+
+test('the stored fixture continues its backoff', async (t) => {
+  const [[key, entries]] = Object.entries(
+    JSON.parse(readFileSync(new URL('../../released/stream-retries.json', import.meta.url))),
+  );
+  const { root } = (await unreadableBacklog(t, RESIDENCE['an evicted'])).shop;
+  root.disk.values.set(key, new Map(entries));
+  await root.advance(root.disk.alarm.time - time.now + 20_000);
+  assert.deepEqual([...root.disk.values.get(key)], [['reads', { sequenceNumber: '', count: 10 }]]);
+  assert.equal(Math.round((root.disk.alarm.time - time.now) / 60_000), 4);
+});
 
 for (const [which, idleMs] of Object.entries(RESIDENCE)) {
   for (const [cause, resume] of Object.entries({
