@@ -6,7 +6,8 @@ import { missingFeature } from '../base/missing-feature.js';
 import type { StorageAdapter, StorageOperation } from '../database/storage/adapter.js';
 import { chainedStores } from '../database/storage/chained-store.js';
 import { setStoreIdentity } from '../hosts/object-stores/object-store.js';
-import type { Driver, PostgresTable } from '../hosts/object-stores/postgres.js';
+import type { PostgresTable } from '../hosts/object-stores/postgres.js';
+import type { Driver } from '../hosts/object-stores/postgres-driver.js';
 import { lazyModule } from './lazy-modules.js';
 
 /** A `Pool` or a connected `Client` of `pg`, the `sql` function of postgres.js, or an object with the same method. */

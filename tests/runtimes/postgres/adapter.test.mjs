@@ -10,6 +10,7 @@ import { kvTable, openKv } from 'snowglobe/kv';
 import { nodeTool } from '../../../scripts/setup/npm.mjs';
 import { DUMP, NAME, VALUES } from '../../released/postgres.mjs';
 import { missingPostgres, pg, postgres, startPostgres } from '../../support/postgres-server.mjs';
+import { startWireProxy } from './wire.mjs';
 
 const BYTES = Uint8Array.from({ length: 256 }, (_, at) => at);
 const times = (length, make) => Promise.all(Array.from({ length }, (_, at) => make(at)));
@@ -177,6 +178,46 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     const median = (counts) => counts.sort((a, b) => a - b)[counts.length >> 1];
     assert.deepEqual([median(writes), median(reads)], [1, 1]);
     assert.ok(Math.max(...starts.slice(1)) <= 45, `${starts}`);
+  });
+
+  for (const [driver, connect] of Object.entries({
+    pg: (connectionString) => new pg.Pool({ connectionString, max: 1 }).on('error', () => {}),
+    'postgres.js': (url) => postgres(url, { max: 1, prepare: false }),
+  })) {
+    test(`with ${driver}, a call takes one round trip, and sends no hexadecimal digits`, async (t) => {
+      const wire = await startWireProxy(server.url({ isPooled: true }));
+      t.after(wire.close);
+      const storage = storageIn(`wire of ${driver}`, track(connect(wire.url)));
+      await storage.list('');
+      for (const call of [
+        () => storage.put('a', BYTES),
+        () => storage.create('b', BYTES),
+        () => storage.get('a'),
+        () => storage.getRange('a', 1, 2),
+        () => storage.list(''),
+        () => storage.batch([{ key: 'a' }, { key: 'b', value: BYTES }]),
+        () => storage.delete('b'),
+      ])
+        assert.equal((await wire.measure(call)).roundTrips, 1, `${call}`);
+      const { sentBytes } = await wire.measure(() => storage.put('a', new Uint8Array(100_000)));
+      assert.ok(sentBytes < 135_000, `${sentBytes}`);
+
+      const { kv } = await open(t, storage);
+      for (const request of [(at) => kv.set('key', at), () => kv.get('key')]) {
+        const counts = [];
+        for (let at = 0; at < 9; at += 1) counts.push((await wire.measure(() => request(at))).roundTrips);
+        // Some requests also resize the reserve.
+        assert.equal(Math.min(...counts), 1, `${request}: ${counts}`);
+      }
+    });
+  }
+
+  test("an application's own client gets plain parameters", async (t) => {
+    for (const method of ['query', 'unsafe']) {
+      const send = t.mock.fn((text, values) => shared.query(text, values));
+      await storageIn('plain', { [method]: send }).put('key', BYTES);
+      assert.deepEqual(send.mock.calls.at(-1).arguments[1], ['key', BYTES]);
+    }
   });
 
   test('a role without privileges gets the statements that grant them', async (t) => {

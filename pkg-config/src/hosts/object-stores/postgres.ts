@@ -1,26 +1,11 @@
 // A table of PostgreSQL as a shared store. Each call is one statement without session state, so it works behind a transaction pooler.
 
 import { joined } from '../../base/bytes.js';
-import { decodeBase64 } from '../../base/codec/base64-json.js';
 import { StorageError, type StorageErrorReason, storageError } from '../../base/storage-error.js';
 import { checkRange, type StorageOperation } from '../../database/storage/adapter.js';
 import type { ChainedStore, Condition, Link } from '../../database/storage/chained-store.js';
 import { keysOf, objectName, withRetries } from './object-store.js';
-
-type Parameter = string | number | Uint8Array;
-
-/** The members of all drivers. */
-export interface Driver {
-  query?(text: string, values: Parameter[]): PromiseLike<unknown>;
-  unsafe?(text: string, values: Parameter[]): PromiseLike<unknown>;
-  /** Of a `pg` client: `T` inside a transaction. */
-  getTransactionStatus?(): string | null;
-  /** Of a postgres.js transaction. */
-  savepoint?: unknown;
-  /** Of postgres.js, from version 4. */
-  stats?: unknown;
-  reserve?(): Promise<Driver & { release(): void }>;
-}
+import { bytea, type Driver, decodeBytes, type Parameter, query } from './postgres-driver.js';
 
 /** Beyond every value, while an offset plus a length still fits an `int`. */
 const RANGE_MAX = 1e9;
@@ -58,20 +43,6 @@ const stringLiteral = (text: string): string => `E'${text.replace(/['\\]/g, '$&$
 function checkedValue(value: Uint8Array): Uint8Array {
   if (ArrayBuffer.isView(value)) return value;
   throw new TypeError('PostgresStorage expects values of type Uint8Array');
-}
-
-/**
- * postgres.js 4 pipelines statements when its pool is busy, and some transaction poolers then lose responses. A reserved connection has only
- * this statement. Version 3 pipelines nothing behind one with parameters, and would return a lost reserved connection to its pool.
- */
-async function query(client: Driver, text: string, values: Parameter[]): Promise<unknown> {
-  if (client.query) return client.query(text, values);
-  const reserved = client.stats ? await client.reserve?.() : undefined;
-  try {
-    return await (reserved ?? client).unsafe!(text, values);
-  } finally {
-    reserved?.release();
-  }
 }
 
 /** Adds a value to a statement, and returns its placeholder. */
@@ -121,7 +92,7 @@ export class PostgresTable implements ChainedStore {
   }
 
   #isStored({ key, start }: Link, values: Parameter[], lock = ''): string {
-    const [name, bytes] = [bind(values, objectName(key)), `${bind(values, start)}::bytea`];
+    const [name, bytes] = [bind(values, objectName(key)), bytea(this.#client, bind(values, start))];
     return `EXISTS (SELECT FROM ${this.#table} WHERE key = ${name} AND substr(value, 1, length(${bytes})) = ${bytes} ${lock})`;
   }
 
@@ -148,7 +119,7 @@ export class PostgresTable implements ChainedStore {
       `SELECT encode(substr(value, $2::int, $3::int), 'base64') FROM ${this.#table} WHERE key = $1 AND ${this.#isSameTable}`,
       [objectName(key), Math.min(offset + 1, RANGE_MAX), Math.min(length, RANGE_MAX)],
     );
-    return encoded === undefined ? undefined : decodeBase64(encoded);
+    return encoded === undefined ? undefined : decodeBytes(encoded);
   }
 
   async put(key: string, value: Uint8Array): Promise<void> {
@@ -165,7 +136,7 @@ export class PostgresTable implements ChainedStore {
     const { listed, others } = await this.#listWith(
       prefix,
       values,
-      `WITH created AS (INSERT INTO ${this.#table} (key, value) SELECT $1::text, $2::bytea
+      `WITH created AS (INSERT INTO ${this.#table} (key, value) SELECT $1::text, ${bytea(this.#client, '$2')}
 WHERE ${this.#holds(condition, values, 'FOR KEY SHARE')} ON CONFLICT (key) DO NOTHING RETURNING key) SELECT ' ' FROM created`,
     );
     return others.length > 0 ? listed : undefined;
@@ -180,7 +151,7 @@ WHERE ${this.#holds(condition, values, 'FOR KEY SHARE')} ON CONFLICT (key) DO NO
 WHERE key COLLATE "C" BETWEEN $1 AND $2 AND length(key) = length($1) AND ${this.#isStored(after, values)}`,
     );
     const rows = others.map((row) => row.split(' '));
-    const found = new Map(rows.map(([name, encoded]) => [keysOf([name!])[0]!, decodeBase64(encoded!)]));
+    const found = new Map(rows.map(([name, encoded]) => [keysOf([name!])[0]!, decodeBytes(encoded!)]));
     if (found.delete(after.key)) return { listed, values: found };
     // A replica that is not promoted yet may still catch up.
     const [isStandby] = await this.#execute('SELECT pg_is_in_recovery()::text', []);
@@ -189,7 +160,7 @@ WHERE key COLLATE "C" BETWEEN $1 AND $2 AND length(key) = length($1) AND ${this.
   }
 
   #insert(key: string, value: Uint8Array, onConflict: string): Promise<string[]> {
-    const text = `INSERT INTO ${this.#table} (key, value) SELECT $1::text, $2::bytea WHERE ${this.#isSameTable} ${onConflict}`;
+    const text = `INSERT INTO ${this.#table} (key, value) SELECT $1::text, ${bytea(this.#client, '$2')} WHERE ${this.#isSameTable} ${onConflict}`;
     return this.#execute(text, [objectName(key), checkedValue(value)]);
   }
 
@@ -246,7 +217,7 @@ UNION ALL SELECT CASE WHEN row_security_active(${table}::text) THEN '!' ELSE '!'
       `WITH batch AS (SELECT op.* FROM pg_advisory_xact_lock(hashtext($1)),
   json_to_recordset($2::text::json) op(key text, start int, length int) WHERE ${this.#holds(condition, parameters)}),
 deleted AS (DELETE FROM ${this.#table} WHERE key = ANY (ARRAY(SELECT key FROM batch WHERE start IS NULL)))
-INSERT INTO ${this.#table} (key, value) SELECT key, substr($3::bytea, start, length) FROM batch WHERE start > 0 ${OR_REPLACE}`,
+INSERT INTO ${this.#table} (key, value) SELECT key, substr(${bytea(this.#client, '$3')}, start, length) FROM batch WHERE start > 0 ${OR_REPLACE}`,
       parameters,
     );
   }
