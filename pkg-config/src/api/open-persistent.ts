@@ -32,6 +32,7 @@ import { borrow, isInUse, release, share, withShared } from '../database/owner/s
 import { type StorageEvent, StorageEvents } from '../database/owner/storage-events.js';
 import { warnOfTornTail } from '../database/owner/torn-tail.js';
 import { isStorageAdapter, type SharedStorage, type StorageAdapter } from '../database/storage/adapter.js';
+import { chainedStores } from '../database/storage/chained-store.js';
 import type { CipherSession, EncryptedStorage, MasterKey, Survey } from '../database/storage/encryption/encrypted-storage.js';
 import { cipherKey, isTombstone, sharedMarkerKey } from '../database/storage/keys.js';
 import { ReadDeadline } from '../database/storage/read-deadline.js';
@@ -101,7 +102,8 @@ async function deploymentOf(settings: Settings, isRestore: boolean): Promise<Dep
   if (!isCore && settings.archive && !isDirectory(storage)) throw unsupportedArchive();
   if (typeof storage.create !== 'function' || (await isRegion(settings, storage, isRestore))) return 'single';
   const traits = {
-    isTrusted: storage instanceof R2Storage,
+    // Only an unmodified `PostgresStorage` is chained. Without a probe, it also opens on a read-only server.
+    isTrusted: storage instanceof R2Storage || (await chainedStores.get(storage)?.()) !== undefined,
     productName: storage instanceof DenoKvStorage ? 'Deno KV' : undefined,
   };
   const { hasConditionalWrites } = await lazyModule('unowned');

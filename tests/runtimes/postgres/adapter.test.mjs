@@ -300,6 +300,29 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     assert.equal(await kv.increment('key'), 2);
   });
 
+  for (const [schema, hours, encryptionKey] of [
+    ['limited', 0, BYTES.slice(0, 32)],
+    ['overdue', 21],
+  ]) {
+    test(`a read-only primary serves reads ${hours} hours after the last write, and writes once it is writable`, async (t) => {
+      const sql = newSql({}, { max: 1 });
+      const first = await open(t, storageIn(schema, sql), { encryptionKey });
+      for (const key of ['key', 'deleted']) await first.kv.set(key, 1);
+      await first.kv.set('expiring', 1, { ttlMs: 3_600_000 });
+      await first.kv.delete('deleted');
+      await first.db.close();
+      await sql`SET default_transaction_read_only = on`;
+      const { now } = Date;
+      t.mock.method(Date, 'now', () => now() + hours * 3_600_000);
+      const { db, kv } = lazy(t, storageIn(schema, sql), { encryptionKey });
+      assert.deepEqual([await kv.get('key'), await kv.get('expiring')], [1, hours ? undefined : 1]);
+      await assert.rejects(kv.set('key', 5), (error) => causedBy('denied')(error) && /size limit/.test(error.message));
+      assert.equal(await kv.get('key'), 1);
+      await sql`SET default_transaction_read_only = off`;
+      assert.deepEqual([await kv.increment('key'), await db.verify()], [2, []]);
+    });
+  }
+
   test('a write whose response is lost is applied once', async (t) => {
     let losses = 0;
     async function query(text, values) {
@@ -474,6 +497,14 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     assert.match(created.join(), /\/slot\//);
   });
 
+  test('a subclass that ignores conditions cannot open an existing database', async (t) => {
+    class Overwriting extends PostgresStorage {
+      create = (key, value) => this.put(key, value).then(() => true);
+    }
+    await open(t, storageIn('probed'));
+    await assert.rejects(open(t, new Overwriting(shared, { schema: 'probed' })), /ignores conditional writes/);
+  });
+
   test("a pooler's internal error is retried", async () => {
     let failures = 2;
     const busy = Object.assign(new Error('Max client connections reached'), { code: 'XX000' });
@@ -493,10 +524,15 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     const { db, kv } = await open(t, storageIn('standby'));
     await kv.set('key', 1);
     await db.close();
+    t.mock.method(console, 'warn', () => {});
+    await createRole('restricted');
+    await server.sql(`GRANT USAGE ON SCHEMA standby TO restricted; GRANT ALL ON standby.storage TO restricted;
+      REVOKE EXECUTE ON FUNCTION pg_is_in_recovery() FROM PUBLIC`);
     await server.crash({ isStandby: true });
     t.after(() => server.sql('SELECT pg_promote()'));
-    for (const schema of ['standby', 'missing'])
-      await assert.rejects(open(t, storageIn(schema)), { reason: 'denied', message: /primary server/ });
+    t.after(() => server.sql('GRANT EXECUTE ON FUNCTION pg_is_in_recovery() TO PUBLIC'));
+    for (const storage of [storageIn('standby'), storageIn('missing'), storageIn('standby', newPool({ user: 'restricted' }))])
+      await assert.rejects(open(t, storage), { reason: 'denied', message: /primary server/ });
     assert.equal(await (await open(t, storageIn('standby'), { readOnly: true, template: undefined })).kv.get('key'), 1);
   });
 });

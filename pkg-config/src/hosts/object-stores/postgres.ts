@@ -17,7 +17,11 @@ const OR_REPLACE = 'ON CONFLICT (key) DO UPDATE SET value = excluded.value';
 const SERVER = `CASE WHEN pg_is_in_recovery() THEN '' ELSE (extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint::text END`;
 const SERVER_HIDDEN =
   'snowglobe: a stream reader can skip a write that is in flight at a PostgreSQL failover. To prevent that, grant this role EXECUTE on pg_postmaster_start_time() and pg_is_in_recovery(), and restart this instance';
+/** It needs no privilege. Before PostgreSQL 14, it is also `on` for a read-only primary. */
+const IS_STANDBY = `coalesce(current_setting('in_hot_standby', true), current_setting('transaction_read_only'))`;
 const USE_PRIMARY = 'Connect to a writable primary server';
+const STANDBY = `the server is a standby. ${USE_PRIMARY}`;
+const READ_ONLY = `${USE_PRIMARY}. A provider may also make a database read-only when it exceeds its size limit`;
 const ROW_SECURITY = 'row-level security could hide rows from this role. Connect as the owner of the table';
 
 /** The SQLSTATE, or '' if no response has caused the error. Bun has it in `errno`. System codes such as EPIPE start with E. */
@@ -54,6 +58,8 @@ export class PostgresTable implements ChainedStore {
   maxValueBytes?: number;
   server = '';
   #isServerHidden = false;
+  /** Set until a shared database's first listing. On a standby, its consistent reads would be stale. */
+  #needsPrimaryCheck = false;
   readonly #client: Driver;
   readonly #name: string;
   /** Both names are quoted. */
@@ -73,6 +79,7 @@ export class PostgresTable implements ChainedStore {
   connect(maxValueBytes: number): ChainedStore {
     const table = new PostgresTable(this.#client, this.#name);
     table.#seen = this.#seen;
+    table.#needsPrimaryCheck = true;
     table.maxValueBytes = maxValueBytes;
     return table;
   }
@@ -155,7 +162,7 @@ WHERE key COLLATE "C" BETWEEN $1 AND $2 AND length(key) = length($1) AND ${this.
     if (found.delete(after.key)) return { listed, values: found };
     // A replica that is not promoted yet may still catch up.
     const [isStandby] = await this.#execute('SELECT pg_is_in_recovery()::text', []);
-    if (isStandby === 'true') throw this.#error('denied', `the server is a standby. ${USE_PRIMARY}`);
+    if (isStandby === 'true') throw this.#error('denied', STANDBY);
     return { listed, values: undefined };
   }
 
@@ -188,6 +195,11 @@ UNION ALL SELECT CASE WHEN row_security_active(${table}::text) THEN '!' ELSE '!'
     const report = rows.find((row) => row.startsWith('!'));
     if (report === '!') throw this.#error('denied', ROW_SECURITY);
     const [, oid, server] = report?.split('!') ?? [];
+    if (this.#needsPrimaryCheck && !server) {
+      const [isStandby] = await this.#execute(`SELECT ${IS_STANDBY}`, []);
+      if (isStandby === 'on') throw this.#error('denied', STANDBY);
+    }
+    this.#needsPrimaryCheck = false;
     if (oid) this.#seen.oid ??= Number(oid);
     // A response of the previous server may arrive after one of its successor.
     if (server && this.server === knownServer) this.server = server;
@@ -282,7 +294,7 @@ CREATE TABLE ${this.#table} ${COLUMNS}; ALTER TABLE ${this.#table} ${UNCOMPRESSE
       case '53100': // disk_full
         return this.#error('full', message, cause);
       case '25006': // read_only_sql_transaction
-        return this.#error('denied', `${message}. ${USE_PRIMARY}`, cause);
+        return this.#error('denied', `${message}. ${READ_ONLY}`, cause);
       case '28000': // invalid_authorization_specification
       case '28P01': // invalid_password
         return this.#error('denied', message, cause);
