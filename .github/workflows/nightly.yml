@@ -20,7 +20,7 @@ jobs:
           - name: Simulators
             command: npm run test:seeds -- --minutes 240 sim database_sim spread_sim
           - name: Models and workerd histories
-            command: npm run test:seeds -- --minutes 240 model sync-model archive-model kv-model workerd
+            command: npm run test:seeds -- --minutes 240 model sync-model archive-model release-model kv-model workerd
           - name: Export and import
             command: npm run build && ROUND_TRIP_SEEDS=2000 node --test tests/js/formats/round-trip.test.mjs tests/js/transfers/import-values.test.mjs
           - name: Killed processes

@@ -24,7 +24,12 @@ export const SIMULATORS = {
 };
 
 /** The folders of the models, under tests/js. */
-export const MODEL_FOLDERS = { model: 'model', 'sync-model': 'sync/model', 'archive-model': 'archive/model' };
+export const MODEL_FOLDERS = {
+  model: 'model',
+  'sync-model': 'sync/model',
+  'archive-model': 'archive/model',
+  'release-model': 'releases',
+};
 
 const simulators = Object.entries(SIMULATORS).flatMap(([target, modes]) =>
   Object.entries(modes).map(([mode, test]) => {
@@ -62,6 +67,7 @@ const WORKLOADS = [
   ...simulators,
   inWorkerd('application', 'application/application'),
   inWorkerd('termination', 'application/termination'),
+  inWorkerd('releases', 'releases/releases'),
   inWorkerd('spread', 'connect/spread'),
   {
     name: 'kv-model',

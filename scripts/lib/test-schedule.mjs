@@ -10,7 +10,7 @@ export const EXCLUSIVE = ['tests/runtimes/cloudflare.test.mjs'];
 /** They run on the models' virtual time. */
 export const SIMULATED = [
   ...MODELS,
-  ...['archive/model/model', 'health/states', 'jobs/record'].map((name) => `tests/js/${name}.test.mjs`),
+  ...['archive/model/model', 'health/states', 'jobs/record', 'releases/model'].map((name) => `tests/js/${name}.test.mjs`),
 ];
 
 /** They take over a minute, and would otherwise end a run with a single busy core. */

@@ -1,0 +1,30 @@
+// The rare states that CI's seeds must reach on a deployment.
+
+const EVERYWHERE = [
+  ...['removeTable', 'redefineTable', 'moveTable', 'removeIndex', 'redefineIndex', 'removeTtl', 'rewrite', 'extend', 'exempt'],
+  'skipped versions',
+  'late creations',
+  'restores of an earlier version',
+  'failures before any change',
+  'failures halfway',
+  'resumed upgrades',
+  'rollbacks of a partial upgrade',
+  'rollbacks of a complete upgrade',
+  'expired items saved by an upgrade',
+  'items saved from a new TTL',
+  'TTLs postponed by the hourly limit',
+];
+
+const WITH_ARCHIVE = [...EVERYWHERE, 'TTLs left off after a restore'];
+const CONCURRENT = [...EVERYWHERE, 'openings beside an earlier release', 'concurrent upgrades'];
+
+export const REQUIRED_STATES = {
+  directory: WITH_ARCHIVE,
+  tabs: CONCURRENT,
+  shared: CONCURRENT,
+  object: [
+    ...WITH_ARCHIVE,
+    ...['current', 'pending', 'newer'].map((state) => `wakes of a ${state} object with expired items`),
+    'wakes of a pending object without expired items',
+  ],
+};
