@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,large-page,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,billed-rows,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak`
+// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,billed-rows,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak,supabase`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -28,6 +28,7 @@ import { measureIdleTables } from './idle-tables.mjs';
 import { measureCapacity, measureLarge, measureLargePage } from './large.mjs';
 import { measureLive } from './live.mjs';
 import { measureLongTasks } from './long-tasks.mjs';
+import { positiveOption } from './options.mjs';
 import { openPeers } from './peers.mjs';
 import { measurePytest } from './pytest.mjs';
 import { measureRepeatVisit } from './repeat-visit/section.mjs';
@@ -94,15 +95,17 @@ const { values: options, positionals } = parseArgs({
   },
 });
 const selected = [...positionals, ...(options.only?.split(',') ?? [])].map((name) => ALIASES[name] ?? name);
-const unknown = selected.find((name) => !`${SECTIONS},capacity,large-object,long-jobs,10gb,soak`.split(',').includes(name));
+const unknown = selected.find(
+  (name) => !`${SECTIONS},capacity,large-object,long-jobs,10gb,soak,supabase`.split(',').includes(name),
+);
 if (unknown !== undefined) throw new RangeError(`There is no section ${unknown}`);
 const sections = new Set(
   selected.length > 0 ? selected : (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS).split(','),
 );
-const scale = positiveOption('scale') ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE);
-// The targets of the directory, beyond-cache, slow-storage and tenants sections apply to the full size.
+const scale = positiveOption(options, 'scale') ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE);
+// The targets of the directory, beyond-cache, slow-storage, supabase and tenants sections apply to the full size.
 const orderScale = options.scale !== undefined || options.quick ? scale : 1;
-const rounds = positiveOption('rounds') ?? (options.quick ? 8 : 40);
+const rounds = positiveOption(options, 'rounds') ?? (options.quick ? 8 : 40);
 const count = Number(options.items);
 const baseline = options.baseline && (await resolveBaseline(options.baseline));
 const { MemoryStorage, Snowglobe } = await import('snowglobe');
@@ -135,6 +138,7 @@ if (sections.has('large-object')) await measureLargeObject({ scale });
 if (sections.has('long-jobs')) await (await import('./long-jobs.mjs')).measureLongJobs({ scale });
 if (sections.has('shared')) await measureShared({ seconds: options.quick ? 2 : 10 });
 if (sections.has('postgres')) await (await import('./postgres.mjs')).measurePostgres({ rounds: options.quick ? 1 : 7 });
+if (sections.has('supabase')) await supabase();
 if (sections.has('sync')) await measureSync({ rounds: options.quick ? 3 : 9, baseline: baseline?.directory });
 if (sections.has('sync-load')) await measureSyncLoad({ isQuick: options.quick, subjects: options.subjects?.split(',') });
 if (sections.has('live')) await measureLive({ rounds });
@@ -148,7 +152,8 @@ if (sections.has('download')) await measureDownload();
 if (sections.has('start-up')) await measureStartUp({ isQuick: options.quick, baseline, hosts: options.subjects?.split(',') });
 if (sections.has('first')) first();
 if (sections.has('first-paint')) await measureFirstPaint({ rounds: options.quick ? 1 : 3 });
-if (sections.has('repeat-visit')) await measureRepeatVisit({ rounds: positiveOption('rounds') ?? (options.quick ? 1 : 7) });
+if (sections.has('repeat-visit'))
+  await measureRepeatVisit({ rounds: positiveOption(options, 'rounds') ?? (options.quick ? 1 : 7) });
 if (sections.has('pytest')) await measurePytest({ rounds: options.quick ? 1 : 5 });
 if (sections.has('edge-calls')) await measureEdgeCalls({ rounds, count, baseline });
 if (sections.has('beyond-cache')) await beyondCache();
@@ -159,11 +164,14 @@ if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.qu
 if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });
 if (sections.has('http')) await overHttp();
 
-function positiveOption(name) {
-  if (options[name] === undefined) return undefined;
-  const value = Number(options[name]);
-  if (!(value > 0 && Number.isFinite(value))) throw new RangeError(`--${name} expects a positive number, got ${options[name]}`);
-  return value;
+async function supabase() {
+  const { measureSupabase } = await import('./supabase/section.mjs');
+  await measureSupabase({
+    scale: orderScale,
+    baseline: baseline?.directory,
+    dataSets: options.subjects?.split(','),
+    phases: options.workloads?.split(','),
+  });
 }
 
 function tenants() {
@@ -183,7 +191,7 @@ function beyondCache() {
 function inDirectory() {
   return measureDirectory({
     scale: orderScale,
-    turns: positiveOption('turns'),
+    turns: positiveOption(options, 'turns'),
     subjects: options.subjects?.split(','),
     workloads: options.workloads?.split(','),
     profiles: options['cpu-prof'],

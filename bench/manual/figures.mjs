@@ -14,6 +14,7 @@ export const RUNS = [
   'billed-rows',
   'beyond-cache --scale 0.5',
   'postgres',
+  'supabase',
   'sync',
   'sync-load --subjects writes',
   'long-jobs --scale 0.05',
@@ -133,6 +134,7 @@ export const TABLES = {
     denoKv('on Deno KV')('On Deno KV: get', 'get'),
     denoKv('on Deno KV')('On Deno KV: set', 'set'),
   ],
+  Supabase: 'Supabase',
   'Offline sync': [
     ...['Load 10,000 items', 'Catch up 10 changes', 'Overwrite 1,000 items offline', 'Drain the overwrites'].map((row) =>
       synced(row),
