@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { chmod, cp, readFile, writeFile } from 'node:fs/promises';
+import { chmod, cp, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -95,7 +95,8 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
     await chmod(DENO, 0o755);
     for (const name of DRIVERS.Deno) await copyPackage(name, packed.project);
     await cp(new URL('instance.mjs', import.meta.url), join(packed.project, 'instance.mjs'));
-    for (const [file, code] of Object.entries(filesOf(manual))) await writeFile(join(packed.project, file), code);
+    for (const [file, code] of Object.entries(filesOf(manual)))
+      if (file.endsWith('.mjs')) await writeFile(join(packed.project, file), code);
   });
   after(() => Promise.all([server?.stop(), packed?.remove()]));
 
@@ -121,8 +122,8 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
     return started;
   }
 
-  const output = async ([command, ...args], url) =>
-    (await promisify(execFile)(command, args, { cwd: packed.project, env: environment(url) })).stdout;
+  const output = async ([command, ...args], url, cwd = packed.project) =>
+    (await promisify(execFile)(command, args, { cwd, env: environment(url) })).stdout;
 
   test('both drivers conform in Node and Deno, and the history is linearizable across server crashes', async (t) => {
     const url = await createDatabase('history');
@@ -302,6 +303,35 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
     const [first, second] = await Promise.all(['first', 'second'].map(launch));
     assert.equal((await fetch(`${first}/home`, { method: 'PUT', body: 'https://example.com/' })).status, 201);
     assert.equal((await fetch(`${second}/home`, { redirect: 'manual' })).headers.get('location'), 'https://example.com/');
+  });
+
+  test("examples/supabase and the manual's function run from the function's folder, with one connection each", async (t) => {
+    const url = await createDatabase('supabase');
+    const { project, remove } = await packedProject();
+    t.after(remove);
+    const example = inRoot('examples', 'supabase');
+    await cp(example, project, { recursive: true, filter: (path) => !path.endsWith('node_modules') });
+    // Supabase's CLI mounts only the functions, and disables package.json beside a deno.json.
+    const folder = join(project, 'supabase', 'functions', 'visits');
+    await rename(join(project, 'node_modules'), join(folder, 'node_modules'));
+    await copyPackage('postgres', folder);
+    const readme = (await readFile(join(example, 'README.md'), 'utf8')).replace('--port 8000', '--port 0');
+    const deno = ['env', 'DENO_NO_PACKAGE_JSON=1', DENO];
+    const [service, script] = [...readme.matchAll(/^deno (.+)$/gm)].map(([, flags]) => [...deno, ...flags.split(' ')]);
+    const visit = async ({ origin }, method, page = 'home') => (await fetch(`${origin}/visits/${page}`, { method })).json();
+
+    const first = await start(t, service, url, folder);
+    assert.equal(await visit(first, 'GET'), 0);
+    assert.deepEqual((await Promise.all([1, 2, 3].map(() => visit(first, 'POST')))).sort(), [1, 2, 3]);
+    assert.equal(await output(script, url, folder), 'ok\n');
+    assert.deepEqual([await visit(first, 'POST'), await visit(first, 'POST', 'visits')], [4, 1]);
+
+    for (const file of ['deno.json', 'index.ts']) await writeFile(join(folder, file), filesOf(manual)[file]);
+    const second = await start(t, service, url, folder);
+    assert.deepEqual([await visit(second, 'POST'), await visit(first, 'GET', 'visits')], [2, 2]);
+    const pooler = new pg.Pool({ connectionString: server.url({ database: 'pgbouncer', isPooled: true }) });
+    const { rows } = await pooler.query('SHOW CLIENTS').finally(() => pooler.end());
+    assert.equal(rows.filter(({ database }) => database === 'supabase').length, 2);
   });
 
   test('a pg_dump during writes and checkpoints restores whole', async (t) => {
