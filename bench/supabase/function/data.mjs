@@ -8,7 +8,7 @@ export const DATA_SETS = {
   gsi: { title: 'Two GSIs', megabytes: 100, valueBytes: 1024 },
 };
 export const CLEANUPS = ['first-cleanup', 'second-cleanup'];
-const REQUEST_PUTS = 25;
+const REQUEST_BYTES = 100 * 1024;
 const LOAD_BATCH_MB = 2;
 /** Enough that one is near the end of each tree. */
 const MARKERS = 32;
@@ -44,5 +44,6 @@ export function* loadBatches({ dataSet, megabytes }) {
 
 export function overwriteBatches({ dataSet, megabytes, overwriteMb }) {
   const random = randomBytesOf('overwrites');
-  return batches(dataSet, overwriteMb, REQUEST_PUTS, random, () => random(4).readUInt32LE() % countOf(dataSet, megabytes));
+  const size = REQUEST_BYTES / DATA_SETS[dataSet].valueBytes;
+  return batches(dataSet, overwriteMb, size, random, () => random(4).readUInt32LE() % countOf(dataSet, megabytes));
 }
