@@ -51,8 +51,12 @@ export async function migrate(
   progress: OpeningProgress | undefined,
 ): Promise<void> {
   const { backend, shared } = opened;
-  const applyAt = (stored: number, awaitsUpgrade = false) =>
-    applyTemplate(opened, tables, schemaPolicy({ version: stored, target: stored }, { version, awaitsUpgrade }), progress);
+  const applyAt = (stored: number, awaitsUpgrade = false) => {
+    const policy = schemaPolicy({ version: stored, target: stored }, { version, awaitsUpgrade });
+    // Another release's backfill could outlast every cold start. But `upgrade` may have added an index that this one reads.
+    const followsUpgrade = upgrade !== undefined && policy.stored === 'older' && !awaitsUpgrade;
+    return applyTemplate(opened, tables, policy, progress, shared !== undefined && !followsUpgrade);
+  };
   const whileOpening = <Result>(work: () => Promise<Result>) => shared?.whileOpening(work) ?? work();
   if (version === undefined) return whileOpening(() => applyAt(0)).catch(warnIfStalled);
   const newerError = (engine: Engine): Error | undefined => {
@@ -95,6 +99,7 @@ async function applyTemplate(
   tables: readonly TableDefinition[],
   policy: SchemaPolicy,
   progress: OpeningProgress | undefined,
+  ignoresOtherIndexes: boolean,
 ): Promise<void> {
   const { call, wait } = targetOf(backend);
   const locally = <Result>(read: (engine: Engine) => Result) =>
@@ -104,6 +109,7 @@ async function applyTemplate(
     !isPageBuild && tables.some(({ expiry }) => expiry !== undefined)
       ? (locally(restoredTables) ?? (await new Positions(backend).run({ action: 'list', source: TTL_OFF })))
       : undefined;
+  const forgetRestored = (name: string) => new Positions(backend).run({ action: 'remove', source: TTL_OFF, name });
   let full: Error | undefined;
   const stop = events.listen(({ state, reason, error }) => {
     if (state === 'failing' || state === 'saved') full = reason === 'full' ? error : undefined;
@@ -120,7 +126,7 @@ async function applyTemplate(
   };
   const ttlChangeableAt = (table: string) => locally((engine) => engine.ttlChangeableAt(table));
   const { rejections, conflicts } = await upgradeTables(
-    { call, restored, stallOf, ttlChangeableAt, wait: poll },
+    { call, restored, forgetRestored, stallOf, ttlChangeableAt, ignoresOtherIndexes, wait: poll },
     tables,
     policy,
   )

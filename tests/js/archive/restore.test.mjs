@@ -146,6 +146,13 @@ test("a follower's template leaves TTL off too", async (t) => {
   assert.equal(await withDatabase(options, () => withDatabase(options, ttlStatus)), 'DISABLED');
 });
 
+test('a new table with the name of a restored one gets its TTL after an upgrade', async () => {
+  const storage = newDirectory();
+  await restored({ archive: small.archive }, { storage });
+  await withDatabase({ storage }, (db) => db.deleteTable({ TableName: ORDERS.TableName }));
+  assert.equal(await withDatabase({ storage, template: ORDERS, version: 100, upgrade() {} }, ttlStatus), 'ENABLED');
+});
+
 test('is not throttled, and takes items that violate the key type of a later GSI', async () => {
   const archive = { storage: new Store().adapter() };
   const ProvisionedThroughput = { ReadCapacityUnits: 1_000, WriteCapacityUnits: 1 };

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { load } from '../support/compiled.mjs';
+import { SimulatedBucket } from './archive-support.mjs';
 import { never } from './simulated-instance.mjs';
 import { sleep, time } from './simulated-object.mjs';
 import { INDEXED, itemOf, PLAIN, range, Shop, SPLIT_BYTES, TableName } from './spread-support.mjs';
@@ -171,6 +172,43 @@ test("a failing upgrade's own stream records repeat it hourly, and a request aft
   await tenant.release(2, exempt);
   await tenant.root.advance(5 * 60_000);
   assert.deepEqual(await tenant.ids(), IDS);
+});
+
+test('while the storage rejects writes, a due expiry is retried every five minutes', async () => {
+  const tenant = await Tenant.create();
+  await tenant.release(2, exempt);
+  const before = tenant.root.alarmRuns;
+  tenant.root.fault = (call) => (call === 'put' ? 'error' : undefined);
+  await tenant.root.advance(3 * DAY_MS + 12 * 60_000);
+  assert.equal(tenant.root.alarmRuns - before, 3);
+  tenant.root.fault = () => undefined;
+  await tenant.root.advance(5 * 60_000);
+  assert.equal(tenant.attempts, 1);
+});
+
+test('a table that the upgrade has deleted stays so through evictions of the engine', async () => {
+  const tenant = await Tenant.create();
+  await tenant.release(2, async (db) => {
+    await db.deleteTable({ TableName });
+    for (const _ of range(0, 2)) {
+      await sleep(10_000);
+      registry.revokeIdle(() => true);
+      assert.deepEqual((await db.listTables()).TableNames, []);
+    }
+  });
+  assert.deepEqual([await tenant.ttl(), tenant.attempts], ['ttl', 1]);
+});
+
+test('a new table gets its TTL, although a restored one had its name', async () => {
+  const archive = { storage: new SimulatedBucket() };
+  const tenant = await Tenant.create({ options: { version: 1, archive } });
+  await tenant.inside(tenant.root, (host) => host.destroy());
+  await tenant.wait(tenant.db.restore());
+  await tenant.root.advance(5_000);
+  assert.equal(await tenant.ttl(), undefined);
+  await tenant.wait(tenant.db.deleteTable({ TableName }));
+  await tenant.deploy({ options: { version: 2, upgrade() {}, archive } });
+  assert.equal(await tenant.ttl(), 'ttl');
 });
 
 test('a later wake enables a TTL whose attribute the upgrade has changed', async () => {

@@ -61,10 +61,15 @@ export async function createTable(target: Target, definition: TableDefinition): 
 const LOOKS_MAX = 1_200;
 
 /** Waits for a table and its indexes. @throws the error of a stalled backfill */
-export async function untilActive({ call, wait, stallOf }: Target, TableName: string, created?: unknown): Promise<void> {
+export async function untilActive(
+  { call, wait, stallOf }: Target,
+  TableName: string,
+  created?: unknown,
+  isReady = isActive,
+): Promise<void> {
   let description = created;
   for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
-    if (isRecord(description) && isActive(description)) return;
+    if (isRecord(description) && isReady(description)) return;
     const stall = looks > 0 && (await stallOf?.(TableName));
     if (stall) throw stall;
     if (description !== undefined) await wait();

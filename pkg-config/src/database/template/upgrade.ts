@@ -23,8 +23,12 @@ export interface Upgrade {
 export interface UpgradeTarget extends Target {
   /** Whether to wait until a table and its indexes are ACTIVE, which is the default. Otherwise the updates that need that are left out. */
   readonly waitsFor?: (table: TableDescription) => boolean;
+  /** Whether an index that the template lacks may still be backfilling afterwards. */
+  readonly ignoresOtherIndexes?: boolean;
   /** Existing tables whose TTL stays off, because it would delete restored items. */
   readonly restored?: readonly string[] | undefined;
+  /** Removes a deleted table from the stored list of those. */
+  readonly forgetRestored?: (table: string) => Promise<unknown>;
   /** From when a table's TTL can be changed again, in epoch milliseconds. Undefined if the engine is in another thread. */
   readonly ttlChangeableAt?: (table: string) => number | undefined;
 }
@@ -83,11 +87,13 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
   let existing = await current();
   const allowed = existing && target.restored?.includes(TableName) ? { ...wanted, expiry: undefined } : wanted;
   if (existing === undefined) {
+    // The new table may get its TTL only from the application after `upgrade`, which would take it for the restored one.
+    if (!isPageBuild && target.restored?.includes(TableName)) await target.forgetRestored?.(TableName);
     existing = { ...wanted, expiry: undefined, recovery: undefined };
     await createTable(target, existing);
   }
   const rejections: string[] = [];
-  let state = await stateAfterWait(target, TableName);
+  let state = await stateAfterWait(target, wanted);
   let isUnfinished = false;
   let isDeferred = false;
   for (const [operation, input, addsIndex] of updates(existing, allowed)) {
@@ -100,7 +106,7 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
       if (operation === 'UpdateTimeToLive' && error.message.includes(TTL_TOO_SOON)) isDeferred = true;
       else rejections.push(`${operation} on ${TableName} failed: ${error.message}`);
     });
-    state = await stateAfterWait(target, TableName);
+    state = await stateAfterWait(target, wanted);
   }
   if (isUnfinished || state !== 'active') return { rejections, conflicts: [], isUnfinished: true };
   const actual = (await current()) ?? wanted;
@@ -131,14 +137,26 @@ function changeableFrom(target: UpgradeTarget, table: string): string {
   return time ? `after ${new Date(time).toISOString()}` : 'an hour from now';
 }
 
-async function stateAfterWait(target: UpgradeTarget, TableName: string): Promise<'active' | 'backfilling' | 'changing'> {
+/** False if an index is missing, because it can be added only after the running backfill. */
+const hasActiveIndexes = (table: TableDescription, { create }: TableDefinition): boolean =>
+  table.TableStatus === 'ACTIVE' &&
+  (['GlobalSecondaryIndexes', 'VectorIndexes'] as const).every((kind) =>
+    (create[kind] ?? []).every(({ IndexName }) =>
+      table[kind]?.some((index) => index.IndexName === IndexName && index.IndexStatus === 'ACTIVE'),
+    ),
+  );
+
+async function stateAfterWait(target: UpgradeTarget, wanted: TableDefinition): Promise<'active' | 'backfilling' | 'changing'> {
+  const TableName = String(wanted.create.TableName);
   const { Table } = (await target.call('DescribeTable', { TableName })) as { Table: TableDescription & Document };
   if (target.waitsFor?.(Table) === false && !isActive(Table)) {
     const stall = await target.stallOf?.(TableName);
     if (stall) throw stall;
     return Table.TableStatus === 'ACTIVE' ? 'backfilling' : 'changing';
   }
-  await untilActive(target, TableName, Table);
+  const isReady = (table: Document): boolean =>
+    isActive(table) || (!isPageBuild && target.ignoresOtherIndexes === true && hasActiveIndexes(table, wanted));
+  await untilActive(target, TableName, Table, isReady);
   return 'active';
 }
 

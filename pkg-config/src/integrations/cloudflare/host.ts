@@ -419,7 +419,9 @@ export class ObjectHost {
     const isShard = (): boolean => (engine as unknown as ShardEngine).shardIdentity() !== undefined;
     const isNew = !engine.hasHadTables() && !isShard();
     if (isNew) await this.#storing.rejectLostTables(storage, settings.name);
-    const template = blockingJob(engine) === undefined ? this.#template : undefined;
+    // After an eviction of the engine, the template must not recreate what a running `upgrade` has deleted.
+    const isApplied = this.#instance?.migration?.isInUpgrade === true && this.#upgrade?.isFinished !== false;
+    const template = blockingJob(engine) === undefined && !isApplied ? this.#template : undefined;
     this.#guarded = storage;
     const retryMs = this.#templateRetryMs;
     const mayApply = retryMs === undefined;

@@ -4,13 +4,14 @@ import { lazyModule } from '../../api/lazy-modules.js';
 import { StorageError, storageCause } from '../../base/storage-error.js';
 import type { TableDescription } from '../../base/types/api.js';
 import { jsonCaller } from '../../database/client/caller.js';
-import { restoredTables } from '../../database/engine/restore-state.js';
+import { restoredTables, TTL_OFF } from '../../database/engine/restore-state.js';
 import type { SchemaPolicy } from '../../database/engine/schema-policy.js';
 import type { Session } from '../../database/engine/session.js';
 import { backfillStall, storageJobs } from '../../database/engine/storage-jobs.js';
 import type { Settings } from '../../database/options/options.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import { templateKey } from '../../database/storage/keys.js';
+import { Positions } from '../../database/streams/positions.js';
 import type { TableDefinition } from '../../database/template/definition.js';
 import type { UpgradeTarget } from '../../database/template/upgrade.js';
 import { identityOf } from './spread/engine.js';
@@ -131,6 +132,7 @@ export class Schema {
       wait: () => session.sleepUntil(session.monotonicTime() + (session.use((engine) => engine.hasPostponed()) ? 0 : POLL_MS)),
       stallOf: async (table) => session.use((engine) => backfillStall(storageJobs(engine), engine, table)),
       restored: session.use(restoredTables),
+      forgetRestored: (name) => new Positions(session).run({ action: 'remove', source: TTL_OFF, name }),
       ttlChangeableAt: (table) => session.use((engine) => engine.ttlChangeableAt(table)),
       // The alarm cannot advance a simulated clock.
       waitsFor: (table) => this.settings.clock !== 'real' || (isSmall(table) && !isSplit()),

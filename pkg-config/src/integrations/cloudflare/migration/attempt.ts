@@ -25,6 +25,8 @@ const withOverrides = <Target extends object>(target: Target, overrides: Partial
 export class Attempt {
   /** `'aborted'` after a failure. Its later writes would otherwise mix with those of the next attempt, or of a new database. */
   state: 'running' | 'completed' | 'aborted' = 'running';
+  /** Set while the application's function runs. */
+  isInUpgrade = false;
   readonly startedAt = Date.now();
   readonly backend: Backend;
   readonly #target: Backend;

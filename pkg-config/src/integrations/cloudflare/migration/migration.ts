@@ -4,7 +4,7 @@ import type { Report } from '../../../api/status/report.js';
 import { withCause } from '../../../base/cause.js';
 import { DatabaseClosedError } from '../../../base/errors.js';
 import { hostMicrotask } from '../../../base/host-timers.js';
-import { storageCause, storageError } from '../../../base/storage-error.js';
+import { storageError } from '../../../base/storage-error.js';
 import type { Backend, EncodedRequest } from '../../../database/engine/backend.js';
 import { blockingJob } from '../../../database/engine/restore-state.js';
 import { type SchemaPolicy, schemaPolicy } from '../../../database/engine/schema-policy.js';
@@ -18,7 +18,7 @@ import type { ObjectStorage } from '../platform.js';
 import { FlatView } from '../request-view.js';
 import type { PolicySource } from '../schema.js';
 import { Attempt, attemptOf } from './attempt.js';
-import { type Attempts, attemptsOf, type Initiator, retryTime } from './retries.js';
+import { type Attempts, attemptsOf, type Initiator, retryTime, storageWaitMs } from './retries.js';
 import { type Rejection, type Waiter, Waiters } from './waiters.js';
 
 const KEY = 'snowglobe/upgrade';
@@ -82,6 +82,10 @@ export class Migration {
       this.#attempts = stored?.version === this.#host.version ? stored : undefined;
   }
 
+  get isInUpgrade(): boolean {
+    return this.#attempt?.isInUpgrade === true;
+  }
+
   policyOf(session: Session, awaitsUpgrade = false): SchemaPolicy {
     return schemaPolicy(session.use(schemaState), { version: this.#host.version, awaitsUpgrade });
   }
@@ -101,10 +105,8 @@ export class Migration {
   }
 
   #retryTime(initiator: Initiator): number {
-    const failure = this.#failure;
-    // A full object cannot store its count, so the backoff would start over at each eviction.
-    if (initiator === 'background' && failure && storageCause(failure.cause, 'full')) return failure.time + RETRY_MS_MAX;
-    return retryTime(this.#attempts, initiator);
+    const [time, failure] = [retryTime(this.#attempts, initiator), this.#failure];
+    return initiator === 'background' && failure ? Math.max(time, failure.time + storageWaitMs(failure.cause)) : time;
   }
 
   /** When background work that waits for the upgrade needs the alarm, in epoch milliseconds. Undefined if nothing has to wait. */
@@ -250,7 +252,9 @@ export class Migration {
   async #withDatabase(attempt: Attempt, use: (db: object) => unknown): Promise<void> {
     const db = this.#host.open(attempt.backend);
     try {
+      attempt.isInUpgrade = true;
       await use(db);
+      attempt.isInUpgrade = false;
       attempt.check();
     } catch (error) {
       // Ends its subscriptions.

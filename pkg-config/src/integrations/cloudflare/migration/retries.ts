@@ -1,5 +1,6 @@
 // The backoff after the failed attempts of an upgrade.
 import { backoffMs } from '../../../base/backoff.js';
+import { storageCause } from '../../../base/storage-error.js';
 import { RETRY_MS_MAX } from '../alarm.js';
 
 /** What starts an attempt. Background work is a stream delivery or a due expiry. */
@@ -17,6 +18,12 @@ export interface Attempts {
 }
 
 const waitMs = (initiator: Initiator, count: number): number => (count === 1 ? 0 : backoffMs(RETRY_MS[initiator], count - 2));
+
+/** The least wait of background work after an error. A failing storage cannot count attempts, so each eviction resets the backoff. */
+export function storageWaitMs(error: unknown): number {
+  if (storageCause(error, 'full')) return RETRY_MS_MAX;
+  return storageCause(error, 'failed') ? RETRY_MS.request.max : 0;
+}
 
 export const attemptsOf = (version: number, count: number): Attempts => ({
   version,
