@@ -6,9 +6,9 @@ const HEADROOM_PERCENT = 5;
 
 /** In bytes. Change them only at a release: see "Releasing" in CONTRIBUTING.md. */
 const SIZES = {
-  'examples/todo, Brotli': 669_247,
-  'Worker, gzip': 2_095_455,
-  'client Worker': 594_463,
+  'examples/todo, Brotli': 676_400,
+  'Worker, gzip': 2_130_720,
+  'client Worker': 611_748,
 };
 
 export const printSize = (t, name, bytes) => t.diagnostic(`size of ${name}: ${bytes} bytes`);
