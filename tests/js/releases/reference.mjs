@@ -39,6 +39,8 @@ export class Reference {
   tables = {};
   /** The names of the tables that came from an archive. */
   restored = [];
+  /** Whether an attempt has failed while items had expired. A kept engine then retries, even if the attempt has removed them. */
+  mayRetry = false;
   #world;
 
   /** `world.now` is the start of the tick in epoch seconds, and `world.count()` records a rare state. */
@@ -94,6 +96,7 @@ export class Reference {
   attempt({ release, failsAt }) {
     this.load(release);
     const due = this.expired();
+    this.mayRetry = failsAt !== undefined && (this.mayRetry || due.length > 0);
     const endangered = this.expired(release.tables).filter((item) => !due.includes(item));
     const pending = release.steps.filter(({ version }) => version > this.version);
     const isResumed = this.target > this.version;
@@ -122,7 +125,8 @@ export class Reference {
     const before = JSON.stringify(this.tables);
     const items = Object.values(table.items).filter(({ id }) => !step.isPartial || id % 2 === 0);
     EFFECTS[step.kind](table, step, items, this.tables);
-    return JSON.stringify(this.tables) !== before;
+    // A put is a change even if an earlier attempt has stored the same item.
+    return JSON.stringify(this.tables) !== before || (step.kind === 'moveTable' && items.length > 0);
   }
 
   /** The requests of a release whose version is stored. */

@@ -82,7 +82,8 @@ export class World {
   /** Repeats a load in the model. Only the number of retries is up to the host. */
   #follow(turn, reference, mustUpgrade) {
     const { attempts, release } = turn;
-    check(mustUpgrade || attempts.length === 0, 'upgrade: it has run without a cause');
+    const mayUpgrade = mustUpgrade || (reference.mayRetry && reference.stateUnder(release) === 'pending');
+    check(mayUpgrade || attempts.length === 0, 'upgrade: it has run without a cause');
     check(!mustUpgrade || attempts.length > 0, 'progress: the upgrade has not started');
     reference.load(release);
     for (const from of attempts) {
