@@ -211,6 +211,21 @@ test('a new table gets its TTL, although a restored one had its name', async () 
   assert.equal(await tenant.ttl(), 'ttl');
 });
 
+test('onGap waits for a failing upgrade, as a delivery does', async () => {
+  let gaps = 0;
+  const onGap = () => void ++gaps;
+  const tenant = await Tenant.create({ template: WITHOUT_TTL, onStream() {}, stream: { onGap } });
+  await tenant.put(IDS);
+  await tenant.untilAsleep();
+  await tenant.release(2, writeAndFail);
+  await assert.rejects(tenant.ids(), /a defect/);
+  await tenant.root.advance(DAY_MS + 2 * HOUR_MS);
+  assert.equal(gaps, 0);
+  await tenant.release(3, exempt);
+  await tenant.root.advance(HOUR_MS + 60_000);
+  assert.equal(gaps, 1);
+});
+
 test('a later wake enables a TTL whose attribute the upgrade has changed', async () => {
   const tenant = await Tenant.create();
   await tenant.release(2, disable, { ...PLAIN, TimeToLiveSpecification: { Enabled: true, AttributeName: 'until' } });

@@ -156,6 +156,7 @@ export class StreamTrigger implements ContinuousWork {
         await Promise.all([advanced, this.#retries.delete(shard) && this.#storeRetries()]);
       });
     };
+    const { onGap } = this.#options;
     const subscription = new StreamSubscription(
       { backend, caller: this.#committedReader(backend, () => subscription.isClosed) },
       {
@@ -171,6 +172,14 @@ export class StreamTrigger implements ContinuousWork {
             return withinDepth(this.#alarm, invoke, (retries) => retries < DEPTH_RETRIES_MAX);
           },
         },
+        // Its requests would repeat a failing upgrade, and its retries would keep the object awake.
+        onGap:
+          onGap &&
+          (async (gap): Promise<void> => {
+            await this.#gate;
+            if (!subscription.isClosed) await this.admit()?.catch(() => subscription.close());
+            if (!subscription.isClosed) await onGap(gap);
+          }),
         select: (feeds) => (this.isHeld() ? [] : tableStreams(feeds).filter(({ table }) => !this.#scope.skipsTable?.(table))),
         render: (record, feed) => (this.#scope.skipsRecord?.(record, feed) ? undefined : this.#delivery.render(record, feed)),
         isReadFromOldest: () => true,
