@@ -85,6 +85,7 @@ const NEW_SHARD_MS = 20;
 const STORAGE_RETRY_MS = 250;
 const MUTEX_RETRY_MS = 1_000;
 const GAP_RETRY_MS = 1_000;
+const RETENTION_MS = 24 * 3_600_000;
 
 /** One shard, being read. */
 interface Reading {
@@ -494,7 +495,12 @@ export class StreamSubscription {
       if (name !== 'TrimmedDataAccessException' && name !== 'ResourceNotFoundException') throw error;
       const feed = this.selected().find((one) => one.arn === reading.feed.arn);
       const shard = feed?.shards.find((one) => one.id === reading.shard);
-      if (shard === undefined) return { Records: [] };
+      if (shard === undefined) {
+        // The first record of its child has expired with it. A younger shard can only have been rolled back.
+        const hasExpired = dateOf(backend.clock) - Number(reading.shard.split('-')[1]) >= RETENTION_MS;
+        if (hasExpired && feed?.isRecording && this.plan.onGap && !this.plan.mutex) await this.reportGap(reading);
+        return { Records: [] };
+      }
       if (!isShardKnown) {
         // With latency, a shard that the router has not heard of yet gives the same errors, and then even at its oldest record.
         const probe = caller.call(this.getRecords, { ShardIterator: shard.oldest, Limit: 1 });
