@@ -93,6 +93,8 @@ function pinnedAtClose(session: Session, view: Engine): LocalDatabase {
 export function forkEngine(engine: Engine): Engine {
   const [fork, state] = [engine.fork(), schemaState(engine)];
   if (state.target > 0) setSchemaState(fork, state);
+  // No upgrade would end its pause.
+  fork.allowSweeps(true);
   return fork;
 }
 

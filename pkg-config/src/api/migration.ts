@@ -19,7 +19,7 @@ import type { Target } from '../database/template/create.js';
 import type { TableDefinition } from '../database/template/definition.js';
 import { lintTemplate, warnOf } from '../database/template/lint.js';
 import { savedTables } from '../database/template/saved.js';
-import { upgradeTables } from '../database/template/upgrade.js';
+import { type UpgradeTarget, upgradeTables } from '../database/template/upgrade.js';
 import { lazyModule } from './lazy-modules.js';
 import { storageStats } from './maintenance.js';
 import type { DatabaseHandle, OpenDatabase } from './open.js';
@@ -53,9 +53,12 @@ export async function migrate(
   const { backend, shared } = opened;
   const applyAt = (stored: number, awaitsUpgrade = false) => {
     const policy = schemaPolicy({ version: stored, target: stored }, { version, awaitsUpgrade });
-    // Another release's backfill could outlast every cold start. But `upgrade` may have added an index that this one reads.
-    const followsUpgrade = upgrade !== undefined && policy.stored === 'older' && !awaitsUpgrade;
-    return applyTemplate(opened, tables, policy, progress, shared !== undefined && !followsUpgrade);
+    const isInUpgrade = upgrade !== undefined && policy.stored === 'older';
+    return applyTemplate(opened, tables, policy, progress, {
+      // Another release's backfill could outlast every cold start. But `upgrade` may have added an index that this one reads.
+      ignoresOtherIndexes: shared !== undefined && (!isInUpgrade || awaitsUpgrade),
+      skipRequestIds: isInUpgrade ? (count) => (backend.ids.sequence += count) : undefined,
+    });
   };
   const whileOpening = <Result>(work: () => Promise<Result>) => shared?.whileOpening(work) ?? work();
   if (version === undefined) return whileOpening(() => applyAt(0)).catch(warnIfStalled);
@@ -99,7 +102,7 @@ async function applyTemplate(
   tables: readonly TableDefinition[],
   policy: SchemaPolicy,
   progress: OpeningProgress | undefined,
-  ignoresOtherIndexes: boolean,
+  options: Pick<UpgradeTarget, 'ignoresOtherIndexes' | 'skipRequestIds'>,
 ): Promise<void> {
   const { call, wait } = targetOf(backend);
   const locally = <Result>(read: (engine: Engine) => Result) =>
@@ -126,7 +129,7 @@ async function applyTemplate(
   };
   const ttlChangeableAt = (table: string) => locally((engine) => engine.ttlChangeableAt(table));
   const { rejections, conflicts } = await upgradeTables(
-    { call, restored, forgetRestored, stallOf, ttlChangeableAt, ignoresOtherIndexes, wait: poll },
+    { ...options, call, restored, forgetRestored, stallOf, ttlChangeableAt, wait: poll },
     tables,
     policy,
   )

@@ -125,10 +125,15 @@ test('a TTL that has left the template gives one warning for each opening, unles
   assert.deepEqual(app.warnings, []);
 });
 
-test('a database in memory and its fork sweep after the upgrade', async (t) => {
+test('a database in memory sweeps after the upgrade, and so does a fork from during it', async (t) => {
   const app = new Application(t, () => 'memory');
-  await app.visit({ version: 1, upgrade: (db) => app.fill(db) }, async (db) => {
-    const fork = await db.fork();
+  let fork;
+  const upgrade = async (db) => {
+    await db.updateTimeToLive(expiring());
+    await app.fill(db);
+    fork = await db.fork();
+  };
+  await app.visit({ version: 1, upgrade }, async (db) => {
     assert.deepEqual([await app.sweep(fork), await app.sweep(db)], [[], []]);
     await fork.close();
   });
@@ -148,7 +153,7 @@ test('an instance that has waited for the upgrade of another one sweeps', async 
   assert.deepEqual(await app.sweep(other).finally(() => other.close()), ['kept']);
 });
 
-test('an open instance of an earlier version pauses only while an upgrade is half finished', async (t) => {
+test('an open instance of an earlier version keeps sweeping', async (t) => {
   const app = new Application(t, shared());
   await app.visit({ version: 1 }, async (old) => {
     await app.fill(old);
@@ -156,7 +161,7 @@ test('an open instance of an earlier version pauses only while an upgrade is hal
       app.open({ version: 2, upgrade: (db) => put(db, 'other').then(() => Promise.reject(FAILURE)) }),
       FAILURE,
     );
-    assert.deepEqual(await app.sweep(old), ['kept', 'lost']);
+    assert.deepEqual(await app.sweep(old), []);
     await app.visit({ version: 2, upgrade: (db) => app.fill(db).then(() => put(db, 'kept')) });
     assert.deepEqual(await app.sweep(old), ['kept']);
   });
@@ -175,4 +180,15 @@ test('an opening that a later release overtakes does not apply the rest of its t
   const template = [{ ...NOTES, TableName: 'Added' }, NOTES];
   await assert.rejects(app.visit({ version: 1, storage, template }), { reason: 'newer' });
   assert.deepEqual((await app.visit({ template: undefined }, (db) => db.listTables())).TableNames, []);
+});
+
+test("a seed's request IDs are those of 0.5.0, in and after an upgrade", async () => {
+  const found = [];
+  const note = async (db) => found.push((await db.listTables()).$metadata.requestId);
+  const db = await Snowglobe.open({ seed: 1, template: expiring(), version: 1, upgrade: note });
+  await note(db).finally(() => db.close());
+  assert.deepEqual(found, [
+    'PRMKLJ6YCY4SAEZA0TRG164BET86V8R043XMTACMJ2KIDEVMTCHF',
+    '6YCY4SAEZA0TRG164BET86V8R043XMTACMJ2KIDEVMTCHFJM1QVD',
+  ]);
 });

@@ -89,7 +89,7 @@ test('it reports what it cannot change', async (t) => {
   assert.deepEqual(result.conflicts, [
     'Orders, index one: one (S), ALL; in the template: one (S), KEYS_ONLY',
     'Orders, stream: KEYS_ONLY; in the template: NEW_IMAGE',
-    'Orders, time to live: ttl; in the template: expires',
+    'Orders, time to live: ttl; in the template: expires. The old TTL is still on, and deletes items. Disable it with updateTimeToLive()',
   ]);
 });
 

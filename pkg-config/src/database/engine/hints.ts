@@ -53,6 +53,7 @@ const withKey =
 const remedies = (): [RegExp, string | Remedy][] => [
   [/^Requested resource not found: Table: (\S+) not found$/, (session, _, name) => noTable(session, name)],
   [/^Requested resource not found$/, missingTable],
+  [/^Time to live has been modified/, "A table's TTL can change only once in 31 minutes. Retry after that."],
   [/provided starting key is invalid/, 'Pass the whole LastEvaluatedKey of the previous page as ExclusiveStartKey.'],
   [/key element does not match|Missing the key|Type mismatch for key/, wrongKey],
   [/null at 'key'|mandatory equality on all key/, withKey('The request must have the whole key.')],

@@ -43,7 +43,7 @@ export function schemaPolicy(
   const stored = compare(state, version);
   return {
     stored,
-    maySweep: stored === 'current' || (stored === 'newer' && wasCurrent && !isIncomplete(state)),
+    maySweep: stored === 'current' || (stored === 'newer' && wasCurrent),
     mayEnableTtl: stored !== 'older' || !awaitsUpgrade,
     mayApplyTemplate: stored !== 'newer',
   };

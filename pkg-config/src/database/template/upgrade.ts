@@ -31,8 +31,12 @@ export interface UpgradeTarget extends Target {
   readonly forgetRestored?: (table: string) => Promise<unknown>;
   /** From when a table's TTL can be changed again, in epoch milliseconds. Undefined if the engine is in another thread. */
   readonly ttlChangeableAt?: (table: string) => number | undefined;
+  /** Set around `upgrade`. A seed's request IDs are stable across releases, and 0.5.0 took those for TTL before it. */
+  readonly skipRequestIds?: ((count: number) => void) | undefined;
 }
 
+/** UpdateTimeToLive, and the DescribeTable after it. */
+const TTL_REQUESTS = 2;
 /** AWS gives this temporary rejection no name of its own. */
 const TTL_TOO_SOON = 'modified multiple times';
 
@@ -46,22 +50,21 @@ export async function upgradeTables(
 ): Promise<Upgrade> {
   const deferred = { rejections: [], conflicts: [], isDeferred: true };
   if (!mayApplyTemplate) return deferred;
-  if (mayEnableTtl) return upgradeEach(target, tables);
-  const withoutTtl = tables.map((table) => ({ ...table, expiry: undefined }));
+  const result = await upgradeEach(target, tables, mayEnableTtl);
   // The pending `upgrade` may resolve rejections and conflicts, for example by deleting an index that the template redefines.
-  return { ...(await upgradeEach(target, withoutTtl)), ...deferred };
+  return mayEnableTtl ? result : { ...result, ...deferred };
 }
 
 /** Other tabs may apply a template concurrently, so a table whose updates are rejected gets a second attempt. */
-async function upgradeEach(target: UpgradeTarget, tables: readonly TableDefinition[]): Promise<Upgrade> {
+async function upgradeEach(target: UpgradeTarget, tables: readonly TableDefinition[], mayEnableTtl: boolean): Promise<Upgrade> {
   const results: Upgrade[] = [];
   let damage: Error | undefined;
   for (const table of tables) {
     try {
-      const first = await upgradeTable(target, table).catch((error: Error) => {
+      const first = await upgradeTable(target, table, mayEnableTtl).catch((error: Error) => {
         if ((error.cause as Partial<Error> | undefined)?.name !== 'ResourceInUseException') throw error;
       });
-      results.push(first?.rejections.length === 0 ? first : await upgradeTable(target, table));
+      results.push(first?.rejections.length === 0 ? first : await upgradeTable(target, table, mayEnableTtl));
     } catch (error) {
       // The other tables do not depend on a damaged one.
       if ((error as StorageError).reason !== 'damaged') throw error;
@@ -78,13 +81,14 @@ async function upgradeEach(target: UpgradeTarget, tables: readonly TableDefiniti
 }
 
 /** It is idempotent, and completes an interrupted attempt. @throws Error if the table cannot be created, or after a server error */
-export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinition): Promise<Upgrade> {
+export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinition, mayEnableTtl = true): Promise<Upgrade> {
   const TableName = String(wanted.create.TableName);
   const current = async (): Promise<TableDefinition | undefined> => {
     const definition = await definitionAt(target.call, TableName);
     return definition && { ...definition, recovery: wanted.recovery && (await recoveryAt(target.call, TableName)) };
   };
   let existing = await current();
+  const isNew = existing === undefined;
   const allowed = existing && target.restored?.includes(TableName) ? { ...wanted, expiry: undefined } : wanted;
   if (existing === undefined) {
     // The new table may get its TTL only from the application after `upgrade`, which would take it for the restored one.
@@ -97,22 +101,29 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
   let isUnfinished = false;
   let isDeferred = false;
   for (const [operation, input, addsIndex] of updates(existing, allowed)) {
+    const isTtl = operation === 'UpdateTimeToLive';
+    if (isTtl && !mayEnableTtl) {
+      target.skipRequestIds?.(TTL_REQUESTS);
+      continue;
+    }
     if (state === 'changing' || (state === 'backfilling' && addsIndex)) {
       isUnfinished = true;
       continue;
     }
     await target.call(operation, { TableName, ...input }).catch((error: Error & { $fault?: string }) => {
       if (error.$fault !== 'client') throw error;
-      if (operation === 'UpdateTimeToLive' && error.message.includes(TTL_TOO_SOON)) isDeferred = true;
+      if (isTtl && error.message.includes(TTL_TOO_SOON)) isDeferred = true;
       else rejections.push(`${operation} on ${TableName} failed: ${error.message}`);
     });
     state = await stateAfterWait(target, wanted);
+    if (isTtl && !isNew) target.skipRequestIds?.(-TTL_REQUESTS);
   }
   if (isUnfinished || state !== 'active') return { rejections, conflicts: [], isUnfinished: true };
   const actual = (await current()) ?? wanted;
   const ttlAdvice = (): string => {
     if (wanted.expiry === undefined)
       return '. TTL is still on, and deletes items. Disable it with updateTimeToLive(), or declare it in the template to end this warning';
+    if (actual.expiry !== undefined) return '. The old TTL is still on, and deletes items. Disable it with updateTimeToLive()';
     if (isDeferred)
       return `. TTL is off, because it was changed recently. An opening ${changeableFrom(target, TableName)} will enable it`;
     return !isPageBuild && allowed !== wanted ? '. After a restore, call UpdateTimeToLive' : '';

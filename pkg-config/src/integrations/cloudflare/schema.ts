@@ -127,7 +127,10 @@ export class Schema {
     const { definitionAt, upgradeTables } = await lazyModule('template');
     const caller = jsonCaller(session);
     const isSplit = (): boolean => identityOf(session) !== undefined;
+    const policy = this.policyOf(session);
     const target: UpgradeTarget = {
+      // Here, 0.5.0 enabled TTL in the load, which has IDs of its own.
+      skipRequestIds: policy.stored === 'older' && policy.mayEnableTtl ? (count) => (session.ids.sequence += count) : undefined,
       call: (operation, input) => caller.call(caller.operation(operation), input),
       wait: () => session.sleepUntil(session.monotonicTime() + (session.use((engine) => engine.hasPostponed()) ? 0 : POLL_MS)),
       stallOf: async (table) => session.use((engine) => backfillStall(storageJobs(engine), engine, table)),
@@ -143,7 +146,7 @@ export class Schema {
       if ((await definitionAt(target.call, String(table.create.TableName))) === undefined) missing.add(table);
     }
     const ordered = tables.toSorted((a, b) => Number(missing.has(b)) - Number(missing.has(a)));
-    const { rejections, conflicts, isUnfinished, isDeferred } = await upgradeTables(target, ordered, this.policyOf(session));
+    const { rejections, conflicts, isUnfinished, isDeferred } = await upgradeTables(target, ordered, policy);
     if (isUnfinished) return false;
     for (const rejection of rejections) console.error(`snowglobe: the template is not fully applied: ${rejection}`);
     for (const conflict of conflicts) console.warn(`snowglobe: a table differs from the template: ${conflict}`);
