@@ -4,6 +4,7 @@
 //! and new streams need no bookkeeping. Positions are in the same journal as the records, and therefore never ahead of them after a crash.
 
 use crate::executor::Executor;
+use crate::limits::STREAM_RETENTION_SECONDS;
 use crate::live::{ShardInfo, list_streams};
 use crate::ordered::OrderedMap;
 use crate::request::plan::{ShardIterator, ShardPlace};
@@ -71,12 +72,25 @@ impl Subscriptions {
         self.revision += 1;
     }
 
-    /// An iterator for each shard in which a subscription has a position. They do not expire.
+    /// An iterator for each shard in which a subscription has a position, or may have missed records. They do not expire.
     pub fn iterators(&self, key: &SubscriptionKey, executor: &Executor) -> Vec<(ShardId, String)> {
         let resumed = |shard: ShardInfo| {
             let oldest = ShardIterator::parse(&shard.oldest).ok()?;
+            let (positions, first) = (self.current.get(key)?, oldest.place.next);
+            let parent = shard.parent.as_deref().and_then(ShardId::parse);
+            let is_ancestor = |id: ShardId, next: RecordNumber| {
+                let mut shards = (executor.cluster.shard_chains()).flat_map(|chain| &chain.history().shards);
+                let precedes = id < oldest.shard && next.lane() == first.lane();
+                Some(id) == parent || precedes && !shards.any(|shard| shard.id == id)
+            };
+            // TRIM_HORIZON would skip expired records silently. That is right only for a shard that is older than the subscription.
+            let may_have_missed = || {
+                oldest.shard.opened_ms().saturating_add(STREAM_RETENTION_SECONDS * 1000)
+                    <= executor.cluster.date().whole_ms()
+                    && positions.iter().any(|(id, next)| is_ancestor(*id, *next))
+            };
             let place = ShardPlace {
-                next: *self.current.get(key)?.get(&oldest.shard)?,
+                next: (positions.get(&oldest.shard).copied()).or_else(|| may_have_missed().then_some(first))?,
                 horizon: false,
                 issued_ms: None,
             };
