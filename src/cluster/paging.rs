@@ -530,6 +530,21 @@ pub fn jobs(cluster: &Cluster) -> Vec<JobStatus> {
     jobs
 }
 
+/// The [`Runs::merge_lag`](crate::runs::Runs::merge_lag) of all tables and indexes, as of the last checkpoint.
+pub fn merge_lag(cluster: &Cluster, least_bytes: u64) -> u64 {
+    let mut lag = 0;
+    for table in cluster.latest_catalog().after(None) {
+        let Some(base) = cluster.runtime.base(table.id) else {
+            continue;
+        };
+        let derived = Derivation::all(table).filter_map(|derivation| base.known(&derivation));
+        for tree in derived.chain([Rc::clone(base)]) {
+            lag += tree.parts().0.merge_lag(least_bytes);
+        }
+    }
+    lag
+}
+
 /// Whether a backfill of stored rows is in progress.
 pub fn is_building(cluster: &Cluster) -> bool {
     cluster.admin.is_building()

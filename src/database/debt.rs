@@ -19,6 +19,10 @@ const HOUR: u64 = 3_600;
 /// The delay of a cleanup, and that of one which erases all deleted data. They leave time for retries within a day and within 30.
 const CLEANUP_DELAY: u64 = 20 * HOUR;
 const ERASURE_DELAY: u64 = 27 * 24 * HOUR;
+/// A shared store that is opened once an hour takes only a step an hour, so it starts that much earlier, up to these numbers of steps.
+/// Beyond twice the first, an earlier start would not end in time either, and would only rewrite a large database more often.
+const EARLY_CLEANUP_STEPS: u64 = 10;
+const EARLY_ERASURE_STEPS: u64 = 14 * 24;
 /// The longest retention period, and a day.
 const DELAY_MAX: u64 = 36 * 24 * HOUR;
 /// Until then, a cleanup rewrites a large tree only if this share of it is obsolete.
@@ -35,10 +39,10 @@ struct Deadlines {
 }
 
 impl Deadlines {
-    fn of_deletion(second: u64) -> Self {
+    fn of_deletion(second: u64, delay: u64) -> Self {
         let since = second.min(SECOND_MAX);
         Deadlines {
-            due: since + CLEANUP_DELAY,
+            due: since + delay,
             since,
             has_dropped: false,
         }
@@ -58,6 +62,8 @@ pub(super) struct Debt {
     has_new_progress: bool,
     /// No cleanup starts before this time.
     retry_at: u64,
+    /// In a shared store: the steps that a cleanup of all data takes after its first.
+    pub further_steps: u64,
 }
 
 fn seconds(time: Time) -> u64 {
@@ -91,10 +97,29 @@ impl Debt {
             current,
             recorded: current,
             // It is not stored, because an earlier release would delete data without updating it.
-            newer: progress.as_ref().map(|progress| Deadlines::of_deletion(progress.began)),
+            newer: progress
+                .as_ref()
+                .map(|progress| Deadlines::of_deletion(progress.began, CLEANUP_DELAY)),
             progress,
             has_new_progress: false,
             retry_at: 0,
+            further_steps: 0,
+        }
+    }
+
+    fn cleanup_delay(&self) -> u64 {
+        let is_early = self.further_steps <= 2 * EARLY_CLEANUP_STEPS;
+        CLEANUP_DELAY - u64::from(is_early) * self.further_steps.min(EARLY_CLEANUP_STEPS) * HOUR
+    }
+
+    fn erasure_delay(&self) -> u64 {
+        ERASURE_DELAY - self.further_steps.min(EARLY_ERASURE_STEPS) * HOUR
+    }
+
+    /// Moves the deadline of a cleanup that has begun.
+    pub fn postpone(&mut self, now: Time, delay: u64) {
+        if self.current.due > 0 {
+            (self.current.due, self.retry_at) = ((seconds(now) + delay).max(1), 0);
         }
     }
 
@@ -113,6 +138,7 @@ impl Debt {
 
     /// Adds the debt of a batch, and records any change in it and in later catalogs.
     pub fn record(&mut self, tally: Tally, now: Time, journal: &mut Journal, out: &mut RecordWriter) {
+        let delay = self.cleanup_delay();
         for deadlines in std::iter::once(&mut self.current).chain(&mut self.newer) {
             // Only a clock that was far ahead can have set these.
             if deadlines.since > seconds(now) + HOUR || deadlines.due > seconds(now) + DELAY_MAX {
@@ -123,7 +149,7 @@ impl Debt {
                 deadlines.since = earlier(deadlines.since, seconds(now));
             }
             if tally.obsolete > 0 || tally.has_dropped || tally.expires {
-                deadlines.due = earlier(deadlines.due, seconds(now) + CLEANUP_DELAY);
+                deadlines.due = earlier(deadlines.due, seconds(now) + delay);
             }
             deadlines.has_dropped |= tally.has_dropped;
         }
@@ -152,7 +178,7 @@ impl Debt {
         if postpones && (1..=seconds(now)).contains(&due) {
             self.current.due = self.retry_at;
         }
-        cleanup_goal(since > 0 && since + ERASURE_DELAY <= seconds(now))
+        cleanup_goal(since > 0 && since + self.erasure_delay() <= seconds(now))
     }
 
     /// Takes the success of one of its checkpoints. A host may pause after it, and the rest stays due.
@@ -199,7 +225,7 @@ impl Debt {
 
     /// For one whose concurrent changes are unknown.
     pub fn assume_deletions(&mut self, began: Time) {
-        self.newer = Some(Deadlines::of_deletion(seconds(began)));
+        self.newer = Some(Deadlines::of_deletion(seconds(began), self.cleanup_delay()));
     }
 
     /// Takes the end of its last one. `is_erased`: no earlier deletion is left in the runs. `has_garbage`: a reader has kept segments.
@@ -211,7 +237,7 @@ impl Debt {
         let soon = seconds(region.date()) + CLEANUP_DELAY;
         if !is_erased {
             left.since = earlier(self.current.since, seconds(region.date()));
-            left.due = earlier(left.due, (left.since + ERASURE_DELAY).max(soon));
+            left.due = earlier(left.due, (left.since + self.erasure_delay()).max(soon));
         }
         if let Some(expiry) = has_garbage.then_some(0).or(paging::next_expiry(region.cluster())) {
             left.due = earlier(left.due, soon.max(expiry.min(SECOND_MAX)));

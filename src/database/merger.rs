@@ -29,6 +29,11 @@ const SLOW_PAYOFF_CHECKPOINTS: u64 = 5;
 /// How long anything waits for a read, for each run of the tree. So the runs cannot pile up in a storage that is always slow.
 const PATIENCE_MS_PER_RUN: u64 = 100;
 
+/// In a shared store, a merge counts as at least this share of the limit. That bounds the storage calls of a checkpoint.
+const SHARED_MERGES_MAX: u64 = 16;
+/// A large merge does not start with less than this share of it, which would leave a small segment.
+const SHARED_START_SHARE: u64 = 4;
+
 /// The postcondition of a checkpoint's merges.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Goal {
@@ -90,6 +95,8 @@ pub(super) struct Merger {
     pub installed: Option<Vec<TreeId>>,
     /// See [`Database::limit_checkpoints`](super::Database::limit_checkpoints).
     pub input_limit: Option<u64>,
+    /// Set in a shared store, where the limit includes the flush, and nothing raises it. See [`super::shared`].
+    pub is_limit_fixed: bool,
     /// The input that merges may still read before the next flush.
     input_left: u64,
     /// Whether a tree has worked off its debt while a merge was due.
@@ -139,7 +146,13 @@ impl Merger {
         // The share of the flush lets merges keep up with writes, even if they drop half of their input.
         let flushed: u64 = trees.iter().map(|tree| tree.bytes).sum();
         let share = if goal.is_forced() { 0 } else { 2 * DEBT_PER_BYTE };
-        self.input_left = self.input_limit.map_or(u64::MAX, |limit| limit + share * flushed);
+        self.input_left = match self.input_limit {
+            None => u64::MAX,
+            // A reclamation ends at a checkpoint that has merged nothing.
+            Some(limit) if self.is_limit_fixed && self.room.is_some() => limit,
+            Some(limit) if self.is_limit_fixed => limit.saturating_sub(flushed),
+            Some(limit) => limit + share * flushed,
+        };
         trees.retain(|tree| {
             let Some(base) = tree.base.upgrade() else { return false };
             self.segment_bytes = base.pager.cache.sizes.segment_bytes as u64;
@@ -149,6 +162,10 @@ impl Merger {
             debt.bytes += tree.bytes * DEBT_PER_BYTE;
             debt.bytes = match goal {
                 Goal::Deferred => 0,
+                // The debt of earlier flushes was another instance's, so only the limit ends its merges.
+                Goal::Routine if self.is_limit_fixed && (tree.bytes > 0 || base.parts().0.merge_progress().1 > 0) => {
+                    COMPACTED_SEGMENTS * self.segment_bytes
+                }
                 Goal::Routine => debt.bytes,
                 Goal::Obsolete(_) => (CLEANED_SEGMENTS * self.segment_bytes).max(plain_bytes / CLASS_SHARE),
                 Goal::Compact => COMPACTED_SEGMENTS * self.segment_bytes,
@@ -175,6 +192,34 @@ impl Merger {
         self.uninstalled_max = (UNINSTALLED_SEGMENTS * self.segment_bytes)
             .max(plain_bytes / UNINSTALLED_SHARE)
             .max(batch_bytes * DEBT_PER_BYTE);
+        if self.is_limit_fixed && self.room.is_none() {
+            self.plan_all();
+        }
+    }
+
+    /// Starts the merges that are due in all trees, so that the catalog shows their lag. The smallest go first, because a large one would use
+    /// up the limit of every checkpoint.
+    fn plan_all(&mut self) {
+        let mut sized = Vec::new();
+        for tree in std::mem::take(&mut self.trees) {
+            if let Some(base) = tree.base.upgrade() {
+                self.plan_tree(&base, tree.has_filters);
+            }
+            sized.push((self.merge.take().map_or(0, |merge| merge.remaining_bytes()), tree));
+        }
+        crate::sort::by_key(&mut sized, |(bytes, _)| *bytes);
+        self.trees.extend(sized.into_iter().map(|(_, tree)| tree));
+        self.turn = self.trees.len().saturating_sub(1);
+    }
+
+    /// After [`Merger::add_flush`]: leaves the merges to later checkpoints.
+    pub fn postpone(&mut self) {
+        self.input_left = 0;
+    }
+
+    /// The least input that a merge counts as.
+    pub fn least_input(&self) -> u64 {
+        u64::from(self.is_limit_fixed) * self.input_limit.unwrap_or(0) / SHARED_MERGES_MAX
     }
 
     /// After [`Merger::add_flush`] for a cleanup: each tree that is not `merged` needs a merge of all runs.
@@ -317,13 +362,11 @@ impl Merger {
     ) -> Result<(), Violation> {
         while self.step.is_none() && self.has_debt && !self.needs_root() {
             let Some(merge) = &mut self.merge else {
-                self.is_cut_short |= self.input_left == 0;
-                self.has_debt = self.input_left > 0 && self.plan() && self.fit_step();
+                let is_spent = self.input_left == 0 && !self.is_limit_fixed;
+                self.is_cut_short |= is_spent;
+                self.has_debt = !is_spent && self.plan() && self.fit_limit() && self.fit_step();
                 continue;
             };
-            if self.input_limit.is_some_and(|limit| merge.input_bytes() > limit) {
-                merge.end_early();
-            }
             let (before, result) = (self.slice.0, merge.run(&mut self.slice));
             self.owed -= (self.slice.0 - before) as i64;
             let (step, action) = match (result, &merge.output) {
@@ -369,6 +412,18 @@ impl Merger {
             }
         }
         false
+    }
+
+    /// Adapts the planned step to the limit. Returns false if it has to wait for the next checkpoint.
+    fn fit_limit(&mut self) -> bool {
+        let (Some(merge), Some(limit)) = (&mut self.merge, self.input_limit) else {
+            return true;
+        };
+        merge.input_max = if self.is_limit_fixed { self.input_left } else { limit };
+        if self.is_limit_fixed && self.input_left <= merge.remaining_bytes().min(limit / SHARED_START_SHARE) {
+            (self.merge, self.is_cut_short) = (None, true);
+        }
+        self.merge.is_some()
     }
 
     /// Adapts the planned step to the room. Returns false if the inputs of the earlier ones have to be deleted first.
@@ -439,7 +494,11 @@ impl Merger {
         };
         // Otherwise a step that fails in every checkpoint could keep a compaction from ending.
         if has_succeeded {
-            self.input_left = self.input_left.saturating_sub(merge.input_bytes());
+            // A cut counts no input.
+            let least = self
+                .least_input()
+                .max(u64::from(self.is_limit_fixed) * merge.output_bytes().0);
+            self.input_left = self.input_left.saturating_sub(merge.input_bytes().max(least));
         }
         let least = self.segment_bytes.div_ceil(CLASS_SHARE);
         let (bytes, stored_bytes) = match merge.output_bytes() {

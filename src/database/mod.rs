@@ -368,6 +368,7 @@ impl Database {
         if let Some(writer) = &mut self.writer {
             writer.maintenance.merger.input_limit = Some(merged_bytes);
             writer.maintenance.garbage_limit = Some(deleted_bytes);
+            writer.maintenance.measure_steps(&self.region, &self.journal);
         }
     }
 

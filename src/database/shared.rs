@@ -1,10 +1,54 @@
 //! For the host of a shared store. It replaces its database, or that one's writer, whenever another instance has written. So it keeps the
 //! reserve itself, and carries a compaction from one to the next.
+//!
+//! An instance may get only a second of CPU time, and an interrupted checkpoint is lost. So each checkpoint is a *step* of a fixed size, and
+//! merges that fall behind get more steps instead of larger ones.
 
 use super::Database;
+use super::maintenance::Maintenance;
+use crate::cluster::paging;
 use crate::executor::{Limits, Patience};
-use crate::persistence::Batch;
+use crate::persistence::{Batch, Journal};
+use crate::region::Region;
 use crate::time::Time;
+
+/// A step flushes and merges so many segments, over all trees. Only a flush can exceed that.
+const STEP_SEGMENTS: u64 = 2;
+/// A log of so many times its limit is flushed without merges, because replaying it has already taken much of an instance's time.
+pub(super) const OVERSIZED_LOAD: u64 = 3;
+/// Merges that are behind shorten the log to no less than this share of its limit.
+const LAGGING_SHARE_MAX: u64 = 16;
+
+impl Maintenance {
+    pub(super) fn limit_steps(&mut self, region: &Region, journal: &Journal) {
+        let Some(pager) = paging::pager(region.cluster()) else {
+            return;
+        };
+        pager.is_short_lived.set(true);
+        self.merger.input_limit = Some(STEP_SEGMENTS * pager.cache.sizes.segment_bytes as u64);
+        self.merger.is_limit_fixed = true;
+        self.measure_steps(region, journal);
+    }
+
+    /// Follows a new root.
+    pub(super) fn measure_steps(&mut self, region: &Region, journal: &Journal) {
+        let Some(step) = self
+            .merger
+            .input_limit
+            .filter(|step| *step > 0 && self.merger.is_limit_fixed)
+        else {
+            return;
+        };
+        self.merge_lag = paging::merge_lag(region.cluster(), self.merger.least_input()) / step;
+        self.debt.further_steps = journal.inventory.listed_plain_bytes() / step;
+    }
+
+    /// Whether the last batch, of `added` bytes, starts an early checkpoint for the sake of merges.
+    pub(super) fn crosses_lagging_limit(&self, added: u64) -> bool {
+        let (share, bytes) = ((1 + self.merge_lag).min(LAGGING_SHARE_MAX), self.buffer.size.bytes);
+        share > 1 && self.buffer.load(share * (bytes - added), 0) == 0 && self.buffer.load(share * bytes, 0) > 0
+    }
+}
 
 /// The limits of a shared store that is full.
 #[derive(Clone, Copy, Debug)]
@@ -56,6 +100,26 @@ impl Database {
         self.region.executor.gate.demand.set(None);
         if let Some(writer) = &mut self.writer {
             (writer.maintenance.space).set_shortage(&mut self.region, shortage);
+        }
+    }
+
+    /// The fields of `MaintenanceLoad` in `pkg-config/src/database/shared-log/merge-pace.ts`, in that order.
+    pub fn maintenance_load(&self) -> [u64; 4] {
+        let Some(writer) = &self.writer else { return [0; 4] };
+        let Maintenance {
+            merge_lag,
+            debt,
+            buffer,
+            ..
+        } = &writer.maintenance;
+        let log_load = buffer.load(buffer.size.bytes, buffer.size.values);
+        [*merge_lag, 1 + debt.further_steps, log_load, buffer.batch_bytes]
+    }
+
+    /// During a cleanup: lets any instance continue it after `seconds`, from the next commit on.
+    pub fn postpone_cleanup(&mut self, seconds: u32) {
+        if let Some(writer) = &mut self.writer {
+            writer.maintenance.debt.postpone(self.region.date(), seconds.into());
         }
     }
 

@@ -348,6 +348,16 @@ impl Engine {
         crate::cluster::take_ttl_writes(self.database.region.cluster_mut())
     }
 
+    #[wasm_bindgen(js_name = maintenanceLoad)]
+    pub fn maintenance_load(&self) -> Vec<f64> {
+        self.database.maintenance_load().map(|number| number as f64).to_vec()
+    }
+
+    #[wasm_bindgen(js_name = postponeCleanup)]
+    pub fn postpone_cleanup(&mut self, seconds: u32) {
+        self.database.postpone_cleanup(seconds);
+    }
+
     #[wasm_bindgen(js_name = unmergedTrees)]
     pub fn unmerged_trees(&self) -> String {
         self.database.unmerged_trees()

@@ -39,6 +39,8 @@ pub struct Merge {
     writer: RunWriter,
     /// The input that it may still read; 0 once it is complete. Deletions produce no output, and would otherwise make a step unbounded.
     budget_bytes: usize,
+    /// The step ends early at so many [`Merge::input_bytes`].
+    pub input_max: u64,
     is_last: bool,
     /// The end of the scan, if the merge continues after it.
     limit: Option<OrderedBytes>,
@@ -71,6 +73,7 @@ impl Merge {
             scan,
             writer,
             budget_bytes: 8 * segment_bytes,
+            input_max: u64::MAX,
             is_last: false,
             cut: None,
             suspected: Vec::new(),
@@ -81,10 +84,32 @@ impl Merge {
     }
 
     fn scan_of(tier: &Tier, pager: &Pager) -> Scan {
-        let ahead_bytes = tier.inputs.len().min(FANOUT) * pager.buffer_bytes() / 2;
+        let ahead_bytes = Merge::ahead_bytes_max(tier, pager);
         let mut scan = Scan::new(tier.unmerged(&KeyRange::all()).collect(), true, ahead_bytes);
         scan.consumed = vec![Sums::default(); tier.inputs.len()];
         scan
+    }
+
+    fn ahead_bytes_max(tier: &Tier, pager: &Pager) -> usize {
+        tier.inputs.len().min(FANOUT) * pager.buffer_bytes() / 2
+    }
+
+    /// The input that the rest of the step probably needs. The next step would read any excess again.
+    fn ahead_bytes(&self) -> usize {
+        let pager = &self.writer.pager;
+        let (segment, written) = (pager.buffer_bytes() as u64, self.writer.plain_bytes() as u64);
+        let slack = segment.div_ceil(SLICES_PER_SEGMENT as u64).max(1);
+        let read: i64 = self.scan.consumed.iter().map(|sums| sums.gross_bytes).sum();
+        // A merge that drops most of its input needs more of it, or it would take many round trips.
+        let needed = (segment.saturating_sub(written)).saturating_mul(read.unsigned_abs().max(written) + slack)
+            / (written + slack);
+        let allowed = self.input_max.saturating_sub(self.input_bytes());
+        (needed.min(allowed).saturating_add(slack)).min(Merge::ahead_bytes_max(&self.tier, pager) as u64) as usize
+    }
+
+    /// The size of the inputs of its tier that were left when it began.
+    pub fn remaining_bytes(&self) -> u64 {
+        self.tier.inputs.iter().map(Run::bytes).sum()
     }
 
     /// Whether one of its reads has returned wrong bytes.
@@ -139,11 +164,6 @@ impl Merge {
     pub fn input_bytes(&self) -> u64 {
         let work = |sums: &Sums| sums.gross_bytes + sums.entries * ENTRY_COST_BYTES as i64;
         self.scan.consumed.iter().map(work).sum::<i64>().cast_unsigned()
-    }
-
-    /// Ends the step after its next entry.
-    pub fn end_early(&mut self) {
-        self.budget_bytes = self.budget_bytes.min(1);
     }
 
     /// Continues the step until the slice is over. Returns whether the step is complete.
@@ -208,9 +228,16 @@ impl Merge {
         if self.cut.is_some() {
             // The pieces of a segment that turns out to be damaged would only take space.
             self.scan.preload()?;
+        } else {
+            self.scan.ahead_bytes = self.ahead_bytes();
+        }
+        if self.input_bytes() > self.input_max {
+            // The step ends after its next entry.
+            self.budget_bytes = self.budget_bytes.min(1);
         }
         while self.budget_bytes > 0 && !slice.is_over(&self.writer.pager) {
-            if self.writer.accepts_block()
+            if self.budget_bytes > 1
+                && self.writer.accepts_block()
                 && let Some(block) = self.scan.next_block()?
             {
                 slice.0 += block.bytes.len() + block.len() * ENTRY_COST_BYTES;

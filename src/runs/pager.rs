@@ -51,6 +51,8 @@ pub struct Pager {
     pub(super) stats: Cell<PagerStats>,
     /// The bytes that backfills have produced since the last checkpoint began.
     pub backlog: Cell<usize>,
+    /// Whether backfills and TTL sweeps take small steps, because the process may not live to store more.
+    pub is_short_lived: Cell<bool>,
     /// Whether new blocks and commit batches are compressed.
     pub compresses: Cell<bool>,
     /// Whether the host encrypts them.
@@ -106,6 +108,7 @@ impl Pager {
             attempt: RefCell::default(),
             stats: Cell::default(),
             backlog: Cell::new(0),
+            is_short_lived: Cell::new(false),
             wants_checkpoint: Cell::new(false),
         })
     }

@@ -255,6 +255,21 @@ impl Runs {
         })
     }
 
+    /// The input by which its merges are behind schedule. Each should end before the newer runs have a quarter of its size, which bounds both
+    /// the runs and the obsolete data. A late merge counts as at least `least_bytes`.
+    pub fn merge_lag(&self, least_bytes: u64) -> u64 {
+        let (mut newer, mut lag) = (0, 0);
+        for tier in self.tiers.iter().rev() {
+            let (output, input) = (tier.output.bytes(), tier.inputs.iter().map(Run::bytes).sum::<u64>());
+            let late = (FANOUT as u64 * newer).saturating_sub(output).min(input);
+            if late > 0 {
+                lag += late.max(least_bytes);
+            }
+            newer += output + input;
+        }
+        lag
+    }
+
     /// The first tier of the smallest size class that is full. A tier counts as at least as large as any newer one, so that small runs below
     /// a large one are merged too.
     fn full_class(&self, first: usize, unit_bytes: u64) -> Option<usize> {

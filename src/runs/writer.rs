@@ -76,6 +76,11 @@ impl RunWriter {
         self.compresses |= is_allowed && input.iter().any(|segment| segment.stored_bytes < segment.bytes);
     }
 
+    /// The size of the complete blocks of the current segment, before compression.
+    pub(super) fn plain_bytes(&self) -> usize {
+        self.segment.plain_bytes
+    }
+
     /// Whether nothing was added yet.
     pub(super) fn is_new(&self) -> bool {
         self.last.is_empty()

@@ -185,6 +185,7 @@ impl Admin {
         let is_paced = out.runtime.budget().is_bounded();
         let has_backlog = (out.runtime.paging.as_ref()).is_some_and(|paging| {
             let limit = match building.unbudgeted_rows {
+                _ if paging.pager.is_short_lived.get() => paging.pager.cache.sizes.segment_bytes,
                 0 => 2 * paging.pager.cache.sizes.segment_bytes,
                 _ => UNBUDGETED_BACKLOG_BYTES,
             };

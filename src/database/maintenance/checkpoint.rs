@@ -7,6 +7,7 @@ use crate::database::Contents;
 use crate::database::merger::{Goal, Room};
 use crate::database::outbox::{Outbox, ensure};
 use crate::database::protocol::{Action, JournalSize, RootId, Violation};
+use crate::database::shared::OVERSIZED_LOAD;
 use crate::database::space::Phase;
 use crate::persistence::{Checkpoint, CheckpointOptions, CheckpointStep, Inventory, Mode};
 use crate::store::Corrupt;
@@ -266,6 +267,11 @@ impl Maintenance {
                 {
                     self.merger.continue_from(merged);
                 }
+                let replayed = running.replaced.bytes.saturating_sub(running.batch_bytes);
+                let load = self.buffer.load(replayed, running.replaced.values);
+                if self.merger.is_limit_fixed && load >= OVERSIZED_LOAD && !running.ending.reclaims {
+                    self.merger.postpone();
+                }
                 running.awaits_merges = true;
                 if commits {
                     self.seal();
@@ -315,6 +321,7 @@ impl Maintenance {
         (contents.journal).finish_checkpoint(checkpoint, keeps_previous, contents.region, contents.fallback);
         contents.region.executor.gate.failed_flushes = 0;
         self.buffer.resize(contents.region, contents.journal);
+        self.measure_steps(contents.region, contents.journal);
         self.space
             .note_root(contents, self.buffer.size.bytes, self.buffer.saved_bytes);
         if ending.merged > 0 {

@@ -59,6 +59,8 @@ pub(super) struct Maintenance {
     pub is_collection_due: bool,
     /// See [`Database::limit_checkpoints`](super::Database::limit_checkpoints).
     pub garbage_limit: Option<u64>,
+    /// In a shared store: the steps by which the merges of the current root are behind.
+    pub merge_lag: u64,
     options: StorageOptions,
     epoch: u64,
     /// The journal after `checkpointed`.
@@ -110,6 +112,7 @@ impl Maintenance {
             debt: Debt::new(journal),
             is_collection_due: false,
             garbage_limit: None,
+            merge_lag: 0,
             goal: Goal::Compact,
             may_drop: false,
             buffer: Buffer::new(&options, region, journal),
@@ -134,6 +137,9 @@ impl Maintenance {
             is_halted: false,
         };
         maintenance.is_overdue = !maintenance.is_shared() && maintenance.buffer.exceeds(OVERDUE_FACTOR);
+        if maintenance.is_shared() {
+            maintenance.limit_steps(region, journal);
+        }
         maintenance
     }
 

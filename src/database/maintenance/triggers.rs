@@ -129,6 +129,7 @@ impl Maintenance {
             // Only the instance that crosses a multiple of the limit starts one. If it crashes, the one that crosses the next does.
             let JournalSize { bytes, values } = self.buffer.size;
             self.buffer.load(bytes, values) > self.buffer.load(bytes - added, values.saturating_sub(1))
+                || self.crosses_lagging_limit(added)
         } else {
             self.buffer.is_full() || self.is_overdue
         };

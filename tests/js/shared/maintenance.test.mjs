@@ -54,7 +54,8 @@ simulate('the compaction of a large table ends although another instance writes 
   const store = storage.put.bind(storage);
   storage.put = async (key, value) => {
     if (key.includes('/draft/')) {
-      assert.ok(++steps <= 6, 'too many steps');
+      // Ten steps rewrite the table once, and a merge may be in progress.
+      assert.ok(++steps <= 24, 'too many steps');
       await put(other, 0, { steps });
     }
     return store(key, value);

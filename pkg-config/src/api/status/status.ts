@@ -22,6 +22,7 @@ import {
   unreachable,
   withTimeout,
 } from './report.js';
+import { checkSharedMaintenance } from './shared-maintenance.js';
 import { hostSpace, objectLayout } from './space.js';
 import type { DatabaseStatus, ResourceUsage } from './types.js';
 
@@ -172,6 +173,8 @@ async function checkStorage(report: Report, { opened, settings }: StatusSource, 
     (host && host.limitBytes - host.usedBytes < Math.min(host.limitBytes / 10, report.shard.storedBytes! + AMPLE_BYTES))
   )
     report.add('warning', 'spaceLow', `The storage is almost full${holder}`, FREE_SPACE);
+  if (!isPageBuild && shared && (failure ?? checkpointError) === undefined && !space.isFull)
+    await checkSharedMaintenance(report, shared);
 }
 
 /**

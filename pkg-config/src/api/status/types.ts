@@ -38,6 +38,7 @@ export interface StatusProblem {
     | 'spaceLow'
     | 'memoryLow'
     | 'checkpointFailing'
+    | 'maintenanceLag'
     | 'jobFailed'
     | 'dataDamaged'
     | 'streamLag'

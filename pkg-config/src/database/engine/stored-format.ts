@@ -121,6 +121,8 @@ export interface StoredEngine {
   /** See src/cluster/expiry.rs. */
   limitSweeps(table: string, rows: number | undefined): number;
   takeTtlWrites(): string;
+  maintenanceLoad(): Float64Array;
+  postponeCleanup(seconds: number): void;
   unmergedTrees(): string;
   hasErased(): boolean;
   hasQueuedDeletion(): boolean;

@@ -18,9 +18,11 @@ import { type LiveQuery, type RequestTask, SwitchingBackend, type Task } from '.
 import type { Settings } from '../options/options.js';
 import type { PositionCommand } from '../streams/positions.js';
 import { Backlog, mayNeedNoSpace } from './backlog.js';
+import { hasProgress, readProgress } from './cleanup-progress.js';
 import { Compaction } from './compaction.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { longRead } from './long-read.js';
+import { loadOf, type MaintenanceLoad } from './merge-pace.js';
 import { HEARTBEAT_MS, RequestDriver, type SharedWork } from './request-driver.js';
 import { recoveryError } from './rollback.js';
 import { type Doubt, Rounds, type Tasks } from './rounds.js';
@@ -130,7 +132,9 @@ export class SharedBackend extends SwitchingBackend {
         return backend.#lastStarted;
       },
       get hasQueued() {
-        return backend.#queue.size > 0 && backend.#backlog.mayStart;
+        if (backend.#queue.size === 0 || !backend.#backlog.mayStart) return false;
+        const first = () => [...backend.#queue].reduce((a, b) => (a.number < b.number ? a : b));
+        return !backend.#rounds.committer.throttles || backend.#mayStart(first());
       },
       hasBlocked: () => !this.#backlog.mayStart && [...this.#queue].some(mayNeedNoSpace),
       start: (through) => this.#startQueued(through),
@@ -217,10 +221,19 @@ export class SharedBackend extends SwitchingBackend {
       onSettled?.();
     };
     const isWrite = task.kind === 'request' && accessOf(task.request.operation ?? '') === 'write';
+    if (isWrite && this.#rounds.isHealthy)
+      this.#rounds.committer.pace.expectWrite(task.request.bytes.length, () =>
+        this.session?.isOpen ? this.session.useStored(loadOf).mergeLag : 0,
+      );
     if (isWrite && this.#queue.size + this.#running.size === 0) this.#rounds.expectWrite();
-    if (this.#driver === undefined && this.#queue.size === 0 && this.#backlog.mayStart && this.#rounds.isOpen)
-      this.#start(task);
+    if (this.#driver === undefined && this.#queue.size === 0 && this.#mayStart(task) && this.#rounds.isOpen) this.#start(task);
     else this.#enqueue(task);
+  }
+
+  #mayStart(task: Task): boolean {
+    const isThrottled =
+      this.#rounds.committer.throttles && task.kind === 'request' && accessOf(task.request.operation ?? '') !== 'read';
+    return this.#backlog.mayStart && !isThrottled;
   }
 
   #enqueue(task: Task): void {
@@ -234,7 +247,7 @@ export class SharedBackend extends SwitchingBackend {
     const count = queue.filter(({ number }) => number <= through).length || queue.length;
     const now = elapsedMs();
     for (const task of queue.slice(0, count)) {
-      if (!this.#backlog.mayStart) break;
+      if (!this.#mayStart(task)) break;
       if (!this.#queue.delete(task)) continue;
       if (now - (this.#aliveAt.get(task) ?? now) < ORPHAN_MS) this.#start(task);
       else this.#timeOut(task);
@@ -565,11 +578,21 @@ export class SharedBackend extends SwitchingBackend {
     if (compaction.failure) throw compaction.failure;
   }
 
-  /** Waits for the first step of a cleanup that is due at the opening. A host may freeze every instance after its first response. */
+  /** For `status()`. `cleanupMs` is the age of an unfinished cleanup, or 0. */
+  async maintenanceLag(): Promise<MaintenanceLoad & { readonly cleanupMs: number }> {
+    const { store } = this.#rounds;
+    const [load, date] = this.session!.useStored((engine) => [loadOf(engine), engine.date()] as const);
+    const progress = hasProgress(store) ? await readProgress(store) : undefined;
+    return { ...load, cleanupMs: date - (progress?.beganMs ?? date) };
+  }
+
+  /** Waits for a step of a cleanup that is due at the opening. A host may freeze every instance after its first response. */
   async catchUp(): Promise<void> {
     const { upkeep, isHealthy } = this.#rounds;
+    upkeep.isOpening = true;
     if (isHealthy && !this.settings.host.isRequestScoped) upkeep.cleanUp();
     await upkeep.running;
+    upkeep.isOpening = false;
   }
 
   /** Reads the log at the rate of `staleMs`, until the returned function is called. */

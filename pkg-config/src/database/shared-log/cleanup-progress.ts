@@ -15,6 +15,9 @@ export interface CleanupProgress {
 
 export const hasProgress = ({ log }: SharedStore): boolean => log.notices?.get(Notice.Cleanup) !== undefined;
 
+/** The generation at which it was stored, or 0. */
+export const progressGeneration = ({ log }: SharedStore): number => log.notices?.get(Notice.Cleanup) ?? 0;
+
 /** Needs {@link hasProgress}. Undefined if it cannot be read. */
 export async function readProgress({ log, storage }: SharedStore): Promise<CleanupProgress | undefined> {
   const key = log.notices!.keysOf(Notice.Cleanup).at(-1)!;

@@ -4,6 +4,7 @@ import { isTrap } from '../../base/errors.js';
 import { mergeFailure } from '../engine/storage-jobs.js';
 import { Driver } from '../owner/driver.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
+import { loadOf, MergePace } from './merge-pace.js';
 import { CONFLICT, type FailedCall, SlotLog } from './slot-log.js';
 
 /** A job that waits for a commit. It is requested again on each new engine, until that commit succeeds. */
@@ -17,6 +18,7 @@ export interface Step {
 /** The end of a checkpoint. See src/database/shared.rs. */
 interface Progress {
   readonly isUnfinished: boolean;
+  readonly mergeLag: number;
   readonly isErased: boolean;
   readonly unmerged: string;
   readonly isPinned: boolean;
@@ -25,6 +27,10 @@ interface Progress {
 
 /** A step is `done` if it has needed no checkpoint, and `lost` if another checkpoint came first. */
 export type StepOutcome = Progress | 'done' | 'lost' | { readonly error: unknown };
+
+/** Whether a step has used up its limit, and left merges to the next. */
+export const isUnfinished = (outcome: StepOutcome): outcome is Progress =>
+  typeof outcome === 'object' && 'isUnfinished' in outcome && outcome.isUnfinished;
 
 interface Request extends Step {
   resolve(outcome: StepOutcome): void;
@@ -35,6 +41,7 @@ export class Committer {
   running: Promise<void> | undefined;
   /** Whether a backfill has produced data to store. */
   isBackfillDue = false;
+  readonly pace = new MergePace();
   #requests: Request[] = [];
   /** The request that the commit in flight serves. */
   #served: Request | undefined;
@@ -55,7 +62,13 @@ export class Committer {
 
   /** Whether a checkpoint is to start, also without changes. */
   get isCheckpointDue(): boolean {
-    return this.running === undefined && (this.#requests.length > 0 || (this.isBackfillDue && this.store.log.generation > 0));
+    if (this.running !== undefined) return false;
+    return this.#requests.length > 0 || this.throttles || (this.isBackfillDue && this.store.log.generation > 0);
+  }
+
+  /** Whether writes wait for merges. A full store has its own order of steps and deletions. */
+  get throttles(): boolean {
+    return this.pace.throttles && !this.store.space.isFull;
   }
 
   /** Makes the next commit start a step. */
@@ -69,6 +82,7 @@ export class Committer {
   }
 
   failRequests(error: unknown): void {
+    this.pace.reset();
     for (const { resolve } of this.#requests.splice(0)) resolve({ error });
   }
 
@@ -87,6 +101,7 @@ export class Committer {
   abandon(reason: Error): void {
     const drivers = [...this.#drivers];
     this.#drivers.clear();
+    this.pace.reset();
     this.#requests = [];
     for (const [driver, loaded] of drivers) {
       void driver.stop(reason);
@@ -111,11 +126,12 @@ export class Committer {
 
   /**
    * The checkpoint that the responses of the last commit wait for. A host may freeze an instance for good after a response, so one continues
-   * in the background only if the instance has outlived an earlier commit, and earlier checkpoints were completed.
+   * in the background only if the instance has outlived an earlier commit, and earlier checkpoints were completed and sufficed.
    */
   awaitedCheckpoint(loaded: LoadedEngine): Promise<void> | undefined {
     if (this.running === undefined || !this.#mayHaveStarted) return undefined;
-    return this.#isFirstCommit || this.store.log.hasGarbage || this.mustWait(loaded) ? this.running : undefined;
+    const isLate = this.store.log.hasGarbage || this.mustWait(loaded) || loadOf(loaded.engine).mergeLag > 0;
+    return this.#isFirstCommit || isLate ? this.running : undefined;
   }
 
   /** Resolves with whether the engine had everything that was committed before the call. */
@@ -148,11 +164,14 @@ export class Committer {
     if (isCheckpointDue && !isPlain) void driver.request(request?.job ?? 'checkpoint');
     request?.prepare(loaded);
     const [committed, commits] = [driver.request(rewrites ? 'rewrite' : 'commit')!, this.#commits];
+    const isWrite = !loaded.engine.isSaved() || this.isBackfillDue;
     const succeed = (): true => {
+      if (load !== undefined) this.pace.noteWrite(load);
       if (isPlain) this.#finish(request);
       return true;
     };
     driver.begin(this.running === undefined);
+    const load = isWrite && !loaded.hasFailed ? loadOf(loaded.engine) : undefined;
     // A commit without changes needs no action.
     if (this.#commits !== commits) return void succeed();
     return committed.then(succeed, (error) => (error === CONFLICT ? false : Promise.reject(error)));
@@ -166,9 +185,12 @@ export class Committer {
       this.isBackfillDue &&= hasCommitted;
       this.running = ended.promise;
       log.isThorough = request?.job === 'compact';
-      log.trimsReserve = request?.job === 'compact' || request?.job === 'cleanup';
+      const isCompaction = request?.job === 'compact' || request?.job === 'cleanup';
+      log.trimsReserve = isCompaction;
       loaded.retain('checkpoint');
-      end = (outcome) => {
+      end = (result) => {
+        // A root that commits changes takes no step of merging.
+        const outcome = hasCommitted && isUnfinished(result) ? 'done' : result;
         const isAbandoned = !this.#drivers.has(driver);
         end = this.running = undefined;
         ended.resolve();
@@ -177,6 +199,9 @@ export class Committer {
         loaded.release('checkpoint');
         if (isAbandoned) return;
         this.#failedCall = log.failedCall;
+        if (outcome === 'lost') this.pace.noteLoss();
+        else if (isUnfinished(outcome)) this.pace.noteStep(outcome.mergeLag, isCompaction);
+        else this.pace.reset();
         request?.resolve(outcome);
         this.onCheckpoint(outcome);
       };
@@ -188,6 +213,7 @@ export class Committer {
           const { engine } = loaded;
           end?.({
             ...event,
+            mergeLag: loadOf(engine).mergeLag,
             isErased: engine.hasErased(),
             unmerged: engine.unmergedTrees(),
             isPinned: log.isPinned,

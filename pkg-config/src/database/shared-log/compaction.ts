@@ -1,11 +1,17 @@
 // The steps of a compaction or a cleanup. Each may run on another engine, so this has their progress.
 import { reasonOf } from '../owner/driver.js';
-import { deleteProgress, hasProgress, readProgress, storeProgress } from './cleanup-progress.js';
+import { deleteProgress, hasProgress, progressGeneration, readProgress, storeProgress } from './cleanup-progress.js';
 import type { Step, StepOutcome } from './committer.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
 
 /** A step that has filled the store is repeated with smaller merges. */
 const FULL_RETRIES = 2;
+
+/**
+ * A step of a cleanup *claims* it by postponing its deadline. If a step that a request awaits is interrupted, it may have killed that request.
+ * Hosts end background work routinely.
+ */
+export const CLAIM_SECONDS = { awaited: 3_600, background: 15 };
 
 export class Compaction {
   /** Whether a long read has kept garbage from being deleted. */
@@ -24,11 +30,16 @@ export class Compaction {
   #isPartial = false;
   /** Set if instances continue it from each other: the date at which this one took it up. */
   #resumedMs: number | undefined;
+  /** The generation of the last progress that it has read or stored. */
+  #generation: number | undefined;
+  /** The deadline that its last step has set. */
+  #claimedUntil: number | undefined;
+  #hasStarted = false;
 
-  /** `isNeeded` is asked until the first step has started. */
+  /** `isNeeded` is asked until the first step has started, and again after {@link release}. */
   constructor(
     jobs: readonly Step['job'][],
-    private isNeeded?: Step['isNeeded'],
+    private readonly isNeeded?: Step['isNeeded'],
   ) {
     // One checkpoint deletes the segments that the merges have replaced, and the next the slots with copies of their data. Only then does
     // a commit move the deadline, so an interrupted cleanup stays due.
@@ -59,24 +70,47 @@ export class Compaction {
     return this.#jobs.length === 0;
   }
 
-  /** @throws if the step fails */
-  async step(store: SharedStore, run: (step: Step) => Promise<StepOutcome>): Promise<void> {
-    const isResumable = this.#resumedMs !== undefined;
-    const resumes = isResumable && this.isNeeded !== undefined && hasProgress(store);
-    if (resumes) await this.#resume(store);
-    const job = this.#jobs[0]!;
-    // Only the checkpoint of a cleanup postpones the deadline, which keeps other instances from taking the same step.
-    const requested = resumes && job === 'checkpoint' ? 'cleanup' : job;
-    const outcome = await run({
-      job: requested,
-      isNeeded: this.isNeeded,
-      prepare: (loaded) => this.#prepare(requested, loaded),
+  /** Whether another instance has completed a step since this one's last. */
+  #isOvertaken(store: SharedStore): boolean {
+    return this.#generation !== undefined && progressGeneration(store) > this.#generation;
+  }
+
+  /** Lets any instance take the next step after `seconds`. If that commit fails, the claim expires. */
+  async release(store: SharedStore, run: (step: Step) => Promise<StepOutcome>, seconds: number): Promise<void> {
+    // Under a pin, no progress is stored, and each instance would repeat the same step.
+    if (this.#claimedUntil === undefined || this.isDone || this.isPinned) return;
+    this.#hasStarted = false;
+    await run({
+      job: 'commit',
+      isNeeded: ({ engine }) => engine.cleanupDue() === this.#claimedUntil && !this.#isOvertaken(store),
+      prepare: ({ engine }) => engine.postponeCleanup(seconds),
     });
-    this.isNeeded = undefined;
+  }
+
+  /** @throws if the step fails */
+  async step(
+    store: SharedStore,
+    run: (step: Step) => Promise<StepOutcome>,
+    claimSeconds = CLAIM_SECONDS.awaited,
+  ): Promise<void> {
+    const isResumable = this.#resumedMs !== undefined;
+    if (isResumable && this.#generation === undefined) {
+      this.#generation = progressGeneration(store);
+      if (hasProgress(store)) await this.#resume(store);
+    }
+    const job = this.#jobs[0]!;
+    let wasNeeded = true;
+    const outcome = await run({
+      job,
+      // A lost slot may show that another instance has taken this step.
+      isNeeded: (loaded) => (wasNeeded = !this.#isOvertaken(store) && (this.#hasStarted || this.isNeeded?.(loaded) !== false)),
+      prepare: (loaded) => this.#prepare(job, loaded, claimSeconds),
+    });
+    this.#hasStarted = true;
     if (outcome === 'lost') return;
     if (outcome === 'done') {
       this.#jobs = [];
-      if (job === 'commit' && hasProgress(store)) await deleteProgress(store);
+      if (job === 'commit' && wasNeeded && hasProgress(store)) await deleteProgress(store);
     } else if ('error' in outcome) {
       if (reasonOf(outcome.error) !== 'full' || ++this.#retries > FULL_RETRIES) throw outcome.error;
     } else if (job === 'checkpoint') {
@@ -102,6 +136,7 @@ export class Compaction {
   }
 
   #save(store: SharedStore): Promise<void> {
+    this.#generation = store.log.generation;
     return storeProgress(store, {
       beganMs: this.#beganMs,
       isErased: this.#isErased,
@@ -110,8 +145,13 @@ export class Compaction {
     });
   }
 
-  #prepare(job: Step['job'], loaded: LoadedEngine): void {
+  #prepare(job: Step['job'], loaded: LoadedEngine, claimSeconds: number): void {
     const { engine } = loaded;
+    if (this.#resumedMs !== undefined) {
+      // Under a pin, the last commit leaves the cleanup due.
+      engine.postponeCleanup(job === 'commit' ? CLAIM_SECONDS.awaited : claimSeconds);
+      this.#claimedUntil = engine.cleanupDue();
+    }
     if (job === 'compact' || job === 'cleanup') {
       if (this.#unmerged === undefined) [loaded.compaction, this.#beganMs] = [this, engine.date()];
       engine.resumeCompaction(this.#unmerged);

@@ -1,7 +1,6 @@
 // Runs the tasks of a shared database optimistically. They execute on the current engine, and their responses wait for a round: a commit
 // of the changes, or a check that no other instance has written. If one has, the engine is replaced and the tasks execute again.
 
-import { isVirtual } from '../../base/clock.js';
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { DatabaseClosedError, isTrap } from '../../base/errors.js';
 import { deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
@@ -17,7 +16,7 @@ import { COMMIT_RETRY } from '../jobs/kinds.js';
 import type { Settings } from '../options/options.js';
 import { CheckpointRetry } from '../owner/checkpoint-retry.js';
 import { messageOf, reasonOf } from '../owner/driver.js';
-import { Committer, type Step, type StepOutcome } from './committer.js';
+import { Committer, isUnfinished, type Step, type StepOutcome } from './committer.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { commitProbeKey, PLACEHOLDER } from './keys.js';
 import type { SharedLog } from './log.js';
@@ -114,8 +113,7 @@ export class Rounds {
   ) {
     this.#probeKey = commitProbeKey(store.database);
     this.committer = new Committer(store, (outcome) => this.#checkpointEnded(outcome));
-    // On a virtual clock, items expire only when it advances.
-    this.#sweeps = new Sweeps(store.host.isRequestScoped, !isVirtual(settings.clock), this.committer);
+    this.#sweeps = new Sweeps(store.host.isRequestScoped, settings.clock, this.committer);
     store.space.log = store.log;
     store.writes.onChange = (hasSucceeded) => this.#followHungWrite(hasSucceeded);
     this.#jobs = store.jobs.scope();
@@ -146,6 +144,8 @@ export class Rounds {
         return this.#loaded;
       },
       run: (step) => this.run(step),
+      areMergesBehind: () =>
+        this.committer.pace.isBehind && this.isHealthy && store.writes.error === undefined && !store.space.isFull,
       tick: () => tasks.session.tickInBackground(),
       wake: () => this.wake(),
     });
@@ -352,7 +352,7 @@ export class Rounds {
     if (this.#isStopped) return false;
     if (this.#next !== undefined || (mayStartTasks && this.tasks.hasQueued)) return true;
     const awaitsUpkeep = this.#loaded.isFull && this.upkeep.running !== undefined;
-    if (this.#isHolding && !this.#isInherited && !awaitsUpkeep) return true;
+    if (this.#isHolding && !this.#isInherited && !awaitsUpkeep && !this.committer.throttles) return true;
     if (this.isDeleted || (this.#isBackingOff && this.#retry.delayMs > 0)) return false;
     return !this.#isCurrent || this.#hasChanges || this.committer.isCheckpointDue || (this.#sweeps.isOwed && this.isHealthy);
   }
@@ -499,7 +499,7 @@ export class Rounds {
     const rejects = upkeep.rejects();
     if (this.#rejection === undefined) space.limit(loaded, upkeep.isRecovering, rejects);
     else loaded.engine.limitWrites(UNLIMITED_BYTES, 0, 0, false, false);
-    if (this.#isHolding) {
+    if (this.#isHolding && !this.committer.throttles) {
       this.#isHolding = false;
       this.#persistence.hooks.onResume();
     }
@@ -633,6 +633,8 @@ export class Rounds {
   #checkpointEnded(outcome: StepOutcome): void {
     if (typeof outcome === 'object' && 'error' in outcome) this.#checkpointFailed(outcome.error);
     else if (!this.#isStopped) this.#checkpointRetry.succeed();
+    const isLimited = this.committer.pace.isYoung || this.store.host.isRequestScoped;
+    if (isLimited && (outcome === 'lost' || isUnfinished(outcome))) this.upkeep.pause();
     this.#onChange?.();
     this.wake();
   }
@@ -672,6 +674,7 @@ export class Rounds {
   /** Does the work that is left, including what other tasks have started. For a host where nothing runs in the background. */
   async drive(mayStartTasks: () => boolean, isBusy: () => boolean): Promise<void> {
     const isSlow = slowLoadDetector();
+    this.committer.pace.beginRequest();
     this.#sweeps.renewLimit();
     while (!this.#isStopped) {
       if (!this.#isInherited) this.tasks.session.loadBlocks();

@@ -9,10 +9,13 @@ import type { SharedStorage } from '../storage/adapter.js';
 import { lastKeyReaders } from '../storage/last-key.js';
 import type { LoadedEngine } from './engines.js';
 import type { SharedLog } from './log.js';
+import { loadOf } from './merge-pace.js';
 import { Notice } from './notices.js';
 
 /** The reserve doubles, up to this step, so that it costs few calls. */
 const GROWTH_BYTES_MAX = 1024 * 1024;
+/** A commit adds at most this much, and this multiple of its batch. So a reserve that is missing is rebuilt by several. */
+const STEP = { bytes: 2 * 2 ** 20, perBatchByte: 8 };
 /** A slot may have copies of the whole log, in Base64. */
 const COPY_FACTOR = 1.5;
 /** After the store was full, batches and the steps of the reserve are small for this time. */
@@ -26,6 +29,14 @@ const REJECTION_MS = 600_000;
 /** For a write that the database can do without. */
 export function ignoreFull(error: unknown): void {
   if (reasonOf(error) !== 'full') throw error;
+}
+
+/** Each part stores the reserve's size, so another instance can continue. They are not smaller, because R2 limits the writes to that key. */
+async function resizeInParts(reserve: Reserve, bytes: number): Promise<number> {
+  for (;;) {
+    const next = Math.min(bytes, reserve.bytes + 2 * STEP.bytes);
+    if ((await reserve.resize(next)) < next || next === bytes) return reserve.bytes;
+  }
 }
 
 export class Space {
@@ -136,27 +147,30 @@ export class Space {
     const target = this.#target(loaded, bytes);
     const { generation } = loaded;
     if (!mayShrink && target <= (this.#known.generation === generation ? this.#known.bytes : 0)) return true;
+    const stepBytes = STEP.bytes + STEP.perBatchByte * loadOf(loaded.engine).lastBatchBytes;
     // After any other failure, this batch continues without it.
-    const held = await this.#resize(target, mayShrink).catch(() => Number.POSITIVE_INFINITY);
-    this.#known = { generation, bytes: Number.isFinite(held) ? held : 0 };
-    if (held < target && loaded.slice !== undefined) {
+    const { held, fits } = await this.#resize(target, stepBytes, mayShrink).catch(() => ({ held: 0, fits: true }));
+    this.#known = { generation, bytes: held };
+    if (!fits && loaded.slice !== undefined) {
       loaded.slice = 'tooLarge';
       return false;
     }
-    if (held < target && !this.isFull) {
+    if (!fits && !this.isFull) {
       if (this.#isTight) this.#demand = { bytes: target, groupBytes: this.log!.groupBytes };
       await this.release();
     }
     return !this.isFull;
   }
 
-  async #resize(target: number, mayShrink: boolean): Promise<number> {
+  async #resize(target: number, stepBytes: number, mayShrink: boolean): Promise<{ held: number; fits: boolean }> {
     const reserve = await this.#read();
     const ample = target + Math.min(this.#isTight ? Math.ceil(target / 8) : target, GROWTH_BYTES_MAX);
-    if (target <= reserve.bytes && (reserve.bytes <= ample || !mayShrink)) return reserve.bytes;
+    if (target <= reserve.bytes && (reserve.bytes <= ample || !mayShrink)) return { held: reserve.bytes, fits: true };
     // The database may have been deleted, or another instance may need the space that it has released.
     await this.log!.sync();
-    return this.isFull ? 0 : reserve.resize(reserve.bytes < target ? ample : target);
+    const asked = reserve.bytes < target ? Math.min(ample, reserve.bytes + stepBytes) : target;
+    const held = this.isFull ? 0 : await resizeInParts(reserve, asked);
+    return { held, fits: held >= Math.min(target, asked) };
   }
 
   /** Deletes the reserve, and stops the growth in all instances. */
@@ -181,7 +195,7 @@ export class Space {
     const asked = Math.ceil(Math.max(1.5 * target, demand) + HEADROOM_BYTES);
     const reserve = await this.#read();
     [this.#isExhausted, this.isReleased] = [true, false];
-    this.#room = await reserve.resize(asked);
+    this.#room = await resizeInParts(reserve, asked);
     this.#asked = asked;
     if (this.#room < asked) return false;
     // The retry needs a little more, because the log has grown. It must not have to extend the reserve, or it could fail after every refill:

@@ -1,7 +1,9 @@
 // Makes writes delete a slice of the expired items, because an engine may not live until its TTL timer. See "TTL" in
 // docs/internals/shared-storage.md.
+import { isVirtual } from '../../base/clock.js';
 import { updateSweeps } from '../engine/schema-version.js';
 import type { Session } from '../engine/session.js';
+import type { Settings } from '../options/options.js';
 import type { LoadedEngine } from './engines.js';
 import { jobsOf, limit, OTHER_TABLES, type Rows, SweepSlice } from './sweep-slice.js';
 
@@ -14,6 +16,8 @@ const ROWS = {
   inFullStore: 256,
   /** For an engine's own sweeps in one Worker request. */
   perRequest: 100,
+  /** For those of a process, until a commit. It doubles each time, because only a short life needs small steps. */
+  perCommit: { first: 128, last: 1_024 },
 };
 /** A slice makes a commit more likely to lose its slot. This is half of the losses at which a write is throttled. */
 const LOSSES_MAX = 8;
@@ -33,6 +37,9 @@ export class Sweeps {
   /** The items of earlier commits whose slice is not committed yet. */
   #owed: Rows | undefined;
   #losses = 0;
+  /** The limit of the engine's own sweeps. */
+  #ownRows: number | undefined;
+  private readonly isEnabled: boolean;
   #isMakingRoom = false;
   /** Whether the engine waits for a schema version, and whether one has had this instance's. */
   #isPaused = false;
@@ -41,9 +48,15 @@ export class Sweeps {
   /** In a Worker, a slice follows the commit of its writes, because it could use up the request's storage calls. */
   constructor(
     private readonly isRequestScoped: boolean,
-    private readonly isEnabled: boolean,
+    clock: Settings['clock'],
     private readonly committer: { readonly isBackfillDue: boolean },
-  ) {}
+  ) {
+    // On a virtual clock, items expire only when it advances.
+    this.isEnabled = !isVirtual(clock);
+    if (isRequestScoped && this.isEnabled) this.#ownRows = ROWS.perRequest;
+    // Any other clock may never reach the next step.
+    else if (clock === 'real') this.#ownRows = ROWS.perCommit.first;
+  }
 
   /** Whether a slice needs a round. */
   get isOwed(): boolean {
@@ -68,7 +81,15 @@ export class Sweeps {
 
   /** To be called when a Worker request starts to work. */
   renewLimit(): void {
-    limit(this.#session, OTHER_TABLES, this.isRequestScoped && this.isEnabled ? ROWS.perRequest : undefined);
+    limit(this.#session, OTHER_TABLES, this.#ownRows);
+  }
+
+  /** After a commit in a process: continues the engine's own sweeps if they have used up their limit. */
+  #continueSweeps(rows: number): void {
+    if (!this.#session.isOpen || limit(this.#session, OTHER_TABLES, rows) > 0) return;
+    this.#ownRows = rows < ROWS.perCommit.last ? 2 * rows : undefined;
+    this.renewLimit();
+    this.#session.resumeTtl();
   }
 
   /** Before a full store is reclaimed: whether a slice goes first. The two alternate. */
@@ -102,6 +123,7 @@ export class Sweeps {
     if (outcome !== 'lost') this.#owed = undefined;
     if (outcome !== 'done') return;
     if (this.#isPaused) this.#followVersion();
+    if (loaded !== undefined && !this.isRequestScoped && this.#ownRows !== undefined) this.#continueSweeps(this.#ownRows);
     if (this.isRequestScoped && written !== undefined && this.#hasDue()) this.#owed = written;
     this.#isTentative = false;
   }
@@ -117,7 +139,7 @@ export class Sweeps {
     const session = this.#session;
     if (!this.isEnabled || this.#isPaused || !session.isOpen) return false;
     const now = session.engine.now();
-    // Such an engine sweeps in the background, without a limit.
+    // Such an engine sweeps in the background.
     if (!this.isRequestScoped && now - this.#loadedAt > INTERVAL_MS) return false;
     if (Math.abs(now - this.#checkedAt) >= INTERVAL_MS) {
       this.#due = new Set(jobsOf(session, 'ttl').map(({ table }) => table));

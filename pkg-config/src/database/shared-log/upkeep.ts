@@ -1,4 +1,4 @@
-// Runs the maintenance that no caller has requested, one job at a time: the cleanup that is due, and the recovery of a full store.
+// Runs the maintenance that no caller has requested, one job at a time: the cleanup that is due, merges that are behind, and the recovery of a full store.
 
 import { delay, elapsedMs } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
@@ -7,16 +7,18 @@ import { type Job, NEVER } from '../jobs/job.js';
 import type { Jobs } from '../jobs/jobs.js';
 import { CLEANUP, CLEANUP_PAUSE_MS, SPACE_PROBE, waitUntil } from '../jobs/kinds.js';
 import type { Step, StepOutcome } from './committer.js';
-import { Compaction } from './compaction.js';
+import { CLAIM_SECONDS, Compaction } from './compaction.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
+import { loadOf } from './merge-pace.js';
 import { Notice } from './notices.js';
 import { livePins, pinsEverything } from './pins.js';
 
 const RETRY_MS = { first: 600_000, max: 600_000 };
 /** Where a request has few storage calls, an instance that only reads takes no step in its first seconds. */
 const COLD_MS = 10_000;
-const CLOSING_MERGE_STEPS = 8;
-const PINNED_MERGE_STEPS = 8;
+/** The steps of merging that `close()` waits for. In a process, it adds those for a share of the data. */
+const CLOSING_STEPS = { inWorker: 16, least: 48, share: 8 };
+const PINNED_MERGE_STEPS = 12;
 /** How long a full store that has not changed rejects writes before its reserve is tried again. */
 const REFUSAL_MS = 1_000;
 /** Each commit to a full store adds a run, so they are merged after this many. */
@@ -37,6 +39,7 @@ export interface UpkeepHost {
   run(step: Step): Promise<StepOutcome>;
   /** Whether maintenance can be expected to succeed. */
   isHealthy(): boolean;
+  areMergesBehind(): boolean;
   /** Reads the database's clock. */
   now(): number;
   /** Passes new limits to the engine, and continues what has waited for space. */
@@ -55,6 +58,10 @@ export class Upkeep {
   running: Promise<void> | undefined;
   /** Writes wait while this is set. */
   isRecovering = false;
+  /** Set while `open()` waits for a step. */
+  isOpening = false;
+  /** Set by `close()`: the steps of merging that it still waits for. */
+  #closingSteps: number | undefined;
   #compaction: Compaction | undefined;
   #coldUntil: number;
   readonly #cleanup: Job;
@@ -84,7 +91,7 @@ export class Upkeep {
     this.#cleanup = jobs.add(
       { ...CLEANUP, backoff: RETRY_MS },
       {
-        waitMs: () => (!mayStart() ? NEVER : this.#compaction === undefined ? waitUntil(this.#deadline, host.now) : 0),
+        waitMs: () => (!mayStart() ? NEVER : this.#hasSteps ? 0 : waitUntil(this.#deadline, host.now)),
         step: () => this.#stepIfDue(),
       },
     );
@@ -103,13 +110,22 @@ export class Upkeep {
     if (this.#coldUntil === 0 || elapsedMs() >= this.#coldUntil) void this.#cleanup.runIfDue();
   }
 
+  get #hasSteps(): boolean {
+    return this.#compaction !== undefined || ((this.#closingSteps ?? 1) > 0 && this.host.areMergesBehind());
+  }
+
+  /** Delays the next step. Under a CPU limit, one step after another would kill any slow request in flight. */
+  pause(): void {
+    this.#cleanup.pause(CLEANUP_PAUSE_MS);
+  }
+
   #stepIfDue(): Promise<void> | undefined {
     const loaded = this.host.loaded();
     if (this.#compaction === undefined && !isDue(loaded)) this.host.tick();
     // Its first batch postpones the deadline, so an instance that loses the slot finds nothing due.
     if (isDue(loaded)) this.#compaction ??= Compaction.resumable(isDue, loaded.engine.date());
-    if (this.#compaction === undefined) this.#cleanup.pause(CLEANUP_PAUSE_MS);
-    else this.#start(this.#step());
+    if (this.#hasSteps) this.#start(this.#step());
+    else this.#cleanup.pause(CLEANUP_PAUSE_MS);
     this.#deadline = loaded.engine.cleanupDue();
     return this.running;
   }
@@ -123,11 +139,24 @@ export class Upkeep {
 
   /** The commit or the checkpoint that fails emits the event. */
   async #step(): Promise<void> {
-    const [outcome] = await Promise.allSettled([this.#compaction!.step(this.store, this.host.run)]);
-    if (this.#compaction?.mayMissDrop) this.#mayHaveMissedDrop = true;
-    if (outcome.status === 'rejected' || this.#compaction!.isDone) this.#compaction = undefined;
-    if (outcome.status === 'rejected') this.#cleanup.fail(outcome.reason);
-    else if (this.store.host.isRequestScoped) this.#cleanup.pause(CLEANUP_PAUSE_MS);
+    const [compaction, { store, host }] = [this.#compaction, this];
+    if (this.#closingSteps !== undefined) this.#closingSteps -= 1;
+    if (compaction === undefined)
+      return void (await host.run({ job: 'checkpoint', isNeeded: host.areMergesBehind, prepare: () => {} }));
+    const isAwaited = this.isOpening || store.host.isRequestScoped;
+    try {
+      await compaction.step(store, host.run, isAwaited ? CLAIM_SECONDS.awaited : CLAIM_SECONDS.background);
+      if (isAwaited) this.pause();
+      // This instance may end before its next step.
+      if (this.#closingSteps === undefined && this.#cleanup.delayMs > 0) await compaction.release(store, host.run, 0);
+      if (compaction.isDone) this.#compaction = undefined;
+    } catch (error) {
+      this.#compaction = undefined;
+      this.#cleanup.fail(error);
+      // Each attempt leaves garbage.
+      if (!isAwaited && host.isHealthy()) await compaction.release(store, host.run, CLAIM_SECONDS.awaited);
+    }
+    if (compaction.mayMissDrop) this.#mayHaveMissedDrop = true;
   }
 
   probeSpace(): Promise<void> | undefined {
@@ -297,7 +326,7 @@ export class Upkeep {
 
   /** Whether {@link finish} has anything to do. */
   get isUnfinished(): boolean {
-    return this.running !== undefined || this.#compaction !== undefined || this.#hasDropped || this.store.space.isReleased;
+    return this.running !== undefined || this.#hasSteps || this.#hasDropped || this.store.space.isReleased;
   }
 
   get #hasDropped(): boolean {
@@ -310,8 +339,13 @@ export class Upkeep {
 
   /** Before closing: completes the job in progress, erases dropped tables, and leaves a reserve. */
   async finish(): Promise<void> {
+    const { inWorker, least, share } = CLOSING_STEPS;
+    this.#closingSteps = this.store.host.isRequestScoped
+      ? inWorker
+      : least + loadOf(this.host.loaded().engine).dataSteps / share;
     await this.#complete();
     await this.#cleanup.running?.catch(() => {});
+    if (!this.store.host.isRequestScoped) this.#cleanup.pause(0);
     // After a cleanup that began long ago, the next is due at once. It would otherwise start now, and be left unfinished in turn.
     if (this.host.isHealthy()) this.cleanUp();
     await this.#complete();
@@ -321,8 +355,8 @@ export class Upkeep {
   }
 
   async #complete(): Promise<void> {
-    if (this.#compaction !== undefined) this.#compaction.mergeSteps = CLOSING_MERGE_STEPS;
-    while (this.running !== undefined || this.#compaction !== undefined) {
+    if (this.#compaction !== undefined) this.#compaction.mergeSteps = Math.max(this.#closingSteps!, 1);
+    while (this.running !== undefined || this.#hasSteps) {
       if (this.running === undefined) this.#start(this.#step());
       await this.running;
     }

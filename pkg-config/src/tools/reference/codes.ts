@@ -144,6 +144,13 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
     remedy:
       'Resolve the error in the message before the storage fills. Then wait for [the retry](#failing-checkpoints), or call `db.compact()` to end the warning at once.',
   },
+  maintenanceLag: {
+    severity: 'warning',
+    meaning:
+      "A shared store's checkpoints, merges or cleanup are behind, usually because its instances end before they complete a step. Cold starts and reads get slower, and deleted data stays longer.",
+    remedy:
+      'Further requests normally catch up. If the warning lasts, call `db.compact()` from a machine without a CPU limit: see [Maintenance](docs/preview/shared-stores.md#maintenance).',
+  },
   jobFailed: {
     severity: 'warning',
     meaning: 'The last attempt of a merge, a backfill or a TTL sweep has failed.',

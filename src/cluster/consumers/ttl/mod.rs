@@ -32,6 +32,9 @@ pub const SWEEP_STEP: Span = Span::from_ms(5_000);
 /// The first delay after a sweep that could not read its rows. It grows to about a minute.
 const RETRY_DELAY: Span = Span::from_ms(64);
 
+/// The rows of one sweep in a process that may end at any moment. The log and the reserve take several times as much.
+const SHORT_SWEEP_BYTES: usize = 256 << 10;
+
 /// See [`Runtime::ttl_lag`].
 fn lag(runtime: &Runtime) -> Span {
     if Feature::Simulation.is_built() {
@@ -235,6 +238,12 @@ impl Sweeper {
     fn rows_max(&self, out: &mut Runtime) -> usize {
         let bytes_max = self.bytes_max(out);
         let is_paced = out.budget().is_bounded() || bytes_max < SWEPT_BYTES_MAX;
+        let is_short_lived = (out.paging.as_ref()).is_some_and(|paging| paging.pager.is_short_lived.get());
+        let bytes_max = if is_short_lived {
+            bytes_max.min(SHORT_SWEEP_BYTES)
+        } else {
+            bytes_max
+        };
         let base = out.base(self.table.id).filter(|_| is_paced);
         let sums = base.map(|base| base.parts().0.sums()).unwrap_or_default();
         let row_bytes = (sums.bytes / sums.count.max(1)).max(1);
