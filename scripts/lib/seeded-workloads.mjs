@@ -79,6 +79,13 @@ const WORKLOADS = [
     command: (FIRST_SEED, SEEDS) => [{ FIRST_SEED, SEEDS }, ['node', `tests/js/cloudflare/${name}.test.mjs`]],
     failed: /^not ok .*\bseed (\d+)/gm,
   })),
+  {
+    name: 'budget-model',
+    command: (first, count) => [
+      { MODEL_DEPLOYMENT: 'shared', MODEL_WITH: 'budgets', MODEL_SEEDS: `${first}..${first + count}` },
+      ['node', 'tests/js/model/model.test.mjs'],
+    ],
+  },
   ...models,
 ];
 

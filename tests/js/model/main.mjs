@@ -6,7 +6,7 @@ import { PERIODIC_FEATURES, SCENARIOS } from './config.mjs';
 import { host } from './host.mjs';
 import { imports, installPatches } from './patches.mjs';
 import { observeSessions, runSeed } from './run.mjs';
-import { checkCoverage, checkSeeds, isQuick, mainSeeds, name, runModel, seeds, selection } from './runner.mjs';
+import { checkCoverage, checkSeeds, isDefaultRun, isQuick, mainSeeds, name, runModel, seeds, selection } from './runner.mjs';
 
 const { MODEL_BUILD } = process.env;
 const DAMAGE_SEEDS = scaled(2, 4);
@@ -28,7 +28,11 @@ async function checkWorkloads() {
     const coverage = await checkSeeds(mainSeeds(Deployment), selection, 'seeds');
     checkCoverage('seeds', coverage, Deployment.scenarioCoverage);
   }
-  if (selection.with?.includes('damage')) return;
+  if (selection.with?.includes('damage') || selection.with?.includes('budgets')) return;
+  if (isDefaultRun && Deployment.budgetSeeds) {
+    const coverage = await checkSeeds(seeds(Deployment.budgetSeeds), { with: ['budgets'] }, 'budget seeds');
+    checkCoverage('budget seeds', coverage, Deployment.budgetCoverage);
+  }
   if (!isQuick && !selection.with && !selection.without && Deployment.optInFeatures.includes('damage'))
     checkCoverage('damage seeds', await checkSeeds(seeds(DAMAGE_SEEDS), { with: ['damage'] }, 'damage seeds'), [
       'damaged blocks',

@@ -98,6 +98,7 @@ async function play(world) {
   const { has, random } = world;
   if (has.damage) return new Damage(world).play();
   if (has.onlyRollbacks) return checkRollbacks(world);
+  if (has.budgets) return world.deployment.playBudgets();
   const hotRows = has.hotRows && new HotRows(world);
   const creator = await begin(world);
   if (hotRows) {

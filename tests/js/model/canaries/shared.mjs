@@ -13,7 +13,36 @@ const rollback = (file, find, replace, ...features) => ({
   failsWith: 'rollback:',
 });
 
+const budget = (file, find, replace, failsWith, ...features) => ({
+  file: `database/shared-log/${file}.js`,
+  find,
+  replace,
+  with: ['budgets', ...features],
+  failsWith,
+});
+
 export default {
+  'a step has a fixed size': budget(
+    'engines',
+    'loaded.isOverlong = isOverlong;',
+    '$& if (CANARY) engine.limitCheckpoints(2 ** 30, 2 ** 30);',
+    'killed:',
+    'onlyCleanup',
+  ),
+  'an opening releases its claim of the cleanup': budget(
+    'compaction',
+    'this.#claimedUntil === undefined',
+    'CANARY || $&',
+    'not erased:',
+    'onlyCleanup',
+  ),
+  'large writes wait for merges': budget(
+    'merge-pace',
+    'get throttles() {',
+    '$& if (CANARY) return false;',
+    'unbounded:',
+    'onlyBulkWrites',
+  ),
   'a slot requires its predecessor': rollback(
     'shared-log/log',
     '{ after, keys, server }',

@@ -3,10 +3,15 @@
 import { scaled } from '../../../support/scale.mjs';
 import { ID_TABLE } from '../../../support/storage.mjs';
 import { Lambda, Process } from '../../shared/hosts/compute.mjs';
+import { BUDGET_COVERAGE, Budgets } from '../budgets/workload.mjs';
 import { capabilitiesOf } from '../config.mjs';
+import { host } from '../host.mjs';
 import { raceHandlers, raceUpgrades } from '../leases.mjs';
 import { switches } from '../patches.mjs';
 import { SharedDeployment } from '../shared-deployment.mjs';
+
+// patches.mjs does not change another build.
+if (process.env.MODEL_BUILD) host.installImmediates();
 
 /** The limit of the log, which patches.mjs divides. */
 const LOG_SLOTS = 128;
@@ -20,7 +25,19 @@ export default class Shared extends SharedDeployment {
     untested: ['regions', 'cluster', 'upgrades', 'clockChanges', 'namedSubscriptions'],
   });
   static features = { ...SharedDeployment.features, singleOwner: 0.3, lambda: 0.25, observers: 0.4, leases: 0.25 };
-  static optInFeatures = ['failedCleanups', 'slowSnapshots', 'onlyRollbacks', 'sameServer'];
+  static optInFeatures = [
+    'failedCleanups',
+    'slowSnapshots',
+    'onlyRollbacks',
+    'sameServer',
+    'budgets',
+    'onlyCleanup',
+    'onlyBulkWrites',
+  ];
+  static budgetSeeds = scaled([2, 9], 16);
+  static budgetCoverage = BUDGET_COVERAGE;
+
+  #budgets;
 
   constructor(world) {
     const { has } = world;
@@ -33,6 +50,15 @@ export default class Shared extends SharedDeployment {
 
   newHost() {
     return this.world.has.lambda ? new Lambda() : new Process();
+  }
+
+  playBudgets() {
+    this.#budgets = new Budgets(this.world);
+    return this.#budgets.play();
+  }
+
+  stop() {
+    return this.#budgets && host.until(this.#budgets.stop());
   }
 
   async finish(instance) {

@@ -1,0 +1,265 @@
+// The workload `budgets`: isolates with a budget of bytes keep a shared store in order. See "Budgets" in docs/internals/testing.md.
+
+import { EdgeIsolate, KILLED } from '../../shared/hosts/edge-function.mjs';
+import { bytesOf } from '../deployment.mjs';
+import { host } from '../host.mjs';
+import { switches } from '../patches.mjs';
+import { ITEM_BYTES, Items, TableName } from './items.mjs';
+
+const MB = 2 ** 20;
+const HOUR_MS = 3_600_000;
+/** A step reads 4 MB and writes 4 MB. The rest is for read-ahead, the log and the reserve. */
+const BUDGET_BYTES = 12 * MB;
+/** Of the table and its indexes. Rewriting them takes more than two budgets. */
+const DATA_BYTES = 14 * MB;
+const REQUESTS = 80;
+const TTL_SECONDS = 5;
+/** The log includes the slots of the previous checkpoint, and their copies. Segments are a multiple of the data. */
+const BOUNDS = { 'MB of log': 10, 'MB of reserve': 20, 'runs per tree': 20, 'copies of the data': 3 };
+const BULK_BOUNDS = { 'runs per tree': 20, 'copies of the data': 5.5 };
+
+export const BUDGET_COVERAGE = ['retired isolates', 'killed requests', 'backfills', 'daily cleanups', 'overdue cleanups'];
+
+const numberAttribute = (AttributeName) => ({ AttributeName, AttributeType: 'N' });
+const keyOf = (AttributeName) => [{ AttributeName, KeyType: 'HASH' }];
+const nameOf = (attribute) => `by-${attribute}`;
+const indexOn = (attribute) => ({
+  IndexName: nameOf(attribute),
+  KeySchema: keyOf(attribute),
+  Projection: { ProjectionType: 'ALL' },
+});
+
+export class Budgets {
+  #items;
+  /** The attributes that have an index. */
+  #indexed;
+  #isolates = [];
+  /** The isolate that serves each of the concurrent places. */
+  #pool = [];
+  /** How many more requests may be killed at a random byte. */
+  #killsLeft = 0;
+  #peaks = {};
+
+  constructor(world) {
+    const { config, has, random, seed } = world;
+    this.world = world;
+    has.transientErrors = has.quotas = false;
+    switches.journalDivisor = 1;
+    this.#indexed = ['a', 'b'].slice(0, random.pick([0, 1, 2, 2]));
+    this.config = Object.assign(config, {
+      service: config.service === 'chained' ? 'chained' : 'custom',
+      supportsGetRange: true,
+      maxValueBytes: undefined,
+      latencyMs: random.pick([1, 10]),
+      instances: random.pick([1, 2, 3]),
+      indexes: this.#indexed.length,
+      killsAnywhere: seed % 2 === 1,
+      isOverdue: seed % 4 >= 2,
+      isBulk: has.onlyBulkWrites || seed % 9 === 8,
+      hasBackfill: seed % 3 === 0,
+    });
+    this.#items = new Items(world, Math.floor(DATA_BYTES / ITEM_BYTES / (this.#trees + Number(config.hasBackfill))));
+  }
+
+  get #trees() {
+    return 1 + this.#indexed.length;
+  }
+
+  async play() {
+    const { world, config } = this;
+    await this.#load();
+    if (config.isBulk) return this.#start().invoke((db) => this.#writeInBulk(db));
+    if (world.has.onlyCleanup) return this.#checkErasure();
+    if (config.killsAnywhere) this.#killsLeft = Number.POSITIVE_INFINITY;
+    await this.#serveClients(REQUESTS / 2);
+    if (config.hasBackfill) await this.#addIndex();
+    await this.#serveClients(REQUESTS / 2);
+    await this.#awaitBackgroundWork();
+    await this.#checkErasure();
+    world.log(`peaks: ${JSON.stringify(this.#peaks)}`);
+  }
+
+  /** Ends all isolates. */
+  async stop() {
+    await Promise.all(this.#isolates.splice(0).map((isolate) => isolate.end()));
+    await this.world.deployment.store.settle();
+  }
+
+  #start(limits) {
+    const { world } = this;
+    const name = world.label().replace('w', 'isolate ');
+    const { open, ...connected } = world.deployment.connect(name);
+    const isolate = new EdgeIsolate({ ...connected, open: () => open({ name: 'db', seed: world.seed }) }, limits);
+    this.#isolates.push(isolate);
+    return Object.assign(isolate, { name });
+  }
+
+  #isolateAt(place) {
+    const { world } = this;
+    const previous = this.#pool[place];
+    if (previous?.acceptsRequests) return previous;
+    if (previous?.spentBytes >= BUDGET_BYTES) world.count('retired isolates');
+    const share = this.#killsLeft > 0 && world.chance(0.5) ? world.random.next() : 2;
+    this.#pool[place] = this.#start({ retiredAt: BUDGET_BYTES, killedAt: share * BUDGET_BYTES });
+    return this.#pool[place];
+  }
+
+  /** Retries a request that a random kill has ended. */
+  async #request(what, handler) {
+    const { world } = this;
+    const isolate = this.#isolateAt(world.random.below(this.config.instances));
+    const before = isolate.spentBytes;
+    world.log(`${isolate.name}, after ${before} bytes: ${what}`);
+    const timer = host.schedule(() => world.report(`${what} has had no response for ten minutes`), 600_000);
+    const result = await isolate.invoke((db) => this.#handle(db, handler)).finally(() => clearTimeout(timer));
+    this.#note('MB during a request', (isolate.spentBytes - before) / MB);
+    if (result !== KILLED) return result;
+    world.check(isolate.killedAt < BUDGET_BYTES, `killed: ${what}, which began after ${before} bytes of ${isolate.name}`);
+    world.count('killed requests');
+    this.#killsLeft -= 1;
+    return this.#request(what, handler);
+  }
+
+  async #handle(db, handler) {
+    const result = await handler(db);
+    const { store } = this.world.deployment;
+    const stored = (kind) => bytesOf(store.keys(`db/${kind}/`).map((key) => store.values.get(key)));
+    this.#note('runs per tree', (await db.storageStats()).runs / this.#trees);
+    this.#note('copies of the data', stored('segment') / DATA_BYTES);
+    this.#note('MB of log', stored('slot') / MB);
+    this.#note('MB of reserve', stored('reserve') / MB);
+    return result;
+  }
+
+  #note(measure, exact) {
+    const value = Number(exact.toFixed(1));
+    this.#peaks[measure] = Math.max(this.#peaks[measure] ?? 0, value);
+    if (value > (this.config.isBulk ? BULK_BOUNDS : BOUNDS)[measure])
+      this.world.fail(`unbounded: the store has ${value} ${measure}`);
+  }
+
+  /** A script without a budget creates the table. */
+  async #load() {
+    const [items, indexed] = [this.#items, this.#indexed];
+    this.world.log('load');
+    await this.#start().invoke(async (db) => {
+      await db.createTable({
+        TableName,
+        BillingMode: 'PAY_PER_REQUEST',
+        AttributeDefinitions: ['id', ...indexed].map(numberAttribute),
+        KeySchema: keyOf('id'),
+        ...(indexed.length > 0 && { GlobalSecondaryIndexes: indexed.map(indexOn) }),
+      });
+      await db.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } });
+      await Promise.all(items.ids.map((id) => items.put(db, id)));
+      await db.compact();
+      await db.close();
+    });
+  }
+
+  /** Each commit is so large that its checkpoint merges nothing. */
+  async #writeInBulk(db) {
+    const [{ world }, items] = [this, this.#items];
+    const length = Math.ceil((5 * MB) / ITEM_BYTES / this.#trees);
+    const put = () => items.put(db, world.random.pick(items.ids));
+    for (let commit = 0; commit < 18; commit += 1) {
+      world.log('write in bulk');
+      await this.#handle(db, () => Promise.all(Array.from({ length }, put)));
+    }
+    await items.audit(db, this.#indexed.map(nameOf));
+  }
+
+  async #serveClients(requests) {
+    const { random } = this.world;
+    let left = requests;
+    const client = async () => {
+      while (left-- > 0) {
+        await this.#sendRandom(random.pick(['put', 'put', 'put', 'put', 'put', 'expire', 'delete', 'get']));
+        await host.sleep(random.next() * random.pick([0, 100, 1_000]));
+      }
+    };
+    await Promise.all(Array.from({ length: this.config.instances + random.below(2) }, client));
+  }
+
+  #sendRandom(kind, length = this.world.random.pick([1, 4, 8])) {
+    const items = this.#items;
+    const ids = Array.from({ length }, () => this.world.random.pick(items.ids));
+    const send = (db, id) => (kind === 'expire' ? items.put(db, id, TTL_SECONDS) : items[kind](db, id));
+    return this.#request(`${kind} ${ids}`, (db) => Promise.all(ids.map((id) => send(db, id))));
+  }
+
+  async #addIndex() {
+    this.#indexed.push('c');
+    await this.#request('add an index', async (db) => {
+      const { Table } = await db.describeTable({ TableName });
+      // A killed attempt may have been committed.
+      if (Table.GlobalSecondaryIndexes?.length === this.#indexed.length) return;
+      await db.updateTable({
+        TableName,
+        AttributeDefinitions: [numberAttribute('c')],
+        GlobalSecondaryIndexUpdates: [{ Create: indexOn('c') }],
+      });
+    });
+    this.world.count('backfills');
+  }
+
+  /** Keeps isolates running until the backfill has ended, and TTL has had several sweeps. */
+  async #awaitBackgroundWork() {
+    for (let polls = 0, sweeps = 0; sweeps < 5; polls += 1) {
+      this.world.check(polls < 40, 'the backfill does not end');
+      const { Table } = await this.#request('describe the table', (db) => db.describeTable({ TableName }));
+      if ((Table.GlobalSecondaryIndexes ?? []).every(({ IndexStatus }) => IndexStatus === 'ACTIVE')) {
+        sweeps += 1;
+        this.#killsLeft = 0;
+      }
+      await host.sleep(6_000);
+    }
+  }
+
+  /** Each isolate serves one get, and is dropped with its response. */
+  async #visit(count, intervalMs) {
+    for (let visit = 0; visit < count; visit += 1) {
+      host.moveClock(intervalMs);
+      await this.#sendRandom('get', 1);
+      await this.stop();
+    }
+  }
+
+  async #checkErasure() {
+    const [{ world, config }, items] = [this, this.#items];
+    await this.#deleteShare();
+    await this.stop();
+    const before = items.storedLabels();
+    if (config.isOverdue) {
+      await this.#visit(1, 24 * HOUR_MS);
+      await this.#visit(16, 1_000);
+    } else {
+      // Each may delay the cleanup by an hour.
+      this.#killsLeft = config.killsAnywhere ? 2 : 0;
+      await this.#visit(3, 5 * HOUR_MS);
+      await this.#visit(17, HOUR_MS / 2);
+    }
+    world.count(config.isOverdue ? 'overdue cleanups' : 'daily cleanups');
+    // The audit's instance has no budget, and would complete the cleanup.
+    const after = items.storedLabels();
+    world.log('audit');
+    const live = await this.#start().invoke((db) => items.audit(db, this.#indexed.map(nameOf)));
+    world.check(
+      live.every(({ expires }) => expires === undefined),
+      'TTL has left expired items',
+    );
+    for (const { label } of live) for (const stored of [before, after]) stored.delete(label);
+    world.check(before.size > 0, 'the store had nothing to erase');
+    world.check(after.size === 0, `not erased: ${after.size} of ${before.size} obsolete versions`);
+  }
+
+  /** Less than 3 % of a large tree may stay for 30 days, so a tenth is deleted. */
+  async #deleteShare() {
+    const items = this.#items;
+    const left = items.ids.filter((id) => id % 10 === 0);
+    while (left.length > 0) {
+      const ids = left.splice(0, 8);
+      await this.#request(`delete ${ids}`, (db) => Promise.all(ids.map((id) => items.delete(db, id))));
+    }
+  }
+}
