@@ -1,11 +1,14 @@
 // Commits the changes of an instance's current engine. It has what outlives an engine: requests for checkpoints, and the running one.
 import { deferred } from '../../base/deferred.js';
 import { isTrap } from '../../base/errors.js';
+import { elapsedMs } from '../../base/host-timers.js';
 import { mergeFailure } from '../engine/storage-jobs.js';
 import { Driver } from '../owner/driver.js';
 import type { LoadedEngine, SharedStore } from './engines.js';
-import { loadOf, MergePace } from './merge-pace.js';
+import { loadOf, MergePace, YOUNG_STEPS } from './merge-pace.js';
 import { CONFLICT, type FailedCall, SlotLog } from './slot-log.js';
+
+const BACKFILL_PAUSE_MS = 250;
 
 /** A job that waits for a commit. It is requested again on each new engine, until that commit succeeds. */
 export interface Step {
@@ -42,6 +45,8 @@ export class Committer {
   /** Whether a backfill has produced data to store. */
   isBackfillDue = false;
   readonly pace = new MergePace();
+  /** The checkpoints that have stored such data, and when the last one ended. */
+  readonly #backfills = { count: 0, endedAt: Number.NEGATIVE_INFINITY };
   #requests: Request[] = [];
   /** The request that the commit in flight serves. */
   #served: Request | undefined;
@@ -64,6 +69,12 @@ export class Committer {
   get isCheckpointDue(): boolean {
     if (this.running !== undefined) return false;
     return this.#requests.length > 0 || this.throttles || (this.isBackfillDue && this.store.log.generation > 0);
+  }
+
+  /** Whether a backfill's next checkpoint has to wait. Under a CPU limit, a request that has waited for one step must not meet another. */
+  get pausesBackfill(): boolean {
+    const { count, endedAt } = this.#backfills;
+    return count < YOUNG_STEPS && (this.running !== undefined || elapsedMs() - endedAt < BACKFILL_PAUSE_MS);
   }
 
   /** Whether writes wait for merges. A full store has its own order of steps and deletions. */
@@ -182,6 +193,7 @@ export class Committer {
     const log = new SlotLog(this.store, loaded, (hasCommitted) => {
       const [request, ended] = [hasCommitted ? undefined : this.#served, deferred()];
       this.#requests = this.#requests.filter((other) => other !== request);
+      const storesBackfill = this.isBackfillDue;
       this.isBackfillDue &&= hasCommitted;
       this.running = ended.promise;
       log.isThorough = request?.job === 'compact';
@@ -193,6 +205,7 @@ export class Committer {
         const outcome = hasCommitted && isUnfinished(result) ? 'done' : result;
         const isAbandoned = !this.#drivers.has(driver);
         end = this.running = undefined;
+        if (storesBackfill) Object.assign(this.#backfills, { count: this.#backfills.count + 1, endedAt: elapsedMs() });
         ended.resolve();
         // The engine has counted the checkpoint, and no longer the log before it.
         if (!log.hasRoot) loaded.isValid = false;

@@ -21,7 +21,7 @@ export function loadOf(engine: StoredEngine): MaintenanceLoad {
 /** A writer pays off the whole lag for so many bytes of log. The price rises with the lag, so that levels off at any write amplification. */
 const PAYOFF_BYTES = { young: 16 * 2 ** 20, old: 4 * 2 ** 20 };
 /** An instance that has outlived so many full steps has no tight CPU limit. */
-const YOUNG_STEPS = 8;
+export const YOUNG_STEPS = 8;
 /** A compaction ends only when no merge is due, so writers must not outpace it. */
 const COMPACTION_LAG = 16;
 /** The steps that one Worker request takes for waiting writes. Each needs about 30 of its 1,000 subrequests. */

@@ -222,6 +222,12 @@ export class Rounds {
     return !this.#isStopped && !this.#loaded.engine.isSaved();
   }
 
+  /** Only the timer of a running backfill asks for its checkpoint again. */
+  get #isBackfillPaused(): boolean {
+    const hasTimer = this.settings.clock === 'real' && !this.store.host.isRequestScoped;
+    return hasTimer && this.committer.pausesBackfill && this.#loaded.engine.isBackfilling();
+  }
+
   /** Continues with another engine. */
   use(loaded: LoadedEngine, doubt?: Doubt): void {
     const previous = this.#loaded as LoadedEngine | undefined;
@@ -252,7 +258,7 @@ export class Rounds {
     return {
       touch: (needsCheckpoint) => {
         if (loaded !== this.#loaded) return;
-        this.committer.isBackfillDue ||= needsCheckpoint;
+        this.committer.isBackfillDue ||= needsCheckpoint && !this.#isBackfillPaused;
         if (needsCheckpoint || this.#hasChanges) this.wake();
       },
       wake: () => {
