@@ -274,7 +274,8 @@ export class Snowglobe {
    *
    * - a `ModuleLoadError`;
    * - a conflict with the options of another tab or process;
-   * - a `StorageError` with the reason `busy`, `failed`, `full` or `taken`, or outside browsers `denied`.
+   * - a `StorageError` with the reason `busy`, `failed`, `full` or `taken`, or outside browsers `denied`, also as the `cause`
+   *   of a request that has failed in the template or the upgrade.
    *
    * If a shared store is rolled back, the calls in flight fail, and the handle emits a `storage` event. It then continues from the
    * restored state, and applies the template and the upgrade again. See docs/preview/shared-stores.md#rollbacks.

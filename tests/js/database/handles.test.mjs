@@ -15,6 +15,7 @@ import * as core from 'snowglobe/core';
 import { deferred } from '../../../target/js/base/deferred.js';
 import { operationNames } from '../../../target/js/database/client/operations.js';
 import { attribute, key } from '../../support/definitions.mjs';
+import { Store } from '../shared/store.mjs';
 
 const { Snowglobe, MemoryStorage } = full;
 const TableName = 'Note';
@@ -328,4 +329,16 @@ test('server rendering opens nothing, and lets the process exit', () => {
     }`;
   const options = { cwd: import.meta.dirname, encoding: 'utf8' };
   assert.equal(execFileSync(process.execPath, ['--input-type=module', '-e', program], options), 'true\ntrue\n');
+});
+
+test('a handle opens again after the storage has failed a request of its template', async (t) => {
+  t.mock.method(console, 'error', () => {});
+  const storage = new Store().adapter();
+  storage.before = (method, key) =>
+    method === 'create' && key.includes('/slot/') && Promise.reject(new full.StorageError('denied', 'read-only'));
+  const db = Snowglobe.lazy({ storage, template });
+  t.after(() => db.close());
+  await assert.rejects(db.ready(), /cannot be created/);
+  storage.before = undefined;
+  assert.deepEqual(await ids(db), []);
 });
