@@ -19,6 +19,7 @@ export const OLD_HAS = {
   postgres: isReleasedSince('4614e24c'),
   batches: isReleasedSince('4614e24c'),
   ties: isReleasedSince('4614e24c'),
+  cleanupProgress: isReleasedSince('85a3c035'),
   // A defect: without a lock, such a cleanup fences the owner.
   cleanupsByReaders: releasedCommit === '16f3d10e',
 };
