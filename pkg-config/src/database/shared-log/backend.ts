@@ -59,6 +59,10 @@ const isAdvance = (task: Task): boolean =>
 
 const isStatusCheck = (task: Task): boolean => task.kind === 'control' && task.name === 'database.status';
 
+/** The argument that marks a task which overtakes the queue. */
+const URGENT = Symbol();
+const isUrgent = (task: Task): boolean => task.kind === 'control' && task.args[0] === URGENT;
+
 /** Makes a task follow the earlier writes that are waiting for blocks. */
 const inOrder =
   <Result>(run: () => Promise<Result>) =>
@@ -132,6 +136,7 @@ export class SharedBackend extends SwitchingBackend {
         return backend.#lastStarted;
       },
       get hasQueued() {
+        for (const task of backend.#queue) if (isUrgent(task)) return true;
         if (backend.#queue.size === 0 || !backend.#backlog.mayStart) return false;
         const first = () => [...backend.#queue].reduce((a, b) => (a.number < b.number ? a : b));
         return !backend.#rounds.committer.throttles || backend.#mayStart(first());
@@ -233,7 +238,7 @@ export class SharedBackend extends SwitchingBackend {
   #mayStart(task: Task): boolean {
     const isThrottled =
       this.#rounds.committer.throttles && task.kind === 'request' && accessOf(task.request.operation ?? '') !== 'read';
-    return this.#backlog.mayStart && !isThrottled;
+    return (this.#backlog.mayStart && !isThrottled) || isUrgent(task);
   }
 
   #enqueue(task: Task): void {
@@ -246,7 +251,7 @@ export class SharedBackend extends SwitchingBackend {
     const queue = [...this.#queue].sort((a, b) => a.number - b.number);
     const count = queue.filter(({ number }) => number <= through).length || queue.length;
     const now = elapsedMs();
-    for (const task of queue.slice(0, count)) {
+    for (const task of [...queue.filter(isUrgent), ...queue.slice(0, count)]) {
       if (!this.#mayStart(task)) break;
       if (!this.#queue.delete(task)) continue;
       if (now - (this.#aliveAt.get(task) ?? now) < ORPHAN_MS) this.#start(task);
@@ -468,10 +473,14 @@ export class SharedBackend extends SwitchingBackend {
   }
 
   /** Runs a task, also after the database has stopped accepting them. */
-  #task<Result>(run: (session: Session) => Result | Promise<Result>, skipsBarrier = false): Promise<Result> {
+  #task<Result>(
+    run: (session: Session) => Result | Promise<Result>,
+    skipsBarrier = false,
+    args: unknown[] = [],
+  ): Promise<Result> {
     const pending = new Pending<unknown>();
     const number = ++this.lastNumber;
-    const task: Task = { kind: 'control', number, name: 'database.flush', args: [], run, onProgress: undefined, pending };
+    const task: Task = { kind: 'control', number, name: 'database.flush', args, run, onProgress: undefined, pending };
     if (skipsBarrier) this.#admit(task);
     else this.dispatch(task);
     return pending.promise() as Promise<Result>;
@@ -489,8 +498,9 @@ export class SharedBackend extends SwitchingBackend {
   }
 
   /** Commits a change of the newest state. `change` runs again if another instance comes first. */
-  commit<Result>(change: (engine: Engine) => Result): Promise<Result> {
-    return this.#task(this.#confirmed((session) => session.change(change)));
+  commit<Result>(change: (engine: Engine) => Result, { skipsQueue = false } = {}): Promise<Result> {
+    const run = this.#confirmed((session) => session.change(change));
+    return this.#task(run, skipsQueue, skipsQueue ? [URGENT] : []);
   }
 
   /** Runs the requests of `open()` itself, for which the log that it has read is current enough. */

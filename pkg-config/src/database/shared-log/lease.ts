@@ -95,7 +95,7 @@ export class Lease implements Mutex {
   }
 
   async #commitClaim(): Promise<void> {
-    this.#renewedAt = await this.backend.commit((engine) => {
+    const claim = (engine: Engine): Moment | undefined => {
       if (!this.isOwnIn(engine)) {
         this.#tenures += 1;
         if (!this.#isFree(this.#read(engine))) return undefined;
@@ -103,7 +103,9 @@ export class Lease implements Mutex {
       const now = currentMoment();
       this.#write(engine, `${this.#holder}-${++this.#renewals}-${now.date + LEASE_MS}`);
       return now;
-    });
+    };
+    // Queued writes can wait for merges for longer than a lease lasts.
+    this.#renewedAt = await this.backend.commit(claim, { skipsQueue: this.isClaimed });
   }
 
   /** The expiry time serves instances that cannot wait for a whole lease. The observation covers a holder whose clock was ahead. */

@@ -359,7 +359,8 @@ export class Rounds {
     if (this.#next !== undefined || (mayStartTasks && this.tasks.hasQueued)) return true;
     const awaitsUpkeep = this.#loaded.isFull && this.upkeep.running !== undefined;
     if (this.#isHolding && !this.#isInherited && !awaitsUpkeep && !this.committer.throttles) return true;
-    if (this.isDeleted || (this.#isBackingOff && this.#retry.delayMs > 0)) return false;
+    // Throttled writes wait for a checkpoint. Each failure ends the throttling, so this cannot loop.
+    if (this.isDeleted || (this.#isBackingOff && this.#retry.delayMs > 0 && !this.committer.throttles)) return false;
     return !this.#isCurrent || this.#hasChanges || this.committer.isCheckpointDue || (this.#sweeps.isOwed && this.isHealthy);
   }
 
