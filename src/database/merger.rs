@@ -97,6 +97,8 @@ pub(super) struct Merger {
     pub input_limit: Option<u64>,
     /// Set in a shared store, where the limit includes the flush, and nothing raises it. See [`super::shared`].
     pub is_limit_fixed: bool,
+    /// The trees to which the last flush has added a run.
+    flushed_trees: u64,
     /// The input that merges may still read before the next flush.
     input_left: u64,
     /// Whether a tree has worked off its debt while a merge was due.
@@ -145,6 +147,7 @@ impl Merger {
         let (plain_bytes, mut overdue) = (inventory.listed_plain_bytes(), 0);
         // The share of the flush lets merges keep up with writes, even if they drop half of their input.
         let flushed: u64 = trees.iter().map(|tree| tree.bytes).sum();
+        self.flushed_trees = trees.iter().filter(|tree| tree.bytes > 0).count() as u64;
         let share = if goal.is_forced() { 0 } else { 2 * DEBT_PER_BYTE };
         self.input_left = match self.input_limit {
             None => u64::MAX,
@@ -494,10 +497,9 @@ impl Merger {
         };
         // Otherwise a step that fails in every checkpoint could keep a compaction from ending.
         if has_succeeded {
-            // A cut counts no input.
-            let least = self
-                .least_input()
-                .max(u64::from(self.is_limit_fixed) * merge.output_bytes().0);
+            // Every third run needs a merge, so a flush to many trees allows more of them. A cut counts no input.
+            let share = self.least_input() * SHARED_MERGES_MAX / (SHARED_MERGES_MAX + self.flushed_trees / 2);
+            let least = share.max(u64::from(self.is_limit_fixed) * merge.output_bytes().0);
             self.input_left = self.input_left.saturating_sub(merge.input_bytes().max(least));
         }
         let least = self.segment_bytes.div_ceil(CLASS_SHARE);

@@ -40,7 +40,9 @@ impl Maintenance {
             return;
         };
         self.merge_lag = paging::merge_lag(region.cluster(), self.merger.least_input()) / step;
-        self.debt.further_steps = journal.inventory.listed_plain_bytes() / step;
+        let trees = region.cluster().layout().iter().count() as u64;
+        let input = journal.inventory.listed_plain_bytes() + trees * self.merger.least_input();
+        self.debt.further_steps = input / step;
     }
 
     /// Whether the last batch, of `added` bytes, starts an early checkpoint for the sake of merges.

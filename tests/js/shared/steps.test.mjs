@@ -144,6 +144,34 @@ test('a database that is opened once an hour erases within a day', async (t) => 
   assert.equal(store.has(text), false);
 });
 
+test('with 120 small trees, merges keep up, and hourly openings erase within a day', async (t) => {
+  const names = range(60).map((at) => `Table${at}`);
+  const store = new MeteredStore(
+    t,
+    names.map((name) => defineTable(name, { key: ['id'], indexes: { ByA: ['a'] } })),
+  );
+  const textOf = (round, name) => incompressibleString(2_000, `${round} ${name}`);
+  const writeAll = (doc, id, round) =>
+    Promise.all(names.map((name) => doc.put({ TableName: name, Item: { id, a: id, text: textOf(round, name) } })));
+  const runs = await store.visit(async ({ db, doc }) => {
+    for (const round of range(40)) await writeAll(doc, `${round}`, round);
+    const stats = await db.storageStats();
+    await db.compact();
+    await writeAll(doc, '0', 'last');
+    return stats.runs;
+  });
+  assert.ok(runs <= 7 * 120, `${runs} runs`);
+  store.template = undefined;
+  for (const _ of range(24)) {
+    store.now += HOUR_MS;
+    await store.visit();
+  }
+  assert.deepEqual(
+    names.filter((name) => store.has(textOf(0, name).slice(100, 130))),
+    [],
+  );
+});
+
 test('an interrupted step keeps other openings from repeating it for an hour', async (t) => {
   const [store] = await withDeletion(t);
   store.now += 20 * HOUR_MS;
