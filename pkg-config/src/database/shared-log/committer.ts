@@ -42,9 +42,9 @@ interface Request extends Step {
 export class Committer {
   /** Resolves when this instance's checkpoint ends. */
   running: Promise<void> | undefined;
+  readonly pace = new MergePace();
   /** Whether a backfill has produced data to store. */
   isBackfillDue = false;
-  readonly pace = new MergePace();
   /** The checkpoints that have stored such data, and when the last one ended. */
   readonly #backfills = { count: 0, endedAt: Number.NEGATIVE_INFINITY };
   #requests: Request[] = [];
