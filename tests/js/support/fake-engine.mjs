@@ -26,6 +26,8 @@ export function fakeModule() {
     log = [];
     freed = false;
 
+    wantedVersion = () => 0;
+    allowSweeps() {}
     measureLatency() {}
     settleReceipt() {}
     holdReceipt() {}
