@@ -20,8 +20,9 @@ async function withProbes({ path }) {
   // A takeover would otherwise take a second.
   const lines = (await readFile(path, 'utf8')).replace(/(?<=MISSED_POLLS_MAX = )\d+/, '8').split('\n');
   for (const [at, line] of lines.entries()) if (CRITICAL.test(line)) critical.add(`${basename(path)}:${at + 2}`);
+  const codeFrom = (at) => (/^ *\/\//.test(lines[at]) ? codeFrom(at + 1) : lines[at]);
   const probed = lines.map((line, at) =>
-    /^ {8,}(?!else|while|case|default)[\w[/]/.test(line) && lines[at - 1].endsWith(';')
+    /^ {8,}(?!else|while|case|default)[\w[/]/.test(codeFrom(at)) && lines[at - 1].endsWith(';')
       ? `reach('${basename(path)}:${at + 1}');${line}`
       : line,
   );
