@@ -218,7 +218,9 @@ describe('SnowglobeObject', CONCURRENT, () => {
         await isolate.stop();
         isolate = await ownIsolate(t, { folder: isolate.folder, config: { template } });
         await assertUpgraded(isolate.object(), ITEMS);
-        assert.deepEqual(await isolate.object().messages(), []);
+        const messages = await isolate.object().messages();
+        assert.equal(messages.length, template === upgraded ? 0 : 1);
+        for (const message of messages) assert.match(message, /Orders, time to live: ttl; .* TTL is still on/);
       }
     });
 
