@@ -1,4 +1,4 @@
-// What a database may do by itself, given its stored schema version and the application's. Every host asks here, and only schedules the
+// What a database may do by itself, given its stored schema version and the application's. Every host uses this, and only schedules the
 // work. See docs/internals/upgrades.md.
 
 export interface SchemaState {

@@ -3,7 +3,7 @@ import { backoffMs } from '../../../base/backoff.js';
 import { storageCause } from '../../../base/storage-error.js';
 import { RETRY_MS_MAX } from '../alarm.js';
 
-/** What starts an attempt. Background work is a stream delivery or a due expiry. */
+/** What starts an attempt. Background work is a stream delivery or a TTL sweep that is due. */
 export type Initiator = 'request' | 'background';
 
 /** Each attempt's stream records would start the next one, so an idle tenant must not retry as often as requests do. */
