@@ -282,7 +282,8 @@ fn write_escape(byte: u8, json: &mut Vec<u8>) {
         b'\r' => b'r',
         b'\t' => b't',
         _ => {
-            json.extend_from_slice(format!("\\u{byte:04x}").as_bytes());
+            let digit = |value: u8| value + if value < 10 { b'0' } else { b'a' - 10 };
+            json.extend_from_slice(&[b'\\', b'u', b'0', b'0', digit(byte >> 4), digit(byte & 15)]);
             return;
         }
     };

@@ -78,6 +78,25 @@ for (const [name, lose] of Object.entries(LOSSES)) {
   }
 }
 
+test('an owner with followers commits within a call too, and applies it once if it loses its lock there', async (t) => {
+  const parent = fs.mkdtempSync(join(tmpdir(), 'snowglobe-lone-'));
+  const directory = join(parent, 'data');
+  const db = Snowglobe.lazy({ storage: { directory, followers: true }, template: ID_TABLE, compression: false });
+  t.after(() => db.close().finally(() => fs.rmSync(parent, recursive)));
+  const doc = db.documentClient();
+  const update = { TableName, Key: { id: 1 }, UpdateExpression: 'ADD n :one SET mark = :mark', ReturnValues: 'ALL_NEW' };
+  const add = (mark) => doc.update({ ...update, ExpressionAttributeValues: { ':one': 1, ':mark': mark } });
+  let count = (await add('first')).Attributes.n;
+  for (let isStored = false; !isStored; count += 1) {
+    assert.ok(count < 500, 'no commit was synchronous');
+    const request = add(`mark ${count}.`);
+    isStored = fs.readFileSync(lastJournal(directory)).includes(`mark ${count}.`);
+    await request;
+  }
+  fs.rmSync(join(directory, 'LOCK'));
+  assert.deepEqual([(await add('lost')).Attributes.n, (await add('next')).Attributes.n], [count + 1, count + 2]);
+});
+
 test('a loop of writes yields to the event loop after 17 of them', async (t) => {
   const { put, warmUp } = await open(t);
   await warmUp();

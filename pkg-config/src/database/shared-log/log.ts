@@ -393,6 +393,8 @@ export class SharedLog {
       if (found.status === 'rejected') throw found.reason;
       const { rootSlot, slots } = found.value;
       if (rootSlot !== undefined && !this.#precedes(rootSlot.root!)) throw rollbackError(this.database);
+      // An update copies the log.
+      if (rootSlot === undefined && slots.length === 0) return;
       return this.#update(() => {
         if (rootSlot !== undefined) this.#restart(rootSlot, start!.slot);
         for (const slot of slots) this.#apply(slot);

@@ -89,9 +89,9 @@ class FencedPersistence implements SessionPersistence {
     return this.mayWriteUnasked ? this.local.persistence.hasFreeSpace(bytes) : undefined;
   }
 
-  whenStored(kind: ResponseKind): Promise<void> | undefined {
+  whenStored(kind: ResponseKind, order?: number, isOnlyRequest?: boolean): Promise<void> | undefined {
     const { persistence, ownership } = this.local;
-    const stored = persistence.whenStored(kind);
+    const stored = persistence.whenStored(kind, order, isOnlyRequest);
     // A write that waits for the storage passes the fence. Any other response comes from memory, which is stale after a failover.
     if (kind === 'write' && stored !== undefined) return stored;
     const check = ownership.whenConfirmed();
