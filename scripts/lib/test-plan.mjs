@@ -46,7 +46,7 @@ export const QUICK_NODE = {
   formats: { only: ['csv-changes', 'csv-types', 'other-formats'] },
   health: { only: ['status'] },
   jobs: { only: ['jobs'] },
-  kv: { only: ['items', 'methods', 'order'] },
+  kv: { only: ['items', 'methods', 'order', 'transaction'] },
   live: {},
   metrics: { only: ['metrics'] },
   options: {},

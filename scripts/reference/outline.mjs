@@ -5,7 +5,7 @@ export const MAIN_PAGE = 'api.md';
 
 /** A declaration is on the first page whose `sources` match its file. Those in `first` open the page. */
 export const PAGES = [
-  { file: 'api/kv.md', title: 'Key-value API', sources: /\/kv\b/, first: ['openKv', 'Kv'] },
+  { file: 'api/kv.md', title: 'Key-value API', sources: /\/kv\b/, first: ['openKv', 'Kv', 'TransactionalKv', 'KvTransaction'] },
   {
     file: 'api/changes.md',
     title: 'Streams, live queries and React API',
@@ -87,6 +87,7 @@ export const INSTANCES = {
   Snowglobe: 'db',
   DocumentClient: 'doc',
   Kv: 'kv',
+  TransactionalKv: 'kv',
   Streams: 'db.streams',
   Cluster: 'db.cluster',
   Faults: 'db.faults',

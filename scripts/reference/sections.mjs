@@ -69,6 +69,7 @@ function sectionOf(declaration, entries) {
   // The methods of small interfaces and of options are rows, like their fields.
   const hasHeadings =
     kind === Kind.Class ||
+    name in INSTANCES ||
     (entries.length > 0 &&
       !name.endsWith('Options') &&
       members.filter((member) => member.signatures && commentOf(member)).length > 3);

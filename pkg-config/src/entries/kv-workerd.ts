@@ -1,11 +1,11 @@
 // `snowglobe/kv` for Cloudflare Workers. Its bundle has no wasm module.
 import { DatabaseClosedError } from '../index.js';
 import { openOnHost } from '../integrations/kv/kv.js';
-import type { Kv, KvOptions } from '../integrations/kv/types.js';
+import type { KvOptions, TransactionalKv } from '../integrations/kv/types.js';
 import { connect } from './cloudflare-client.js';
 
 export { betterAuthStorage, KvConflictError, keyvStore, kvTable, unstorageDriver } from '../integrations/kv/kv.js';
 
-export function openKv(source?: unknown, options?: KvOptions): Kv {
+export function openKv(source?: unknown, options?: KvOptions): TransactionalKv {
   return openOnHost(source, options, { connect }, DatabaseClosedError);
 }

@@ -233,5 +233,7 @@ test('the client entry has the same exports, and no engine', async (t) => {
   const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false, tsconfigRaw: {} });
   const [{ text }] = outputFiles;
   assert.equal(/\.wasm|WebAssembly|import\(/.exec(text)?.[0], undefined);
-  printSize(t, 'kv/client, Brotli', brotliCompressSync(text).length);
+  const bytes = brotliCompressSync(text).length;
+  printSize(t, 'kv/client, Brotli', bytes);
+  assert.ok(bytes <= 9_000, `${bytes} bytes`);
 });

@@ -1,11 +1,12 @@
-// A seeded model of `snowglobe/kv`. Each round races up to five calls on one key: some serial order must explain their results and the
-// entry that they leave, and keep the order of each sequence of calls that one store received.
+// A seeded model of `snowglobe/kv`. Each round races calls on one key, or transactions and calls on up to three: some serial order must
+// explain their results and the entries that they leave, and keep the order of each sequence of calls that one store received.
 // The callers' clocks jump by hours, and keys expire half-way between, so real time decides nothing.
 // `KV_SEEDS=50` runs more seeds, from FIRST_SEED on.
 
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { generator } from '../support/random.mjs';
+import { applyTransaction, conflictsOf, randomTransaction } from './model-transactions.mjs';
 
 const FIRST_SEED = Number(process.env.FIRST_SEED ?? 1);
 const SEEDS = Number(process.env.KV_SEEDS ?? 1);
@@ -13,6 +14,8 @@ const HOUR_MS = 3_600_000;
 // UTF-8 and UTF-16 order the last two differently.
 const KEYS = ['a', 'a:b', '/a/b', 'https://a/b', 'g/', 'g/a', 'g/a/b', 'g/\uffff', 'g/😀'];
 const METHODS = ['get', 'set', 'set', 'set', 'delete', 'take', 'increment', 'increment', 'increment', 'update', 'update'];
+/** The result of a call whose caller was killed. It may have taken effect. */
+export const UNKNOWN = 'unknown outcome';
 const realNow = () => performance.timeOrigin + performance.now();
 /** Shared by all runs, so that no clock goes back. */
 let aheadMs = 0;
@@ -47,14 +50,27 @@ function apply(entry, { method, value, options: { ttlMs, ifVersion, by } = {}, r
   return [count + by, { value: count + by, expiry: entry ? entry.expiry : expiry, isNew: true }];
 }
 
+/** The entries after a call, by key. Undefined if the call would have had another result. */
+function after(entries, call) {
+  const isUnknown = call.result === UNKNOWN;
+  if (call.steps) return applyTransaction(entries, call.steps, isUnknown ? undefined : call.result, aheadMs);
+  const [result, next] = apply(entries[call.key], isUnknown ? { ...call, result: undefined } : call);
+  return isUnknown || isDeepStrictEqual(result, call.result) ? { ...entries, [call.key]: next } : undefined;
+}
+
+const keysOf = (call) => (call.steps ?? [call]).map(({ key }) => key);
+
+/** A transaction has no place among later calls, and neither has an update whose function returns a promise. */
+const mustFollow = (call, earlier) =>
+  earlier.sender === call.sender && !earlier.isAsync && !earlier.steps && keysOf(call).includes(earlier.key);
+
 /** The entries that can remain after the calls, in any order that gives their results. */
-function outcomes(entry, calls) {
-  if (calls.length === 0) return [entry];
+function outcomes(entries, calls) {
+  if (calls.length === 0) return [entries];
   return calls.flatMap((call, at) => {
-    // An update whose function returns a promise gives up its place.
-    if (calls.slice(0, at).some((earlier) => earlier.sender === call.sender && !earlier.isAsync)) return [];
-    const [result, next] = apply(entry, call);
-    return isDeepStrictEqual(result, call.result) ? outcomes(next, calls.toSpliced(at, 1)) : [];
+    if (calls.slice(0, at).some((earlier) => mustFollow(call, earlier))) return [];
+    const states = [after(entries, call), call.result === UNKNOWN && entries].filter(Boolean);
+    return states.flatMap((state) => outcomes(state, calls.toSpliced(at, 1)));
   });
 }
 
@@ -66,12 +82,39 @@ function matches(expected, found, versions) {
   return isOnTime && hasVersion && isDeepStrictEqual(expected.value, found.value);
 }
 
-/** Divides the calls into concurrent sequences, and adds their results. */
-async function race({ below }, send, planned) {
-  const sequences = Array.from({ length: 1 + below(3) }, () => []);
-  for (const call of planned) sequences[below(sequences.length)].push(call);
-  const run = async (sequence, sender) => (await send({ sequence })).map((result, at) => ({ ...sequence[at], sender, result }));
-  return (await Promise.all(sequences.filter(({ length }) => length > 0).map(run))).flat();
+/** Divides the calls into concurrent sequences, and adds their results. A call that a closed store has rejected had no effect. */
+async function race({ below }, send, planned, hasSequences) {
+  const sequences = hasSequences ? Array.from({ length: 1 + below(3) }, () => []) : planned.map((call) => [call]);
+  if (hasSequences) for (const call of planned) sequences[below(sequences.length)].push(call);
+  async function run(sequence, sender) {
+    const results = await send({ sequence });
+    return sequence.map((call, at) => ({ ...call, sender, result: results === UNKNOWN ? UNKNOWN : results[at] }));
+  }
+  const calls = await Promise.all(sequences.filter(({ length }) => length > 0).map(run));
+  return calls.flat().filter(({ result }) => result !== 'DatabaseClosedError');
+}
+
+function planCalls(random, key, history) {
+  const method = random.pick([undefined, random.pick(METHODS)]);
+  return Array.from({ length: 1 + random.below(5) }, () => randomCall(random, key, history.get(key), method));
+}
+
+function planTransactions(random, keys, history, entries) {
+  const several = (least, create) => Array.from({ length: least + random.below(3) }, create);
+  const planned = several(1, () => randomTransaction(random, keys, HOUR_MS));
+  const key = random.pick(keys);
+  // Only its version shows that such a key has changed.
+  const recreation = ['delete', 'set'].map((method) => ({ method, key, value: entries.get(key)?.value ?? 0 }));
+  const plain =
+    random.below(4) === 0
+      ? recreation
+      : several(0, () => random.pick(keys)).map((key) => randomCall(random, key, history.get(key)));
+  let at = planned.length;
+  for (const call of plain.toReversed()) {
+    at = random.below(at + 1);
+    planned.splice(at, 0, call);
+  }
+  return planned;
 }
 
 async function checkListings({ pick }, send, entries, label) {
@@ -89,8 +132,15 @@ async function checkListings({ pick }, send, entries, label) {
   assert.deepEqual(await send({ method: 'list', key, options: { after, reverse, limit } }), expected, label);
 }
 
-/** @param clients functions that each run `perform()` on a store of the same empty database */
-export async function runModel(clients, rounds) {
+/**
+ * Returns the names of the conflicts and faults that it has reached.
+ *
+ * @param clients functions that each run `perform()` on a store of the same empty database
+ * @param failOver ends the database's owner during the rounds that it gets, and resolves when all clients work again
+ * @param mayOvertake set if calls that wait for a transaction's lock keep no order
+ */
+export async function runModel(clients, rounds, { failOver, failovers = 0, mayOvertake = false } = {}) {
+  const reached = new Set();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const random = generator(seed);
     const send = (call) => random.pick(clients)({ ...call, aheadMs });
@@ -101,19 +151,29 @@ export async function runModel(clients, rounds) {
       if (random.below(8) === 0) aheadMs += HOUR_MS;
       for (const [key, { expiry }] of entries) if (expiry < aheadMs) entries.delete(key);
       if (random.below(6) === 0) await checkListings(random, send, entries, label);
-      const key = random.pick(KEYS);
-      const versions = history.get(key);
-      const method = random.pick([undefined, random.pick(METHODS)]);
-      const planned = Array.from({ length: 1 + random.below(5) }, () => randomCall(random, key, versions, method));
-      const calls = await race(random, send, planned);
-      const found = await send({ method: 'entry', key });
-      const explained = outcomes(entries.get(key), calls).filter((entry) => matches(entry, found, versions));
-      assert.ok(explained.length > 0, `${label}: ${JSON.stringify({ before: entries.get(key), calls, found })}`);
-      entries.delete(key);
-      if (found === null) continue;
-      entries.set(key, { ...explained[0], version: found.version, isNew: false });
-      versions.push(found.version);
+      const hasFailover = (round + 1) % Math.floor(rounds / failovers) === 0;
+      const hasTransactions = random.below(5) < 2 || hasFailover;
+      const keys = [...new Set(Array.from({ length: hasTransactions ? 3 : 1 }, () => random.pick(KEYS)))];
+      const planned = hasTransactions ? planTransactions(random, keys, history, entries) : planCalls(random, keys[0], history);
+      const racing = race(random, send, planned, !(hasTransactions && mayOvertake));
+      const [calls] = await Promise.all([racing, hasFailover && failOver(random)]);
+      const before = Object.fromEntries(keys.map((key) => [key, entries.get(key)]));
+      const found = await send({ sequence: keys.map((key) => ({ method: 'entry', key })) });
+      const explained = outcomes(before, calls).find((state) =>
+        keys.every((key, at) => matches(state[key], found[at], history.get(key))),
+      );
+      assert.ok(explained, `${label}: ${JSON.stringify({ before, calls, found })}`);
+      for (const [at, key] of keys.entries()) {
+        entries.delete(key);
+        if (found[at] === null) continue;
+        entries.set(key, { ...explained[key], version: found[at].version, isNew: false });
+        history.get(key).push(found[at].version);
+      }
+      for (const { steps, result } of calls) {
+        if (steps) for (const name of result === UNKNOWN ? [UNKNOWN] : conflictsOf(steps, result)) reached.add(name);
+      }
     }
     for (const key of KEYS) await send({ method: 'delete', key });
   }
+  return reached;
 }

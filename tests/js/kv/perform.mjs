@@ -4,11 +4,33 @@ export const realNow = Date.now;
 let offsetMs = 0;
 Date.now = () => realNow() + offsetMs;
 
-export async function perform(kv, { method, key, value, options, isAsync, sequence, aheadMs }) {
+/** Returns the value and version of each read, for each attempt. The last attempt is the one that counts. */
+async function transact(kv, steps) {
+  const attempts = [];
+  const thrown = new Error('thrown by the model');
+  const run = async (tx) => {
+    const reads = [];
+    attempts.push(reads);
+    for (const { method, key, value, options, pause } of steps) {
+      for (let left = pause; left > 0; left--) await undefined;
+      if (method === 'throw') throw thrown;
+      if (method === 'entry') reads.push(await tx.entry(key).then((entry) => (entry ? [entry.value, entry.version] : null)));
+      else tx[method](key, value, options);
+    }
+  };
+  const hasThrown = await kv.transaction(run).then(
+    () => false,
+    (error) => error === thrown || Promise.reject(error),
+  );
+  return { attempts, hasThrown };
+}
+
+export async function perform(kv, { method, key, value, options, isAsync, steps, sequence, aheadMs }) {
   if (sequence) return Promise.all(sequence.map((call) => perform(kv, { ...call, aheadMs })));
   const append = (old) => (Array.isArray(old) ? [...old, value] : [value]);
-  offsetMs = aheadMs;
+  offsetMs = aheadMs ?? offsetMs;
   try {
+    if (method === 'transaction') return await transact(kv, steps);
     if (method === 'set') return (await kv.set(key, value, options)) ?? null;
     if (method === 'update') return await kv.update(key, isAsync ? async (old) => append(await old) : append, options);
     if (method !== 'list' && method !== 'scan') return (await kv[method](key, options)) ?? null;
@@ -16,7 +38,7 @@ export async function perform(kv, { method, key, value, options, isAsync, sequen
     for await (const entry of kv[method](key, options)) entries.push([entry.key, entry.value, entry.version]);
     return entries;
   } catch (error) {
-    if (!error.message.startsWith('Cannot increment')) throw error;
+    if (!error.message.startsWith('Cannot increment') && error.name !== 'DatabaseClosedError') throw error;
     return error.name;
   }
 }

@@ -8,6 +8,7 @@ import { Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 
 export const { TableName } = kvTable;
+const METHODS = ['get', 'put', 'update', 'delete', 'query', 'scan', 'transactGet', 'transactWrite'];
 
 /** A store in memory, with the operations that it has sent. The database's clock stands still, so TTL deletes nothing. */
 export async function memoryKv(t) {
@@ -23,6 +24,17 @@ export async function memoryKv(t) {
   return { db, doc, counted, kv: openKv(counted), sent, plant };
 }
 
+/** A client on which every third single write meets a transaction, as it can on AWS. */
+export function conflicting(doc) {
+  let writes = 0;
+  const conflict = Object.assign(new Error(), { name: 'TransactionConflictException' });
+  const send = (method) => async (input) => {
+    if (['put', 'update', 'delete'].includes(method) && ++writes % 3 === 0) throw conflict;
+    return doc[method](input);
+  };
+  return Object.fromEntries(METHODS.map((method) => [method, send(method)]));
+}
+
 /** A client whose concurrent requests overtake each other, as those of the AWS SDK do. */
 export function reordering(doc) {
   let requests = 0;
@@ -30,7 +42,7 @@ export function reordering(doc) {
     for (let turns = 3 - (requests++ % 4); turns > 0; turns--) await nextTurn();
     return doc[method](input);
   };
-  return Object.fromEntries(['get', 'put', 'update', 'delete', 'query', 'scan'].map((method) => [method, delayed(method)]));
+  return Object.fromEntries(METHODS.map((method) => [method, delayed(method)]));
 }
 
 export function temporaryDirectory() {

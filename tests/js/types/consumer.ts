@@ -20,7 +20,7 @@ import {
   TransactionCanceledException,
 } from 'snowglobe';
 import { connect, type Port as WorkerPort } from 'snowglobe/connect';
-import { type KvEntry, kvTable, openKv } from 'snowglobe/kv';
+import { type Kv, type KvEntry, keyvStore, kvTable, openKv } from 'snowglobe/kv';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import {
   type RehearsalPlan,
@@ -241,4 +241,14 @@ export async function keyValue(): Promise<KvEntry<Date> | undefined> {
   openKv({ template: kvTable });
   await openKv().update<number>('count', async (count = 0) => count + 1);
   return openKv(db.documentClient()).entry<Date>('a');
+}
+
+/** An implementation of `Kv` needs no `transaction()`. */
+export function keyValueTransaction(own: Omit<ReturnType<typeof openKv>, 'transaction'>): Promise<number> {
+  keyvStore(own satisfies Kv);
+  return openKv().transaction(async (tx) => {
+    // @ts-expect-error: every read is a condition already.
+    tx.set('a', 1, { ifVersion: null });
+    return (await tx.get<number>('a')) ?? 0;
+  });
 }

@@ -46,6 +46,15 @@ export const expiryAfter = (ttlMs: number | undefined) => ttlMs && Date.now() + 
 
 export const expiryAttributes = (expiresMs: number) => ({ expiresMs, expires: Math.ceil(expiresMs / 1_000) });
 
+/** @param attribute a result of `valueAttribute()` */
+export const newItem = ({ pk, sk }: ItemKey, attribute: object, expiresMs?: number) => ({
+  pk,
+  sk,
+  ...attribute,
+  version: newVersion(),
+  ...(expiresMs && expiryAttributes(expiresMs)),
+});
+
 /** A copy of the value, if it can be stored in `val`. Empty values cannot, because `convertEmptyValues` would replace them. */
 function scalarOf(value: unknown): string | number | Uint8Array | undefined {
   if (isCount(value) || (isWellFormed(value) && value !== '')) return value;

@@ -36,3 +36,7 @@ export function checked<Options extends object>(
   }
   return options;
 }
+
+/** An ignored `ifVersion` would make a write unconditional. */
+export const expectNoCondition = (options: unknown, remedy: string) =>
+  expect(!('ifVersion' in Object(options)), 'ifVersion', `omitted: ${remedy}`);

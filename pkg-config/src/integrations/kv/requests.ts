@@ -1,6 +1,6 @@
 // The requests that read, write and remove one item.
 import { versionCondition } from './expressions.js';
-import { expiryAttributes, type ItemKey, newVersion } from './items.js';
+import { type ItemKey, newItem } from './items.js';
 import type { TableClient } from './table-client.js';
 
 export const read = async (client: TableClient, Key: ItemKey) =>
@@ -18,8 +18,8 @@ export async function write(
   expiresMs?: number,
   ifVersion?: string | null,
 ) {
-  const version = newVersion();
-  const Item = { ...Key, ...attribute, version, ...(expiresMs && expiryAttributes(expiresMs)) };
+  const Item = newItem(Key, attribute, expiresMs);
+  const { version } = Item;
   return (await client.send('put', { Item, ...versionCondition(ifVersion, version) })) && version;
 }
 

@@ -4,11 +4,12 @@ import type { Opener } from './connection.js';
 import { expect } from './expect.js';
 import { increment } from './increment.js';
 import { checkPrefix, entryOf, expiryAfter, groupOf, type Item, isLive, itemKey, liveEntry, valueAttribute } from './items.js';
-import { checked } from './options.js';
+import { checked, expectNoCondition } from './options.js';
 import { read, remove, write } from './requests.js';
 import { kvTable } from './table.js';
 import { type TableClient, tableClient } from './table-client.js';
-import type { ConditionOptions, ExpiryOptions, Kv, KvOptions, ListOptions } from './types.js';
+import { transaction } from './transaction.js';
+import type { ConditionOptions, ExpiryOptions, KvOptions, ListOptions, TransactionalKv } from './types.js';
 import { update } from './update.js';
 
 /** The least `Limit` after the first page, so that a short list passes expired items in few requests. */
@@ -18,7 +19,7 @@ const PAGE_ITEMS_MAX = 1_000_000;
 
 /** The method by which drivers list items without decoding them. */
 export const SCAN_ITEMS = Symbol.for('snowglobe.kv');
-export type Store = Kv & { [SCAN_ITEMS](prefix: string): AsyncIterable<Item> };
+export type Store = TransactionalKv & { [SCAN_ITEMS](prefix: string): AsyncIterable<Item> };
 
 const expectFunction = (name: string, value: unknown) => expect(typeof value === 'function', name, 'a function');
 
@@ -27,7 +28,11 @@ async function* iterate<Result>(client: TableClient, prefix: string, convert: (i
   checkPrefix(prefix);
   const group = groupOf(prefix);
   let { after, reverse, limit: remaining = Infinity } = checked(order, 'after', 'reverse', 'limit');
-  expect(!order || group !== undefined, 'prefix', "in a group, such as 'users/': use scan() for other keys");
+  expect(
+    !order || group !== undefined,
+    'prefix',
+    "in a group, such as 'users/': put a slash in the keys, or scan() the whole store",
+  );
   expect(after?.startsWith(prefix) ?? true, 'after', 'a key with the prefix');
   const hasPrefix = 'begins_with(sk, :prefix)';
   const selection = prefix && {
@@ -57,7 +62,12 @@ async function* iterate<Result>(client: TableClient, prefix: string, convert: (i
   } while (ExclusiveStartKey);
 }
 
-export function openStore(source: unknown, options: KvOptions | undefined, open: Opener, ClosedError: new () => Error): Kv {
+export function openStore(
+  source: unknown,
+  options: KvOptions | undefined,
+  open: Opener,
+  ClosedError: new () => Error,
+): TransactionalKv {
   const { table = kvTable.TableName } = checked(options, 'table');
   const client = tableClient(table, () => open(source, table), ClosedError);
   const readItem = (key: string) => client.enqueue(itemKey(key), 'read', (Key) => read(client, Key));
@@ -77,7 +87,7 @@ export function openStore(source: unknown, options: KvOptions | undefined, open:
     delete: async (key, options) => isLive(await removeItem(key, checked(options, 'ifVersion').ifVersion)),
     async take(key, options?: unknown) {
       // Other arguments are ignored, as from `keys.map(kv.take)`.
-      expect(!('ifVersion' in Object(options)), 'ifVersion', 'omitted: use delete() for a condition');
+      expectNoCondition(options, 'use delete() for a condition');
       return liveEntry<never>(await removeItem(key))?.value;
     },
     async increment(key, options) {
@@ -89,6 +99,11 @@ export function openStore(source: unknown, options: KvOptions | undefined, open:
       const { ttlMs } = checked(options, 'ttlMs');
       expectFunction('fn', fn);
       return update(client, Key, fn, ttlMs);
+    },
+    async transaction(fn, options?: unknown) {
+      expectFunction('fn', fn);
+      expect(options === undefined, 'options', 'omitted');
+      return transaction(client, fn);
     },
     list: (prefix, options = {}) => iterate(client, prefix, entryOf<never>, options),
     async *scan(prefix = '', options?: unknown) {

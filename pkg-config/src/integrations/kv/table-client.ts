@@ -2,6 +2,7 @@
 import { untrackedTimeout } from '../../base/zones.js';
 import type { DocumentClient } from '../../database/client/document-client.js';
 import { callQueues } from './call-queues.js';
+import { ATTEMPTS, backOff, isConflict } from './conflicts.js';
 import type { Connection } from './connection.js';
 import { type Item, type ItemKey, itemKey, liveEntry } from './items.js';
 import { type KeyQueue, PIPELINED } from './key-queue.js';
@@ -12,7 +13,10 @@ interface Output {
   Attributes?: Item;
   Items?: Item[];
   LastEvaluatedKey?: ItemKey;
+  Responses?: { Item?: Item }[];
 }
+
+type Method = 'get' | 'put' | 'update' | 'delete' | 'query' | 'scan';
 
 /** Timers do not follow the date across a suspension or a clock correction. */
 const EXPIRY_CHECK_MS = 1_000;
@@ -63,14 +67,27 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
       return await work(connection.doc);
     } catch (error) {
       if (connection instanceof Promise) opened = undefined;
-      else if ((error as Error)?.name === 'ConditionalCheckFailedException') return undefined;
+      else if (isConflict(error as Error)) return undefined;
       throw explained(error as Error, TableName);
     }
   }
 
   /** Resolves to `undefined` if the request's condition fails. */
-  function send(method: 'get' | 'put' | 'update' | 'delete' | 'query' | 'scan', input: object): Promise<Output | undefined> {
-    return use((doc) => doc[method]({ TableName, ...input } as never) as Promise<Output>);
+  function send(method: Method, input: object, attempt = 1): Promise<Output | undefined> {
+    const sent = use((doc) => doc[method]({ TableName, ...input } as never) as Promise<Output>);
+    // A write that meets a transaction has no effect. A pipelined one cannot be resent, because later calls have overtaken it.
+    if (keepsOrder() || attempt === ATTEMPTS) return sent;
+    return sent.catch(async (error) => {
+      if (error?.name !== 'TransactionConflictException') throw error;
+      await backOff(attempt);
+      return send(method, input, attempt + 1);
+    });
+  }
+
+  /** Resolves to `undefined` after a conflict. */
+  function transact(method: 'transactGet' | 'transactWrite', actions: (readonly [kind: string, input: object])[]) {
+    const TransactItems = actions.map(([kind, input]) => ({ [kind]: { TableName, ...input } }));
+    return use((doc) => doc[method]({ TransactItems } as never) as Promise<Output>);
   }
 
   function watch<Value>(
@@ -137,5 +154,5 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
 
   // Captures the caller's options. An error recurs at the first call.
   use(() => {}).catch(() => {});
-  return { check, keepsOrder, queueOf, enqueue, pending: queues.pending, send, watch, close };
+  return { check, keepsOrder, queueOf, enqueue, pending: queues.pending, send, transact, watch, close };
 }

@@ -58,7 +58,11 @@ export interface ListOptions {
  * - `DatabaseClosedError`: the store is closed, or the database that it opened was upgraded or deleted elsewhere. Open another store.
  * - Any other error of the database. After an `InternalServerError` or a network error, a write may have been applied.
  *
- * The store never resends a request, but the AWS SDK does unless it has `maxAttempts: 1`. If the first attempt was applied:
+ * On AWS, a write that meets a transaction has no effect, and the store resends it with the backoff of `update()`. A Snowglobe database
+ * rejects it with `TransactionConflictException`, which happens only under simulated latency, or if a shard keeps a lock too long.
+ *
+ * The store never resends a request that may have been applied, but the AWS SDK does unless it has `maxAttempts: 1`. If the first
+ * attempt was applied:
  *
  * - `set()`, `update()` and `increment()` recognise their own version, and apply once. If another write intervened, they can apply
  *   twice, and a conditional `set()` can report a failure.
@@ -134,6 +138,46 @@ export interface Kv {
   ): () => void;
   /** Stops the watchers, waits for earlier calls, and closes the database if the store opened it. */
   close(): Promise<void>;
+}
+
+/**
+ * The reads and writes of a {@link TransactionalKv.transaction}. Each stored key is read once, and a read sees the transaction's own
+ * writes, with their future versions. Values are copied in both directions.
+ *
+ * Besides the errors of {@link Kv}, the 101st distinct key is a `RangeError`. `ifVersion`, and any call after the transaction's function
+ * has ended, are a `TypeError`.
+ */
+export interface KvTransaction extends Pick<Kv, 'get' | 'entry'> {
+  /** Replaces the value and its expiry at the commit. `ttlMs` counts from this call. The last write to a key wins. */
+  set(key: string, value: unknown, options?: ExpiryOptions): void;
+  /** Deletes the key at the commit. */
+  delete(key: string): void;
+}
+
+/** The result of `openKv()`: a {@link Kv} that can also change several keys atomically. */
+export interface TransactionalKv extends Kv {
+  /**
+   * Runs `fn`, stores all its writes or none, and returns its result. Transactions are serializable, including their reads of absent
+   * keys. Calls on the store itself inside `fn` are not part of the transaction.
+   *
+   * If a key that `fn` has read changes or expires before the commit, `fn` runs again, with the backoff of `update()`. Such an attempt
+   * can see values from different instants, but its result or error is discarded. Otherwise, an error of `fn` rejects the call, and
+   * nothing is stored. So does a failed request, even if `fn` catches its error. After an `InternalServerError` or a network error, all
+   * writes or none may have been applied.
+   *
+   * It follows the store's earlier calls on its keys. **Later calls, other transactions and `close()` do not wait for it.** After
+   * `close()`, it starts no commit, and rejects with `DatabaseClosedError`.
+   *
+   * An attempt takes a request for each key that it reads, and one TransactWriteItems. Without writes, that is a TransactGetItems, which
+   * also works in a read-only database. Watchers see only committed values, and each is notified separately. On AWS and in a spread
+   * database, other reads can see part of a commit until it has responded.
+   *
+   * On AWS, those two operations cost twice the capacity units, and a key that is only read needs the permission `ConditionCheckItem`. A
+   * commit that the SDK resends applies once.
+   *
+   * @throws KvConflictError after 50 attempts; ValidationException if the items exceed 4 MB
+   */
+  transaction<Result>(fn: (tx: KvTransaction) => Result | PromiseLike<Result>): Promise<Result>;
 }
 
 /** The second argument of `openKv()`. */

@@ -1,0 +1,28 @@
+// The retries of a call that has met a concurrent write.
+import { brand } from '../../base/error-brand.js';
+import { retryDelay } from '../../base/retry-delay.js';
+
+export const ATTEMPTS = 50;
+const BACKOFF_MS_MAX = 480;
+
+/** Every attempt of an `update()` or a `transaction()` conflicted with another write. It stored nothing, so you can retry it. */
+export class KvConflictError extends Error {
+  override readonly name = 'KvConflictError';
+
+  static {
+    brand(KvConflictError, 'KvConflictError');
+  }
+}
+
+/** Waits after a number of failed attempts. */
+export const backOff = (attempts: number) => retryDelay(Math.random() * Math.min(4 ** attempts, BACKOFF_MS_MAX));
+
+interface Failure {
+  name?: string;
+  CancellationReasons?: { Code?: string }[];
+}
+
+/** Whether a request had no effect because its condition failed, or because it is a transaction that met another write. */
+export const isConflict = (error: Failure | undefined) =>
+  error?.name === 'ConditionalCheckFailedException' ||
+  error?.CancellationReasons?.some(({ Code }) => Code === 'ConditionalCheckFailed' || Code === 'TransactionConflict');

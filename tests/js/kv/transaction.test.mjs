@@ -1,0 +1,282 @@
+// The rules of `kv.transaction()` that the model does not cover: mistakes, limits, failures, expiry, requests and closing.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
+import { MemoryStorage } from 'snowglobe';
+import { KvConflictError, openKv } from 'snowglobe/kv';
+import { keysOf, memoryKv, reordering, temporaryDirectory } from './support.mjs';
+
+const failure = (name, members) => Object.assign(new Error(name), { name, ...members });
+const cancellation = (...codes) =>
+  failure('TransactionCanceledException', { CancellationReasons: codes.map((Code) => ({ Code })) });
+const noBackoff = (t) => t.mock.method(Math, 'random', () => 0);
+
+/** A function that writes a key, and then continues with `rest`. */
+const afterWriting = (key, value, rest) => (tx) => {
+  tx.set(key, value);
+  return rest(tx);
+};
+
+const swap = (kv) =>
+  kv.transaction(async (tx) => {
+    const [a, b] = await Promise.all([tx.get('a'), tx.get('b')]);
+    tx.set('a', b ?? 'b');
+    tx.set('b', a ?? 'a');
+  });
+
+test('it reads each key once, and ends with one request', async (t) => {
+  const { kv, sent } = await memoryKv(t);
+  const requestsOf = (fn) => Promise.allSettled([kv.transaction(fn)]).then(() => sent.splice(0).join(' '));
+  const readTwice = async (tx) => [await Promise.all([tx.get('a'), tx.entry('a')]), await tx.get('a')];
+  assert.equal(await requestsOf((tx) => readTwice(tx).then(() => tx.set('b', 1))), 'GetItem TransactWriteItems');
+  assert.equal(await requestsOf(readTwice), 'GetItem TransactGetItems');
+  assert.equal(await requestsOf(afterWriting('a', 1, (tx) => tx.get('a'))), 'TransactWriteItems');
+  assert.equal(await requestsOf(afterWriting('a', 2, (tx) => tx.get('b').then(assert.fail))), 'GetItem TransactGetItems');
+  assert.equal(await requestsOf(() => {}), '');
+  assert.equal(await kv.get('a'), 1);
+});
+
+test('without contention, it takes one commit', async (t) => {
+  const storage = new MemoryStorage();
+  const kv = openKv({ storage });
+  t.after(kv.close);
+  await swap(kv);
+  const writes = ['put', 'append', 'batch'].filter((name) => storage[name]).map((name) => t.mock.method(storage, name).mock);
+  async function countOf(call) {
+    for (const mock of writes) mock.resetCalls();
+    await call();
+    return writes.reduce((sum, mock) => sum + mock.callCount(), 0);
+  }
+  const single = await countOf(() => kv.set('c', 1));
+  assert.deepEqual(
+    [single > 0, await countOf(() => swap(kv)), await countOf(() => kv.transaction((tx) => tx.get('a')))],
+    [true, single, 0],
+  );
+});
+
+test('reads see own writes with their future versions, and values are copies', async (t) => {
+  const { kv } = await memoryKv(t);
+  await kv.set('old', Uint8Array.of(1));
+  const version = await kv.transaction(async (tx) => {
+    for (const value of [Uint8Array.of(1), [1]]) {
+      tx.set('new', value);
+      value.fill(2);
+      (await tx.get('new')).fill(3);
+      assert.deepEqual([...(await tx.get('new'))], [1]);
+    }
+    (await tx.get('old')).fill(2);
+    const earlier = tx.get('old');
+    tx.delete('old');
+    assert.deepEqual([await earlier, await tx.get('old')], [Uint8Array.of(1), undefined]);
+    return (await tx.entry('new')).version;
+  });
+  assert.deepEqual(
+    [await kv.entry('new'), await kv.get('old')],
+    [{ key: 'new', value: [1], version, expiresMs: undefined }, undefined],
+  );
+});
+
+test('a mistake is a TypeError, and stores nothing', async (t) => {
+  const { kv } = await memoryKv(t);
+  await assert.rejects(kv.transaction(), /^TypeError: fn/);
+  await assert.rejects(kv.transaction(assert.fail, {}), /^TypeError: options/);
+  for (const [call, message] of [
+    [(tx) => tx.set('b', 1, { ifVersion: null }), /ifVersion.*entry\(\)/],
+    [(tx) => tx.delete('b', { ifVersion: undefined }), /ifVersion.*entry\(\)/],
+    [(tx) => tx.set('b', 1, { ttl: 1 }), /ttlMs/],
+    [(tx) => tx.set('b', undefined), /value/],
+    [(tx) => tx.delete(''), /key/],
+    [(tx) => tx.get(1), /key/],
+  ])
+    await assert.rejects(kv.transaction(afterWriting('a', 1, call)), { name: 'TypeError', message });
+  const ended = await kv.transaction((tx) => {
+    assert.throws(() => tx.set('a', Symbol()));
+    return tx;
+  });
+  for (const method of ['get', 'entry', 'set', 'delete'])
+    await assert.rejects(async () => ended[method]('a', 1), /^TypeError.*function ends/);
+  assert.deepEqual(await keysOf(kv.scan()), []);
+});
+
+test('it has at most 100 keys and 4 MB', async (t) => {
+  const { kv } = await memoryKv(t);
+  const keys = Array.from({ length: 100 }, (_, n) => `g/${n}`);
+  const useAll = (tx) => Promise.all(keys.map((key, n) => (n % 2 ? tx.set(key, n) : tx.get(key))));
+  for (const method of ['get', 'set', 'delete'])
+    await assert.rejects(
+      kv.transaction((tx) => useAll(tx).then(() => tx[method]('a', method === 'set' ? 1 : undefined))),
+      /^RangeError.*100 keys/,
+    );
+  await assert.rejects(
+    kv.transaction((tx) => keys.slice(0, 11).map((key) => tx.set(key, 'x'.repeat(400_000)))),
+    /^ValidationException.*4 MB/,
+  );
+  assert.deepEqual(await keysOf(kv.scan()), []);
+  await kv.transaction((tx) => useAll(tx).then(() => keys.forEach(tx.get)));
+  assert.equal((await keysOf(kv.scan())).length, 50);
+});
+
+test('an unreadable item throws, and can be replaced', async (t) => {
+  const { kv, plant } = await memoryKv(t);
+  await plant('a', { doc: '{' });
+  await assert.rejects(
+    kv.transaction((tx) => tx.get('a')),
+    /^TypeError.*'a'/,
+  );
+  await kv.transaction((tx) => tx.get('a').catch(() => tx.set('a', 1)));
+  assert.equal(await kv.get('a'), 1);
+});
+
+test('calls on the store conflict with it, and it gives up after 50 attempts', async (t) => {
+  const { kv } = await memoryKv(t);
+  noBackoff(t);
+  const fn = afterWriting('b', 1, (tx) => tx.get('a').then(() => kv.increment('a')));
+  await assert.rejects(kv.transaction(fn), KvConflictError);
+  assert.deepEqual([await kv.get('a'), await kv.get('b')], [50, undefined]);
+});
+
+test("the function's error is never taken for a conflict", async (t) => {
+  const { kv } = await memoryKv(t);
+  for (const error of [failure('ConditionalCheckFailedException'), cancellation('TransactionConflict')]) {
+    const fn = t.mock.fn((tx) => tx.get('a').then(() => Promise.reject(error)));
+    await assert.rejects(kv.transaction(fn), (thrown) => thrown === error && fn.mock.callCount() === 1);
+  }
+});
+
+test('a failed read rejects it, even if the function catches the error', async (t) => {
+  const { doc, kv } = await memoryKv(t);
+  const throttled = failure('ThrottlingException');
+  t.mock.method(doc, 'get', () => nextTurn().then(() => Promise.reject(throttled)));
+  for (const settle of [(read) => read.catch(() => {}), (read) => void read.catch(() => {})])
+    await assert.rejects(openKv(doc).transaction(afterWriting('b', 1, (tx) => settle(tx.get('a')))), throttled);
+  assert.equal(await kv.get('b'), undefined);
+});
+
+test('only a conflict repeats a commit or a validation', async (t) => {
+  const { doc } = await memoryKv(t);
+  noBackoff(t);
+  for (const [method, fn] of [
+    ['transactWrite', (tx) => tx.set('a', 1)],
+    ['transactGet', (tx) => tx.get('a')],
+  ]) {
+    for (const error of [failure('InternalServerError'), cancellation('None', 'ThrottlingError')]) {
+      const errors = [cancellation('None', 'TransactionConflict'), error];
+      const { mock } = t.mock.method(doc, method, () => Promise.reject(errors.shift()));
+      await assert.rejects(openKv(doc).transaction(fn), (thrown) => thrown === error && mock.callCount() === 2);
+    }
+  }
+});
+
+test('a key that expires before the commit is a conflict, and ttlMs counts from the call', async (t) => {
+  const { kv } = await memoryKv(t);
+  let now = 1_000;
+  t.mock.method(Date, 'now', () => now);
+  for (const writes of [true, false]) {
+    await kv.set('lease', 1, { ttlMs: 10 });
+    const seen = [];
+    await kv.transaction(async (tx) => {
+      seen.push(await tx.get('lease'));
+      if (writes) tx.set('a', seen.length, { ttlMs: 100 });
+      now += 10;
+    });
+    assert.deepEqual(seen, [1, undefined]);
+  }
+  const { value, expiresMs } = await kv.entry('a');
+  assert.deepEqual([value, expiresMs], [2, 1_110]);
+  await kv.transaction(async (tx) => {
+    tx.set('a', 3);
+    tx.set('b', 1, { ttlMs: 1 });
+    now += 1;
+    assert.equal(await tx.get('b'), undefined);
+  });
+  assert.equal((await kv.entry('a')).expiresMs, undefined);
+});
+
+test('later calls and close() do not wait for it, and it starts no commit after close()', async (t) => {
+  const { db, kv, sent } = await memoryKv(t);
+  let resume;
+  const resumed = new Promise((resolve) => (resume = resolve));
+  const suspended = [afterWriting('a', 1, () => resumed), (tx) => tx.get('a').then(() => resumed)].map((fn) =>
+    kv.transaction(fn),
+  );
+  await kv.transaction((tx) => tx.set('a', 2));
+  assert.equal(await kv.increment('a'), 3);
+  // This one is behind an update in the key's queue when the store closes.
+  const [updated, queued] = [kv.update('b', () => 1), kv.transaction((tx) => tx.set('b', 2))];
+  const rejections = [...suspended, queued].map((call) => assert.rejects(call, { name: 'DatabaseClosedError' }));
+  for (let ticks = 0; ticks < 8; ticks++) await undefined;
+  sent.length = 0;
+  await kv.close();
+  resume();
+  await Promise.all([...rejections, updated, assert.rejects(kv.transaction(assert.fail), { name: 'DatabaseClosedError' })]);
+  assert.deepEqual(
+    [sent.filter((name) => name.startsWith('Transact')), await openKv(db).get('a'), await openKv(db).get('b')],
+    [[], 3, 1],
+  );
+});
+
+test('watchers see only committed values', async (t) => {
+  const { kv } = await memoryKv(t);
+  const seen = [];
+  const last = new Promise((resolve) => kv.watch('a', (value) => seen.push(value) && value === 'last' && resolve()));
+  await assert.rejects(kv.transaction(afterWriting('a', 'thrown', () => nextTurn().then(assert.fail))));
+  await kv.transaction(afterWriting('a', 'replaced', (tx) => nextTurn().then(() => tx.set('a', 'last'))));
+  await last;
+  assert.deepEqual(seen, [undefined, 'last']);
+  await kv.close();
+});
+
+test('a read-only database serves one without writes', async (t) => {
+  const storage = { directory: temporaryDirectory() };
+  const writer = openKv({ storage });
+  await swap(writer);
+  await writer.close();
+  const kv = openKv({ storage, readOnly: true });
+  t.after(kv.close);
+  assert.deepEqual(await kv.transaction((tx) => Promise.all(['a', 'b', 'c'].map(tx.get))), ['b', 'a', undefined]);
+  await assert.rejects(swap(kv), /read-only/);
+});
+
+test('a commit that the AWS SDK resends applies once', async (t) => {
+  const config = (await memoryKv(t)).db.clientConfig();
+  const once = (request) => config.requestHandler.handle(request);
+  const requestHandler = { handle: (request) => once(request).then(() => once(request)) };
+  const kv = openKv(DynamoDBDocument.from(new DynamoDBClient({ ...config, requestHandler })));
+  await swap(kv);
+  assert.deepEqual([await kv.get('a'), await kv.get('b')], ['b', 'a']);
+});
+
+test('a write that meets a transaction is resent, unless later calls may have overtaken it', async (t) => {
+  const { doc, kv } = await memoryKv(t);
+  noBackoff(t);
+  let conflicts;
+  for (const method of ['put', 'update', 'delete']) {
+    const send = doc[method].bind(doc);
+    t.mock.method(doc, method, (input) =>
+      conflicts-- > 0 ? Promise.reject(failure('TransactionConflictException')) : send(input),
+    );
+  }
+  const unordered = openKv(reordering(doc));
+  for (const [call, result] of [
+    [(store) => store.set('a', 1).then(Boolean), true],
+    [(store) => store.increment('a'), 2],
+    [(store) => store.update('a', (count) => count + 1), 3],
+    [(store) => store.take('a'), 3],
+  ]) {
+    for (const [store, count] of [
+      [openKv(doc), 1],
+      [unordered, 50],
+    ]) {
+      conflicts = count;
+      await assert.rejects(call(store), { name: 'TransactionConflictException' });
+    }
+    conflicts = 3;
+    assert.equal(await call(unordered), result);
+  }
+  conflicts = 3;
+  await Promise.all([unordered.set('a', 1), unordered.set('a', 2)]);
+  assert.equal(await kv.get('a'), 2);
+});
