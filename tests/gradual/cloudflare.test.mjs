@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { kvTable } from 'snowglobe/kv';
 import { appending } from '../runtimes/connect/tables.mjs';
 import { ALL, attribute, key } from '../support/definitions.mjs';
 import { ID_TABLE } from '../support/storage.mjs';
@@ -264,3 +265,15 @@ for (const [first, second] of ORDERS) {
     });
   });
 }
+
+test("the key-value store's transactions apply once on an object of the previous release, also across a deployment", async (t) => {
+  const shop = await startShop(t, { releases: ['old'], template: kvTable });
+  const increments = () => Promise.all(range(6).map((n) => shop.transaction(CLIENTS[n % 2], ['a', 'g/b'])));
+  const first = await increments();
+  const [second] = await Promise.all([increments(), shop.deploy(0, 'new')]);
+  const counts = [...first, ...second].map((pair) => pair.map(Number)).sort(([a], [b]) => a - b);
+  assert.deepEqual(
+    counts,
+    range(12).map((n) => [n, n]),
+  );
+});

@@ -13,7 +13,11 @@ export const CLIENTS = ['old', 'new'];
 
 const modules = await bundle({
   entryPoints: [fileURLToPath(new URL('worker.mjs', import.meta.url))],
-  alias: { 'old-release': entryOf('old', 'cloudflare'), 'new-release': entryOf('new', 'cloudflare') },
+  alias: {
+    'old-release': entryOf('old', 'cloudflare'),
+    'new-release': entryOf('new', 'cloudflare'),
+    'new-kv': entryOf('new', 'kv-client'),
+  },
 });
 
 /** Polls until `read` returns `expected`. */
@@ -58,6 +62,7 @@ export async function startShop(t, config) {
     db: (client, method, input) => send('db', client, method, input),
     doc: (client, method, input) => send('doc', client, method, input),
     together: (client, calls) => send('together', client, calls),
+    transaction: (client, keys) => send('transaction', client, keys),
     async deploy(object, release) {
       await send('deploy', object, release);
       assert.equal(await send('call', object, 'release'), release);

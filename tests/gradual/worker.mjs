@@ -2,6 +2,7 @@
 // the release that is assigned to it, and is reset when that changes.
 
 import { DurableObject } from 'cloudflare:workers';
+import { openKv } from 'new-kv';
 import * as newRelease from 'new-release';
 import * as oldRelease from 'old-release';
 
@@ -97,6 +98,13 @@ function methodsOf(namespace) {
       const results = await Promise.all(calls.map(([method, input]) => doc[method](input).catch(({ name }) => name)));
       return { results, rpcs: rpcs - before };
     },
+    /** Adds 1 to each key, in a transaction of this release's store. Returns the values that it has read. */
+    transaction: (release, keys) =>
+      openKv(connect(release)).transaction(async (tx) => {
+        const counts = await Promise.all(keys.map(tx.get));
+        for (const [at, key] of keys.entries()) tx.set(key, (counts[at] ?? 0) + 1);
+        return counts;
+      }),
     doc: (release, method, input) => connect(release).documentClient()[method](input),
   };
 }

@@ -1,13 +1,16 @@
-// `snowglobe/kv` and its model in workerd and in Chromium.
+// `snowglobe/kv` and its model in workerd, in Chromium and on PostgreSQL.
 
 import assert from 'node:assert/strict';
+import { on } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { openKv } from 'snowglobe/kv';
-import { runModel } from '../js/kv/model.mjs';
+import { PostgresStorage, Snowglobe } from 'snowglobe';
+import { kvTable, openKv } from 'snowglobe/kv';
+import { runModel, UNKNOWN } from '../js/kv/model.mjs';
 import { serveSite } from '../support/browsers.mjs';
 import { launchShell } from '../support/chromium.mjs';
 import { filesOf, page } from '../support/manual.mjs';
+import { missingPostgres, pg, startPostgres } from '../support/postgres-server.mjs';
 import { scaled } from '../support/scale.mjs';
 import { bundle, here, json, startWorkerd, worker } from './connect/workers.mjs';
 
@@ -26,10 +29,11 @@ const bundleText = (contents) => bundle({ stdin: { contents, resolveDir: here('.
 describe('workerd', () => {
   let workerd;
   const send = (url, call) => json(workerd.dispatchFetch(`http://${url}`, { method: 'POST', body: JSON.stringify(call) }));
-  const run = (source, rounds) =>
+  const run = (source, rounds, options) =>
     runModel(
       ['a', 'b'].map((name) => (call) => send(`${name}/${source}`, call)),
       rounds,
+      options,
     );
 
   // The callers move their clocks, so the objects are in other isolates.
@@ -46,6 +50,7 @@ describe('workerd', () => {
     const sections = await bundle({ entryPoints: [here('../workerd/kv-sections.mjs')] });
     const workers = [
       worker(await bundleText(guide['worker.mjs']), [], { name: 'guide', durableObjects: { [binding.name]: object } }),
+      worker(await bundleText(guide['live-worker.mjs']), [], { name: 'live', durableObjects: { [binding.name]: object } }),
       worker(await bundleText(SPREAD), ['Spread'], { name: 'spread' }),
       ...['a', 'b'].map((name) => worker(modules, [], { name, durableObjects, r2Buckets: ['R2'] })),
       worker(requests, [], { name: 'requests', durableObjects, compatibilityFlags: ['nodejs_compat'] }),
@@ -64,7 +69,7 @@ describe('workerd', () => {
     await send('spread/');
     // Requests that are redirected keep no order, so each isolate learns the shards first.
     for (const name of ['a', 'b']) await send(`${name}/SPREAD`, { method: 'scan', key: '', aheadMs: 0 });
-    await run('SPREAD', ROUNDS);
+    await run('SPREAD', ROUNDS, { mayOvertake: true });
   });
 
   // Only the isolates race. Within one, a request that stalls for a second counts as cancelled, and its write may fail.
@@ -82,6 +87,16 @@ describe('workerd', () => {
   test("the manual's Worker counts, and Node reads the count through the binding", async () => {
     assert.deepEqual([await send('guide/path'), await send('guide/path')], [1, 2]);
     assert.equal(await openKv(await workerd.getDurableObjectNamespace('KV_OBJECT')).take('/path'), 2);
+  });
+
+  test("the manual's subclass sends each change of a key", async () => {
+    const { webSocket } = await workerd.dispatchFetch('http://live/', { headers: { Upgrade: 'websocket' } });
+    const messages = on(webSocket, 'message');
+    webSocket.accept();
+    await messages.next();
+    await openKv(await workerd.getDurableObjectNamespace('KV_OBJECT', 'live')).set('flags/banner', 'Sale');
+    for await (const [{ data }] of messages) if (data.includes('Sale')) break;
+    webSocket.close();
   });
 
   test('a watcher and a missing binding are errors', async () => {
@@ -157,14 +172,22 @@ test('Chromium: tabs pass the model on core, watch each other, and keep their va
     await tab.evaluate(async () => {
       globalThis.kv = (await import('/dist/entries/kv-browser.js')).openKv();
       globalThis.perform = (await import('/perform.mjs')).perform;
+      await kv.get('ready');
     });
     return tab;
   };
   const tabs = [await open(), await open()];
-  await runModel(
-    tabs.map((tab) => (call) => tab.evaluate((call) => perform(kv, call), call)),
-    ROUNDS,
-  );
+  const send = (tab, call) =>
+    tab.evaluate((call) => perform(kv, call), call).catch((error) => (tab.isEnding ? UNKNOWN : Promise.reject(error)));
+  // The older tab is the leader.
+  async function failOver() {
+    await Object.assign(tabs[0], { isEnding: true }).close();
+    tabs.shift();
+    await send(tabs[0], { method: 'get', key: 'ready' });
+    tabs.push(await open());
+  }
+  const clients = [0, 1].map((at) => (call) => send(tabs[at], call));
+  await runModel(clients, ROUNDS, { failOver, failovers: scaled(2, 10) });
   const watched = tabs[0].evaluate(
     () => new Promise((resolve, reject) => kv.watch('a', (date) => date && resolve(date), reject)),
   );
@@ -173,4 +196,23 @@ test('Chromium: tabs pass the model on core, watch each other, and keep their va
   for (const tab of tabs) await tab.close();
   assert.deepEqual(await (await open()).evaluate(() => kv.get('a')), new Date(7));
   assert.deepEqual([...modules], ['/dist/core/snowglobe_core_bg.wasm']);
+});
+
+// It is the last test, because `perform()` moves this process's clock.
+test('PostgreSQL: two instances pass the model', { skip: missingPostgres }, async (t) => {
+  const { perform, realNow } = await import('../js/kv/perform.mjs');
+  const server = await startPostgres();
+  const pool = new pg.Pool({ connectionString: server.url() });
+  const open = () => Snowglobe.open({ storage: new PostgresStorage(pool), template: kvTable, clock: realNow });
+  const instances = [await open(), await open()];
+  t.after(async () => {
+    await Promise.all(instances.map((db) => db.close()));
+    await pool.end();
+    await server.stop();
+  });
+  const stores = instances.map((db) => openKv(db));
+  await runModel(
+    stores.map((kv) => (call) => perform(kv, call)),
+    2 * ROUNDS,
+  );
 });

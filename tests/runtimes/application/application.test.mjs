@@ -258,6 +258,9 @@ const STORE_STATES = [
   'an overtaking call',
   'a reset of the caller',
   'a failed call',
+  'a reset after a commit',
+  'a transaction in doubt',
+  'a transaction beside a held call',
 ];
 
 seeded("another object's store keeps its order, and no call hangs", range(0, scaled(8, 40)), async (seed) => {

@@ -17,9 +17,10 @@ export class Store extends KvObject {
     const round = rounds.get(name);
     if (position < round.arrivals.get(stub)) round.isReordered = true;
     round.arrivals.set(stub, position);
-    if (round.reset === undefined || --round.reset.rpcs > 0) return super.snowglobe(frame, hint);
-    const { when } = round.reset;
-    Object.assign(round, { reset: undefined, hasFailed: true });
+    const { when, operation = '' } = round.reset ?? {};
+    if (when === undefined || !new TextDecoder().decode(frame).includes(operation) || --round.reset.rpcs > 0)
+      return super.snowglobe(frame, hint);
+    Object.assign(round, { reset: undefined, hasFailed: true, isCommitInterrupted: operation !== '' && when !== 'before' });
     const abort = () => this.ctx.abort('reset by the test');
     if (when === 'before') abort();
     const response = super.snowglobe(frame, hint);
@@ -50,6 +51,16 @@ function update(kv, call) {
   return kv.update(call.key, functions[call.mode] ?? change);
 }
 
+/** `call.seen` has the values that the function's last run has read. In the mode `blind`, it reads none. */
+const transaction = (kv, call) =>
+  kv.transaction(async (tx) => {
+    const { keys, mode, id } = call;
+    const values = mode === 'blind' ? [] : await Promise.all(keys.map(tx.get));
+    call.seen = { values };
+    if (mode !== 'read') for (const [at, key] of keys.entries()) tx.set(key, updated(values[at], id));
+    if (mode === 'throw') throw new Error('thrown by the test');
+  });
+
 const valuesOf = async (entries) => Object.fromEntries((await Array.fromAsync(entries)).map(({ key, value }) => [key, value]));
 
 const METHODS = {
@@ -61,6 +72,7 @@ const METHODS = {
   // With an expiry, it can take three requests.
   increment: (kv, { key, id, mode }) => kv.increment(key, { by: id, ttlMs: mode === 'ttl' ? 1e11 : undefined }),
   update,
+  transaction,
   list: (kv, { key }) => valuesOf(kv.list(key)),
   scan: (kv, { key }) => valuesOf(kv.scan(key)),
   close: (kv) => kv.close(),

@@ -10,9 +10,14 @@ const MIXES = [
   'get get set set create delete take increment increment increment update update update update list scan',
   'increment increment increment increment increment increment update set take',
   'update update update update get set list',
+  'transaction transaction transaction update increment set take get',
 ].map((methods) => methods.split(' '));
 
-const MODES = { update: ['sync', 'sync', 'sync', 'sync', 'sync', 'async', 'nested', 'throw'], increment: ['plain', 'ttl'] };
+const MODES = {
+  update: ['sync', 'sync', 'sync', 'sync', 'sync', 'async', 'nested', 'throw'],
+  increment: ['plain', 'ttl'],
+  transaction: ['update', 'update', 'blind', 'read', 'throw'],
+};
 
 /** A number counts microtasks. The store's turn ends after 256. */
 const PAUSES = [1, 5, 250, 300, 'local', 'local', 'remote', 'remote'];
@@ -48,13 +53,14 @@ export class StoreRounds {
     this.#keys = [...random.pick('a', 'a', 'ab', 'abc')].map((key) => this.#group + key);
   }
 
-  #call(isAwaited) {
+  #call(isAwaited, methods = this.#methods) {
     const { random } = this;
     if (random.chance(0.04)) return { method: 'close', isAwaited: isAwaited !== false && random.chance(0.7) };
-    const method = random.pick(...this.#methods);
+    const method = random.pick(...methods);
     const key = method === 'list' || method === 'scan' ? this.#group : random.pick(...this.#keys);
     const mode = MODES[method] && random.pick(...MODES[method]);
-    return { method, key, mode, id: ++this.#ids, isAwaited: isAwaited ?? random.chance(0.2) };
+    const keys = method === 'transaction' ? this.#keys.filter((other) => other === key || random.chance(0.7)) : undefined;
+    return { method, key, keys, mode, id: ++this.#ids, isAwaited: isAwaited ?? random.chance(0.2) };
   }
 
   #several(limit, create) {
@@ -88,7 +94,8 @@ export class StoreRounds {
     const scripts = this.#several(2, () => this.#script(0));
     if (isReset) {
       const script = random.pick(scripts[0], ...scripts[0].flatMap(({ script }) => (script ? [script] : [])));
-      script.splice(1 + random.below(script.length), 0, { isReset, isAwaited: true });
+      const inFlight = random.chance(0.5) ? [this.#call(false, ['transaction']), { pause: 'remote', isAwaited: true }] : [];
+      script.splice(1 + random.below(script.length), 0, ...inFlight, { isReset, isAwaited: true });
     }
     return scripts.map((script, lane) => ({ lane, within: 'method', operations: [['store', script]] }));
   }
@@ -115,7 +122,9 @@ export class StoreRounds {
     const keys = this.#keys;
     if (keys === undefined) return send();
     const round = { keys, calls: [], arrivals: new Map(), isReordered: false, hasFailed: false, hasTimers: this.hasTimers };
-    if (random.chance(0.1)) round.reset = { rpcs: 1 + random.below(10), when: random.pick('before', 'executed', 'stored') };
+    const when = random.pick('before', 'executed', 'stored');
+    if (random.chance(0.1)) round.reset = { rpcs: 1 + random.below(10), when };
+    else if (random.chance(0.2)) round.reset = { rpcs: 1, when, operation: 'TransactWriteItems' };
     rounds.set(this.name, round);
     await Promise.all([send(), worker.perform(random.chance(0.3) ? this.#calls() : [])]);
     await worker.settle();
