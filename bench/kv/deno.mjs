@@ -1,8 +1,9 @@
 // Measures Deno KV on a file, and `snowglobe/kv` in a directory and on Deno KV. Prints the results as JSON.
 
+import assert from 'node:assert/strict';
 import { DenoKvStorage } from 'snowglobe';
 import { openKv } from 'snowglobe/kv';
-import { collect, kvStore, measureStores } from './workload.mjs';
+import { collect, kvStore, measureStores, moved } from './workload.mjs';
 
 const [folder, rounds] = Deno.args;
 const [kv, shared] = [await Deno.openKv(`${folder}/plain.kv`), await Deno.openKv(`${folder}/shared.kv`)];
@@ -11,6 +12,11 @@ const stores = {
     get: async (id) => (await kv.get(['users', id])).value,
     set: (id, value) => kv.set(['users', id], value),
     increment: () => kv.atomic().sum(['count'], 1n).commit(),
+    async transaction(...ids) {
+      const [source, target] = await kv.getMany(ids.map((id) => ['users', id]));
+      const checked = kv.atomic().check(source, target);
+      assert.ok((await checked.set(source.key, moved(source.value, -1)).set(target.key, moved(target.value, 1)).commit()).ok);
+    },
     list: () => collect(kv.list({ prefix: ['users'] }, { batchSize: 500 })),
     close: () => kv.close(),
   },

@@ -9,10 +9,12 @@ import { fileURLToPath } from 'node:url';
 import { Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 import { printComparison, printTarget, ratio } from '../report.mjs';
+import { measureValues } from './values.mjs';
 import { collect, KEYS, kvStore, measureStores, OPERATIONS } from './workload.mjs';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
-const WRITE_TARGET = { subject: 'snowglobe/kv', limit: 1.3 };
+const target = (limit) => ({ subject: 'snowglobe/kv', limit });
+const TARGETS = { get: target(1.65), set: target(1.3), increment: target(1.3) };
 
 async function documentStore(directory) {
   const db = await Snowglobe.open({ storage: { directory }, template: kvTable });
@@ -72,6 +74,7 @@ function printReadTargets(results, subject, peer) {
 }
 
 export async function measureKv({ rounds }) {
+  await measureValues(rounds);
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
   const sqlite = await sqliteStore(join(folder, 'keyv.sqlite')).catch(skip('@keyv/sqlite'));
   const stores = {
@@ -81,7 +84,7 @@ export async function measureKv({ rounds }) {
   };
   try {
     const results = await measureStores(stores, rounds);
-    printComparison('Key-value store', results, OPERATIONS, 'document client', { set: WRITE_TARGET, increment: WRITE_TARGET });
+    printComparison('Key-value store', results, OPERATIONS, 'document client', TARGETS);
     if (sqlite) printReadTargets(results, 'snowglobe/kv', '@keyv/sqlite');
     const inDeno = await measureDeno(folder, rounds).catch(skip('Deno'));
     if (inDeno === undefined) return;

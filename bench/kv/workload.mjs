@@ -4,11 +4,16 @@ import assert from 'node:assert/strict';
 import { measure } from '../rounds.mjs';
 
 export const KEYS = 100;
-const BURST = { get: 400, set: 40, increment: 40, 'list 100': 20 };
+const BURST = { get: 400, set: 40, increment: 40, transaction: 40, 'list 100': 10 };
+/** The first few hundred sets cost 2.6 times as much as those after these rounds. */
+const WARM_UP_ROUNDS = 75;
 export const OPERATIONS = Object.keys(BURST);
 
 const idOf = (n) => String(n % KEYS).padStart(3, '0');
 const user = (n) => ({ n, name: `User ${n}`, roles: ['reader', 'writer'], isActive: true, note: 'x'.repeat(120) });
+
+/** The change of a transaction to each of its two objects. */
+export const moved = (value, by) => ({ ...value, n: value.n + by });
 
 export async function collect(entries) {
   const all = [];
@@ -22,21 +27,33 @@ export function kvStore(kv) {
     get: (id) => kv.get(`users/${id}`),
     set: (id, value) => kv.set(`users/${id}`, value),
     increment: () => kv.increment('count'),
+    transaction: (from, to) =>
+      kv.transaction(async (tx) => {
+        const [source, target] = await Promise.all([tx.get(`users/${from}`), tx.get(`users/${to}`)]);
+        tx.set(`users/${from}`, moved(source, -1));
+        tx.set(`users/${to}`, moved(target, 1));
+      }),
     list: () => collect(kv.list('users/')),
     close: kv.close,
   };
 }
 
-/** @param stores `{ get(id), set(id, value), increment(), list() }` by name */
+/** @param stores `{ get(id), set(id, value), increment(), transaction(from, to), list() }` by name */
 export async function measureStores(stores, rounds) {
   const subjects = [];
-  for (const [name, { get, set, increment, list }] of Object.entries(stores)) {
+  for (const [name, { get, set, increment, transaction, list }] of Object.entries(stores)) {
     for (let n = 0; n < KEYS; n++) await set(idOf(n), user(n));
     assert.deepEqual([await get(idOf(7)), (await list()).length], [user(7), KEYS], name);
     subjects.push({
       name,
-      operations: { get: (n) => get(idOf(n)), set: (n) => set(idOf(n), user(n)), increment, 'list 100': list },
+      operations: {
+        get: (n) => get(idOf(n)),
+        set: (n) => set(idOf(n), user(n)),
+        increment,
+        transaction: transaction && ((n) => transaction(idOf(n), idOf(n + 1))),
+        'list 100': list,
+      },
     });
   }
-  return measure(subjects, OPERATIONS, { rounds, warmUp: Math.floor(rounds / 4), burst: BURST });
+  return measure(subjects, OPERATIONS, { rounds: WARM_UP_ROUNDS + rounds, warmUp: WARM_UP_ROUNDS, burst: BURST });
 }

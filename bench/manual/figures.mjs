@@ -8,7 +8,7 @@ export const RUNS = [
   'memory download --quick',
   'start-up',
   'stored indexeddb --rounds 16',
-  'kv --rounds 8',
+  'kv --rounds 30',
   'directory --scale 0.25 --turns 10 --subjects snowglobe,better-sqlite3,classic-level',
   'edge-calls edge-concurrent --rounds 20',
   'billed-rows',
@@ -94,6 +94,7 @@ export const TABLES = {
     keyv('Key-value store: get', 'get'),
     keyv('Key-value store: set', 'set'),
     denoKv('in a directory')('Key-value store in Deno: set', 'set'),
+    denoKv('in a directory')('Key-value store in Deno: transaction on two keys', 'transaction'),
   ],
   Browsers: [
     firstVisit('Import of core to first put, in a new profile, over loopback', 'Median'),
