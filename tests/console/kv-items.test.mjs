@@ -1,0 +1,155 @@
+// What an edit of a key-value item becomes, compared with what `kv.set()` stores.
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
+import { kvTable, openKv } from 'snowglobe/kv';
+import { generator, randomText, randomValue } from '../js/support/random.mjs';
+import { scaled } from '../support/scale.mjs';
+import { source } from './support/source.mjs';
+
+const { formatDoc, isKvTable, KV_TEMPLATE, kvCopy, kvDefect, kvItem, versioned } = await source('data/kv.ts');
+
+const db = await Snowglobe.open({ storage: 'memory', template: [kvTable] });
+const kv = openKv(db);
+after(() => kv.close().then(() => db.close()));
+
+const { TableName } = kvTable;
+const S = (text) => ({ S: text });
+const N = (number) => ({ N: String(number) });
+const KEY = { pk: S('a/'), sk: S('a/b') };
+const created = (attributes) => kvItem({ sk: KEY.sk, ...attributes }, KV_TEMPLATE);
+
+/** Sends a request in DynamoDB JSON, as the console does. */
+async function call(operation, input) {
+  const headers = { 'x-amz-target': `DynamoDB_20120810.${operation}`, 'content-type': 'application/x-amz-json-1.0' };
+  const body = JSON.stringify({ TableName, ...input });
+  const response = await db.fetch(new Request('http://localhost/', { method: 'POST', headers, body }));
+  assert.equal(response.status, 200);
+  return response.json();
+}
+
+/** The item that the store writes, without its version. */
+async function setByStore(key, value, options) {
+  await kv.set(key, value, options);
+  const { Items } = await call('Scan', { ConsistentRead: true });
+  await kv.delete(key);
+  const { version, ...item } = Items.find(({ sk }) => sk.S === key);
+  return item;
+}
+
+test('a typed value is stored as kv.set() stores it', async () => {
+  const cases = [
+    [{ val: N('0.50') }, 0.5],
+    [{ val: N('1e3') }, 1_000],
+    [{ val: N('-0') }, 0],
+    [{ val: N(2 ** 53) }, 2 ** 53],
+    [{ val: S('') }, ''],
+    [{ val: S('{"a":1}') }, '{"a":1}'],
+    [{ val: S('\ud800') }, '\ud800'],
+    [{ val: { B: '' } }, new Uint8Array()],
+    [{ val: { B: 'AP8=' } }, Uint8Array.of(0, 255)],
+    [{ val: { BOOL: false } }, false],
+    [{ val: { NULL: true } }, null],
+    [{ val: { L: [N(1), { SS: ['a'] }] } }, [1, new Set(['a'])]],
+    [{ val: { M: { $date: S('x'), ['__proto__']: N(1) } } }, { $date: 'x', ['__proto__']: 1 }],
+    [{ doc: S(' 7.0 ') }, 7],
+    [{ doc: S('-0') }, -0],
+    [{ doc: S('"text"') }, 'text'],
+    [{ doc: S('{"$bytes":"AP8="}') }, Uint8Array.of(0, 255)],
+    [{ doc: S('{\n  "b": 1e2,\n  "1": "\\u0041 1e999"\n}') }, { b: 100, 1: 'A 1e999' }],
+    [{ val: S('x'.repeat(400_000)) }, 'x'.repeat(400_000)],
+  ];
+  for (const [draft, value] of cases) assert.deepEqual(created(draft), await setByStore('a/b', value));
+});
+
+test('any stored item is unchanged by opening and saving it', async () => {
+  for (let seed = 1; seed <= scaled(100, 5_000); seed += 1) {
+    const random = generator(seed);
+    const key = random.pick(['k', 'group/', '/path', 'https://host/']) + randomText(random).slice(0, 100);
+    const item = await setByStore(key, randomValue(random, 1), random.pick([{}, { ttlMs: 1e9 + random.below(1e9) }]));
+    const shown = item.doc ? { ...item, doc: S(formatDoc(item.doc.S, 'indented')) } : item;
+    assert.equal(kvDefect(item), undefined, `seed ${seed}`);
+    assert.deepEqual(kvItem(shown, item), item, `seed ${seed}`);
+    assert.deepEqual(kvItem(kvCopy(shown), KV_TEMPLATE), item, `seed ${seed}`);
+  }
+});
+
+test('a draft that the store cannot hold is rejected with the reason', () => {
+  const val = N(1);
+  const cases = [
+    [{}, /needs a value/],
+    [{ val, doc: S('1') }, /either val or doc/],
+    [{ val: N('9007199254740993') }, /val: JavaScript would round 9007199254740993 to 9007199254740992/],
+    [{ val: { L: [N('0.1234567890123456789')] } }, /val: JavaScript would round/],
+    [{ doc: S('{"id": 12345678901234567891}') }, /doc: JavaScript would round/],
+    [{ doc: S('[1e999]') }, /to Infinity/],
+    [{ doc: S('{\n"a": 1,\n}') }, /doc, line 3, column 1: expected a name/],
+    [{ doc: S('{"a":1,"a":2}') }, /duplicate name "a"/],
+    [{ doc: S('{"$ref":1}') }, /tag \$ref is invalid/],
+    [{ doc: S('{"$undefined":true}') }, /must be defined/],
+    [{ doc: { M: {} } }, /rename it to val/],
+    [{ val: S('é'.repeat(200_001)) }, /exceeds 400,000 bytes/],
+    [{ val, sk: S('') }, /enter the key/],
+    [{ val, sk: N(1) }, /enter the key/],
+    [{ val, sk: S('é'.repeat(513)) }, /exceeds 1,024 bytes/],
+    [{ val, pk: S('flags/'), sk: S('new') }, /Put the whole key in sk/],
+    [{ val, ttl: N(1) }, /ttl: the store does not keep/],
+    [{ val, expiresMs: S('tomorrow') }, /whole number \(N\) of milliseconds/],
+    [{ val, expires: N(4e12) }, /whole number \(N\) of seconds/],
+    [{ val, expiresMs: N(4e9) }, /1970.* is in the past/],
+    [{ val, expiresMs: N(4e12), expires: N(5e9) }, /different times/],
+  ];
+  for (const [draft, message] of cases) assert.throws(() => created(draft), message);
+});
+
+test('pk follows sk, and cannot be edited by itself', () => {
+  const base = { ...KEY, val: N(1) };
+  assert.deepEqual(kvItem({ ...base, sk: S('c/d') }, base).pk, S('c/'));
+  assert.deepEqual(created({ pk: KEY.sk, val: N(1) }), base);
+  for (const pk of [S('c/'), KEY.sk]) assert.throws(() => kvItem({ ...base, pk }, base), /derived from sk/);
+});
+
+test('an edit of either attribute of the expiry takes effect', () => {
+  const plain = { ...KEY, val: N(1) };
+  const expiring = (ms, seconds) => ({ ...plain, ...(ms && { expiresMs: N(ms) }), ...(seconds && { expires: N(seconds) }) });
+  const base = expiring(4e12 + 1, 4e9 + 1);
+  assert.deepEqual(kvItem(expiring(5e12 + 1, 4e9 + 1), base), expiring(5e12 + 1, 5e9 + 1));
+  assert.deepEqual(kvItem(expiring(4e12 + 1, 5e9), base), expiring(5e12, 5e9));
+  assert.deepEqual(kvItem(expiring(5e12), base), expiring(5e12, 5e9));
+  assert.deepEqual(kvItem(expiring(4e12 + 1), base), plain);
+  assert.deepEqual(kvItem(expiring(undefined, 4e9 + 1), base), plain);
+  // Hand-written items keep the expiry that they had.
+  for (const item of [expiring(undefined, 4e9), expiring(4e12), expiring(4e12, 7)])
+    assert.deepEqual(kvItem(item, item), expiring(4e12, 4e9));
+});
+
+test('an item has a defect exactly if the store cannot return it', async () => {
+  const values = [N(1), N(0.5), N(2 ** 53), S(''), S('1'), S('[1,]'), { B: '' }, { B: 'AA==' }, { BOOL: true }, { M: {} }];
+  const attributes = [{}, ...values.flatMap((value) => [{ val: value }, { doc: value }, { val: value, doc: S('1') }])];
+  for (const Item of attributes.map((one) => ({ ...KEY, ...one }))) {
+    await call('PutItem', { Item });
+    const message = await kv.get('a/b').then(
+      () => undefined,
+      (error) => error.message,
+    );
+    assert.equal(kvDefect(Item)?.message, message, JSON.stringify(Item));
+  }
+  await kv.delete('a/b');
+  assert.equal(kvDefect({ pk: KEY.sk, sk: KEY.sk, val: N(1) }).label, 'Wrong pk');
+});
+
+test('a table with another name or other keys is an ordinary table', () => {
+  const [pk, sk] = kvTable.AttributeDefinitions;
+  const [hash, range] = kvTable.KeySchema;
+  assert.ok(isKvTable(kvTable));
+  for (const difference of [
+    { TableName: 'Other' },
+    { KeySchema: [hash] },
+    { KeySchema: [range, hash] },
+    { AttributeDefinitions: [pk, { ...sk, AttributeType: 'N' }] },
+  ]) {
+    const table = { ...kvTable, ...difference };
+    assert.equal(isKvTable(table), false);
+    assert.deepEqual(versioned(table, KEY), KEY);
+  }
+});

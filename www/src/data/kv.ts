@@ -1,0 +1,228 @@
+// The items of a key-value store: what a person's edit becomes, and how an item is shown. See "Key-value items" in docs/reference/formats.md.
+import { base64 } from '../../../pkg-config/src/base/bytes.js';
+import {
+  entryOf,
+  expiryAttributes,
+  groupOf,
+  itemKey,
+  newVersion,
+  valueAttribute,
+} from '../../../pkg-config/src/integrations/kv/items.js';
+import { kvTable } from '../../../pkg-config/src/integrations/kv/table.js';
+import { parse } from '../../../pkg-config/src/integrations/kv/tagged-json.js';
+import type { AttributeValue, Item } from '../backend/backend.js';
+import { formatJson, JsonSyntaxError, parseJson, scanJson } from '../backend/json.js';
+import { comparableNumber, type Difference, isSame, isSameItem, withAttribute, withDifferences } from './changes.js';
+import { isNumber } from './order.js';
+import { cellText, itemOf, visible } from './plain-json.js';
+import { definedType, keyOf, type TableDescription } from './table.js';
+import { branchesOf, typeOfValue } from './tree.js';
+import { dateAndTime } from './words.js';
+
+const ATTRIBUTES = ['pk', 'sk', 'val', 'doc', 'version', 'expiresMs', 'expires'];
+/** Milliseconds per unit of the two attributes that hold the expiry. */
+const EXPIRY_UNITS = { expiresMs: 1, expires: 1_000 };
+/** The largest `ttlMs` of the store. */
+const TTL_MS_MAX = 1e15;
+/** Indentation can make a text hundreds of times as long, and a text field with that many lines takes seconds to lay out. */
+const INDENTED_MAX = 100_000;
+
+/** The draft of a new item. Saving derives the other attributes. */
+export const KV_TEMPLATE: Item = { sk: { S: '' }, val: { S: '' } };
+
+export function isKvTable(table: TableDescription): boolean {
+  return (
+    table.TableName === kvTable.TableName &&
+    kvTable.KeySchema.every(
+      ({ AttributeName }, at) =>
+        table.KeySchema[at]?.AttributeName === AttributeName && definedType(table, AttributeName) === 'S',
+    )
+  );
+}
+
+/**
+ * The item that `kv.set()` would store for a draft, without a version.
+ *
+ * @param base the item that the draft began with, which shows what was edited
+ * @throws Error that says why the draft cannot be stored
+ */
+export function kvItem(draft: Item, base: Item): Item {
+  const extra = Object.keys(draft).find((name) => !ATTRIBUTES.includes(name));
+  if (extra !== undefined)
+    throw new Error(`${extra.slice(0, 40)}: the store does not keep this attribute. Use val, doc or expiresMs, or remove it`);
+  const key = editedKey(draft, base);
+  const { val, doc } = valueAttribute(editedValue(draft)) as { val?: unknown; doc?: string };
+  const value = val === undefined ? { doc } : { val: val instanceof Uint8Array ? { B: base64(val) } : val };
+  const expiresMs = editedExpiry(draft, base);
+  return itemOf({ ...key, ...value, ...(expiresMs !== undefined && expiryAttributes(expiresMs)) });
+}
+
+function editedKey(draft: Item, base: Item): { pk: string; sk: string } {
+  if (!stringIn(draft, 'sk')) throw new Error('sk: enter the key, as a string');
+  const key = itemKey(stringIn(draft, 'sk') as string);
+  const pk = draft['pk'] === undefined ? '' : stringIn(draft, 'pk');
+  const repeatsNewKey = pk === key.sk && key.sk !== stringIn(base, 'sk');
+  // Any other `pk` was meant as a part of the key, and would be lost.
+  if (pk !== '' && pk !== key.pk && !repeatsNewKey && !isSame(draft['pk'], base['pk']))
+    throw new Error('pk: it is derived from sk. Put the whole key in sk, and leave pk empty');
+  return key;
+}
+
+function editedValue({ val, doc }: Item): unknown {
+  if (val !== undefined && doc !== undefined) throw new Error('The value is in either val or doc. Remove one of them');
+  if (val !== undefined) return explained('val', () => nativeValue(val));
+  if (doc === undefined) throw new Error('The item needs a value. Add val, or doc with a string of JSON');
+  const json = doc['S'];
+  if (typeof json !== 'string') throw new Error('doc: it must be a string of JSON. To store this value, rename it to val');
+  const parseExactly = () => {
+    // Unlike `parse`, it locates a syntax error, and rejects a duplicate name.
+    parseJson(json);
+    scanJson(json, (token, start, end) => token === 'number' && exactNumber(json.slice(start, end)));
+    return parse(json);
+  };
+  return explained('doc', parseExactly, json);
+}
+
+/** Adds the attribute to the message of an error, and the position of a syntax error in `json`. */
+function explained<Result>(name: string, read: () => Result, json = ''): Result {
+  try {
+    return read();
+  } catch (error) {
+    const lines = error instanceof JsonSyntaxError ? json.slice(0, error.offset).split('\n') : undefined;
+    const position = lines ? `, line ${lines.length}, column ${(lines.at(-1) as string).length + 1}` : '';
+    throw new Error(`${name}${position}: ${(error as Error).message}`);
+  }
+}
+
+function nativeValue(value: AttributeValue): unknown {
+  const type = typeOfValue(value);
+  const children = branchesOf(value).map(([name, child]) => [name, nativeValue(child)] as const);
+  switch (type) {
+    case 'S':
+    case 'BOOL':
+      return value[type];
+    case 'NULL':
+      return null;
+    case 'N':
+      // DynamoDB has no negative zero.
+      return exactNumber(value['N'] as string) || 0;
+    case 'B':
+      return bytesOf(value['B'] as string);
+    case 'M':
+      return Object.fromEntries(children);
+    case 'L':
+      return children.map(([, child]) => child);
+    default:
+      return new Set(children.map(([, child]) => child));
+  }
+}
+
+function exactNumber(text: string): number {
+  const number = Number(text);
+  if (comparableNumber(String(number)) === comparableNumber(text)) return number;
+  throw new Error(`JavaScript would round ${text.slice(0, 40)} to ${number}. Store it as a string`);
+}
+
+/** An edit of either attribute is an edit of the expiry. */
+function editedExpiry(draft: Item, base: Item): number | undefined {
+  const names = ['expiresMs', 'expires'] as const;
+  const edited = names.filter((name) => !isSame(draft[name], base[name]));
+  const [name, other] = (edited.length > 0 ? edited : names).filter((one) => draft[one] !== undefined);
+  if (name === undefined) return undefined;
+  const ms = timeIn(draft[name], name);
+  if (ms === undefined || ms > Date.now() + TTL_MS_MAX)
+    throw new Error(`${name}: it must be a whole number (N) of ${name === 'expires' ? 'seconds' : 'milliseconds'} since 1970`);
+  if (edited.length > 0 && other !== undefined && !hasOneExpiry(draft))
+    throw new Error('expiresMs and expires are different times. Remove one of them');
+  // The store would treat the saved key as absent, and TTL would delete it.
+  if (ms <= Date.now()) throw new Error(`${name}: ${dateAndTime(ms)} is in the past. Change or remove it`);
+  return ms;
+}
+
+function hasOneExpiry({ expiresMs, expires }: Item): boolean {
+  const ms = timeIn(expiresMs, 'expiresMs');
+  return ms !== undefined && isSame(expires, { N: String(expiryAttributes(ms).expires) });
+}
+
+/** The key under which saving stores a draft. */
+export function storedKey(table: TableDescription, draft: Item): Item {
+  const sk = isKvTable(table) ? stringIn(draft, 'sk') : undefined;
+  return sk === undefined ? keyOf(table, draft) : { pk: { S: groupOf(sk) ?? sk }, sk: { S: sk } };
+}
+
+/** Every write to a store needs a new version, or a conditional write of the application could overwrite it. It validates nothing. */
+export function versioned(table: TableDescription, item: Item): Item {
+  return isKvTable(table) ? { ...item, version: { S: newVersion() } } : item;
+}
+
+/** Whether two items are equal, apart from a store's version. */
+export function isSameContent(table: TableDescription, one: Item, other: Item): boolean {
+  return isKvTable(table) ? isSameItem(without(one, 'version'), without(other, 'version')) : isSameItem(one, other);
+}
+
+/** Applies edits to a newer state of an item. In a store, an edited value replaces one that has moved between `val` and `doc`. */
+export function withEdits(table: TableDescription, now: Item, edits: readonly Difference[]): Item {
+  const hasMoved = (name: string) =>
+    now[name] === undefined && edits.some(({ path, was, wanted }) => path[0] === name && was && wanted);
+  const isReplaced = isKvTable(table) && (hasMoved('val') || hasMoved('doc'));
+  return withDifferences(isReplaced ? without(now, 'val', 'doc') : now, edits);
+}
+
+/** The draft of a duplicate, without the attributes that saving derives. */
+export function kvCopy(item: Item): Item {
+  return without(item, 'pk', 'version', ...(hasOneExpiry(item) ? ['expires'] : []));
+}
+
+/** Why the store cannot return an item: in a few words, and in full. */
+export function kvDefect(item: Item): { readonly label: string; readonly message: string } | undefined {
+  const { val, doc } = item;
+  const [pk = '', sk = ''] = [stringIn(item, 'pk'), stringIn(item, 'sk')];
+  const home = groupOf(sk) ?? sk;
+  if (pk !== home)
+    return { label: 'Wrong pk', message: visible(`The store cannot find this item, because its pk must be ${home}`) };
+  try {
+    const scalar = typeof val?.['B'] === 'string' ? bytesOf(val['B']) : val?.['N'] ? Number(val['N']) : val?.['S'];
+    entryOf({ pk, sk, val: scalar ?? val, doc: doc?.['S'] });
+    return undefined;
+  } catch (error) {
+    return { label: 'Unreadable', message: visible((error as Error).message) };
+  }
+}
+
+/** The attribute that holds the value. A number in `doc` is returned as a number, so that it sorts among the others. */
+export function kvValue({ val, doc }: Item): AttributeValue | undefined {
+  const json = doc?.['S'];
+  return val ?? (typeof json === 'string' && json.length < 40 && isNumber(json) ? { N: json } : doc);
+}
+
+/** The value on one line. A string has quotes, or it would look like the JSON in `doc`. */
+export function kvValueText({ val, doc }: Item): string {
+  return typeof val?.['S'] === 'string' ? visible(JSON.stringify(val['S'])) : cellText(val ?? doc).replace(/\n\s*/g, ' ');
+}
+
+/** When an item expires, in epoch milliseconds. With `expires` alone, only TTL removes it. */
+export function kvExpiry({ expiresMs, expires }: Item): number | undefined {
+  return timeIn(expiresMs, 'expiresMs') ?? timeIn(expires, 'expires');
+}
+
+/** The time in an attribute of the expiry, in epoch milliseconds; undefined for another attribute, or one that holds no date. */
+export function timeIn(value: AttributeValue | undefined, name: string): number | undefined {
+  const units = Number(value?.['N'] || Number.NaN);
+  if (!Object.hasOwn(EXPIRY_UNITS, name) || !Number.isInteger(units)) return undefined;
+  const ms = units * EXPIRY_UNITS[name as keyof typeof EXPIRY_UNITS];
+  return Number.isNaN(new Date(ms).getTime()) ? undefined : ms;
+}
+
+/** The text of `doc`, indented or compact. Numbers keep their digits, and invalid JSON is returned unchanged. */
+export function formatDoc(json: string, style: 'indented' | 'compact'): string {
+  try {
+    return formatJson(parseJson(json), style === 'indented' && json.length <= INDENTED_MAX ? 2 : undefined);
+  } catch (error) {
+    if (error instanceof JsonSyntaxError) return json;
+    throw error;
+  }
+}
+
+const stringIn = (item: Item, name: string) => item[name]?.['S'] as string | undefined;
+const bytesOf = (text: string) => Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+const without = (item: Item, ...names: string[]) => names.reduce((rest, name) => withAttribute(rest, name, undefined), item);
