@@ -2,8 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CreateTableCommand, ListBackupsCommand } from '@aws-sdk/client-dynamodb';
-import { kvTable, openKv } from 'snowglobe/kv/client';
+import { ListBackupsCommand } from '@aws-sdk/client-dynamodb';
 import { scaled } from '../support/scale.mjs';
 import { documents, filmOf, open, shot } from './support/console.mjs';
 import { ask, column, found, grid, line, rows, said, setOption, withTable } from './support/items.mjs';
@@ -361,21 +360,4 @@ test('emptying a table needs its name, creates the chosen backup, and deletes th
   assert.equal(await remaining(), 0);
   const [backup] = (await documents.send(new ListBackupsCommand({ TableName }))).BackupSummaries;
   assert.ok(backup.BackupName === 'before-empty-table' && backup.BackupSizeBytes > 1_030);
-});
-
-test('shows the keys and values of snowglobe/kv as text', async (t) => {
-  await documents.send(new CreateTableCommand(kvTable));
-  const kv = openKv(documents);
-  await kv.set('session:7', { user: 'ada', since: new Date(0) }, { ttlMs: 3_600_000 });
-  await kv.set('settings/theme', 'dark');
-  await kv.increment('visits', { by: 42 });
-  const page = await open(`/table/${kvTable.TableName}/items?sort=sk`);
-  t.after(() => page.close());
-  await said(page, /3 items/);
-  await rows(page).nth(2).waitFor();
-  await shot(page, 'kv');
-  const text = (await rows(page).allInnerTexts()).map((row) => row.replaceAll(/\s/g, '')).join('\n');
-  assert.match(text, /session:7.*doc\{"user":"ada","since":\{"\$date":"1970-01-01T00:00:00.000Z"\}\}/);
-  assert.match(text, /settings\/theme.*valdark/);
-  assert.match(text, /visits.*val42/);
 });

@@ -1,5 +1,6 @@
 // Items and values in a few words, for sentences and titles.
 import type { AttributeValue, Item } from '../backend/backend.js';
+import { isKvTable } from './kv.js';
 import { cellText } from './plain-json.js';
 import { keyOf, type TableDescription } from './table.js';
 import { count } from './words.js';
@@ -9,6 +10,7 @@ const NAMED = 3;
 
 /** An item by its key: `1999 · The Matrix`. */
 export function itemWords(table: TableDescription, item: Item): string {
+  if (isKvTable(table)) return valueWords(item['sk']);
   return Object.values(keyOf(table, item))
     .map((value) => valueWords(value))
     .join(' · ');

@@ -1,6 +1,7 @@
 import { useSignal, useSignalEffect } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
 import type { Item } from '../../backend/backend.js';
+import { isKvTable } from '../../data/kv.js';
 import type { TableDescription } from '../../data/table.js';
 import { changes } from '../../state/changes.js';
 import { useCommands } from '../../state/commands.js';
@@ -21,6 +22,7 @@ import { isSingleTable } from './grid/collections.js';
 import { choicesOf, columnsOf, groupedColumnsOf, SCORE, type Wishes } from './grid/columns.js';
 import { Grid } from './grid/grid.js';
 import { idOf } from './grid/id.js';
+import { kvChoicesOf, kvColumnsOf } from './grid/kv-columns.js';
 import { Nothing } from './nothing.js';
 import { Tools } from './tools.js';
 import './items.css';
@@ -57,16 +59,19 @@ export function Items({ table }: { table: TableDescription }) {
   const { attributes } = asking;
   const choice = useMemo(() => new Choice(table, chosen), [table, chosen]);
   const isNearest = answer?.operation === 'SearchVectors';
-  const isGrouped = group === undefined ? isSingleTable(table) : group === 'on';
+  const isGrouped = group === undefined ? isSingleTable(table) && !isKvTable(table) : group === 'on';
   const index = answer?.plan?.index;
   const schema = index !== undefined && 'KeySchema' in index ? index.KeySchema : answer?.plan?.table.KeySchema;
   // A statement's rows may lack the keys, and a vector search is ordered by distance.
   const grouping = isGrouped && !isNearest ? schema : undefined;
+  // The rows of a statement or an index may lack attributes, and would look unreadable.
+  const showsEntries = isKvTable(table) && answer?.plan !== undefined && index === undefined && !isGrouped;
   const columns = useMemo(() => {
+    if (showsEntries) return kvColumnsOf(attributes, names ?? new Set(), wishes.value);
     const all = columnsOf(table, attributes, names ?? new Set(), wishes.value);
     if (grouping !== undefined) return groupedColumnsOf(all, grouping, attributes);
     return isNearest ? all.toSpliced(table.KeySchema.length, 0, SCORE) : all;
-  }, [table, attributes, names, wishes.value, isNearest, grouping]);
+  }, [table, attributes, names, wishes.value, isNearest, grouping, showsEntries]);
   const statement = kindOfStatement(text.value);
   const line = read(text.value, attributes.names);
   const plan = planOf(table, line, via);
@@ -127,7 +132,11 @@ export function Items({ table }: { table: TableDescription }) {
             attributes={attributes}
             answer={answer}
             choice={choice}
-            columns={choicesOf(table, attributes, answer.names.value, wishes.value)}
+            columns={
+              showsEntries
+                ? kvChoicesOf(attributes, answer.names.value, wishes.value)
+                : choicesOf(table, attributes, answer.names.value, wishes.value)
+            }
             wishes={wishes}
             isGrouped={isGrouped}
           />

@@ -2,6 +2,7 @@
 import { computed, signal } from '@preact/signals';
 import type { Document, Item } from '../../../backend/backend.js';
 import { isSameItem } from '../../../data/changes.js';
+import { isKvTable, kvValue } from '../../../data/kv.js';
 import { compareValues } from '../../../data/order.js';
 import { type TableDescription, valueIn } from '../../../data/table.js';
 import type { Change } from '../../../state/changes.js';
@@ -53,7 +54,7 @@ export class Answer {
   /** True if the rows must all be there before they are in order. */
   readonly isSortedHere: boolean;
   readonly rows = computed(() =>
-    this.isSortedHere ? sorted(this.reading.rows.value, this.asked.sort) : this.reading.rows.value,
+    this.isSortedHere ? sorted(this.#table, this.reading.rows.value, this.asked.sort) : this.reading.rows.value,
   );
   /** True if the table has changed since the rows were read. */
   readonly isStale = signal(false);
@@ -204,11 +205,12 @@ function orderOf(plan: Plan): string | undefined {
 }
 
 /** Items by one attribute. Those without it are last in both directions. */
-function sorted(items: readonly Item[], sort: string): readonly Item[] {
+function sorted(table: TableDescription, items: readonly Item[], sort: string): readonly Item[] {
   const isDescending = sort.startsWith('-');
   const name = isDescending ? sort.slice(1) : sort;
+  const read = isKvTable(table) && name === 'val' ? kvValue : (item: Item) => valueIn(item, name);
   return [...items].sort((a, b) => {
-    const [x, y] = [valueIn(a, name), valueIn(b, name)];
+    const [x, y] = [read(a), read(b)];
     const order = compareValues(x, y);
     return isDescending && x !== undefined && y !== undefined ? -order : order;
   });

@@ -2,7 +2,7 @@ import type { AttributeValue, Item } from '../../../backend/backend.js';
 import { valueWords } from '../../../data/item-words.js';
 import { cellText, visible } from '../../../data/plain-json.js';
 import { placesOf } from '../attributes.js';
-import type { Column } from './columns.js';
+import type { Column, Shown } from './columns.js';
 
 /** Letters of a text that a cell has, and that it shows to whoever rests on it. */
 const LONGEST = 300;
@@ -13,6 +13,7 @@ interface CellProps {
   readonly id: string;
   readonly column: Column;
   readonly value: AttributeValue | undefined;
+  readonly shown: Shown | undefined;
   /** True where the arrow keys are. */
   readonly isCurrent: boolean;
   /** The number of loaded items in the collection that this row starts. */
@@ -20,9 +21,9 @@ interface CellProps {
 }
 
 /** One value of a row. The keys name the row. */
-export function Cell({ id, column, value, isCurrent, size }: CellProps) {
-  const isNumber = value?.['N'] !== undefined;
-  const text = cellText(value);
+export function Cell({ id, column, value, shown, isCurrent, size }: CellProps) {
+  const isNumber = shown === undefined && value?.['N'] !== undefined;
+  const text = shown?.text ?? cellText(value);
   const isCut = text.length * LETTER > column.width - 16;
   return (
     <span
@@ -30,12 +31,14 @@ export function Cell({ id, column, value, isCurrent, size }: CellProps) {
       id={id}
       class="cell"
       data-edge={column.isEdge || undefined}
-      data-type={value === undefined ? undefined : Object.keys(value)[0]}
+      data-derived={shown && true}
+      data-type={value === undefined || shown !== undefined ? undefined : Object.keys(value)[0]}
       data-grouping={column.isGrouping}
       data-size={size || undefined}
       data-current={isCurrent || undefined}
       title={isNumber ? momentOf(text) : isCut ? text.slice(0, LONGEST_TITLE) : undefined}
     >
+      {shown?.warning !== undefined && <b class="problem">{shown.warning} </b>}
       {column.summarized !== undefined ? (
         <Summary attributes={value?.['M'] as Item} />
       ) : isNumber ? (

@@ -16,8 +16,9 @@ export function ColumnChoice({ choices, wishes }: ColumnChoiceProps) {
   };
   const all = choices.map(({ attribute }) => attribute.name);
   const shown = choices.filter(({ isShown }) => isShown).length;
+  const isComplete = choices.every(({ isShown, isInternal }) => isShown || isInternal);
   return (
-    <Popover button={shown === all.length ? 'Columns' : `Columns ${shown}/${all.length}`} buttonClass="small" title="Columns">
+    <Popover button={isComplete ? 'Columns' : `Columns ${shown}/${all.length}`} buttonClass="small" title="Columns">
       <div class="row">
         <h2>Columns</h2>
         <button type="button" class="link end" onClick={() => wish(all, true)}>
@@ -28,10 +29,10 @@ export function ColumnChoice({ choices, wishes }: ColumnChoiceProps) {
         </button>
       </div>
       <div class="column-choice">
-        {choices.map(({ attribute: { name, type }, isShown }) => (
+        {choices.map(({ attribute: { name, type }, label, isShown }) => (
           <label key={name}>
             <input type="checkbox" checked={isShown} onChange={() => wish([name], !isShown)} />
-            {visible(name)}
+            {label ?? visible(name)}
             <small class="end">{type}</small>
           </label>
         ))}

@@ -5,6 +5,14 @@ import type { Attribute, Attributes } from '../attributes.js';
 
 export interface Column {
   readonly name: string;
+  /** Its heading, if that is not the attribute's name. */
+  readonly label?: string;
+  /** Its size as a CSS grid track, if that is not `width`. */
+  readonly track?: string;
+  /** Its value, if that is not the attribute. */
+  readonly read?: (item: Item) => AttributeValue | undefined;
+  /** What its cells show in place of the value. */
+  readonly show?: (item: Item) => Shown;
   /** True for the distance that a search of vectors answers, which is no attribute. */
   readonly isScore?: boolean;
   /** Set for the column that lists these attributes of each item, with their names. */
@@ -21,6 +29,19 @@ export interface Column {
   /** Digits behind the point in its longest fraction, -1 where there is none. */
   readonly places: number;
 }
+
+export interface Shown {
+  readonly text: string;
+  readonly warning?: string | undefined;
+}
+
+export type Choices = readonly {
+  readonly attribute: Attribute;
+  readonly label?: string | undefined;
+  readonly isShown: boolean;
+  /** True if it is hidden by default, because only the store uses it. */
+  readonly isInternal?: boolean;
+}[];
 
 /** Which columns a person wants to see or not to see. */
 export type Wishes = Readonly<Record<string, boolean>>;
@@ -48,7 +69,7 @@ export function choicesOf(
   attributes: Attributes,
   names: ReadonlySet<string>,
   wishes: Wishes,
-): readonly { readonly attribute: Attribute; readonly isShown: boolean }[] {
+): Choices {
   const keys = keyNamesOf(table);
   return attributes.all
     .filter(({ name }) => !keys.includes(name) && names.has(name))
@@ -104,15 +125,16 @@ export const SCORE: Column = { name: 'Score', isScore: true, type: 'N', key: -1,
 const SCORE_DIGITS = 5;
 
 /** What an item has in a column. */
-export function valueAt(item: Item, { name, isScore, summarized }: Column): AttributeValue | undefined {
+export function valueAt(item: Item, { name, isScore, summarized, read }: Column): AttributeValue | undefined {
+  if (read !== undefined) return read(item);
   if (summarized !== undefined)
     return { M: Object.fromEntries(Object.entries(item).filter(([one]) => summarized.includes(one))) };
   const score = isScore ? scoreOf(item) : undefined;
   return score === undefined ? valueIn(item, name) : { N: score.toFixed(SCORE_DIGITS) };
 }
 
-function columnOf({ name, type, places, length }: Attribute, key: number, isEdge: boolean): Column {
+export function columnOf({ name, type, places, length }: Attribute, key: number, isEdge: boolean, widest = WIDEST): Column {
   const head = name.length * LETTER + HEAD + (key === -1 ? 0 : KEY);
   const width = Math.max(NARROWEST, head, length * (type === 'N' ? DIGIT : LETTER) + 24);
-  return { name, type, key, isEdge, places, width: Math.round(Math.min(WIDEST, width)) };
+  return { name, type, key, isEdge, places, width: Math.round(Math.min(widest, width)) };
 }

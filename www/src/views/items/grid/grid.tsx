@@ -147,7 +147,7 @@ export function Grid({ table, answer, columns, grouping, choice, open, onOpen, o
       aria-rowcount={rows.length + 1}
       aria-activedescendant={isInSight ? `${prefix}${row.value}-${column.value}` : undefined}
       style={{
-        '--columns': `${CHOICE_WIDTH}px ${columns.map(({ width, summarized }) => (summarized ? `minmax(${width}px, 1fr)` : `${width}px`)).join(' ')}`,
+        '--columns': `${CHOICE_WIDTH}px ${columns.map(({ width, summarized, track }) => track ?? (summarized ? `minmax(${width}px, 1fr)` : `${width}px`)).join(' ')}`,
         '--fixed': fixedIn(columns) + 1,
       }}
       onScroll={scrolled}
@@ -208,5 +208,5 @@ function revealColumn(box: HTMLElement | null, columns: readonly Column[], at: n
 function copyCell(item: Item | undefined, column: Column | undefined): void {
   const value = item && column && valueAt(item, column);
   if (value !== undefined)
-    void copy(typeof value['S'] === 'string' ? value['S'] : cellText(value), visible(column?.name ?? ''));
+    void copy(typeof value['S'] === 'string' ? value['S'] : cellText(value), column?.label ?? visible(column?.name ?? ''));
 }

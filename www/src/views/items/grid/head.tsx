@@ -13,7 +13,7 @@ interface HeadProps {
 
 /** The names and types of the columns. A press sorts by one, the next one turns the order round. */
 export function Head({ columns, sort, areAllChosen, onSort, onChooseAll }: HeadProps) {
-  const cells = columns.map(({ name, type, key, isEdge, summarized }) => {
+  const cells = columns.map(({ name, label, type, key, isEdge, summarized }) => {
     if (summarized !== undefined) {
       return (
         <span role="columnheader" key="" class="cell">
@@ -31,7 +31,7 @@ export function Head({ columns, sort, areAllChosen, onSort, onChooseAll }: HeadP
           onClick={() => onSort(name)}
         >
           {key !== -1 && <Icon name="key" />}
-          <b>{visible(name)}</b>
+          <b>{label ?? visible(name)}</b>
           {type !== undefined && <i>{type}</i>}
           {order !== undefined && <span aria-hidden="true">{order === 'ascending' ? '↑' : '↓'}</span>}
         </button>

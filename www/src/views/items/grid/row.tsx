@@ -35,6 +35,7 @@ export class Row extends Component<RowProps> {
         id={`${id}-${n}`}
         column={column}
         value={valueAt(item, column)}
+        shown={column.show?.(item)}
         isCurrent={n === current}
         size={n === 0 ? (size ?? 0) : 0}
       />
