@@ -3,12 +3,14 @@ import { Component, type TargetedKeyboardEvent } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AttributeValue } from '../../../backend/backend.js';
 import { TYPES, type Type } from '../../../data/faults.js';
+import { timeIn } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { branchesOf, converted, memberType, typeOfValue } from '../../../data/tree.js';
-import { amount } from '../../../data/words.js';
+import { amount, dateAndTime } from '../../../data/words.js';
 import { Icon } from '../../../parts/icon.js';
 import { isCommand, keyOf } from '../../../parts/keyboard.js';
 import { supports } from '../../../state/target.js';
+import { DocField } from './doc-field.js';
 import { misnamedWords } from './editing.js';
 import { Branches, markOf, type Trunk } from './tree.js';
 import { ValueField } from './value-field.js';
@@ -58,6 +60,8 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
   const words = labelOf(path);
   const mark = trunk.marks.get(markOf(path));
   const misnamed = trunk.misnamed.get(markOf(path));
+  const isKvAttribute = trunk.isKv && path.length === 1;
+  const expiry = isKvAttribute ? timeIn(value, name) : undefined;
   const change = (next: Type) => {
     if (next === 'M' || next === 'L' || memberType(next) !== undefined) setOpen(true);
     trunk.set(path, converted(value, next));
@@ -92,9 +96,12 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
           >
             {heldWords(value)}
           </button>
+        ) : isKvAttribute && name === 'doc' && type === 'S' ? (
+          <DocField json={value['S'] as string} onInput={(json) => trunk.set(path, { S: json })} />
         ) : (
           <ValueField label={words} value={value} onInput={(next) => trunk.set(path, next)} />
         )}
+        {expiry !== undefined && <small class="date">{dateAndTime(expiry)}</small>}
         {misnamed !== undefined && <small class="problem">{misnamedWords(misnamed)}</small>}
         {!isLocked && (
           <button type="button" class="bare remove" aria-label={`Remove ${words}`} onClick={() => trunk.set(path, undefined)}>

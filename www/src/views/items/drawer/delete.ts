@@ -2,6 +2,7 @@
 import type { Item } from '../../../backend/backend.js';
 import { isRefusal } from '../../../backend/backend.js';
 import { itemsWords } from '../../../data/item-words.js';
+import { versioned } from '../../../data/kv.js';
 import { keyOf, type TableDescription } from '../../../data/table.js';
 import { amount, count } from '../../../data/words.js';
 import { creation } from '../../../data/writes.js';
@@ -55,7 +56,8 @@ async function putBack(table: TableDescription, items: readonly Item[], region =
   const back: Item[] = [];
   const others: Item[] = [];
   try {
-    await forEach(items, async (item) => {
+    await forEach(items, async (deleted) => {
+      const item = versioned(table, deleted);
       try {
         await call('PutItem', creation(table, item).input, region);
         back.push(item);

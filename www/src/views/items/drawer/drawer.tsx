@@ -67,6 +67,7 @@ function OpenDrawer({ table, address }: { table: TableDescription; address: stri
       {opened?.problem !== undefined && <p class="empty">{opened.problem}</p>}
       {editing !== undefined && (
         <>
+          {editing.defect.value !== undefined && <p class="problem defect">{editing.defect.value}</p>}
           <Segments label="View" choices={FORMS} chosen={form} onChoose={setForm} />
           {form === 'tree' ? (
             <Tree editing={editing} />

@@ -1,11 +1,13 @@
 // One item while it is edited: what was read, what is wanted, and what stands between them.
 import { computed, effect, type ReadonlySignal, signal } from '@preact/signals';
 import type { Backend, Item } from '../../../backend/backend.js';
-import { clashesIn, type Difference, differences, isSameItem, withDifferences } from '../../../data/changes.js';
+import { clashesIn, type Difference, differences, isSame, isSameItem } from '../../../data/changes.js';
 import { faultOf, faultWords } from '../../../data/faults.js';
 import type { TextForm } from '../../../data/item-text.js';
+import { isKvTable, kvDefect, kvItem, storedKey, withEdits } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { keyOf, type TableDescription } from '../../../data/table.js';
+import { sentenceOf } from '../../../state/notices.js';
 import { keep } from './drafts.js';
 
 /** A text that is no item yet, as it was typed. */
@@ -50,6 +52,11 @@ export class Editing {
   /** True if saving makes an item, and leaves the one that was opened as it is. */
   readonly makesItem: ReadonlySignal<boolean>;
   readonly isChanged: ReadonlySignal<boolean>;
+  /** Why a key-value store cannot return the item that was read. Saving repairs it, even without an edit. */
+  readonly defect: ReadonlySignal<string | undefined>;
+  /** True if saving moves a key-value item to the partition of its key. */
+  readonly movesItem: ReadonlySignal<boolean>;
+  readonly needsSave: ReadonlySignal<boolean>;
   /** True once somebody wants to make an item again that was deleted meanwhile. */
   readonly #isGone = signal(false);
   /** What it began with. */
@@ -69,24 +76,43 @@ export class Editing {
     this.fault = computed(() => {
       const unread = this.unread.value;
       // Nobody has typed anything wrong into fields that nobody has touched.
-      if (!this.isChanged.value) return undefined;
+      if (!this.needsSave.value) return undefined;
       const [name] = this.misnamed.value.values();
       if (name !== undefined) return misnamedWords(name);
       if (unread === undefined) {
         const fault = faultOf({ M: this.item.value });
-        return fault && faultWords(fault);
+        return fault === undefined ? this.#storeFault() : faultWords(fault);
       }
       return unread.line === undefined ? unread.problem : `Line ${unread.line}: ${unread.problem}`;
     });
     this.makesItem = computed(() => {
       const before = this.read.value;
-      return before === undefined || !isSameItem(keyOf(table, before), keyOf(table, this.item.value));
+      return before === undefined || !isSameItem(keyOf(table, before), storedKey(table, this.item.value));
     });
+    this.defect = computed(() => (isKvTable(table) && this.read.value ? kvDefect(this.read.value)?.message : undefined));
+    this.movesItem = computed(
+      () => this.defect.value !== undefined && this.makesItem.value && isSame(this.read.value?.['sk'], this.item.value['sk']),
+    );
+    this.needsSave = computed(() => this.isChanged.value || this.defect.value !== undefined);
     this.isChanged = computed(
       () =>
         this.#isGone.value || this.unread.value !== undefined || this.misnamed.value.size > 0 || this.wanted.value.length > 0,
     );
     effect(() => keep(name, this, this.isChanged.value));
+  }
+
+  /** The item that saving writes. @throws Error if a key-value store cannot hold the draft */
+  toStore(): Item {
+    return isKvTable(this.table) ? kvItem(this.item.value, this.read.value ?? this.#origin) : this.item.value;
+  }
+
+  #storeFault(): string | undefined {
+    try {
+      this.toStore();
+      return undefined;
+    } catch (error) {
+      return sentenceOf(error);
+    }
   }
 
   /** Takes over what a person has typed. What was told of the last attempt to save is no longer about it. */
@@ -151,7 +177,7 @@ export class Editing {
   /** Wants these differences from `now`, whatever was read before. */
   rebase(now: Item, wanted: readonly Difference[]): void {
     this.read.value = now;
-    this.edit(withDifferences(now, wanted), this.misnamed.peek());
+    this.edit(withEdits(this.table, now, wanted), this.misnamed.peek());
   }
 
   /** Holds the item that was opened for gone: saving makes it again. */

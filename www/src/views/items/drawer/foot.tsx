@@ -1,6 +1,7 @@
 // What Save will do, why it has not done so, and the button itself.
 import { valueAt } from '../../../data/changes.js';
 import { valueWords } from '../../../data/item-words.js';
+import { isKvTable, storedKey } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { Keys } from '../../../parts/keyboard.js';
 import { note } from '../../../state/route.js';
@@ -10,10 +11,9 @@ import { TAKEN } from './save.js';
 import { effectOf } from './words.js';
 
 export function Foot({ editing, onSave }: { editing: Editing; onSave: () => void }) {
-  const { clash, fault, refusal, isBusy, isChanged, makesItem, read, table, item } = editing;
+  const { clash, fault, refusal, isBusy, isChanged, needsSave, table, item } = editing;
   if (clash.value !== undefined) return <Clashing editing={editing} clash={clash.value} onSave={onSave} />;
   const problem = fault.value ?? refusal.value;
-  const isNew = read.value === undefined;
   return (
     <footer class="drawer-foot">
       {problem === undefined ? (
@@ -22,7 +22,7 @@ export function Foot({ editing, onSave }: { editing: Editing; onSave: () => void
         <small class="problem" role="alert">
           {problem}{' '}
           {problem === TAKEN && (
-            <button type="button" class="link" onClick={() => note({ item: idOf(table, item.value) })}>
+            <button type="button" class="link" onClick={() => note({ item: idOf(table, storedKey(table, item.value)) })}>
               Open item
             </button>
           )}
@@ -36,20 +36,29 @@ export function Foot({ editing, onSave }: { editing: Editing; onSave: () => void
       <button
         type="button"
         class="main"
-        disabled={isBusy.value || fault.value !== undefined || !isChanged.value}
+        disabled={isBusy.value || fault.value !== undefined || !needsSave.value}
         onClick={onSave}
       >
-        {isNew ? 'Create item' : makesItem.value ? 'Save as new item' : 'Save'}
+        {actionOf(editing)}
         <Keys of="mod+s" />
       </button>
     </footer>
   );
 }
 
+function actionOf({ read, makesItem, movesItem, defect }: Editing): string {
+  if (read.value === undefined) return 'Create item';
+  if (makesItem.value && !movesItem.value) return 'Save as new item';
+  return defect.value === undefined ? 'Save' : 'Repair';
+}
+
 /** What somebody else has written meanwhile. Nothing is written until a person chooses. */
 function Clashing({ editing, clash: { now, over }, onSave }: { editing: Editing; clash: Clash; onSave: () => void }) {
   if (now === undefined) return <Gone editing={editing} onSave={onSave} />;
   const { wanted } = editing;
+  // A key-value store may have moved the value between these two attributes.
+  const currentAt = (path: readonly string[]) =>
+    isKvTable(editing.table) && /^(val|doc)$/.test(path.join('.')) ? (now['val'] ?? now['doc']) : valueAt(now, path);
   const takeTheirs = () =>
     editing.rebase(
       now,
@@ -76,7 +85,7 @@ function Clashing({ editing, clash: { now, over }, onSave }: { editing: Editing;
             <tr key={path.join('\n')}>
               <th>{visible(path.join('.'))}</th>
               <td>{valueWords(was)}</td>
-              <td>{valueWords(valueAt(now, path))}</td>
+              <td>{valueWords(currentAt(path))}</td>
               <td>{valueWords(mine)}</td>
             </tr>
           ))}

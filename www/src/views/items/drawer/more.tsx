@@ -1,5 +1,6 @@
 // What else can be done with the item that is open.
 import { formatJson } from '../../../backend/json.js';
+import { isKvTable, kvCopy } from '../../../data/kv.js';
 import { plainItem, visible } from '../../../data/plain-json.js';
 import { Icon } from '../../../parts/icon.js';
 import { Popover } from '../../../parts/popover.js';
@@ -42,7 +43,8 @@ export function More({ editing }: { editing: Editing }) {
 /** Begins a new item with what this one has. It needs a key of its own. */
 export function duplicate({ table, region, item }: Editing): void {
   const name = draftName(table, undefined, region);
-  if (draftOf(name) === undefined) new Editing(name, region, table, undefined, templateOf(table)).edit(item.value);
+  const draft = isKvTable(table) ? kvCopy(item.value) : item.value;
+  if (draftOf(name) === undefined) new Editing(name, region, table, undefined, templateOf(table)).edit(draft);
   else tell({ kind: 'problem', text: 'You have an unsaved new item. Create or reset it, then duplicate this one.' });
   note({ item: 'new' });
 }

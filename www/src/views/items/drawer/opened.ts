@@ -3,6 +3,7 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 import type { AttributeValue, Backend, Item } from '../../../backend/backend.js';
 import { isSameItem } from '../../../data/changes.js';
 import { faultOf } from '../../../data/faults.js';
+import { isKvTable, KV_TEMPLATE } from '../../../data/kv.js';
 import { keyNamesOf, keyOf, type TableDescription, typeOf, valueIn } from '../../../data/table.js';
 import { changes } from '../../../state/changes.js';
 import { backend } from '../../../state/connection.js';
@@ -91,5 +92,6 @@ function follow(table: TableDescription, made: typeof changes.value, editing: Ed
 const BLANK: Readonly<Record<'S' | 'N' | 'B', AttributeValue>> = { S: { S: '' }, N: { N: '' }, B: { B: '' } };
 
 export function templateOf(table: TableDescription): Item {
+  if (isKvTable(table)) return KV_TEMPLATE;
   return Object.fromEntries(keyNamesOf(table).map((name) => [name, BLANK[typeOf(table, name)]]));
 }

@@ -2,12 +2,13 @@
 import type { Item } from '../../../backend/backend.js';
 import { differences, reversed, withDifferences } from '../../../data/changes.js';
 import { itemWords } from '../../../data/item-words.js';
+import { isKvTable, withEdits } from '../../../data/kv.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
 import { note, route } from '../../../state/route.js';
 import { idOf } from '../grid/id.js';
 import { draftName } from './drafts.js';
 import { Editing } from './editing.js';
-import { create, readItem, remove, rewrite, showNow } from './writing.js';
+import { create, expectedByUndo, readItem, remove, rewrite, showNow } from './writing.js';
 
 /** How often somebody else may write between reading and writing, before a person is told. */
 const ATTEMPTS = 3;
@@ -16,7 +17,7 @@ const CHANGED = 'it has been changed since';
 /** Saves the item that was opened, or makes another. Resolves to what the table has now; undefined if nothing was written, which the drawer then explains. */
 export async function save(editing: Editing): Promise<Item | undefined> {
   editing.readNow();
-  if (!editing.isChanged.value || editing.fault.value !== undefined) return undefined;
+  if (!editing.needsSave.value || editing.fault.value !== undefined) return undefined;
   return busy(editing, () => (editing.makesItem.value ? make(editing) : write(editing)));
 }
 
@@ -43,7 +44,8 @@ async function refuse({ table, region }: Editing, written: Item): Promise<never>
 async function make(editing: Editing): Promise<Item | undefined> {
   const { table, region } = editing;
   const draft = editing.item.value;
-  const made = await create(table, draft, region);
+  const misplaced = editing.movesItem.value ? editing.read.value : undefined;
+  const made = await create(table, editing.toStore(), region);
   if (made === undefined) {
     editing.refusal.value = TAKEN;
     return undefined;
@@ -54,15 +56,18 @@ async function make(editing: Editing): Promise<Item | undefined> {
     handOn(editing, made, draft);
     editing.reset();
   }
+  const isMoved = misplaced !== undefined && (await remove(table, misplaced, region));
   const undo = async () => {
-    if (!(await remove(table, made, region))) return refuse(editing, made);
+    // The original comes back first, so that no failure loses both.
+    if (isMoved && (await create(table, misplaced, region)) === undefined) return refuse(editing, misplaced);
+    if (!(await remove(table, await expectedByUndo(table, made, region), region))) return refuse(editing, made);
     if (editing.name !== draftName(table, undefined, region) || editing.isChanged.value) return;
     // What was typed is not lost with the item.
     editing.edit(draft);
     const { path, query } = route.value;
     if (path[1] === table.TableName && !query['item']) note({ item: 'new' });
   };
-  tell({ kind: 'done', text: `Created ${itemWords(table, made)}`, undo });
+  tell({ kind: 'done', text: `${isMoved ? 'Repaired' : 'Created'} ${itemWords(table, made)}`, undo });
   return made;
 }
 
@@ -72,7 +77,7 @@ function handOn(editing: Editing, made: Item, draft: Item): void {
   const { table, region, unread } = editing;
   const since = differences(draft, editing.item.value);
   if (since.length === 0 && unread.value === undefined) return;
-  const next = new Editing(draftName(table, made, region), region, table, made, withDifferences(made, since));
+  const next = new Editing(draftName(table, made, region), region, table, made, withEdits(table, made, since));
   next.unread.value = unread.value;
 }
 
@@ -82,18 +87,23 @@ async function write(editing: Editing): Promise<Item | undefined> {
   const { table, region } = editing;
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
     const [before, after, wanted] = [editing.read.value as Item, editing.item.value, editing.wanted.value];
-    const written = await rewrite(table, before, after, region);
+    const stored = editing.toStore();
+    const written = await rewrite(table, before, stored, region);
     if (written !== undefined) {
       editing.accept(written, after);
       const undo = async () => {
-        const old = withDifferences(written, reversed(wanted));
-        if ((await rewrite(table, written, old, region)) === undefined) await refuse(editing, written);
+        const expected = await expectedByUndo(table, written, region);
+        const old = withDifferences(expected, reversed(differences(before, stored)));
+        if ((await rewrite(table, expected, old, region)) === undefined) await refuse(editing, written);
       };
       const names = [...new Set(wanted.map(({ path }) => path.join('.')))];
-      tell({ kind: 'done', text: `Saved ${itemWords(table, written)}: ${listWords(names)}`, undo });
+      const name = itemWords(table, written);
+      tell({ kind: 'done', text: names.length === 0 ? `Repaired ${name}` : `Saved ${name}: ${listWords(names)}`, undo });
       return written;
     }
     if (!editing.follow(await readItem(table, before, region))) return undefined;
+    // The application has made the same change, or repaired the item: its version must stay valid.
+    if (isKvTable(table) && !editing.needsSave.value) return undefined;
   }
   editing.refusal.value = 'Not saved: the item keeps being modified concurrently. Try again.';
   return undefined;

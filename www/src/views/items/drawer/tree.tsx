@@ -1,6 +1,7 @@
 // An item as a tree: each attribute with its name, its type and a field.
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { AttributeValue, Item } from '../../../backend/backend.js';
+import { isKvTable } from '../../../data/kv.js';
 import { keyNamesOf } from '../../../data/table.js';
 import { branchAt, branchesOf, memberType, renamed, typeOfValue, withBranch } from '../../../data/tree.js';
 import { supports } from '../../../state/target.js';
@@ -14,6 +15,8 @@ const SHOWN = 100;
 /** What the branches of a tree have in common. */
 export interface Trunk {
   readonly keys: readonly string[];
+  /** True for an item of a key-value store. */
+  readonly isKv: boolean;
   /** The places of what differs from the table, and those that they are in; true for the first. */
   readonly marks: ReadonlyMap<string, boolean>;
   readonly set: (path: readonly string[], value: AttributeValue | undefined) => void;
@@ -58,7 +61,8 @@ function trunkOf(editing: Editing): Trunk {
     if (!isTaken && next !== name) set(map, renamed(holder, name, next));
     return !isTaken;
   };
-  return { keys: keyNamesOf(editing.table), marks, misnamed: editing.misnamed.peek(), set, rename };
+  const { table } = editing;
+  return { keys: keyNamesOf(table), isKv: isKvTable(table), marks, misnamed: editing.misnamed.peek(), set, rename };
 }
 
 /** Names that cannot be given are typed anew, or go with their attribute. */

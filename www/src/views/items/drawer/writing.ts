@@ -1,6 +1,7 @@
 // Writes one item in place of another, only if nobody else has written it meanwhile.
 import { type Backend, type Item, isRefusal } from '../../../backend/backend.js';
 import { isSameItem } from '../../../data/changes.js';
+import { isKvTable, isSameContent, versioned } from '../../../data/kv.js';
 import { keyFirst, keyOf, type TableDescription } from '../../../data/table.js';
 import { creation, deletion, replacement, update, type Write } from '../../../data/writes.js';
 import { changes } from '../../../state/changes.js';
@@ -15,22 +16,32 @@ export async function readItem(table: TableDescription, key: Item, region: Backe
 
 /** Makes an item. Undefined if there is one with its key, which then stays as it is. */
 export async function create(table: TableDescription, item: Item, region: Backend | undefined): Promise<Item | undefined> {
-  if ((await attempt(creation(table, item), region)) === undefined) return undefined;
+  if ((await attempt(creation(table, versioned(table, item)), region)) === undefined) return undefined;
   return announce(table, item, await readItem(table, item, region));
 }
 
-/** Makes `after` of `before`. Undefined if that is no longer as it was where they differ. */
+/** Makes `wanted` of `before`. Undefined if that is no longer as it was where they differ. */
 export async function rewrite(
   table: TableDescription,
   before: Item,
-  after: Item,
+  wanted: Item,
   region: Backend | undefined,
 ): Promise<Item | undefined> {
+  const after = versioned(table, wanted);
   const written = await updated(table, before, after, region);
   if (written !== 'too large') return written && announce(table, after, keyFirst(table, written));
   if (!(await isAsRead(table, before, region))) return undefined;
   if ((await attempt(replacement(table, before, after), region)) === undefined) return undefined;
   return announce(table, after, await readItem(table, after, region));
+}
+
+/**
+ * The item that an undo of `written` expects to find. In a key-value store, undoing a later write has restored its content with another
+ * version.
+ */
+export async function expectedByUndo(table: TableDescription, written: Item, region: Backend | undefined): Promise<Item> {
+  const now = isKvTable(table) ? await readItem(table, written, region) : undefined;
+  return now !== undefined && isSameContent(table, now, written) ? now : written;
 }
 
 /** Has all views show an item as it is now, after a write was refused because it has been changed. */

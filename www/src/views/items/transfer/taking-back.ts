@@ -1,12 +1,13 @@
 // Takes back what an import has written, if nobody has changed it since.
 import { type Backend, type Item, isRefusal } from '../../../backend/backend.js';
+import { versioned } from '../../../data/kv.js';
 import { keyOf, type TableDescription } from '../../../data/table.js';
 import { amount } from '../../../data/words.js';
 import { deletion, replacement } from '../../../data/writes.js';
 import { type Change, changes } from '../../../state/changes.js';
 import { forEach } from '../../../state/each.js';
 import { call, keep } from '../../../state/requests.js';
-import { readItem } from '../drawer/writing.js';
+import { expectedByUndo, readItem } from '../drawer/writing.js';
 
 export interface Written {
   readonly item: Item;
@@ -22,7 +23,9 @@ export async function takeBack(
   const made: Change[] = [];
   let kept = 0;
   try {
-    await forEach(written, async ({ item, old }) => {
+    await forEach(written, async (one) => {
+      const item = await expectedByUndo(table, one.item, region);
+      const old = one.old && versioned(table, one.old);
       const { operation, input } = old === undefined ? deletion(table, item) : replacement(table, item, old);
       try {
         await call(operation, input, region);

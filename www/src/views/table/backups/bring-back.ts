@@ -3,7 +3,7 @@ import type { Backend } from '../../../backend/backend.js';
 import { itemWords } from '../../../data/item-words.js';
 import type { TableDescription } from '../../../data/table.js';
 import { tell } from '../../../state/notices.js';
-import { create, remove, rewrite, showNow } from '../../items/drawer/writing.js';
+import { create, expectedByUndo, remove, rewrite, showNow } from '../../items/drawer/writing.js';
 import type { Found } from './pairing.js';
 
 /** What has been written, and what takes it back: it answers false if somebody else has written the item since. */
@@ -38,8 +38,10 @@ async function write(table: TableDescription, { was, is }: Found, place: Backend
   }
   if (is === undefined) {
     const made = await create(table, was, place);
-    return made && { words: 'Restored', undo: () => remove(table, made, place) };
+    return made && { words: 'Restored', undo: async () => remove(table, await expectedByUndo(table, made, place), place) };
   }
   const written = await rewrite(table, is, was, place);
-  return written && { words: 'Restored', undo: async () => (await rewrite(table, written, is, place)) !== undefined };
+  if (written === undefined) return undefined;
+  const undo = async () => (await rewrite(table, await expectedByUndo(table, written, place), is, place)) !== undefined;
+  return { words: 'Restored', undo };
 }

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
-import { type Difference, differences, isSameItem } from '../../../data/changes.js';
+import { type Difference, differences } from '../../../data/changes.js';
 import { itemWords, valueWords } from '../../../data/item-words.js';
+import { isSameContent } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { keyNamesOf, type TableDescription } from '../../../data/table.js';
 import { backend } from '../../../state/connection.js';
@@ -23,8 +24,8 @@ export function kindOf({ was, is }: Found): Kind {
 }
 
 /** True for an item that was brought back. */
-export function isBack({ was, is }: Found): boolean {
-  return was === undefined || is === undefined ? was === is : isSameItem(was, is);
+export function isBack(table: TableDescription, { was, is }: Found): boolean {
+  return was === undefined || is === undefined ? was === is : isSameContent(table, was, is);
 }
 
 interface FoundItemProps {
@@ -39,7 +40,7 @@ interface FoundItemProps {
 export function FoundItem({ table, read, found, kind }: FoundItemProps) {
   const [isBusy, setIsBusy] = useState(false);
   const name = itemWords(table, found.key);
-  const isAsItWas = isBack(found);
+  const isAsItWas = isBack(table, found);
   const words = isAsItWas ? 'Restored' : found.was === undefined ? 'Delete' : 'Restore';
   const act = async () => {
     const place = backend.value;

@@ -1,6 +1,6 @@
 // Finds what differs between a table of today and the same table of the past, while both are read page by page.
 import type { Item } from '../../../backend/backend.js';
-import { isSameItem } from '../../../data/changes.js';
+import { isSameContent } from '../../../data/kv.js';
 import { keyOf, type TableDescription } from '../../../data/table.js';
 
 export type Side = 'was' | 'is';
@@ -73,7 +73,7 @@ export class Pairing {
       this.#met[side] = place;
       this.#met[other.side] = Math.max(this.#met[other.side], other.place);
     }
-    if (isSameItem(half, item)) return;
+    if (isSameContent(this.#table, half, item)) return;
     this.#found.set(name, side === 'was' ? { key, was: item, is: half } : { key, was: half, is: item });
   }
 

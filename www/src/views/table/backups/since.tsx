@@ -23,7 +23,7 @@ export function WhatChanged({ table, second }: { table: TableDescription; second
     return { id, read: found, kind: kindOf(found), found: written.has(id) ? { ...found, is: written.get(id) } : found };
   });
   // Only what was written since can be what it was.
-  const left = items.filter(({ id, found }) => !written.has(id) || !isBack(found));
+  const left = items.filter(({ id, found }) => !written.has(id) || !isBack(table, found));
   const sum = (wanted: Kind) => count(left.filter((item) => item.kind === wanted).length);
   const names = Object.entries(KINDS).map(([id, words]) => [id, `${words} ${sum(id as Kind)}`]);
   const choices = { all: `All ${count(left.length)}`, ...Object.fromEntries(names) } as Record<Kind | 'all', string>;
