@@ -1,5 +1,6 @@
 // The items of a key-value store: what a person's edit becomes, and how an item is shown. See "Key-value items" in docs/reference/formats.md.
 import { base64 } from '../../../pkg-config/src/base/bytes.js';
+import { decodeBase64 } from '../../../pkg-config/src/base/codec/base64-json.js';
 import {
   entryOf,
   expiryAttributes,
@@ -8,6 +9,7 @@ import {
   newVersion,
   valueAttribute,
 } from '../../../pkg-config/src/integrations/kv/items.js';
+import { TTL_MS_MAX } from '../../../pkg-config/src/integrations/kv/options.js';
 import { kvTable } from '../../../pkg-config/src/integrations/kv/table.js';
 import { parse } from '../../../pkg-config/src/integrations/kv/tagged-json.js';
 import type { AttributeValue, Item } from '../backend/backend.js';
@@ -22,8 +24,6 @@ import { dateAndTime } from './words.js';
 const ATTRIBUTES = ['pk', 'sk', 'val', 'doc', 'version', 'expiresMs', 'expires'];
 /** Milliseconds per unit of the two attributes that hold the expiry. */
 const EXPIRY_UNITS = { expiresMs: 1, expires: 1_000 };
-/** The largest `ttlMs` of the store. */
-const TTL_MS_MAX = 1e15;
 /** Indentation can make a text hundreds of times as long, and a text field with that many lines takes seconds to lay out. */
 const INDENTED_MAX = 100_000;
 
@@ -107,7 +107,7 @@ function nativeValue(value: AttributeValue): unknown {
       // DynamoDB has no negative zero.
       return exactNumber(value['N'] as string) || 0;
     case 'B':
-      return bytesOf(value['B'] as string);
+      return decodeBase64(value['B'] as string);
     case 'M':
       return Object.fromEntries(children);
     case 'L':
@@ -181,7 +181,7 @@ export function kvDefect(item: Item): { readonly label: string; readonly message
   if (pk !== home)
     return { label: 'Wrong pk', message: visible(`The store cannot find this item, because its pk must be ${home}`) };
   try {
-    const scalar = typeof val?.['B'] === 'string' ? bytesOf(val['B']) : val?.['N'] ? Number(val['N']) : val?.['S'];
+    const scalar = typeof val?.['B'] === 'string' ? decodeBase64(val['B']) : val?.['N'] ? Number(val['N']) : val?.['S'];
     entryOf({ pk, sk, val: scalar ?? val, doc: doc?.['S'] });
     return undefined;
   } catch (error) {
@@ -224,5 +224,4 @@ export function formatDoc(json: string, style: 'indented' | 'compact'): string {
 }
 
 const stringIn = (item: Item, name: string) => item[name]?.['S'] as string | undefined;
-const bytesOf = (text: string) => Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 const without = (item: Item, ...names: string[]) => names.reduce((rest, name) => withAttribute(rest, name, undefined), item);
