@@ -35,7 +35,7 @@ export const hostIdle = (): Promise<void> =>
 export const isFakeTimer = (timer: object): boolean => 'clock' in timer || '_isMockFunction' in timer;
 
 /** Whether Jest, Vitest or Sinon had installed fake timers before the import. Those may never fire. */
-export const isFake = isFakeTimer(hostTimeout);
+export const isFake = /* @__PURE__ */ isFakeTimer(hostTimeout);
 
 /** A deadline is a chain of timers, so that a suspended process or a blocked thread uses up only one of them. */
 export const DEADLINE_STEPS = 4;

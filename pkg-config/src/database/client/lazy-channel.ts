@@ -25,7 +25,7 @@ export type Opener<Database> = (signal: AbortSignal) => Promise<Opened<Database>
 const CALL_BYTES = 1_024;
 /** The queue is drained in slices of this size. Slices of time would make a virtual clock nondeterministic. */
 const SLICE_BYTES = 512 * 1_024;
-/** Up to this size, a request takes the path of the database's own clients. A larger one must not enlarge a second request area. */
+/** Up to this size, a request takes the path of the database's own clients. After a larger one, the request areas may have to be released. */
 const DIRECT_BYTES_MAX = 16 * 1_024;
 const RETRY_MS_STEP = 250;
 const RETRY_MS_MAX = 5_000;
@@ -107,12 +107,9 @@ export class LazyChannel<Database extends { close(): Promise<void> }> implements
   }
 
   call<Result>({ name }: { readonly name?: string }, length: number, reader: ResponseReader<Result>): Result | Pending<Result> {
-    if (!this.isDrained || name === undefined || length > DIRECT_BYTES_MAX)
-      return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
-    const { backend } = this.opened!;
-    if (length > backend.limit - backend.base) backend.requestBuffer(length);
-    backend.window.current().set(this.window.current().subarray(0, length), backend.base);
-    return backend.call({ name, number: backend.operationNumber(name) }, length, reader);
+    if (this.isDrained && name !== undefined && length <= DIRECT_BYTES_MAX)
+      return this.opened!.backend.callFrom(name, this.window.current().subarray(0, length), reader);
+    return this.execute({ operation: name, bytes: this.copyRequest(length) }, reader);
   }
 
   execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>): Result | Pending<Result> {

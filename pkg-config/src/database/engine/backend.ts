@@ -165,6 +165,11 @@ export abstract class Backend {
     reader: ResponseReader<Result>,
   ): Result | Pending<Result>;
 
+  /** Like {@link call}, for a request in another area, which the caller reuses after this call. */
+  callFrom<Result>(operation: string, bytes: Uint8Array, reader: ResponseReader<Result>): Result | Pending<Result> {
+    return this.execute({ operation, bytes: bytes.slice() }, reader);
+  }
+
   /** Like {@link call}, for an HTTP request. */
   abstract exchange<Result>(length: number, reader: ResponseReader<Result>): Result | Pending<Result>;
 

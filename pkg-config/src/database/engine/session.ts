@@ -322,6 +322,10 @@ export class Session extends Backend implements EncodedResponse {
     }
   }
 
+  override callFrom<Result>(name: string, bytes: Uint8Array, reader: ResponseReader<Result>): Result | Pending<Result> {
+    return this.call({ name, number: this.operationNumber(name) }, this.writeRequest(bytes), reader);
+  }
+
   exchange<Result>(length: number, reader: ResponseReader<Result>): Result | Pending<Result> {
     return this.call({ number: EXCHANGE }, length, reader);
   }

@@ -82,22 +82,27 @@ export class DirectoryBackend extends FailoverBackend {
   };
 
   /** Most reads of an owner complete synchronously, and need no task that could be resent. */
+  #isDirect(name: string): boolean {
+    return this.session !== undefined && (name === 'GetItem' || name === 'Query') && this.whenRetried(undefined) === undefined;
+  }
+
   override call<Result>(
     operation: { readonly name: string },
     length: number,
     reader: ResponseReader<Result>,
   ): Result | Pending<Result> {
-    const { name } = operation;
-    const { session } = this;
-    if (session === undefined || (name !== 'GetItem' && name !== 'Query') || this.whenRetried(undefined) !== undefined)
-      return super.call(operation, length, reader);
+    if (!this.#isDirect(operation.name)) return super.call(operation, length, reader);
+    return this.callFrom(operation.name, this.window.current().subarray(this.base, this.base + length), reader);
+  }
+
+  override callFrom<Result>(name: string, bytes: Uint8Array, reader: ResponseReader<Result>): Result | Pending<Result> {
+    if (!this.#isDirect(name)) return super.callFrom(name, bytes, reader);
     this.check();
-    session.writeRequest(this.window.current().subarray(this.base, this.base + length));
-    const result = session.call({ name, number: session.operationNumber(name) }, length, reader);
+    const result = this.session!.callFrom(name, bytes, reader);
     if (!(result instanceof Pending)) return result;
     this.#started = result as Pending<unknown>;
     try {
-      return super.call(operation, length, reader);
+      return super.callFrom(name, bytes, reader);
     } finally {
       this.#started = undefined;
     }

@@ -5,7 +5,7 @@ import { expect } from './expect.js';
 import { increment } from './increment.js';
 import { checkPrefix, entryOf, expiryAfter, groupOf, type Item, isLive, itemKey, liveEntry, valueAttribute } from './items.js';
 import { checked, expectNoCondition } from './options.js';
-import { read, remove, write } from './requests.js';
+import { enqueueRead, remove, write } from './requests.js';
 import { kvTable } from './table.js';
 import { type TableClient, tableClient } from './table-client.js';
 import { transaction } from './transaction.js';
@@ -70,12 +70,11 @@ export function openStore(
 ): TransactionalKv {
   const { table = kvTable.TableName } = checked(options, 'table');
   const client = tableClient(table, () => open(source, table), ClosedError);
-  const readItem = (key: string) => client.enqueue(itemKey(key), 'read', (Key) => read(client, Key));
   const removeItem = (key: string, ifVersion?: string | null) =>
     client.enqueue(itemKey(key), 'write', (Key) => remove(client, Key, ifVersion));
   const store: Store = {
-    get: async (key) => liveEntry<never>(await readItem(key))?.value,
-    entry: async (key) => liveEntry(await readItem(key)),
+    get: async (key) => liveEntry<never>((await enqueueRead(client, itemKey(key))).Item)?.value,
+    entry: async (key) => liveEntry((await enqueueRead(client, itemKey(key))).Item),
     async set(key: string, value: unknown, options?: ExpiryOptions & ConditionOptions) {
       const { ttlMs, ifVersion } = checked(options, 'ttlMs', 'ifVersion');
       const Key = itemKey(key);

@@ -72,9 +72,10 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     }
   }
 
-  /** Resolves to `undefined` if the request's condition fails. */
+  /** Adds the table to `input`. Resolves to `undefined` if the request's condition fails. */
   function send(method: Method, input: object, attempt = 1): Promise<Output | undefined> {
-    const sent = use((doc) => doc[method]({ TableName, ...input } as never) as Promise<Output>);
+    (input as { TableName: string }).TableName = TableName;
+    const sent = use((doc) => doc[method](input as never) as Promise<Output>);
     // A write that meets a transaction has no effect. A pipelined one cannot be resent, because later calls have overtaken it.
     if (keepsOrder() || attempt === ATTEMPTS) return sent;
     return sent.catch(async (error) => {

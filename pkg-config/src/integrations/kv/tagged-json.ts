@@ -6,7 +6,11 @@ export const VALUE_BYTES_MAX = 400_000;
 const DEPTH_MAX = 200;
 
 /** Unlike `instanceof`, it recognises the objects of other realms. */
-export const typeName = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
+export function typeName(value: unknown): string {
+  const tag = Object.prototype.toString.call(value);
+  // A slice is slow to create and to compare.
+  return tag === '[object Object]' ? 'Object' : tag === '[object Array]' ? 'Array' : tag.slice(8, -1);
+}
 
 export const isPlainObject = (value: unknown): value is Record<string, unknown> =>
   typeName(value) === 'Object' && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;

@@ -4,7 +4,7 @@ import { expect } from './expect.js';
 import { versionCondition } from './expressions.js';
 import { entryOf, expiryAfter, type Item, type ItemKey, isLive, itemKey, newItem, valueAttribute, versionOf } from './items.js';
 import { checked, expectNoCondition } from './options.js';
-import { read } from './requests.js';
+import { enqueueRead } from './requests.js';
 import type { TableClient } from './table-client.js';
 import type { KvTransaction } from './types.js';
 
@@ -27,7 +27,7 @@ const versionIn = (item: Item | undefined) => (item ? versionOf(item.version) : 
 async function run<Result>(client: TableClient, accesses: Map<string, Access>, fn: (tx: KvTransaction) => Result) {
   let isRunning = true;
   function accessOf(key: string): Access {
-    expect(isRunning, 'tx', "used before the transaction's function ends: await each read");
+    expect(isRunning, 'tx', 'used before its function ends: await each read');
     if (!accesses.has(key)) {
       const Key = itemKey(key);
       if (accesses.size === KEYS_MAX) throw new RangeError(`The transaction exceeds ${KEYS_MAX} keys`);
@@ -36,7 +36,7 @@ async function run<Result>(client: TableClient, accesses: Map<string, Access>, f
     return accesses.get(key)!;
   }
   async function load(access: Access) {
-    const item = ifLive(await client.enqueue(access.Key, 'read', (Key) => read(client, Key)));
+    const item = ifLive((await enqueueRead(client, access.Key)).Item);
     access.version = versionIn(item);
     return item;
   }
