@@ -192,6 +192,8 @@ export const bundleOptions = (source, dist, name) => ({
   transform: { target: 'es2022', inject: { TextDecoder: [hostText, 'TextDecoder'], TextEncoder: [hostText, 'TextEncoder'] } },
   // Every start-up parses the index, so it has no comments that name its source files.
   ...(name === 'index.js' && { experimental: { attachDebugInfo: 'none' } }),
+  // The store's client has a size limit, and needs few of the globals that its imports capture.
+  ...(name === 'kv.js' && { treeshake: { propertyReadSideEffects: false } }),
   // That warning depends on the machine's load.
   checks: { pluginTimings: false },
   // What it warns of, a host would meet.

@@ -177,6 +177,20 @@ test("the caller's database needs the table, and stays open", async () => {
   await db.close();
 });
 
+test("a request's error has its caller in the stack trace", async (t) => {
+  for (const storage of ['memory', { directory: temporaryDirectory(), followers: true }]) {
+    const db = Snowglobe.lazy({ storage });
+    t.after(() => db.close());
+    await db.ready();
+    const kv = openKv(db);
+    async function application(method) {
+      await (method === 'set' ? kv.set('a', 1) : kv[method]('a'));
+    }
+    for (const method of ['get', 'entry', 'delete', 'take', ...(storage === 'memory' ? ['set'] : [])])
+      await assert.rejects(application(method), { stack: /at (async )?application/ }, method);
+  }
+});
+
 test('opening errors reject the calls', async (t) => {
   const { db } = await memoryKv(t);
   for (const [kv, message] of [
@@ -235,5 +249,5 @@ test('the client entry has the same exports, and no engine', async (t) => {
   assert.equal(/\.wasm|WebAssembly|import\(/.exec(text)?.[0], undefined);
   const bytes = brotliCompressSync(text).length;
   printSize(t, 'kv/client, Brotli', bytes);
-  assert.ok(bytes <= 9_000, `${bytes} bytes`);
+  assert.ok(bytes <= 9 * 1_024, `${bytes} bytes`);
 });

@@ -98,6 +98,16 @@ test('calls that need not wait reach the document client synchronously', async (
   assert.deepEqual(counts(), [3, 2, 9]);
 });
 
+test('in memory, calls of one request resolve in the order of 0.5.0', async (t) => {
+  const kv = openKv((await memoryKv(t)).doc);
+  const resolved = [];
+  for (const methods of ['set get', 'get delete entry take get'].map((names) => names.split(' '))) {
+    const call = (method) => (method === 'set' ? kv.set('a', 1) : kv[method]('a'));
+    await Promise.all(methods.map((method) => call(method).then(() => resolved.push(method))));
+    assert.deepEqual(resolved.splice(0), methods);
+  }
+});
+
 test('each concurrent increment has its own stream record, and they share commits', async (t) => {
   const StreamSpecification = { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' };
   const db = await Snowglobe.open({ template: { ...kvTable, StreamSpecification } });

@@ -101,6 +101,21 @@ test('a mistake is a TypeError, and stores nothing', async (t) => {
   assert.deepEqual(await keysOf(kv.scan()), []);
 });
 
+test('a missing await rejects it, and stores nothing', async (t) => {
+  const { kv } = await memoryKv(t);
+  const add = async (tx, key) => tx.set(key, ((await tx.get(key)) ?? 0) + 1);
+  const late = [];
+  const forget = (tx, key) => void late.push(assert.rejects(add(tx, key), TypeError));
+  for (const fn of [(tx) => forget(tx, 'a'), ...['a', 'b'].map((key) => (tx) => add(tx, 'a').then(() => forget(tx, key)))])
+    await assert.rejects(kv.transaction(fn), /^TypeError.*await each read/);
+  await assert.rejects(
+    kv.transaction((tx) => forget(tx, 'a') ?? Promise.reject(new Error('its own'))),
+    /its own/,
+  );
+  await Promise.all(late);
+  assert.deepEqual(await keysOf(kv.scan()), []);
+});
+
 test('it has at most 100 keys and 4 MB', async (t) => {
   const { kv } = await memoryKv(t);
   const keys = Array.from({ length: 100 }, (_, n) => `g/${n}`);

@@ -1,15 +1,10 @@
 // The requests that read, write and remove one item.
 import { versionCondition } from './expressions.js';
-import { type Item, type ItemKey, newItem } from './items.js';
+import { type ItemKey, newItem } from './items.js';
 import type { TableClient } from './table-client.js';
 
-const sendRead = (client: TableClient, Key: ItemKey) =>
-  client.send('get', { Key, ConsistentRead: true }) as Promise<{ Item?: Item }>;
-
-export const read = async (client: TableClient, Key: ItemKey) => (await sendRead(client, Key)).Item;
-
-/** Reads after the earlier calls on the key, and returns the response. */
-export const enqueueRead = (client: TableClient, Key: ItemKey) => client.enqueue(Key, 'read', () => sendRead(client, Key));
+export const read = async (client: TableClient, Key: ItemKey) =>
+  (await client.send('get', { Key, ConsistentRead: true }))!.Item;
 
 /**
  * Returns the new version, or `undefined` if the condition fails.

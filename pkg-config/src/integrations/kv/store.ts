@@ -5,7 +5,7 @@ import { expect } from './expect.js';
 import { increment } from './increment.js';
 import { checkPrefix, entryOf, expiryAfter, groupOf, type Item, isLive, itemKey, liveEntry, valueAttribute } from './items.js';
 import { checked, expectNoCondition } from './options.js';
-import { enqueueRead, remove, write } from './requests.js';
+import { read, remove, write } from './requests.js';
 import { kvTable } from './table.js';
 import { type TableClient, tableClient } from './table-client.js';
 import { transaction } from './transaction.js';
@@ -28,11 +28,7 @@ async function* iterate<Result>(client: TableClient, prefix: string, convert: (i
   checkPrefix(prefix);
   const group = groupOf(prefix);
   let { after, reverse, limit: remaining = Infinity } = checked(order, 'after', 'reverse', 'limit');
-  expect(
-    !order || group !== undefined,
-    'prefix',
-    "in a group, such as 'users/': put a slash in the keys, or scan() the whole store",
-  );
+  expect(!order || group !== undefined, 'prefix', "in a group, such as 'users/': use a slash, or scan() the whole store");
   expect(after?.startsWith(prefix) ?? true, 'after', 'a key with the prefix');
   const hasPrefix = 'begins_with(sk, :prefix)';
   const selection = prefix && {
@@ -70,11 +66,16 @@ export function openStore(
 ): TransactionalKv {
   const { table = kvTable.TableName } = checked(options, 'table');
   const client = tableClient(table, () => open(source, table), ClosedError);
-  const removeItem = (key: string, ifVersion?: string | null) =>
-    client.enqueue(itemKey(key), 'write', (Key) => remove(client, Key, ifVersion));
+  // A stack trace has ten frames, so a further function between a method and its request would hide the caller.
   const store: Store = {
-    get: async (key) => liveEntry<never>((await enqueueRead(client, itemKey(key))).Item)?.value,
-    entry: async (key) => liveEntry((await enqueueRead(client, itemKey(key))).Item),
+    async get(key) {
+      const Key = itemKey(key);
+      return liveEntry<never>(await client.enqueue(Key, 'read', () => read(client, Key)))?.value;
+    },
+    async entry(key) {
+      const Key = itemKey(key);
+      return liveEntry(await client.enqueue(Key, 'read', () => read(client, Key)));
+    },
     async set(key: string, value: unknown, options?: ExpiryOptions & ConditionOptions) {
       const { ttlMs, ifVersion } = checked(options, 'ttlMs', 'ifVersion');
       const Key = itemKey(key);
@@ -83,11 +84,16 @@ export function openStore(
         write(client, Key, attribute, expiryAfter(ttlMs), ifVersion),
       ) as Promise<string>;
     },
-    delete: async (key, options) => isLive(await removeItem(key, checked(options, 'ifVersion').ifVersion)),
+    async delete(key, options) {
+      const { ifVersion } = checked(options, 'ifVersion');
+      const Key = itemKey(key);
+      return isLive(await client.enqueue(Key, 'write', () => remove(client, Key, ifVersion)));
+    },
     async take(key, options?: unknown) {
       // Other arguments are ignored, as from `keys.map(kv.take)`.
       expectNoCondition(options, 'use delete() for a condition');
-      return liveEntry<never>(await removeItem(key))?.value;
+      const Key = itemKey(key);
+      return liveEntry<never>(await client.enqueue(Key, 'write', () => remove(client, Key)))?.value;
     },
     async increment(key, options) {
       const { by = 1, ttlMs } = checked(options, 'by', 'ttlMs');

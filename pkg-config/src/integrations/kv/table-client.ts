@@ -16,7 +16,7 @@ interface Output {
   Responses?: { Item?: Item }[];
 }
 
-type Method = 'get' | 'put' | 'update' | 'delete' | 'query' | 'scan';
+type Method = 'get' | 'put' | 'update' | 'delete' | 'query' | 'scan' | 'transactGet' | 'transactWrite';
 
 /** Timers do not follow the date across a suspension or a clock correction. */
 const EXPIRY_CHECK_MS = 1_000;
@@ -52,19 +52,23 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
   }
 
   /** Runs a call of one request after the earlier calls on its key. */
-  function enqueue<Result>(Key: ItemKey, access: 'read' | 'write', work: (Key: ItemKey) => Promise<Result>): Promise<Result> {
+  function enqueue<Result>(Key: ItemKey, access: 'read' | 'write', work: () => Promise<Result>): Promise<Result> {
     const unorderedKind = access === 'read' ? access : undefined;
-    return queueOf(Key).run(Key.sk, () => work(Key), keepsOrder() ? PIPELINED : unorderedKind);
+    return queueOf(Key).run(Key.sk, work, keepsOrder() ? PIPELINED : unorderedKind);
   }
 
-  /** Calls `work` synchronously if it can, so that concurrent calls share an RPC, and `db.close()` finds them in flight. */
-  async function use<Result>(work: (doc: DocumentClient) => Result): Promise<Awaited<Result> | undefined> {
+  /**
+   * Sends a request, or calls a function with the client. It does so synchronously if it can, so that concurrent calls share an RPC, and
+   * `db.close()` finds them in flight.
+   */
+  async function use(work: Method | ((doc: DocumentClient) => undefined), input?: object): Promise<Output | undefined> {
     if (state === 'closed') throw new ClosedError();
     opened ??= open();
     let connection = opened;
     try {
       if (connection instanceof Promise) connection = await connection;
-      return await work(connection.doc);
+      const { doc } = connection;
+      return await (typeof work === 'string' ? (doc[work](input as never) as Promise<Output>) : work(doc));
     } catch (error) {
       if (connection instanceof Promise) opened = undefined;
       else if (isConflict(error as Error)) return undefined;
@@ -72,10 +76,9 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     }
   }
 
-  /** Adds the table to `input`. Resolves to `undefined` if the request's condition fails. */
+  /** Resolves to `undefined` if the request's condition fails. */
   function send(method: Method, input: object, attempt = 1): Promise<Output | undefined> {
-    (input as { TableName: string }).TableName = TableName;
-    const sent = use((doc) => doc[method](input as never) as Promise<Output>);
+    const sent = use(method, { TableName, ...input });
     // A write that meets a transaction has no effect. A pipelined one cannot be resent, because later calls have overtaken it.
     if (keepsOrder() || attempt === ATTEMPTS) return sent;
     return sent.catch(async (error) => {
@@ -86,10 +89,8 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
   }
 
   /** Resolves to `undefined` after a conflict. */
-  function transact(method: 'transactGet' | 'transactWrite', actions: (readonly [kind: string, input: object])[]) {
-    const TransactItems = actions.map(([kind, input]) => ({ [kind]: { TableName, ...input } }));
-    return use((doc) => doc[method]({ TransactItems } as never) as Promise<Output>);
-  }
+  const transact = (method: Method, actions: (readonly [kind: string, input: object])[]) =>
+    use(method, { TransactItems: actions.map(([kind, input]) => ({ [kind]: { TableName, ...input } })) });
 
   function watch<Value>(
     Key: ItemKey,
@@ -132,7 +133,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
       delivered = state;
       handler(entry?.value);
     };
-    const subscribe = (doc: DocumentClient) => {
+    const subscribe = (doc: DocumentClient): undefined => {
       if (!doc.live) throw new TypeError('watch() needs a database with live queries');
       if (watchers.has(stop)) unsubscribe = doc.live<Item>({ TableName, Key, ConsistentRead: true }, deliver, fail);
     };

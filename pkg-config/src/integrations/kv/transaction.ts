@@ -4,7 +4,7 @@ import { expect } from './expect.js';
 import { versionCondition } from './expressions.js';
 import { entryOf, expiryAfter, type Item, type ItemKey, isLive, itemKey, newItem, valueAttribute, versionOf } from './items.js';
 import { checked, expectNoCondition } from './options.js';
-import { enqueueRead } from './requests.js';
+import { read } from './requests.js';
 import type { TableClient } from './table-client.js';
 import type { KvTransaction } from './types.js';
 
@@ -21,13 +21,22 @@ interface Access {
   write?: { Item?: Item; Key?: ItemKey };
 }
 
+interface Attempt {
+  readonly accesses: Map<string, Access>;
+  hasEnded?: boolean;
+  /** Set by a call after the function has ended. A missing `await` must not commit the writes before it alone. */
+  isMisused?: boolean;
+}
+
 const ifLive = (item: Item | undefined) => (isLive(item) ? item : undefined);
 const versionIn = (item: Item | undefined) => (item ? versionOf(item.version) : null);
+const checkUse = ({ isMisused }: Attempt) => expect(!isMisused, 'tx', 'used before its function ends: await each read');
 
-async function run<Result>(client: TableClient, accesses: Map<string, Access>, fn: (tx: KvTransaction) => Result) {
-  let isRunning = true;
+async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: KvTransaction) => Result) {
+  const { accesses } = attempt;
   function accessOf(key: string): Access {
-    expect(isRunning, 'tx', 'used before its function ends: await each read');
+    attempt.isMisused = attempt.hasEnded === true;
+    checkUse(attempt);
     if (!accesses.has(key)) {
       const Key = itemKey(key);
       if (accesses.size === KEYS_MAX) throw new RangeError(`The transaction exceeds ${KEYS_MAX} keys`);
@@ -36,7 +45,7 @@ async function run<Result>(client: TableClient, accesses: Map<string, Access>, f
     return accesses.get(key)!;
   }
   async function load(access: Access) {
-    const item = ifLive((await enqueueRead(client, access.Key)).Item);
+    const item = ifLive(await client.enqueue(access.Key, 'read', () => read(client, access.Key)));
     access.version = versionIn(item);
     return item;
   }
@@ -51,19 +60,19 @@ async function run<Result>(client: TableClient, accesses: Map<string, Access>, f
       entry,
       get: async (key) => (await entry(key))?.value,
       set(key, value, options) {
-        expectNoCondition(options, 'compare the version of entry()');
+        expectNoCondition(options, 'use entry() for a condition');
         // An invalid call must not count as an access.
         const Item = newItem(itemKey(key), valueAttribute(value), expiryAfter(checked(options, 'ttlMs').ttlMs));
         accessOf(key).write = { Item };
       },
       delete(key, options?: unknown) {
-        expectNoCondition(options, 'compare the version of entry()');
+        expectNoCondition(options, 'use entry() for a condition');
         const access = accessOf(key);
         access.write = { Key: access.Key };
       },
     });
   } finally {
-    isRunning = false;
+    attempt.hasEnded = true;
   }
 }
 
@@ -85,22 +94,27 @@ const commit = (client: TableClient, accesses: Access[]) =>
   );
 
 export async function transaction<Result>(client: TableClient, fn: (tx: KvTransaction) => Result | PromiseLike<Result>) {
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-    if (attempt > 0) await backOff(attempt);
+  for (let count = 0; count < ATTEMPTS; count++) {
+    if (count > 0) await backOff(count);
     client.check();
-    const byKey = new Map<string, Access>();
-    const result = run(client, byKey, fn);
-    const [{ status }] = await Promise.allSettled([result]);
-    const accesses = [...byKey.values()];
+    const attempt: Attempt = { accesses: new Map() };
+    const result = run(client, attempt, fn);
+    const hasReturned = await result.then(
+      () => true,
+      () => false,
+    );
+    const accesses = [...attempt.accesses.values()];
     const reads = accesses.filter(({ read }) => read);
-    const writes = accesses.filter(({ write }) => write && status === 'fulfilled');
+    const writes = accesses.filter(({ write }) => write && hasReturned);
     // A failed read ends the transaction, even if the function has caught its error.
     await Promise.all(reads.map(({ read }) => read));
     // An empty call passes each queue on its own, so the commit follows the earlier calls, and no two transactions can deadlock.
     await Promise.all(writes.map(({ Key }) => client.enqueue(Key, 'write', async () => {})));
     client.check();
     // Reads from different instants can cause an error, so even an error counts only if they are current.
-    if (await (writes.length > 0 ? commit(client, accesses) : validate(client, reads))) return result;
+    if (writes.length === 0 && !(await validate(client, reads))) continue;
+    if (hasReturned) checkUse(attempt);
+    if (writes.length === 0 || (await commit(client, accesses))) return result;
   }
   throw new KvConflictError(`Cannot commit the transaction: ${ATTEMPTS} attempts conflicted`);
 }

@@ -145,7 +145,7 @@ export interface Kv {
  * writes, with their future versions. Values are copied in both directions.
  *
  * Besides the errors of {@link Kv}, the 101st distinct key is a `RangeError`. `ifVersion`, and any call after the transaction's function
- * has ended, are a `TypeError`.
+ * has ended, are a `TypeError`. If such a late call precedes the commit, the transaction rejects too.
  */
 export interface KvTransaction extends Pick<Kv, 'get' | 'entry'> {
   /** Replaces the value and its expiry at the commit. `ttlMs` counts from this call. The last write to a key wins. */
@@ -175,7 +175,8 @@ export interface TransactionalKv extends Kv {
    * On AWS, those two operations cost twice the capacity units, and a key that is only read needs the permission `ConditionCheckItem`. A
    * commit that the SDK resends applies once.
    *
-   * @throws KvConflictError after 50 attempts; ValidationException if the items exceed 4 MB
+   * @throws KvConflictError after 50 attempts; TransactionCanceledException if the commit is throttled; the database's error if the items
+   * exceed 4 MB
    */
   transaction<Result>(fn: (tx: KvTransaction) => Result | PromiseLike<Result>): Promise<Result>;
 }
