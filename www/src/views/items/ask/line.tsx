@@ -2,6 +2,7 @@
 import type { Signal } from '@preact/signals';
 import { useComputed, useSignal } from '@preact/signals';
 import { useEffect, useId, useRef } from 'preact/hooks';
+import { isKvTable } from '../../../data/kv.js';
 import { indexesOf, type TableDescription } from '../../../data/table.js';
 import { Icon } from '../../../parts/icon.js';
 import { Keys } from '../../../parts/keyboard.js';
@@ -109,7 +110,7 @@ export function AskLine({ table, attributes, text, line, plan, via, onEnter, onA
           aria-expanded={isShown}
           aria-controls={`${id}hints`}
           aria-activedescendant={active.value === -1 ? undefined : `${id}${active.value}`}
-          placeholder={`${partition?.AttributeName} = …${supports('partiql') ? ', search text, or PartiQL' : ' or search text'}`}
+          placeholder={`${isKvTable(table) ? 'sk = key, val = value' : `${partition?.AttributeName} = …`}${supports('partiql') ? ', search text, or PartiQL' : ' or search text'}`}
           onFocus={onEnter}
           onInput={written}
           onKeyDown={typed}
