@@ -1,11 +1,12 @@
 //! Push-style reads for the package: live queries, and the shard list for stream subscribers.
 //!
 //! A live query is a GetItem, Query or Scan whose result updates when the data changes. The request is not executed again: each table or
-//! index is diffed against its snapshot of the last update, which costs only the changed rows. The exception is a query with a `Limit`. It
+//! index is diffed against its snapshot of the last update, which costs only the changed rows and their queries. The exception is a query with a `Limit`. It
 //! is re-run when a row in its key range changes, because other rows may have moved into the result.
 
 mod query;
 mod streams;
+mod watchers;
 
 pub use streams::{ShardInfo, StreamInfo, list_streams, list_streams_of};
 
@@ -14,17 +15,18 @@ use crate::error::spread::{SpreadFault, Unsupported};
 use crate::error::{Error, Unavailable};
 use crate::executor::{Executor, OwnedRequest, Request, SnapshotQuery};
 use crate::features::Feature;
+use crate::ordered::OrderedSet;
 use crate::request::plan::{Source, Walk};
 use crate::request::respond::LiveResponse;
 use crate::rows::{ChangedRow, Hashes, Rebase, TableSnapshot};
-use crate::runs::Reader;
 use crate::table::Table;
 use query::LiveQuery;
 use std::collections::VecDeque;
 use std::rc::Rc;
+use watchers::Watchers;
 
 /// Identifies a live query.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LiveId(pub u32);
 
 /// An update of a live query: a response, or the error that ends the query.
@@ -36,6 +38,8 @@ pub struct LiveQueries {
     sources: Vec<WatchedSource>,
     last_id: u32,
     updates: VecDeque<LiveUpdate>,
+    /// The queries that were closed while `updates` may have had some of theirs.
+    closed: OrderedSet<LiveId>,
     /// The catalogue version that the queries were planned against.
     catalog: u64,
     /// The committed state that the results reflect.
@@ -80,7 +84,7 @@ struct WatchedSource {
     rows: TableSnapshot,
     /// Whether the source has changed while one of its queries was waiting for stored rows.
     is_behind: bool,
-    queries: Vec<LiveQuery>,
+    queries: Watchers,
 }
 
 impl WatchedSource {
@@ -114,7 +118,7 @@ impl LiveQueries {
         }
         for query in std::mem::take(&mut self.sources)
             .into_iter()
-            .flat_map(|watched| watched.queries)
+            .flat_map(|watched| watched.queries.into_queries())
         {
             let plan = executor.plan(query.request.as_request()).and_then(SnapshotQuery::new);
             match plan.and_then(|plan| scope.check(&plan.walk).map(|()| plan)) {
@@ -127,17 +131,21 @@ impl LiveQueries {
 
     /// Closes a live query, if it is open, and discards its queued updates.
     pub fn close(&mut self, id: LiveId) {
-        for watched in &mut self.sources {
-            watched.queries.retain(|query| query.id != id);
+        self.sources
+            .retain_mut(|watched| watched.queries.remove(id).is_none() || !watched.queries.is_empty());
+        if !self.updates.is_empty() {
+            self.closed.insert(id);
         }
-        self.sources.retain(|watched| !watched.queries.is_empty());
-        self.updates.retain(|(query, _)| *query != id);
     }
 
     /// The next update of any query.
     pub fn next_update(&mut self, executor: &mut Executor) -> Option<LiveUpdate> {
-        if self.updates.is_empty() && !self.sources.is_empty() {
-            self.refresh(executor);
+        while self.updates.pop_front_if(|(id, _)| self.closed.contains(id)).is_some() {}
+        if self.updates.is_empty() {
+            self.closed.clear();
+            if !self.sources.is_empty() {
+                self.refresh(executor);
+            }
         }
         self.updates.pop_front()
     }
@@ -153,18 +161,20 @@ impl LiveQueries {
     /// Takes over the queries of a [`LiveQueries::sibling`]. Their next update is the difference between the two regions.
     pub fn absorb(&mut self, mut other: LiveQueries) {
         // The host may never take the other region's rounds.
-        for query in other.sources.iter_mut().flat_map(|watched| &mut watched.queries) {
-            query.reader = Reader::default();
+        for watched in &mut other.sources {
+            watched.queries.reset_readers();
         }
         self.sources.extend(other.sources);
-        self.updates.extend(other.updates);
+        let closed = other.closed;
+        self.updates
+            .extend(other.updates.into_iter().filter(|(id, _)| !closed.contains(id)));
         self.last_id = other.last_id;
         self.catalog = u64::MAX;
         self.version = ImageVersion::default();
     }
 
     /// Watches the source of a new query, and queues its whole result once that is read.
-    fn start(&mut self, executor: &Executor, query: LiveQuery) {
+    fn start(&mut self, executor: &Executor, mut query: LiveQuery) {
         let walk = &query.plan.walk;
         let shared = (self.sources.iter()).position(|watched| watched.is_read_by(walk) && !watched.is_behind);
         let at = shared.unwrap_or_else(|| {
@@ -173,27 +183,28 @@ impl LiveQueries {
                 source: walk.source,
                 rows: executor.cluster.snapshot(&walk.table, walk.source),
                 is_behind: false,
-                queries: Vec::new(),
+                queries: Watchers::default(),
             });
             self.sources.len() - 1
         });
-        if let Some(watched) = self.sources.get_mut(at) {
-            watched.queries.push(query);
+        let Some(watched) = self.sources.get_mut(at) else {
+            return;
+        };
+        let (id, update) = (query.id, query.resume(&watched.rows, executor));
+        if !matches!(update, Some(Err(_))) {
+            watched.queries.insert(Box::new(query));
+        } else if watched.queries.is_empty() {
+            self.sources.remove(at);
         }
-        self.resume(executor);
+        self.updates.extend(update.map(|update| (id, update)));
     }
 
     /// Continues the queries that are waiting for stored rows.
     pub fn resume(&mut self, executor: &Executor) {
-        for WatchedSource { rows, queries, .. } in &mut self.sources {
-            queries.retain_mut(|query| {
-                let update = query.resume(rows, executor);
-                let has_failed = matches!(update, Some(Err(_)));
-                self.updates.extend(update.map(|update| (query.id, update)));
-                !has_failed
-            });
-        }
-        self.sources.retain(|watched| !watched.queries.is_empty());
+        self.sources.retain_mut(|watched| {
+            watched.queries.resume(&watched.rows, executor, &mut self.updates);
+            !watched.queries.is_empty()
+        });
     }
 
     /// Moves the snapshots to a new checkpoint.
@@ -218,7 +229,7 @@ impl LiveQueries {
         }
         self.detach_running();
         for watched in &mut self.sources {
-            watched.is_behind = watched.queries.iter().any(LiveQuery::is_running);
+            watched.is_behind = watched.queries.has_running();
             if watched.is_behind {
                 continue;
             }
@@ -226,10 +237,7 @@ impl LiveQueries {
             let older = std::mem::replace(&mut watched.rows, current);
             let changes = watched.rows.changes_since(&older);
             let changes: Vec<ChangedRow<'_>> = changes.iter().collect();
-            for query in &mut watched.queries {
-                self.updates
-                    .extend(query.update(&changes).map(|update| (query.id, Ok(update))));
-            }
+            watched.queries.update(&changes, &mut self.updates);
         }
         self.join_current();
         self.resume(executor);
@@ -239,13 +247,13 @@ impl LiveQueries {
     fn detach_running(&mut self) {
         let mut detached = Vec::new();
         for watched in &mut self.sources {
-            while watched.queries.len() > 1
-                && let Some(at) = watched.queries.iter().rposition(LiveQuery::is_running)
-            {
+            while let Some(query) = watched.queries.detach_running() {
+                let mut queries = Watchers::default();
+                queries.insert(query);
                 detached.push(WatchedSource {
                     table: Rc::clone(&watched.table),
                     rows: watched.rows.clone(),
-                    queries: vec![watched.queries.remove(at)],
+                    queries,
                     ..*watched
                 });
             }
@@ -255,7 +263,7 @@ impl LiveQueries {
 
     /// Joins the sources that have caught up, so that each change is diffed once.
     fn join_current(&mut self) {
-        for mut watched in std::mem::take(&mut self.sources) {
+        for watched in std::mem::take(&mut self.sources) {
             let is_same = |other: &&mut WatchedSource| {
                 !other.is_behind && (other.table.id, other.source) == (watched.table.id, watched.source)
             };
@@ -263,7 +271,7 @@ impl LiveQueries {
                 .then(|| self.sources.iter_mut().find(is_same))
                 .flatten()
             {
-                Some(other) => other.queries.append(&mut watched.queries),
+                Some(other) => (watched.queries.into_queries()).for_each(|query| other.queries.insert(query)),
                 None => self.sources.push(watched),
             }
         }
@@ -272,7 +280,7 @@ impl LiveQueries {
     /// Plans every query again: its table or index may have been deleted or recreated.
     fn replan(&mut self, executor: &mut Executor) {
         for mut watched in std::mem::take(&mut self.sources) {
-            for mut query in std::mem::take(&mut watched.queries) {
+            for mut query in std::mem::take(&mut watched.queries).into_queries() {
                 match executor.plan(query.request.as_request()).and_then(SnapshotQuery::new) {
                     Ok(plan) => query.plan = plan,
                     Err(error) => {
@@ -282,7 +290,7 @@ impl LiveQueries {
                 }
                 if watched.is_read_by(&query.plan.walk) {
                     watched.table = Rc::clone(&query.plan.walk.table);
-                    watched.queries.push(query);
+                    watched.queries.insert(query);
                 } else {
                     self.start(executor, LiveQuery::new(query.id, query.request, query.plan));
                 }

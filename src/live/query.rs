@@ -72,7 +72,7 @@ impl LiveQuery {
         result.update(splices).map(Ok)
     }
 
-    /// Applies changes of its source. Returns the update, unless the visible result is unchanged or [`LiveQuery::resume`] has to compute it.
+    /// Applies changes of its source, which are in key order. Returns the update, unless the visible result is unchanged or [`LiveQuery::resume`] has to compute it.
     pub fn update(&mut self, changes: &[ChangedRow<'_>]) -> Option<LiveResponse> {
         let plan = &self.plan;
         let mut result = ResultSet {
@@ -80,7 +80,9 @@ impl LiveQuery {
             rows: self.rows.as_mut()?,
         };
         let mut splices = Vec::new();
-        for change in changes.iter().filter(|change| plan.range.contains(change.row.key())) {
+        let first = changes.partition_point(|change| change.row.key() < plan.range.from.as_bytes());
+        let rest = changes.iter().skip(first);
+        for change in rest.take_while(|change| plan.range.contains(change.row.key())) {
             if plan.walk.limit.is_some() {
                 self.run = Some(plan.start());
                 return None;

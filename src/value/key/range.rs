@@ -150,6 +150,14 @@ impl KeyRange {
         self.from.as_bytes() <= key && self.to.as_ref().is_none_or(|to| key < to.as_bytes())
     }
 
+    /// A prefix of every key in the range. For [`KeyRange::starting_with`], it is the whole argument.
+    pub fn common_prefix(&self) -> &[u8] {
+        let (from, to) = (self.from.as_bytes(), self.to.as_ref());
+        let is_prefix_range = successor(from).as_ref() == to;
+        let length = to.map_or(0, |to| crate::bytes::common_length(from, to.as_bytes()));
+        from.get(..length).filter(|_| !is_prefix_range).unwrap_or(from)
+    }
+
     /// What is left for a walk upwards that has seen `key`.
     pub fn after(mut self, key: &[u8]) -> Self {
         if crate::bytes::compare(self.from.as_bytes(), key).is_le() {

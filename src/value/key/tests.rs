@@ -250,7 +250,12 @@ proptest! {
         value.part().encode(&mut row);
         // An index has the base table's key behind the sort key.
         row.extend_from_slice(&tail);
-        let held = |range| KeyRange::within(&shared, range).contains(&row);
+        let held = |range| {
+            let range = KeyRange::within(&shared, range);
+            assert!(!range.contains(&row) || row.starts_with(range.common_prefix()));
+            range.contains(&row)
+        };
+        prop_assert_eq!(KeyRange::starting_with(&shared).common_prefix().to_vec(), shared.clone());
         let to_low = value.compare(&low);
         prop_assert!(held(PartRange::All));
         prop_assert_eq!(held(PartRange::Equal(low.part())), to_low.is_eq());
