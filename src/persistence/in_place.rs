@@ -3,7 +3,6 @@
 
 use super::{Batch, Journal};
 use crate::cluster::{RowWrite, in_place, paging};
-use crate::live::LiveQueries;
 use crate::ordered::OrderedMap;
 use crate::region::Region;
 use crate::request::plan::Source;
@@ -69,7 +68,7 @@ impl ItemWrites {
 }
 
 impl Journal {
-    /// The region must have no changes that are not in this journal. Its live queries end.
+    /// The region must have no changes that are not in this journal. Its live queries continue.
     /// After `None`, the batches need a replay, and the region may have a part of them.
     pub fn apply_in_place(&mut self, region: &mut Region, batches: &[Batch], date: Time) -> Option<()> {
         let is_idle = region.scheduler.is_empty() && region.executor.pending.count() == 0 && !region.needs_blocks();
@@ -101,7 +100,6 @@ impl Journal {
         if let Some(debt) = writes.debt {
             Rc::make_mut(&mut self.extensions).insert((DEBT, 0), debt);
         }
-        region.live = LiveQueries::default();
         Some(())
     }
 }

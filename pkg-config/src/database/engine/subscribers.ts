@@ -24,8 +24,7 @@ interface Query {
   readonly operation: number;
   /** Its request, until the first result or error is delivered; only if the storage may fail before that. */
   request: Uint8Array | undefined;
-  /** In a replica, whose gate may pause it. */
-  readonly original: EncodedRequest | undefined;
+  readonly original: EncodedRequest;
   isPaused: boolean;
   /** Its id in the engine, while it is open there. */
   id: number | undefined;
@@ -38,7 +37,7 @@ interface Query {
 }
 
 export class Subscribers {
-  readonly #session: Session;
+  #session: Session;
   readonly #queries = new Set<Query>();
   readonly #byId = new Map<number, Query>();
   #unwatch: (() => void) | undefined;
@@ -57,7 +56,7 @@ export class Subscribers {
       subscriber,
       operation,
       request: session.persistence === undefined || session.isStorageFailing ? undefined : request,
-      original: session.replica && original,
+      original,
       isPaused: session.isGated(original),
       id: undefined,
       queue: { delivered: undefined },
@@ -72,11 +71,24 @@ export class Subscribers {
     return () => this.#close(query);
   }
 
+  /** Continues on the next session of the same engine. The previous one never confirms the updates that are held, so their queries restart. */
+  moveTo(session: Session): void {
+    this.#session = session;
+    session.subscribers = this;
+    this.#unwatch?.();
+    this.#unwatch &&= session.onChange(() => this.#deliverSoon());
+    for (const query of [...this.#queries].filter(({ queue }) => queue.delivered !== undefined)) {
+      query.queue = { delivered: undefined };
+      this.#restart(query, query.original.bytes);
+    }
+    this.#deliverSoon();
+  }
+
   applyGate(): void {
     for (const query of [...this.#queries]) {
       const { isPaused, original } = query;
-      query.isPaused = this.#session.isGated(original!);
-      if (query.isPaused !== isPaused) this.#restart(query, original!.bytes);
+      query.isPaused = this.#session.isGated(original);
+      if (query.isPaused !== isPaused) this.#restart(query, original.bytes);
     }
     this.#deliverSoon();
   }

@@ -306,12 +306,17 @@ export class SharedBackend extends SwitchingBackend {
     this.#interruption.doubt = doubt;
     this.#interruption = {};
     this.#lastStarted = 0;
+    const previous = super.session;
+    // An engine that has caught up in place still has its live queries.
+    const subscribers = isValid && previous?.engine === engine && previous.isOpen ? previous.subscribers : undefined;
+    if (subscribers) previous!.subscribers = undefined;
     this.detach('another instance has written to the database');
     const session = this.attach(engine, module, persistence);
     if (module.termination !== undefined) session.revalidate = () => this.#checkInstance();
     // A round counts on its tasks being executed when they are dispatched.
     session.queue = undefined;
-    for (const query of this.liveQueries.values()) if (query.close !== undefined) this.subscribeOn(session, query);
+    if (subscribers) subscribers.moveTo(session);
+    else for (const query of this.liveQueries.values()) if (query.close !== undefined) this.subscribeOn(session, query);
     if (!this.#isRolledBack || !isValid) return;
     this.#isRolledBack = false;
     // They name records of the lost history.
@@ -631,11 +636,11 @@ export class SharedBackend extends SwitchingBackend {
 
   /** A new engine sends the whole result again. That is dropped if it equals the last update. */
   override subscribe(operation: string, bytes: Uint8Array, subscriber: Subscriber): () => void {
-    let source: Session | undefined;
+    let source: Session['subscribers'];
     let last: Uint8Array | undefined;
     const read: Subscriber['read'] = (update) => {
-      const [current, deliver, isFirst] = [copyOf(update), subscriber.read(update), source !== this.session];
-      source = this.session;
+      const [current, deliver, isFirst] = [copyOf(update), subscriber.read(update), source !== this.session?.subscribers];
+      source = this.session?.subscribers;
       return () => {
         const isRepeated = isFirst && last?.length === current.length && last.every((byte, at) => byte === current[at]);
         last = current;
