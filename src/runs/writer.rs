@@ -11,6 +11,8 @@ use std::rc::Rc;
 
 /// A block below this share of the target size is not compressed.
 const SHORT_BLOCK_SHARE: usize = 4;
+/// A value of this multiple of the target size starts a block. Otherwise each read of the rows before it would load it too.
+const OWN_BLOCK_FACTOR: usize = 2;
 
 /// Encodes entries with ascending keys as segments.
 #[derive(Debug)]
@@ -90,6 +92,9 @@ impl RunWriter {
     pub fn add(&mut self, entry: &Entry<'_>) -> Option<Rc<Segment>> {
         if entry.value.is_none() && entry.replaced.is_none() {
             return None;
+        }
+        if (entry.value).is_some_and(|value| value.bytes.len() >= OWN_BLOCK_FACTOR * self.block_bytes) {
+            self.end_block();
         }
         let previous: &[u8] = if self.block.0.is_empty() { &[] } else { &self.last };
         block::write_entry(entry, previous, &mut self.block);
