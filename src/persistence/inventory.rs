@@ -210,6 +210,13 @@ impl Inventory {
         listed.map(|known| u64::from(bytes(known))).sum()
     }
 
+    /// The total length of the values that only the previous root lists.
+    pub fn superseded_bytes(&self) -> u64 {
+        let previous = Some(self.oldest)..Some(self.current);
+        let superseded = self.entries.values().filter(|known| previous.contains(&known.listed));
+        superseded.map(|known| u64::from(known.location.bytes)).sum()
+    }
+
     /// The total length of the values.
     pub fn bytes(&self) -> u64 {
         self.entries.values().map(|known| u64::from(known.location.bytes)).sum()

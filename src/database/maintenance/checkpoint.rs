@@ -145,7 +145,7 @@ impl Maintenance {
         });
         self.buffer.saved_bytes = 0;
         (self.checkpointed, self.must_migrate) = (batch, false);
-        (self.is_checkpoint_requested, self.is_grown) = (false, false);
+        (self.is_checkpoint_requested, self.is_grown, self.has_surplus) = (false, false, false);
         // Other instances leave new ones at any time.
         self.has_listed_leftovers &= !self.is_shared();
         Ok(())

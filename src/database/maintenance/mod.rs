@@ -67,6 +67,8 @@ pub(super) struct Maintenance {
     pub buffer: Buffer,
     /// Whether a batch of this owner has taken it past its limit.
     is_grown: bool,
+    /// Whether the previous root retains so many segments that an idle database takes another checkpoint.
+    has_surplus: bool,
     /// The bytes committed since a trim became due.
     bytes_since_trim: u64,
     /// The consecutive trims that have found few.
@@ -117,6 +119,7 @@ impl Maintenance {
             may_drop: false,
             buffer: Buffer::new(&options, region, journal),
             is_grown: false,
+            has_surplus: false,
             bytes_since_trim: 0,
             idle_trims: 0,
             current: options.root,

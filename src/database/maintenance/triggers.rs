@@ -8,11 +8,13 @@ use crate::database::merger::Goal;
 use crate::database::outbox::Outbox;
 use crate::database::protocol::{Event, Id, JournalSize, Layout, Violation};
 use crate::database::space::Phase;
-use crate::persistence::Mode;
+use crate::persistence::{Inventory, Mode};
 use crate::region::Region;
 
 /// After so many trims without a load, the reserve returns what that has added.
 const SETTLING_TRIMS: u8 = 4;
+/// The previous root of an idle database may retain this share of the current root's segments in addition.
+const SURPLUS_SHARE: u64 = 10;
 
 impl Maintenance {
     /// Whether the journal after the current root is much too long.
@@ -51,7 +53,8 @@ impl Maintenance {
 
     /// Whether a checkpoint waits for the next commit to start it.
     pub fn is_requested(&self) -> bool {
-        let is_last = self.is_closing && (self.is_grown || self.merger.has_uninstalled() || self.is_drop_due());
+        let is_untrimmed = self.is_grown || self.has_surplus;
+        let is_last = self.is_closing && (is_untrimmed || self.merger.has_uninstalled() || self.is_drop_due());
         let is_needed = self.is_checkpoint_requested || self.is_compaction_due() || self.merger.needs_root() || is_last;
         (is_needed || self.space.is_reclaiming()) && self.can_start()
     }
@@ -78,12 +81,26 @@ impl Maintenance {
             .load(BUSY_SHARE * std::mem::take(&mut self.bytes_since_trim), 0)
             > 0;
         self.idle_trims = if is_busy { 0 } else { self.idle_trims.saturating_add(1) };
-        let is_deferred = self.is_grown && is_busy;
-        self.is_checkpoint_requested |= !is_deferred && (self.is_grown || self.has_ended_merges());
+        let is_untrimmed = self.is_grown || self.has_surplus;
+        let is_deferred = is_untrimmed && is_busy;
+        self.is_checkpoint_requested |= !is_deferred && (is_untrimmed || self.has_ended_merges());
         if self.idle_trims >= SETTLING_TRIMS {
             self.space.settle(region);
         } else if is_deferred || self.space.is_oversized(region) {
             out.emit(Event::TrimDue);
+        }
+    }
+
+    /// After a root. The inputs of the merges that it has installed stay until the next one, which an idle database would never store.
+    pub(super) fn note_surplus(&mut self, inventory: &Inventory, out: &mut Outbox) {
+        let bytes = inventory.superseded_bytes();
+        let is_large = SURPLUS_SHARE * bytes > inventory.listed_bytes() && self.buffer.load(2 * bytes, 0) > 0;
+        self.has_surplus = is_large && !self.is_shared() && self.running.is_none();
+        if self.has_surplus && self.options.has_timers {
+            out.emit(Event::TrimDue);
+        } else {
+            // A trim would need a timer or an alarm.
+            self.is_checkpoint_requested |= self.has_surplus;
         }
     }
 
