@@ -86,6 +86,10 @@ export type Pull = readonly (WirePartition & {
   readonly cursor?: string | undefined;
   /** The replica has no space for its pages, or could not install them, and only needs to know whether it is denied. */
   readonly isPaused?: boolean;
+  /** A load may stop after so many further items, and still be part of a `complete` state. Earlier servers ignore it. */
+  readonly limit?: number;
+  /** The direction of a load that starts with this request. A later page follows its cursor. */
+  readonly isDescending?: boolean;
 })[];
 
 /** The changes of a partition. No key is in both lists, and a later page replaces what an earlier one has for a key. */
@@ -147,6 +151,8 @@ export interface PullResult {
   readonly receipts?: readonly PushResult[];
   /** The positions of the partitions that the user may read but not write, if there are any. */
   readonly readOnly?: readonly number[];
+  /** The positions of the partitions with a `limit` that have further items to load, if there are any. */
+  readonly unfinished?: readonly number[];
   /**
    * By the position of a page: the partitions that its transactions have also written, as positions in `pull` followed by `others`.
    * Earlier servers omit it.

@@ -38,6 +38,11 @@ const PATCHES = [
     find: 'const step = await',
     replace: 'modelSwitches.world.onInstallationStep(store.db); $&',
   },
+  {
+    file: 'integrations/sync/replica/ordered-load.js',
+    find: 'Math.ceil((LOADED_SHARE * STEP_ROWS_MAX) / pulled.filter(isOrdered).length)',
+    replace: 'modelSwitches.world.config.partItems',
+  },
   // Virtual time would not wait for an import.
   { file: 'entries/sync-server.js', find: "import('snowglobe/core')", replace: 'modelSwitches.core' },
 ];

@@ -41,7 +41,7 @@ function describe({ push, pull, error }) {
     ];
     return `${page.isReset ? 'reset' : ''}[${changes}]`;
   });
-  return `${pull.state} ${pages.join(' ')} ${pull.receipts.map((receipt) => describe({ push: receipt })).join('; ')} ${JSON.stringify(pull.untied ?? pull.ties)}`;
+  return `${pull.state} ${pages.join(' ')} ${pull.receipts.map((receipt) => describe({ push: receipt })).join('; ')} ${JSON.stringify(pull.untied ?? pull.ties)} ${pull.unfinished ? `unfinished ${pull.unfinished}` : ''}`;
 }
 
 export class Network {
@@ -65,6 +65,8 @@ export class Network {
     const deliver = (ms, body = text) => world.spawn(() => world.pause(ms).then(() => this.#deliver(request, body)));
     const { networkMs } = world.config;
     if (request.pull?.length) this.onPull?.();
+    const unfinished = request.pull?.find(({ cursor, limit }) => cursor && limit);
+    if (unfinished) await world.onLoadStep(this.#replica, nameOf(unfinished.Key));
     const isRefused = request.pull?.some(({ Key }) => world.partitionFaults.hits('proxy', nameOf(Key)));
     if (isRefused || world.obstacles.refuses(request, request.writes)) {
       await world.pause(networkMs);
@@ -147,8 +149,12 @@ export class Network {
     world.count(`pulls that end with ${state}`);
     for (const [at, page] of pages.entries()) {
       if (page?.error) world.count('failed pages');
-      if (!page?.cursor) continue;
       const partition = nameOf(pull[at].Key);
+      const loads = this.#replica.oracle.loads.get(partition);
+      if (loads && page?.cursor === null) loads.wasDenied = true;
+      if (!page?.cursor) continue;
+      if (page.isReset) loads?.noteStart(receivedAt, Boolean(pull[at].cursor));
+      if (page.isReset && pull[at].cursor && pull[at].limit) world.count('loads that start over');
       const keys = Object.keys(byName([...(page.items ?? []), ...(page.deleted ?? [])]));
       const mayRead = world.history.heldSince(receivedAt, (one) => permits(one, login, partition));
       world.guarantee(

@@ -2,14 +2,15 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { isTask, KEYS, nameOf, PARTITIONS, partitionOf, permits, showItems } from './application.mjs';
-import { explain, explanations } from './views.mjs';
+import { Loads } from './loads.mjs';
+import { explain, explanations, partsOf } from './views.mjs';
 
 const DEPENDENCY = 'DependencyRejectedException';
 export const TASKS = KEYS.filter(isTask);
 
 /** Whether a transaction that replicas see atomically has written all these partitions. */
 const ties = (write, names) => !write.isDirect && names.every((name) => write.written.map(partitionOf).includes(name));
-const basesOfOnly = (name) => Object.fromEntries(PARTITIONS.map((one) => [one, one === name ? 'server' : 'unknown']));
+const basesOfOnly = (name, base) => Object.fromEntries(PARTITIONS.map((one) => [one, one === name ? base : 'unknown']));
 
 export class Oracle {
   /**
@@ -30,6 +31,8 @@ export class Oracle {
   wasFull = false;
   /** The partitions that may wait for any other: they were reloaded, or pulled by a request that did not name all the others. */
   unknownTies = new Set();
+  /** By partition, for those with `loadOrder`. */
+  loads = new Map();
   /** The oldest server state that the replica may show, and the one at the start of its last successful round. */
   #since = 0;
   #roundAt = 0;
@@ -44,6 +47,7 @@ export class Oracle {
   constructor(world, name, user) {
     this.#world = world;
     Object.assign(this, { name, user });
+    for (const one of PARTITIONS) if (Loads.isOrdered(world, user, one)) this.loads.set(one, new Loads(world, user, one));
     this.noteFlushed();
   }
 
@@ -64,6 +68,7 @@ export class Oracle {
     this.#flushed = other.#flushed;
     this.wasFull = other.wasFull;
     this.unknownTies = new Set(other.unknownTies);
+    for (const [name, loads] of this.loads) loads.cloneFrom(other.loads.get(name));
     for (const write of this.entries.keys()) write.isShared = true;
   }
 
@@ -75,6 +80,7 @@ export class Oracle {
   forgetUnflushed() {
     const { entries, subscriptions, partitionSince, since, roundAt } = this.#flushed;
     [this.#since, this.#roundAt, this.#partitionSince] = [since, roundAt, { ...partitionSince }];
+    for (const loads of this.loads.values()) loads.floor = 0;
     for (const [write, entry] of this.entries) {
       const stored = entries.get(write) ?? { isDismissed: false };
       if (entry.isQueued && !stored.isQueued && !entry.isSent) entry.isQueued = undefined;
@@ -136,6 +142,7 @@ export class Oracle {
 
   noteSubscription(name, isActive, isDone) {
     const old = this.subscriptions[name];
+    if (!isActive && this.loads.has(name)) this.loads.get(name).floor = 0;
     if (old.isActive !== isActive)
       this.subscriptions[name] = {
         isActive: isDone ? isActive : undefined,
@@ -206,6 +213,15 @@ export class Oracle {
     }
     for (const write of queued) if (!pending.includes(write)) this.#checkSettled(write, rejected.includes(write), states);
     const bases = Object.fromEntries(PARTITIONS.map((name) => [name, this.#baseOf(name, states[name], pending, items)]));
+    // What each stale partition has by itself.
+    const stale = new Map();
+    for (const { Key, isStale } of status.subscriptions) {
+      const name = nameOf(Key);
+      if (states[name] === 'stale') stale.set(name, 'server');
+      if (!isStale || !bases[name].partsAt) continue;
+      stale.set(name, bases[name]);
+      bases[name] = 'unknown';
+    }
     const since = explain(world.history.states, { since: this.#since, items, pending, bases });
     this.#require(
       2,
@@ -214,10 +230,11 @@ export class Oracle {
     );
     this.#since = since;
     for (const name of PARTITIONS) {
-      if (states[name] === 'loaded') this.#partitionSince[name] = since;
-      if (states[name] === 'stale') this.#checkStale(name, items, pending);
+      if (bases[name] === 'server' || bases[name].partsAt) this.#partitionSince[name] = since;
+      if (stale.has(name)) this.#checkStale(name, stale.get(name), items, pending);
+      if (bases[name].partsAt) this.#notePart(name, { since, items, pending, bases });
     }
-    this.#checkTransactions(states, { since, items, pending, bases });
+    this.#checkTransactions(stale, { since, items, pending, bases });
     if (pending.some((write) => world.history.states[since].applied.has(write)))
       world.count('writes that wait for a partition');
     world.count(pending.length > 0 ? 'views with pending writes' : 'views without pending writes');
@@ -225,26 +242,51 @@ export class Oracle {
   }
 
   /** By itself, a stale partition still shows one state of the server, and never goes back. */
-  #checkStale(name, items, pending) {
-    const bases = basesOfOnly(name);
+  #checkStale(name, base, items, pending) {
+    const bases = basesOfOnly(name, base);
     const since = explain(this.#world.history.states, { since: this.#partitionSince[name] ?? 0, items, pending, bases });
     this.#require(2, since >= 0, `no server state, with [${pending}] pending, gives the stale ${name} in ${showItems(items)}`);
     this.#partitionSince[name] = since;
-    this.#world.count('stale partitions');
+    this.#world.count(base.partsAt ? 'stale parts' : 'stale partitions');
+    if (base.partsAt) this.#notePart(name, { since, items, pending, bases });
+  }
+
+  /** A load never goes back, unless the server starts it over. */
+  #notePart(name, view) {
+    const world = this.#world;
+    const { states } = world.history;
+    const parts = states.flatMap((state, index) => (index < view.since ? [] : partsOf(view, name, state, index)));
+    const rank = Math.min(...parts.map((part) => part.rank));
+    this.loads.get(name).floor = rank;
+    if (rank === 0) return;
+    world.count('partial loads');
+    const sidesOf = ({ keys }) =>
+      new Set(keys.filter((key) => partitionOf(key) === name).map((key) => parts[0].arrived.includes(key)));
+    for (const write of view.pending) {
+      const sides = sidesOf(write);
+      if (sides.size > 1) world.count('pending transactions across a cursor');
+      else for (const isArrived of sides) world.count(`pending writes ${isArrived ? 'before' : 'behind'} a cursor`);
+      if (sides.has(false) && states[view.since].applied.has(write)) world.count('accepted writes that await their items');
+    }
   }
 
   /** A stale partition and any other loaded one show states that agree on each transaction of both. */
-  #checkTransactions(states, view) {
+  #checkTransactions(stale, view) {
     const { history, writes } = this.#world;
-    const stale = PARTITIONS.filter((name) => states[name] === 'stale');
-    if (stale.length === 0) return;
+    if (stale.size === 0) return;
     const current = explanations(history.states, view);
     const statesOf = (name) =>
-      stale.includes(name)
-        ? explanations(history.states, { ...view, since: this.#partitionSince[name], bases: basesOfOnly(name) })
+      stale.has(name)
+        ? explanations(history.states, {
+            ...view,
+            since: this.#partitionSince[name],
+            bases: basesOfOnly(name, stale.get(name)),
+          })
         : current;
-    const loaded = PARTITIONS.filter((name) => states[name] === 'loaded' || stale.includes(name));
-    for (const pair of stale.flatMap((name) => loaded.flatMap((other) => (other === name ? [] : [[name, other]])))) {
+    const loaded = PARTITIONS.filter((name) => view.bases[name] === 'server' || view.bases[name].partsAt || stale.has(name));
+    for (const pair of [...stale.keys()].flatMap((name) =>
+      loaded.flatMap((other) => (other === name ? [] : [[name, other]])),
+    )) {
       const shared = writes.all.filter((write) => ties(write, pair));
       const [one, other] = pair.map((name) =>
         statesOf(name).map(({ applied }) => shared.filter((write) => applied.has(write)).join()),
@@ -312,16 +354,18 @@ export class Oracle {
     }
     if (state === 'loading') {
       if (this.wasFull) return 'unknown';
-      this.#require(2, !isPulled, `${name} is loading after a round`);
+      const loads = this.loads.get(name);
+      const hasReturned = loads?.wasDenied && this.#rounds.done < this.#rounds.begun;
+      this.#require(2, !isPulled || hasReturned, `${name} is loading after a round`);
 
       const hidden = this.writesWhere(
         ({ isSettled, error }, { number, written }) => number >= firstWrite && isSettled && !error && written.some(isInside),
       );
-      this.#require(2, hidden.length === 0, `${hidden} has left the outbox before ${name} is loaded`);
+      this.#require(2, loads || hidden.length === 0, `${hidden} has left the outbox before ${name} is loaded`);
       // An accepted write is not replayed on a partition that has left since.
       const isEarlier = ({ number, appliedAt, written }) =>
         number < firstWrite && appliedAt !== undefined && written.some(isInside);
-      return pending.some(isEarlier) ? 'unknown' : 'empty';
+      return pending.some(isEarlier) ? 'unknown' : (loads?.baseOf(hidden) ?? 'empty');
     }
     const isLoaded = state !== 'denied';
     const isRight = world.history.heldSince(isPulled ? this.#roundAt : 0, (one) => permits(one, this.user, name) === isLoaded);

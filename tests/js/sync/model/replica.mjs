@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { host } from '../../model/host.mjs';
 import { addressOf, byName, KEYS, partitionOf, showItems, templateOf } from './application.mjs';
 import { Client } from './client.mjs';
+import { loadOrderOf } from './loads.mjs';
 import { Mutex } from './mutex.mjs';
 import { Network } from './network.mjs';
 import { Oracle, TASKS } from './oracle.mjs';
@@ -151,7 +152,8 @@ export class Replica {
     const method = isActive ? 'subscribe' : 'unsubscribe';
     if (this.isSyncing) this.#world.count(`${method}s during a round`);
     this.#view = undefined;
-    const { isDone } = await client.request(`${method}s ${name}`, ({ db }) => db.sync[method](addressOf(name)));
+    const partition = { ...addressOf(name), loadOrder: loadOrderOf(this.#world, this.user, name) };
+    const { isDone } = await client.request(`${method}s ${name}`, ({ db }) => db.sync[method](partition));
     this.oracle.noteSubscription(name, isActive, isDone);
   }
 
@@ -164,6 +166,12 @@ export class Replica {
   async #pending(client) {
     const { value } = await client.request('calls pending()', ({ db }) => this.#stored(db, db.sync.pending()));
     return value ? this.oracle.checkPending(value) : [];
+  }
+
+  /** One write of up to two items of a partition. */
+  async writeInto(client, name) {
+    const keys = this.#world.pickKeys(2, (key) => partitionOf(key) === name);
+    if (keys.length > 0) await this.#send(client, 'transaction', [this.#world.writes.draw(keys, this.#items)]);
   }
 
   async writeItem(client, kind, key) {

@@ -2,7 +2,7 @@
 
 import { incompressibleString } from '../../../support/incompressible.mjs';
 import { host } from '../../model/host.mjs';
-import { PARTITIONS, USERS } from './application.mjs';
+import { KEYS, PARTITIONS, partitionOf, USERS } from './application.mjs';
 
 const REPLICAS_MAX = 4;
 const TABS_MAX = 3;
@@ -93,6 +93,43 @@ export function interruptInstallation(world, replica, client) {
   } else if (kind === 'observe' || kind === 'write') world.step(kind, replica);
 }
 
+/** Fills a partition on the server, and subscribes to it anew. Some writes are accepted before the first response. */
+async function loadAgain(world, replica) {
+  const name = world.random.pick(world.config.partitions.filter((one) => replica.oracle.loads.has(one)));
+  if (!name) return;
+  const absent = KEYS.filter((key) => partitionOf(key) === name && !world.history.current.items[key]);
+  if (absent.length > 0) await world.backend.writeTrusted(absent);
+  await replica.use((client) => replica.setSubscription(client, name, false));
+  await replica.sync();
+  await replica.use(async (client) => {
+    await replica.setSubscription(client, name, true);
+    for (let count = world.random.below(3); count > 0 && client.isAlive; count -= 1) await replica.writeInto(client, name);
+  });
+  await replica.sync();
+}
+
+/** Called between two responses of an ordered load. */
+export async function interruptLoad(world, replica, name) {
+  const { has, backend, random } = world;
+  const observe = () => replica.use((client) => replica.observe(client));
+  const keys = () => world.pickKeys(3, (key) => partitionOf(key) === name || world.chance(0.2));
+  const interruptions = {
+    'local writes': () => replica.use((client) => replica.writeInto(client, name)),
+    'server writes': () => backend.writeTrusted(keys()),
+    ...(has.directWrites && { 'direct writes': () => backend.writeDirectly(keys()).then(() => world.step('stream', replica)) }),
+    ...(has.restores && { restores: () => backend.restore() }),
+    ...(has.revocations && { revocations: () => void world.spawn(() => changeAccess(world, replica, name)) }),
+    ...(has.crashes && { [replica.clients.length > 1 ? 'failovers' : 'crashes']: () => crash(world, replica) }),
+  };
+  await observe();
+  for (let count = random.below(3); count > 0; count -= 1) {
+    const kind = random.pick(['local writes', 'server writes', ...Object.keys(interruptions)]);
+    world.count(`${kind} during a load`);
+    await interruptions[kind]();
+  }
+  await observe();
+}
+
 /** In one push, a write ends the access that the next one needs. */
 async function leaveClub(_, replica) {
   const key = `${replica.user}/0`;
@@ -109,8 +146,7 @@ async function expireLogin(world, { network, user }) {
   network.login = user;
 }
 
-async function changeAccess(world, { user }) {
-  const partition = world.random.pick(world.config.partitions);
+async function changeAccess(world, { user }, partition = world.random.pick(world.config.partitions)) {
   // `true` denies, too.
   world.history.grant(user, partition, world.random.pick(['read', false, true]));
   await world.pause(1_500);
@@ -166,6 +202,7 @@ export const STEPS = {
   leaveClub: { weight: 4, needs: 'docRules', run: leaveClub },
   changeSubscription: { weight: 8, needs: 'subscriptionChanges', isAimed: true, run: operation(changeSubscription) },
   leaveAndReturn: { weight: 5, needs: 'subscriptionChanges', run: leaveAndReturn },
+  loadAgain: { weight: 30, needs: 'orderedLoads', run: loadAgain },
   close: { weight: 2, isAimed: true, run: operation((_, replica, client) => replica.close(client)) },
   flush: { weight: 4, needs: 'relaxed', run: operation((_, replica, client) => replica.flush(client)) },
   compact: {

@@ -1,7 +1,7 @@
 // The second guarantee: the search for a server state that, with the pending writes, explains what a replica shows.
 
 import { isDeepStrictEqual } from 'node:util';
-import { KEYS, partitionOf } from './application.mjs';
+import { KEYS, PARTITIONS, partitionOf } from './application.mjs';
 
 const isSame = (one, other) => one?.label === other?.label && isDeepStrictEqual(one, other);
 
@@ -17,15 +17,47 @@ function groupsOf(pending) {
 
 /**
  * The index of the first state from `since` on that explains `items`, or -1. `bases` says for each partition what lies beneath the pending
- * writes: `server`, `empty`, `denied` or `unknown`. Only the keys in `shown` are compared.
+ * writes: `server`, `empty`, `denied`, `unknown`, or a result of `Loads.baseOf()`. Only the keys in `shown` are compared.
  */
 export const explain = (states, view) => states.findIndex(explains(view));
 
 /** All the states that it could find. */
 export const explanations = (states, view) => states.filter(explains(view));
 
-function explains({ since, items, pending, bases, shown = KEYS }) {
-  const baseOf = (key) => bases[partitionOf(key)];
+/** The bases of the items of a loading partition, if it has this part. */
+const basesOfPart = ({ keys, wasDenied }, { arrived }) =>
+  Object.fromEntries(keys.map((key) => [key, arrived.includes(key) ? 'server' : wasDenied ? 'denied' : 'empty']));
+
+/** The parts that explain a loading partition by itself, each with the least rank that has its items. */
+export function partsOf(view, name, state, index) {
+  const base = view.bases[name];
+  const parts = new Map();
+  for (const part of base.partsAt(state, index)) {
+    const id = part.arrived.toSorted().join();
+    if (!parts.has(id)) parts.set(id, part);
+  }
+  const others = Object.fromEntries(PARTITIONS.map((one) => [one, 'unknown']));
+  return [...parts.values()].filter((part) =>
+    explainsExactly({ ...view, bases: { ...others, ...basesOfPart(base, part) } })(state, index),
+  );
+}
+
+function explains(view) {
+  const loading = PARTITIONS.filter((name) => view.bases[name].partsAt);
+  if (loading.length === 0) return explainsExactly(view);
+  return (state, index) => {
+    const parts = index < view.since ? [[]] : loading.map((name) => partsOf(view, name, state, index));
+    const search = (bases, at) =>
+      at === loading.length
+        ? explainsExactly({ ...view, bases })(state, index)
+        : parts[at].some((part) => search({ ...bases, ...basesOfPart(view.bases[loading[at]], part) }, at + 1));
+    return parts.every(({ length }) => length > 0) && search(view.bases, 0);
+  };
+}
+
+/** Here `bases` may also name single items. */
+function explainsExactly({ since, items, pending, bases, shown = KEYS }) {
+  const baseOf = (key) => bases[key] ?? bases[partitionOf(key)];
   const knownGroups = (writes) => groupsOf(writes).filter(({ keys }) => keys.every((key) => baseOf(key) !== 'unknown'));
   const imagesOf = (state, key) =>
     baseOf(key) === 'server'

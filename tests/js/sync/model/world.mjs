@@ -8,7 +8,7 @@ import { History } from './history.mjs';
 import { OBSTACLES, Obstacles } from './obstacles.mjs';
 import { PartitionFaults } from './partition-faults.mjs';
 import { Replica } from './replica.mjs';
-import { fillQuota, interruptInstallation, STEPS } from './steps.mjs';
+import { fillQuota, interruptInstallation, interruptLoad, STEPS } from './steps.mjs';
 import { Writes } from './writes.mjs';
 
 const STEP_COUNT = 26;
@@ -86,6 +86,7 @@ export class World {
     this.has = {
       ...Object.fromEntries(drawn),
       partitionFaults: seed % 3 === 2,
+      orderedLoads: seed % 4 === 1,
       ...Deployment.periodicFeatures?.(seed),
       ...forced,
     };
@@ -100,6 +101,7 @@ export class World {
       writerWrites: random.pick([1_000, 1_000, 4]),
       databaseMs: random.pick([1, 5, 15]),
       networkMs: random.pick([2, 20]),
+      partItems: this.has.orderedLoads ? random.pick([1, 1, 1, 2]) : undefined,
     };
     this.deployment = new Deployment(this);
     this.obstacles = new Obstacles(this);
@@ -186,6 +188,12 @@ export class World {
       const client = replica.clients.find((one) => one.db === db);
       if (client) this.deployment.run(() => interruptInstallation(this, replica, client));
     }
+  }
+
+  /** Called before each request that continues an ordered load. */
+  async onLoadStep(replica, name) {
+    // An operation that waits for this round would block the steps.
+    if (!this.isCalm) await Promise.race([this.spawn(() => interruptLoad(this, replica, name)), host.sleep(500)]);
   }
 
   async play() {

@@ -17,6 +17,30 @@ export interface Partition {
   Key: Attributes;
 }
 
+/** The options of {@link Sync.subscribe}, beside the partition. */
+export interface PartitionOptions {
+  /**
+   * Makes the items of the first load visible response by response, in this order of the sort key. The first response has up to 100.
+   * Default: all items appear in one step.
+   *
+   * @remarks
+   * The partition is `loading` until its last item, and `now()` waits for that. **Meanwhile, an absent item may exist**, even if another
+   * item of its transaction is visible, so counts and index queries are incomplete. The visible items belong to the same state of the server
+   * as the current partitions, and a transaction that commits after the first response appears whole.
+   *
+   * | Situation | Effect |
+   * |---|---|
+   * | A local write | It does not wait for the load. On an absent item, it behaves as in any loading partition. |
+   * | A crash, a reload of the page, or no network | The loaded part stays readable, and the load resumes. |
+   * | The server invalidates the cursor, as after a restore | An unfinished load starts over, so its items disappear until they arrive again. A loaded partition is replaced in one step. |
+   * | Another `subscribe()` | The first order stays. |
+   * | A full storage | The loaded part stays, and the partition has an error. Unsubscribing frees its space. |
+   * | A server of 0.5.0 or earlier | The rest appears in one step, and a descending load starts over. |
+   * | A client of 0.5.0 or earlier opens the replica | It completes the load, but reports `loaded` too early. So raise `version` when you adopt this option. |
+   */
+  loadOrder?: 'ascending' | 'descending' | undefined;
+}
+
 /** The state of a replica. */
 export interface SyncStatus {
   /** The number of pending writes. */
@@ -27,7 +51,7 @@ export interface SyncStatus {
   error: { name: string; message: string } | undefined;
   /** The subscribed partitions. One is current if it is `loaded` and not stale. Fields that do not apply are absent. */
   subscriptions: (Partition & {
-    /** Whether its items have arrived, or the server has denied access. */
+    /** Whether all its items have arrived, or the server has denied access. */
     state: 'loading' | 'loaded' | 'denied';
     /** Set if its items may be older than those of the current partitions. */
     isStale?: boolean;
@@ -66,7 +90,7 @@ export interface RejectedWrite extends PendingWrite {
 /** `db.sync`, which controls the synchronization of a replica. */
 export interface Sync {
   /** Adds a partition to the replica. It is durable and idempotent, needs no network, and does not wait for the items. */
-  subscribe(partition: Partition): Promise<void>;
+  subscribe(partition: Partition & PartitionOptions): Promise<void>;
   /** Removes a partition from the replica. Its items are removed once it has no pending writes. */
   unsubscribe(partition: Partition): Promise<void>;
   /**
@@ -106,7 +130,7 @@ function wirePartition(partition: Partition): WirePartition {
   const { TableName, Key } = Object(partition);
   expect(typeof TableName === 'string' && isRecord(Key), 'The partition', partition, '{ TableName, Key }');
   // A subscription of `status()` has more fields.
-  rejectUnknown('field', partition, ['TableName', 'Key', 'state', 'isStale', 'isReadOnly', 'progress', 'error']);
+  rejectUnknown('field', partition, ['TableName', 'Key', 'state', 'isStale', 'isReadOnly', 'progress', 'error', 'loadOrder']);
   return { TableName, Key: toWire(Key) };
 }
 
@@ -141,7 +165,9 @@ export function syncOf(backend: Backend, tables: readonly string[], deleteReplic
       const wire = wirePartition(partition);
       if (!tables.includes(wire.TableName))
         throw syncError('ResourceNotFoundException', `The template has no table ${wire.TableName}`);
-      return call('subscribe', wire);
+      const { loadOrder } = partition;
+      expect([undefined, 'ascending', 'descending'].includes(loadOrder), 'loadOrder', loadOrder, "'ascending' or 'descending'");
+      return call('subscribe', { ...wire, loadOrder });
     },
     unsubscribe: async (partition) => call('unsubscribe', wirePartition(partition)),
     now: async () => call('now'),

@@ -1,6 +1,7 @@
 // Makes pulled pages visible in one step: with one commit if they are few, and otherwise with many, behind a gate.
 import { isOutOfSpace, MESSAGE_BYTES_MAX, type WireItem } from '../protocol.js';
 import { Gate } from './gate.js';
+import { awaitedAfter } from './ordered-load.js';
 import type { Download, Subscription } from './outbox.js';
 import { continues, emptied, isDamage, PAGES_TABLE, Pages, type Pulled } from './pages.js';
 import { acceptedIn, type Change, rebase } from './rebase.js';
@@ -103,7 +104,7 @@ export class Installer {
       }
       if (!continues(pages, subscription)) return false;
       const { cursor, isReset } = pages;
-      const own = { cursor, download: undefined, isStale: undefined };
+      const own = { cursor, download: undefined, isStale: undefined, awaited: awaitedAfter(outbox, id, pages) };
       const fields = { ...own, isReadOnly: (isReadOnly?.get(id) ?? subscription.isReadOnly) || undefined };
       const isSame = JSON.stringify({ ...subscription, ...fields }) === JSON.stringify(subscription);
       if (isSame && !isRemoved && pages.rows.size === 0 && !(isReset && cursor !== null) && !written.has(id)) continue;
@@ -116,20 +117,28 @@ export class Installer {
       large.set(id, small.get(id)!);
       changes.set(id, { fields: changes.get(id)!.fields, isPulled: true });
     }
-    const isTimeDue = time && !(Math.abs(time - outbox.times.get('pull')!) < PULL_TIME_MS);
+    const pulledAt = [...pulled.values()].some(({ isUnfinished }) => isUnfinished) ? undefined : time;
+    const isTimeDue = pulledAt && !(Math.abs(pulledAt - outbox.times.get('pull')!) < PULL_TIME_MS);
     if (changes.size + rejected.size + this.#countUnwritten() === 0) {
-      if (isTimeDue) await store.commit(() => outbox.times.set('pull', time));
+      if (isTimeDue) await store.commit(() => outbox.times.set('pull', pulledAt));
       return true;
     }
     // A failure up to here leaves everything as it was.
     for (const [id, pages] of large) await this.pages.append(id, pages);
-    const finish = () => this.#complete(changes, {}, time);
+    const finish = () => this.#complete(changes, {}, pulledAt);
     if (large.size === 0) await finish();
     else {
       for (const [id, { base }] of large) this.#hide(id, base);
       await this.#guarded(async () => {
         await store.commit(() => {
-          for (const id of large.keys()) this.#begin(id, { isInstalling: true }, acceptedIn(outbox, id));
+          for (const id of large.keys()) {
+            this.#begin(id, { isInstalling: true }, acceptedIn(outbox, id));
+            // From here on, the steps maintain it.
+            const { fields, ...change } = changes.get(id)!;
+            const { awaited, ...rest } = fields ?? {};
+            outbox.update(id, { awaited });
+            changes.set(id, { ...change, fields: fields && rest });
+          }
         });
         await finish();
       });

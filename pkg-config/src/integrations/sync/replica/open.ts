@@ -11,7 +11,7 @@ import { onStatus, type Sync, type SyncStatus, serveSync, syncOf } from './api.j
 import { Owner } from './owner.js';
 import { type LinkOptions, linkOf } from './transport.js';
 
-export type { Partition, PendingWrite, RejectedWrite, Sync, SyncStatus } from './api.js';
+export type { Partition, PartitionOptions, PendingWrite, RejectedWrite, Sync, SyncStatus } from './api.js';
 export type { SyncTransport } from './transport.js';
 
 /** A worker releases its lock when it disconnects, and that must not overtake the result of `signOut()`. */

@@ -17,6 +17,13 @@ export interface Subscription extends WirePartition {
   readonly includes?: readonly string[] | undefined;
   /** The id of its {@link Download}. */
   readonly download?: string | undefined;
+  /** Set if a load into the empty partition is installed response by response. */
+  readonly loadOrder?: 'ascending' | 'descending' | undefined;
+  /**
+   * Set while such a load is unfinished. The log lacks the writes that were accepted before the load began, so these are the ids of their
+   * items that have not arrived.
+   */
+  readonly awaited?: readonly string[] | undefined;
 }
 
 /** The stored pages of a partition that are not installed yet. One that no subscription names is garbage. */

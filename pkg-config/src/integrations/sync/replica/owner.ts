@@ -28,6 +28,8 @@ export interface OwnerOptions {
   readonly deleteReplica: () => Promise<void>;
 }
 
+type Requested = WirePartition & Pick<Subscription, 'loadOrder'>;
+
 export type Methods = Owner['methods'];
 
 export class Owner implements ReplicaOwner {
@@ -145,16 +147,17 @@ export class Owner implements ReplicaOwner {
   }
 
   readonly methods = {
-    subscribe: (partition: WirePartition) => this.#store.exclusive(() => this.#subscribe(partition)),
+    subscribe: (partition: Requested) => this.#store.exclusive(() => this.#subscribe(partition)),
     unsubscribe: (partition: WirePartition) => this.#store.exclusive(() => this.#unsubscribe(partition)),
     now: () => this.#scheduler?.now() ?? Promise.reject(new TypeError('sync.now() cannot run during an upgrade')),
     status: () => {
       const { outbox } = this.#store;
       const { writes, rejections, outcomes, times } = outbox;
       const subscriptions = [...outbox.subscriptions].flatMap(([id, stored]) => {
-        const { TableName, Key, cursor, isStale, isReadOnly } = this.#installer.hidden.get(id) ?? stored;
+        const { TableName, Key, cursor, isStale, isReadOnly, awaited } = this.#installer.hidden.get(id) ?? stored;
         const { items, bytes } = outbox.downloadOf(stored) ?? {};
-        const state = cursor === undefined ? ('loading' as const) : cursor === null ? ('denied' as const) : ('loaded' as const);
+        const state =
+          cursor === undefined || awaited ? ('loading' as const) : cursor === null ? ('denied' as const) : ('loaded' as const);
         const optional = {
           ...(isStale && cursor !== null && { isStale }),
           ...(isReadOnly && cursor !== null && { isReadOnly }),
@@ -244,7 +247,7 @@ export class Owner implements ReplicaOwner {
     return [partitionId(TableName, names, Key), { TableName, Key, names }];
   }
 
-  async #subscribe(partition: WirePartition): Promise<void> {
+  async #subscribe({ loadOrder, ...partition }: Requested): Promise<void> {
     const store = this.#store;
     const { subscriptions, keyNames } = store.outbox;
     const [id, subscription] = await this.#identify(partition);
@@ -258,7 +261,7 @@ export class Owner implements ReplicaOwner {
     }
     const apply = (): void => {
       keyNames.set(subscription.TableName, subscription.names);
-      subscriptions.set(id, { ...known, ...subscription, isLeaving: undefined });
+      subscriptions.set(id, { ...known, ...subscription, loadOrder, isLeaving: undefined });
     };
     await store.commit(apply);
   }

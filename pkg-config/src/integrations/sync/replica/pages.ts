@@ -25,6 +25,8 @@ export interface Pulled {
   readonly ties: Set<string>;
   /** The ids of the partitions whose logs have proved that they lack no transaction of these pages. A further page voids that. */
   untied?: readonly string[] | undefined;
+  /** Whether the partition has further items to load. */
+  isUnfinished?: boolean | undefined;
   /** Estimated from the lengths of their responses. */
   bytes: number;
 }

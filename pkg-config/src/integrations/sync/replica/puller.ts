@@ -12,6 +12,7 @@ import {
 } from '../protocol.js';
 import { check, type Exchange, isFromServer, plainError } from './exchange.js';
 import type { Failures } from './failures.js';
+import { loadFields } from './ordered-load.js';
 import type { Outbox, Subscription } from './outbox.js';
 import { continues, type Pulled } from './pages.js';
 import { type Receipts, receiptsOf } from './pusher.js';
@@ -56,12 +57,16 @@ export class Puller {
     private readonly failures: Failures,
   ) {}
 
-  /** A refused request is halved. The halves are one state if the first is unchanged after the second was read. */
-  async pull(partitions: readonly string[], writers: readonly ReceiptRequest[]): Promise<Response> {
+  /**
+   * A refused request is halved. The halves are one state if the first is unchanged after the second was read.
+   *
+   * @param isCheck set for the request that confirms that. If it loaded further items, its partitions would count as changed.
+   */
+  async pull(partitions: readonly string[], writers: readonly ReceiptRequest[], isCheck = false): Promise<Response> {
     const ids = partitions.filter((id) => !this.failures.hasFailedNow(id) && this.outbox.subscriptions.has(id));
     if (ids.length <= this.#partitionsMax) {
       try {
-        return await this.#request(ids, writers);
+        return await this.#request(ids, writers, isCheck);
       } catch (error) {
         if (ids.length === 0 || !isRefusal(error)) throw error;
         if (!this.#isReachable) await this.#request([], []).catch(() => Promise.reject(error));
@@ -71,11 +76,11 @@ export class Puller {
           const id = ids[0]!;
           const isRepeated = this.#suspect === id;
           this.#suspect = id;
-          if (this.#othersBytes > 0 && this.outbox.subscriptions.size > 1) return this.#pullAlone(id, writers);
+          if (this.#othersBytes > 0 && this.outbox.subscriptions.size > 1) return this.#pullAlone(id, writers, isCheck);
           if (!mayBeSizeLimit(error)) this.failures.add(id, error);
           else if (isRepeated) this.failures.addRefusal(id, error);
           // One refusal may be transient, so the pull is resent before it shrinks the responses.
-          else return this.pull(ids, writers);
+          else return this.pull(ids, writers, isCheck);
           return writers.length > 0 ? this.#request([], writers) : { state: 'complete', advanced: [] };
         }
       }
@@ -84,12 +89,12 @@ export class Puller {
     const changesOf = (id: string) => this.#changes.get(id) ?? 0;
     ids.sort((a, b) => changesOf(a) - changesOf(b));
     const half = ids.slice(0, ids.length >> 1);
-    const first = await this.pull(half, []);
+    const first = await this.pull(half, [], isCheck);
     if (first.state !== 'complete') return first;
-    const second = await this.pull(ids.slice(half.length), writers);
+    const second = await this.pull(ids.slice(half.length), writers, isCheck);
     const advanced = [...first.advanced, ...second.advanced];
     if (second.state !== 'complete') return { ...second, advanced };
-    const again = await this.pull(half, []);
+    const again = await this.pull(half, [], true);
     for (const id of again.advanced) {
       this.#changes.set(id, changesOf(id) + 1);
       if (changesOf(id) < CHANGES_MAX) continue;
@@ -101,9 +106,9 @@ export class Puller {
   }
 
   /** Names no other partition, in case that was why the request was refused. */
-  async #pullAlone(id: string, writers: readonly ReceiptRequest[]): Promise<Response> {
+  async #pullAlone(id: string, writers: readonly ReceiptRequest[], isCheck: boolean): Promise<Response> {
     this.#othersBytes = 0;
-    const response = await this.pull([id], writers);
+    const response = await this.pull([id], writers, isCheck);
     if (this.failures.hasFailedNow(id)) this.#othersBytes = DIVIDED_OTHERS_BYTES;
     return response;
   }
@@ -172,18 +177,22 @@ export class Puller {
     for (const { base, cursor, ties } of this.pulled.values()) if (cursor !== base.cursor) ties.add(id);
   }
 
-  async #request(ids: readonly string[], writers: readonly ReceiptRequest[]): Promise<Response> {
-    const pull = ids.map((id) => this.#partitionOf(id));
+  async #request(ids: readonly string[], writers: readonly ReceiptRequest[], isCheck = false): Promise<Response> {
+    const partitions = ids.map((id) => this.#partitionOf(id));
     const pulled = ids.map((id) => this.pulled.get(id)!);
     // The response may be what a proxy refuses.
     const refusals = Math.max(0, ...ids.map((id) => this.failures.get(id)?.refusals ?? 0));
     const bytesMax = refusals > 0 ? MESSAGE_BYTES_MAX >> Math.min(2 * refusals, HALVINGS_MAX) : undefined;
+    // An installation forgets the refusals, so each further part would be refused again.
+    const loads = loadFields(pulled, isCheck ? 'none' : refusals > 0 ? 'whole' : 'part');
+    const pull = partitions.map((partition, at) => ({ ...partition, ...loads[at] }));
     const { fields, idsAt } = this.#othersOf(ids);
     const { result, rows, ties, receipts, length } = await this.exchange(
       { pull, writers, bytesMax, ...fields },
       ({ pull: result }, { length }) => {
-        const { pages, state, readOnly = [] } = result;
+        const { pages, state, readOnly = [], unfinished = [] } = result;
         check(pages.length === ids.length && ['complete', 'more', 'busy'].includes(state) && Array.isArray(readOnly));
+        check(unfinished.every((at) => pull[at]?.limit !== undefined));
         check(
           state !== 'complete' ||
             pages.every((page, at) => page !== null || pulled[at]!.cursor !== undefined || pull[at]!.isPaused),
@@ -209,6 +218,7 @@ export class Puller {
         continue;
       }
       if (receipts) this.isReadOnly.set(id, result.readOnly?.includes(at) === true);
+      pages.isUnfinished = result.unfinished?.includes(at);
       if (!page) continue;
       if (page.cursor !== pages.cursor) advanced.push(id);
       stage(pages, page, rows[at]!);

@@ -33,8 +33,14 @@ export function rebase(store: ReplicaStore, changes: ReadonlyMap<string, Change>
   for (const change of changes.values()) for (const [id, row] of change.rows ?? []) rows.set(id, row);
 
   const included = new Map([...outbox.subscriptions].map(([id, { includes }]) => [id, new Set(includes)]));
-  const isReflected = (write: string, { partition, isWritten }: Target): boolean =>
-    !isWritten || changes.get(partition)?.isPulled || included.get(partition)?.has(write) !== false;
+  const awaited = [...outbox.subscriptions].flatMap(([id, old]) => {
+    const { fields } = changes.get(id) ?? { fields: {} };
+    return (fields && { ...old, ...fields }.awaited) ?? [];
+  });
+  // A download that was installed early has brought its items before their ids were listed.
+  const absent = new Set(awaited.filter((id) => !rows.get(id)?.item));
+  const isReflected = (write: string, { id, partition, isWritten }: Target): boolean =>
+    !isWritten || (!absent.has(id) && (changes.get(partition)?.isPulled || included.get(partition)?.has(write) !== false));
   const settled: string[] = [];
   const includes = new Map<string, Set<string>>();
   const images = new Map<string, Row['item']>();

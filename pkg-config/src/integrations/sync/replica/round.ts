@@ -145,15 +145,19 @@ export class Round {
     for (const id of ids) if (uncertain.has(id)) failures.delete(id);
     const time = Date.now();
     await this.#compareLoads(certain);
+    const loads = certain.filter((id) => puller.pulled.get(id)!.isUnfinished);
     const isInstalled = await this.#install(certain, { time, isReadOnly: puller.isReadOnly });
     const isReleased = blocked.some((id) => failures.get(id)?.blocker && !this.#isBlocked(id));
-    const isLast =
-      isInstalled && this.#deferred.size === 0 && !isReleased && !this.#hasUnsentWrites && !this.#hasReturned(requested);
-    if (isInstalled) {
-      this.context.onPull(time);
-      this.#setbacks = 0;
-      this.#deferred.clear();
+    if (!isInstalled) return false;
+    const isLast = this.#deferred.size === 0 && !isReleased && !this.#hasUnsentWrites && !this.#hasReturned(requested);
+    this.#deferred.clear();
+    if (loads.some((id) => !this.#held.has(id))) {
+      // The setbacks stay, or a load that keeps starting over would never end the round.
+      if (response.advanced.length === 0) this.#setbacks += 1;
+      return false;
     }
+    this.context.onPull(time);
+    this.#setbacks = 0;
     return isLast;
   }
 

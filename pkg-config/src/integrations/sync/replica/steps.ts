@@ -57,6 +57,13 @@ export class Steps {
     this.store.outbox.downloads.set(this.#download.id, { ...this.#download, ...fields });
   }
 
+  #noteArrivals(entries: readonly Entry[]): void {
+    const { outbox } = this.store;
+    const arrived = new Set(entries.map(([id]) => id));
+    const { awaited } = outbox.subscriptions.get(this.partition)!;
+    outbox.update(this.partition, { awaited: awaited?.filter((id) => !arrived.has(id)) });
+  }
+
   /** Ids are JSON arrays, so that of an item continues that of its partition. */
   get #imageIds(): string[] {
     const { partition, store } = this;
@@ -131,11 +138,12 @@ export class Steps {
       await store.commitRows(() => {
         // Without pending writes, the engine gets the stored JSON as it is.
         const hasImages = this.#imageIds.length > 0;
-        const { rows, apply } = this.#commitOf(hasImages ? this.#entriesOf(step) : []);
+        const entries = hasImages ? this.#entriesOf(step) : [];
+        const { rows, apply } = this.#commitOf(entries);
         return {
           rows: keepsPages ? rows : [...rows, ...step.deletions],
           requests: [this.#subscription.TableName, hasImages ? '' : step.requests],
-          apply: () => [apply(), this.#advance({ first: first + step.deletions.length })],
+          apply: () => [apply(), this.#noteArrivals(entries), this.#advance({ first: first + step.deletions.length })],
         };
       });
     }

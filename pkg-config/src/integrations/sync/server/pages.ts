@@ -1,7 +1,7 @@
 // Reads the changes of partitions since their cursors, as many as fit one message.
 import { byteLength, SUBSCRIPTIONS_MAX, type WireItem } from '../protocol.js';
 import type { Log } from './log.js';
-import { isCount, isId, parseJson } from './reader.js';
+import { isCount, isId, parseJson, type Subscription } from './reader.js';
 import type { Head } from './records.js';
 import { shrinking } from './store.js';
 import type { ItemKey, Partition } from './tables.js';
@@ -21,6 +21,8 @@ type Position = Head & { readonly skip?: number | undefined };
 interface Cursor extends Position {
   /** The sort key that a reload has reached. */
   readonly after?: string | undefined;
+  /** In the text, `after` is then in an array. An earlier server rejects that and reloads, where it would otherwise skip items. */
+  readonly isDescending: boolean;
   /** The last commit that the staged items may reflect. If a restore loses it, the log would never correct them. */
   readonly seen?: Head | undefined;
 }
@@ -37,6 +39,11 @@ export interface Page {
   /** Undefined until a reload starts, if the cursor is unusable. */
   position: Position | undefined;
   after: string | undefined;
+  /** Set if the client installs a load in parts. */
+  readonly limit: number | undefined;
+  isDescending: boolean;
+  /** The direction in which a reload starts. */
+  readonly startsDescending: boolean;
   isChecked?: boolean;
   isReset?: boolean;
   /** As JSON, so that each item is serialized once. */
@@ -56,19 +63,24 @@ const UNREAD: Head = { number: 0, token: '' };
 const isHead = (value: Head | undefined) => isCount(value?.number) && isId(value.token) && value.token !== '';
 const isLoaded = ({ position, after }: Page) => position !== undefined && after === undefined;
 
-export const isCurrent = (page: Page) => page.isChecked && isLoaded(page) && page.position?.token === page.head.token;
+export const isUnfinished = ({ limit, after }: Page) => limit !== undefined && after !== undefined;
+/** The log has brought the earlier pages of an unfinished load up to date, so its part is current too. */
+export const isCurrent = (page: Page) =>
+  page.isChecked && (isLoaded(page) || isUnfinished(page)) && page.position?.token === page.head.token;
 export const hasProgress = ({ cursor, position, after }: Page) =>
   position !== undefined && (position !== cursor || after !== cursor.after);
 
 export function readCursor(text: unknown, partition: Partition, epoch: string): Cursor | undefined {
   const cursor = Object(parseJson(text));
-  const { number, token, skip, after, seen } = cursor;
+  const { number, token, skip, seen } = cursor;
+  const isDescending = Array.isArray(cursor.after);
+  const after = isDescending ? (cursor.after[0] ?? null) : cursor.after;
   const isValid = isHead(cursor) && isCount(skip ?? 0) && (seen === undefined || isHead(seen));
   const hasValidKey = after === undefined || (partition.table.keyNames[1] && partition.table.keyIn(partition, after));
-  return cursor.epoch === epoch && isValid && hasValidKey ? { number, token, skip, after, seen } : undefined;
+  return cursor.epoch === epoch && isValid && hasValidKey ? { number, token, skip, after, isDescending, seen } : undefined;
 }
 
-export function newPage(partition: Partition, text: unknown, epoch: string): Page {
+export function newPage(partition: Partition, { cursor: text, limit, isDescending }: Subscription, epoch: string): Page {
   const cursor = readCursor(text, partition, epoch);
   return {
     partition,
@@ -76,6 +88,9 @@ export function newPage(partition: Partition, text: unknown, epoch: string): Pag
     cursor,
     position: cursor,
     after: cursor?.after,
+    limit,
+    isDescending: cursor?.isDescending === true,
+    startsDescending: isDescending,
     items: [],
     deleted: [],
     changed: new Set(),
@@ -85,7 +100,8 @@ export function newPage(partition: Partition, text: unknown, epoch: string): Pag
 
 export function pageText(page: Page, head: Head, epoch: string): string {
   if (!hasProgress(page)) return 'null';
-  const { position, after, isReset, items, deleted } = page;
+  const { position, isReset, items, deleted } = page;
+  const after = page.isDescending && page.after !== undefined ? [page.after] : page.after;
   const { number, token, skip } = position!;
   const seen = token === head.token ? undefined : { number: head.number, token: head.token };
   const fields = JSON.stringify({ cursor: JSON.stringify({ epoch, number, token, skip, after, seen }), isReset });
@@ -120,6 +136,8 @@ export class PageReader {
     this.freeBytes -= reservedBytes;
     // Logs come first, so that no cursor falls out of its ring during a long reload.
     await this.#catchUp(pages);
+    // Unfinished loads come last, or they would keep every other partition's load from starting.
+    pages.sort((a, b) => Number(isUnfinished(a)) - Number(isUnfinished(b)));
     for (const page of pages) {
       if (page.failure || (this.entriesRead >= this.log.allowance && !this.#isEmpty)) continue;
       await this.isolate([page], () => this.#reload(page));
@@ -217,14 +235,18 @@ export class PageReader {
   async #reload(page: Page): Promise<void> {
     if (this.#isFull || !page.isChecked || isLoaded(page)) return;
     if (!page.position) await this.#barrier(page);
+    if (!page.position) page.isDescending = page.startsDescending;
     const { partition, changed } = page;
     const { TableName, Key, table } = partition;
     const name = table.keyNames[0]!;
     const query = { TableName, KeyConditionExpression: '#key = :key', ExpressionAttributeNames: { '#key': name } };
-    for (let Limit = FIRST_QUERY_LIMIT; !this.#isFull && !isLoaded(page); ) {
+    const direction = page.isDescending && { ScanIndexForward: false };
+    let left = page.limit ?? Number.POSITIVE_INFINITY;
+    for (let Limit = FIRST_QUERY_LIMIT; left > 0 && !this.#isFull && !isLoaded(page); ) {
+      Limit = Math.min(Limit, left);
       const { freeBytes } = this;
       const start = page.after === undefined ? undefined : table.keyIn(partition, page.after)!.Key;
-      const read = (Limit: number) => this.log.store.query({ ...query, Limit }, { ':key': Key[name]! }, start);
+      const read = (Limit: number) => this.log.store.query({ ...query, ...direction, Limit }, { ':key': Key[name]! }, start);
       const { items, last } = await (hasProgress(page) ? read(Limit) : shrinking(Limit, read));
       let count = 0;
       for (const item of items) {
@@ -232,6 +254,7 @@ export class PageReader {
         count++;
       }
       if (this.#isFull && count === 0) return;
+      left -= count;
       if (!page.position) [page.position, page.isReset] = [page.head, true];
       const reached = this.#isFull ? items[count - 1] : last && (items.at(-1) ?? last);
       page.after = reached && table.keyNames[1] ? table.sortKeyOf(reached) : undefined;

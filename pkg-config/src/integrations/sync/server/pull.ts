@@ -3,7 +3,7 @@ import { byteLength, MESSAGE_BYTES_MAX, type PullResult, type ReceiptRequest, ty
 import { compare } from './comparison.js';
 import { busy, isThrottling } from './errors.js';
 import type { Log } from './log.js';
-import { hasProgress, isCurrent, newPage, type Page, PageReader, pageText } from './pages.js';
+import { hasProgress, isCurrent, isUnfinished, newPage, type Page, PageReader, pageText } from './pages.js';
 import type { Comparison, Subscription } from './reader.js';
 import { receiptKey, receiptOf } from './records.js';
 import type { Rules } from './rules.js';
@@ -53,6 +53,19 @@ function rotated(pages: readonly Page[], id: string): Page[] {
   return [...pages.slice(start), ...pages.slice(0, start)];
 }
 
+/** @param isComplete whether the pages are one state, unless a head has moved */
+function stateOf(pages: readonly Page[], isComplete: boolean): PullResult['state'] {
+  const hasMoved = ({ head, lastHead }: Page) => lastHead?.token !== head.token;
+  // The database was restored during this request.
+  if (pages.some((page) => !page.lastHead || (hasMoved(page) && page.lastHead.number <= page.head.number))) throw busy();
+  // A reload that had to start again has made no progress, unless it has also ended.
+  if (pages.some(({ isReset, cursor, after }) => isReset && cursor?.after && (!isComplete || after))) return 'busy';
+  if (!isComplete) return 'more';
+  if (!pages.some(hasMoved)) return 'complete';
+  // Other instances' commits must not end a round whose load advances.
+  return pages.some((page) => isUnfinished(page) && page.after !== page.cursor?.after) ? 'more' : 'busy';
+}
+
 /** Resolves to a {@link PullResult} as JSON. */
 export async function pull(
   log: Log,
@@ -63,8 +76,10 @@ export async function pull(
   const accessTo = ({ partition }: Subscription) =>
     partition && rules.access(partition).catch((error) => (writers ? visibleError(error) : Promise.reject(error)));
   const access = await Promise.all(subscriptions.map(accessTo));
-  const slots = subscriptions.map(({ partition, cursor, isPaused }, index) =>
-    typeof access[index] === 'string' && !isPaused ? newPage(partition!, cursor, epoch) : undefined,
+  const slots = subscriptions.map((subscription, index) =>
+    typeof access[index] === 'string' && !subscription.isPaused
+      ? newPage(subscription.partition!, subscription, epoch)
+      : undefined,
   );
   const allowed = slots.flatMap((page) => page ?? []);
   // Later clients choose the order themselves.
@@ -101,14 +116,7 @@ export async function pull(
   const failure = pages.find((page) => page.failure)?.failure;
   if (failure && !writers && !served.some(hasProgress)) throw failure.error;
   const isComplete = served.every(isCurrent) && (writers !== undefined || served.length === pages.length);
-  let state: PullResult['state'] = isComplete ? 'complete' : 'more';
-  for (const { head, lastHead, isReset, cursor } of served) {
-    const hasMoved = lastHead?.token !== head.token;
-    // The database was restored during this request.
-    if (!lastHead || (hasMoved && lastHead.number <= head.number)) throw busy();
-    // A reload that had to start again has made no progress either.
-    if (isComplete ? hasMoved : isReset && cursor?.after) state = 'busy';
-  }
+  const state = stateOf(served, isComplete);
 
   const errorText = ({ name, message }: SyncError) => JSON.stringify({ error: { name, message } });
   const texts = slots.map((page, index) => {
@@ -120,7 +128,9 @@ export async function pull(
   const readOnly = access.flatMap((granted, index) => (granted === 'read' ? index : []));
   const optional = writers ? `,"receipts":[${receipts.join()}]${readOnly.length > 0 ? `,"readOnly":[${readOnly}]` : ''}` : '';
   const untied = comparison ? `,"untied":${JSON.stringify(await compare(log, rules, epoch, comparison))}` : '';
-  const result = `"pages":[${texts.join()}],"state":"${state}"${optional}${untied}`;
+  const positions = slots.flatMap((page, index) => (page && isUnfinished(page) ? index : []));
+  const unfinished = positions.length > 0 ? `,"unfinished":[${positions}]` : '';
+  const result = `"pages":[${texts.join()}],"state":"${state}"${optional}${untied}${unfinished}`;
   if (!writers || !others) return `{${result}}`;
 
   const digests = new Map<number, Set<string>>();

@@ -32,6 +32,8 @@ export interface Subscription {
   readonly partition: Partition | undefined;
   readonly cursor: unknown;
   readonly isPaused: boolean;
+  readonly limit: number | undefined;
+  readonly isDescending: boolean;
 }
 
 export type Comparison = Readonly<Record<'loads' | 'behind', readonly Subscription[]>>;
@@ -108,12 +110,14 @@ export function readSubscriptions(list: unknown, tables: Tables): Subscription[]
   if (!Array.isArray(list)) throw malformed('The partitions must be an array');
   if (list.length > SUBSCRIPTIONS_MAX) throw tooManyPartitions();
   const subscriptions = list.map((element) => {
-    const { TableName, Key, cursor, isPaused } = Object(element);
+    const { TableName, Key, cursor, isPaused, limit, isDescending } = Object(element);
     if (typeof TableName !== 'string' || !isRecord(Key)) throw malformed('A partition must have a TableName and a Key');
     return {
       partition: Object.keys(Key).length === 1 ? tables.get(TableName)?.partitionOf(Key) : undefined,
       cursor,
       isPaused: isPaused === true,
+      limit: isCount(limit) ? limit : undefined,
+      isDescending: isDescending === true,
     };
   });
   const partitions = subscriptions.flatMap(({ partition }) => partition ?? []);
