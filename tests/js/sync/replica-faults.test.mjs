@@ -216,6 +216,32 @@ for (const later of ['no', 'a', "another opening's"]) {
   });
 }
 
+test('a partition from before a restore does not show a lost write twice', async (t) => {
+  t.mock.method(console, 'error', () => {});
+  const failing = new Set(['work']);
+  const authorize = ({ Key }) => (failing.has(Key.list) ? JSON.parse('') : 'write');
+  const client = await openClient(t, await startSite(t, { authorize }), { partitions: ['home', 'work'].map(partition) });
+  const increment = { TableName, UpdateExpression: 'ADD n :n', ExpressionAttributeValues: { ':n': 1 } };
+  await client.doc.transactWrite({
+    TransactItems: ['home', 'work'].map((list) => ({ Update: { ...increment, Key: task('a', { list }) } })),
+  });
+  // The write is accepted, and waits for `work`. Then a restored server receives it again, and neither partition can be pulled.
+  for (const lists of [['work'], ['home', 'work']]) {
+    client.network.site = await startSite(t, { authorize });
+    client.network.intercept = (text, deliver) => {
+      failing.clear();
+      if (JSON.parse(text).pull) for (const list of lists) failing.add(list);
+      return deliver(text);
+    };
+    await assert.rejects(client.sync.now(), { name: 'ServiceUnavailable' });
+    for (const { items } of [client, client.network.site])
+      assert.deepEqual(
+        (await items()).map(({ n }) => n),
+        [1, 1],
+      );
+  }
+});
+
 test('signing out pushes and deletes, and never deletes an unsaved write unless it is told to', async (t) => {
   const [site, storage] = [
     await startSite(t, { validate: ({ changes: [{ newItem }] }) => newItem.id !== 'bad' }),

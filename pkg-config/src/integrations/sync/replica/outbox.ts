@@ -13,7 +13,7 @@ export interface Subscription extends WirePartition {
   /** Set if its items may be from another state of the server than those of the other partitions. */
   readonly isStale?: boolean | undefined;
   readonly isReadOnly?: boolean | undefined;
-  /** The accepted writes that its items reflect, and that stay pending for another partition. */
+  /** The writes that its items reflect, and that stay pending for another partition or for an item in `awaited`. */
   readonly includes?: readonly string[] | undefined;
   /** The id of its {@link Download}. */
   readonly download?: string | undefined;

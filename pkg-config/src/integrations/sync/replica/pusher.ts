@@ -197,8 +197,6 @@ export class Pusher {
       await store.commit(() => {
         for (const [id, outcome] of learned) outbox.outcomes.set(id, outcome);
         for (const id of lost) outbox.outcomes.delete(id);
-        for (const [id, { includes }] of outbox.subscriptions)
-          outbox.update(id, { includes: includes?.filter((write) => outbox.outcomes.has(write)) });
       });
       return lost.length > 0;
     });

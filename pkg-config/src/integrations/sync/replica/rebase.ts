@@ -39,8 +39,13 @@ export function rebase(store: ReplicaStore, changes: ReadonlyMap<string, Change>
   });
   // A download that was installed early has brought its items before their ids were listed.
   const absent = new Set(awaited.filter((id) => !rows.get(id)?.item));
-  const isReflected = (write: string, { id, partition, isWritten }: Target): boolean =>
-    !isWritten || (!absent.has(id) && (changes.get(partition)?.isPulled || included.get(partition)?.has(write) !== false));
+  const isReflected = (write: string, { id, partition, isWritten }: Target): boolean => {
+    const [isPulled, isIncluded] = [changes.get(partition)?.isPulled, included.get(partition)?.has(write)];
+    if (!isWritten) return accepted.has(write);
+    if (absent.has(id)) return false;
+    // A write that a restore has lost is open again, but the items from before the restore still reflect it.
+    return accepted.has(write) ? isPulled || isIncluded !== false : !isPulled && isIncluded === true;
+  };
   const settled: string[] = [];
   const includes = new Map<string, Set<string>>();
   const images = new Map<string, Row['item']>();
@@ -48,8 +53,8 @@ export function rebase(store: ReplicaStore, changes: ReadonlyMap<string, Change>
     if (rejected.has(write)) continue;
     const targets = outbox.targets(actions);
     // An accepted write is replayed only on the partitions that were not pulled since.
-    const replayed = [...targets.keys()].filter((at) => !accepted.has(write) || !isReflected(write, targets[at]!));
-    if (replayed.length === 0) {
+    const replayed = [...targets.keys()].filter((at) => !isReflected(write, targets[at]!));
+    if (replayed.length === 0 && accepted.has(write)) {
       settled.push(write);
       continue;
     }
