@@ -44,6 +44,8 @@ export interface Page {
   isDescending: boolean;
   /** The direction in which a reload starts. */
   readonly startsDescending: boolean;
+  /** Whether the request continues a reload, even with a cursor of another epoch. */
+  readonly wasLoading: boolean;
   isChecked?: boolean;
   isReset?: boolean;
   /** As JSON, so that each item is serialized once. */
@@ -91,6 +93,7 @@ export function newPage(partition: Partition, { cursor: text, limit, isDescendin
     limit,
     isDescending: cursor?.isDescending === true,
     startsDescending: isDescending,
+    wasLoading: Object(parseJson(text)).after !== undefined,
     items: [],
     deleted: [],
     changed: new Set(),

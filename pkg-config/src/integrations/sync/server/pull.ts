@@ -59,7 +59,7 @@ function stateOf(pages: readonly Page[], isComplete: boolean): PullResult['state
   // The database was restored during this request.
   if (pages.some((page) => !page.lastHead || (hasMoved(page) && page.lastHead.number <= page.head.number))) throw busy();
   // A reload that had to start again has made no progress, unless it has also ended.
-  if (pages.some(({ isReset, cursor, after }) => isReset && cursor?.after && (!isComplete || after))) return 'busy';
+  if (pages.some(({ isReset, wasLoading, after }) => isReset && wasLoading && (!isComplete || after))) return 'busy';
   if (!isComplete) return 'more';
   if (!pages.some(hasMoved)) return 'complete';
   // Other instances' commits must not end a round whose load advances.
