@@ -141,12 +141,9 @@ export const TABLES = {
       synced(row),
     ),
     ...['Insert 1,000 items offline', 'Drain the inserts'].map((row) => synced(row)),
-    alone(
-      'Writing while a page loads',
-      'First load of a page: longest wait of a write',
-      'Longest wait of a write',
-      'First load',
-    ),
-    alone('Writing while a page loads', 'First load of a page: written to IndexedDB', 'Written to IndexedDB', 'First load'),
+    ...['Time until the first 50 items', 'Longest wait of a write', 'Written to IndexedDB'].flatMap((row) => [
+      alone('Writing while a page loads', `First load of a page: ${row[0].toLowerCase()}${row.slice(1)}`, row, 'First load'),
+      alone('Writing while a page loads', 'The same with `loadOrder`', row, 'With loadOrder'),
+    ]),
   ],
 };

@@ -5,11 +5,11 @@ import { checkCount, load, template } from './table.mjs';
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-export async function run({ count, ...options }) {
+export async function run({ count, loadOrder, ...options }) {
   const db = await openReplica({ ...options, template, user: 'ada', auto: false });
   await sleep(0);
   performance.mark('workload:Load');
-  await load(db, count);
+  await load(db, count, loadOrder);
   await sleep(150);
   performance.mark('workload:Check');
   await checkCount(db, count);

@@ -25,6 +25,9 @@ const TASK_MS_MAX = 100;
 const ITEM_BYTES = 1000;
 /** Bytes written for each byte of data. */
 const AMPLIFICATION_MAX = { load: 9, reload: 12 };
+/** With `loadOrder`: shares of an ordinary first load, and the bytes written. */
+const ORDERED_MAX = { screenMs: 0.05, waitMs: 0.1, roundMs: 0.65, bytes: 125e6 };
+const TIME_TITLES = { screenMs: 'Time until the first 50 items', waitMs: 'Longest wait of a write', roundMs: 'The whole load' };
 
 const WORDS = Array.from({ length: 20_000 }, (_, at) => ((at * at) % 4_999).toString(36)).join(' ');
 const items = (count) => `${count.toLocaleString('en')} items`;
@@ -103,31 +106,51 @@ async function inDirectory(site, largeCount) {
 }
 
 async function inChromium({ url }) {
-  const longest = [];
-  for (const storage of Object.keys(STORAGE_TITLES)) {
-    const tasks = await longestTasksOf('sync-load/page.mjs', { count: IN_PAGE, url, storage });
-    if (tasks === undefined) return;
-    longest.push(tasks.get('Load'));
+  const longest = new Map([
+    [undefined, []],
+    ['descending', []],
+  ]);
+  for (const [loadOrder, row] of longest) {
+    for (const storage of Object.keys(STORAGE_TITLES)) {
+      const tasks = await longestTasksOf('sync-load/page.mjs', { count: IN_PAGE, url, storage, loadOrder });
+      if (tasks === undefined) return;
+      row.push(tasks.get('Load'));
+    }
   }
   printTable('Loading a replica in a page', [
     [`${items(IN_PAGE)} of 1 KB`, ...Object.values(STORAGE_TITLES)],
-    ['Longest task', ...longest.map((ms) => `${ms.toFixed(0)} ms`)],
+    ...[...longest].map(([order, row]) => [
+      `Longest task${order ? ' with loadOrder' : ''}`,
+      ...row.map((ms) => `${ms.toFixed(0)} ms`),
+    ]),
   ]);
-  printTarget(Math.max(...longest) <= TASK_MS_MAX, `longest task: target ${TASK_MS_MAX} ms`);
+  printTarget(Math.max(...[...longest.values()].flat()) <= TASK_MS_MAX, `longest task: target ${TASK_MS_MAX} ms`);
 }
 
 async function withWrites({ url }) {
-  const rounds = await runInChromium('sync-load/waits-page.mjs', { count: IN_PAGE, url, storage: 'indexeddb' });
+  const run = (loadOrder) =>
+    runInChromium('sync-load/waits-page.mjs', { count: IN_PAGE, url, storage: 'indexeddb', loadOrder });
+  const rounds = await run();
   if (rounds === undefined) return;
+  const [ordered] = await run('descending');
+  rounds.push(ordered);
   printTable('Writing while a page loads', [
-    [`${items(IN_PAGE)} of 1 KB`, 'First load', 'Reload'],
-    ['Longest wait of a write', ...rounds.map(({ waitMs }) => duration(1000 * waitMs))],
+    [`${items(IN_PAGE)} of 1 KB`, 'First load', 'Reload', 'With loadOrder'],
+    ...Object.entries(TIME_TITLES).map(([name, title]) => [
+      title,
+      ...rounds.map((round) => (name in round ? duration(1000 * round[name]) : '')),
+    ]),
     ['Written to IndexedDB', ...rounds.map(({ bytes }) => megabytes(bytes))],
   ]);
   for (const [at, [name, max]] of Object.entries(AMPLIFICATION_MAX).entries()) {
     const factor = rounds[at].bytes / (IN_PAGE * ITEM_BYTES);
     printTarget(factor <= max, `a ${name} writes ${ratio(factor)} its data, target ${max}×`);
   }
+  for (const [name, title] of Object.entries(TIME_TITLES)) {
+    const [share, max] = [ordered[name] / rounds[0][name], ORDERED_MAX[name]];
+    printTarget(share <= max, `${title}, with loadOrder: ${ratio(share)}, target ${max}×`);
+  }
+  printTarget(ordered.bytes <= ORDERED_MAX.bytes, `written with loadOrder: target ${megabytes(ORDERED_MAX.bytes)}`);
 }
 
 export async function measureSyncLoad({ isQuick, subjects = ['directory', 'chromium', 'writes'] }) {

@@ -14,10 +14,10 @@ export const template = [
   },
 ];
 
-export const subscribe = (db, count) => db.sync.subscribe({ TableName, Key: { list: `${count}` } });
+export const subscribe = (db, count, loadOrder) => db.sync.subscribe({ TableName, Key: { list: `${count}` }, loadOrder });
 
-export async function load(db, count) {
-  await subscribe(db, count);
+export async function load(db, count, loadOrder) {
+  await subscribe(db, count, loadOrder);
   await db.sync.now();
 }
 

@@ -1,8 +1,9 @@
-// Writes to a partition while a page loads and reloads it, and counts the bytes that reach IndexedDB.
+// Watches and writes a partition while a page loads and reloads it, and counts the bytes that reach IndexedDB.
 
 import { openReplica } from '/pkg/dist/sync-browser.js';
 import { checkCount, FIRST_ID, subscribe, TableName, template } from './table.mjs';
 
+const SCREEN_ITEMS = 50;
 const WRITE_INTERVAL_MS = 100;
 /** For the checkpoint that follows a load. */
 const SETTLE_MS = 1000;
@@ -18,7 +19,24 @@ for (const method of ['put', 'add']) {
   };
 }
 
+/** Resolves once a live query has a screen of the last items. */
+function firstScreen(db, { list }) {
+  const start = performance.now();
+  const query = {
+    TableName,
+    KeyConditionExpression: '#list = :list',
+    ExpressionAttributeNames: { '#list': 'list' },
+    ExpressionAttributeValues: { ':list': list },
+    ScanIndexForward: false,
+    Limit: SCREEN_ITEMS,
+  };
+  return new Promise((resolve) => {
+    db.documentClient().live(query, ({ Items }) => Items.length === SCREEN_ITEMS && resolve(performance.now() - start));
+  });
+}
+
 async function measureRound(db, Item) {
+  const begin = performance.now();
   let [waitMs, isDone] = [0, false];
   async function write() {
     for (; !isDone; await sleep(WRITE_INTERVAL_MS)) {
@@ -29,18 +47,22 @@ async function measureRound(db, Item) {
   }
   bytes = 0;
   await Promise.all([write(), db.sync.now().finally(() => (isDone = true))]);
+  const roundMs = performance.now() - begin;
   await sleep(SETTLE_MS);
-  return { waitMs, bytes };
+  return { waitMs, roundMs, bytes };
 }
 
-export async function run({ count, ...options }) {
+export async function run({ count, loadOrder, ...options }) {
   const db = await openReplica({ ...options, template, user: 'ada', auto: false });
   const Item = { list: `${count}`, id: `${FIRST_ID}` };
-  await subscribe(db, count);
-  const load = await measureRound(db, Item);
-  await fetch(new URL('new-epoch', options.url));
-  const reload = await measureRound(db, Item);
+  await subscribe(db, count, loadOrder);
+  const [screenMs, load] = await Promise.all([firstScreen(db, Item), measureRound(db, Item)]);
+  const rounds = [{ ...load, screenMs }];
+  if (!loadOrder) {
+    await fetch(new URL('new-epoch', options.url));
+    rounds.push(await measureRound(db, Item));
+  }
   await checkCount(db, count);
   await db.close();
-  return [load, reload];
+  return rounds;
 }
