@@ -174,6 +174,28 @@ export const CANARIES = {
     "$& || (CANARY && Code === 'ThrottlingError')",
     'throttling',
   ),
+  'an accepted write waits for the items that a load has not reached': canary(
+    2,
+    'replica/ordered-load',
+    '? written()',
+    '? (CANARY ? [] : written())',
+    'orderedLoads',
+  ),
+  'a part of a load is not reported as loaded': canary(
+    2,
+    'replica/owner',
+    '|| awaited',
+    '|| (!CANARY && awaited)',
+    'orderedLoads',
+  ),
+  'a part has the changes beyond its cursor': canary(
+    2,
+    'replica/puller',
+    'stage(pages, page, rows[at]);',
+    'stage(pages, page, CANARY && pages.isUnfinished ? [...rows[at]].slice(-1) : rows[at]);',
+    'orderedLoads',
+  ),
+  'a load has its order': canary(2, 'replica/ordered-load', "=== 'descending'", '$& && !CANARY', 'orderedLoads'),
   'the replica accepts only verdicts': canary(
     4,
     'replica/pusher',

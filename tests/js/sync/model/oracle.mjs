@@ -283,10 +283,11 @@ export class Oracle {
             bases: basesOfOnly(name, stale.get(name)),
           })
         : current;
-    const loaded = PARTITIONS.filter((name) => view.bases[name] === 'server' || view.bases[name].partsAt || stale.has(name));
-    for (const pair of [...stale.keys()].flatMap((name) =>
-      loaded.flatMap((other) => (other === name ? [] : [[name, other]])),
-    )) {
+    const hasState = (base, name) => base === 'server' || (base.partsAt && this.loads.get(name).floor > 0);
+    const loaded = PARTITIONS.filter((name) => hasState(stale.get(name) ?? view.bases[name], name));
+    for (const pair of loaded
+      .filter((name) => stale.has(name))
+      .flatMap((name) => loaded.flatMap((other) => (other === name ? [] : [[name, other]])))) {
       const shared = writes.all.filter((write) => ties(write, pair));
       const [one, other] = pair.map((name) =>
         statesOf(name).map(({ applied }) => shared.filter((write) => applied.has(write)).join()),

@@ -23,7 +23,7 @@ export function checkHeldBack(world, { name: replica, oracle }, { subscriptions 
   const loaded = namesWhere(({ state }) => state === 'loaded');
   const waiting = new Set(namesWhere(({ error }) => error && error.name !== HELD_BACK));
   for (const blocker of waiting) {
-    for (const name of loaded.includes(blocker) ? held : [])
+    for (const name of loaded.includes(blocker) || oracle.loads.has(blocker) ? held : [])
       if (!loaded.includes(name) || oracle.mayBeTied(name, blocker)) waiting.add(name);
   }
   for (const name of held) world.check(waiting.has(name), `progress: ${replica} holds back ${name} without cause`);

@@ -14,6 +14,7 @@ export default class Tabs {
     'freeze',
     'failovers during a round',
     'failovers during an installation',
+    'failovers during a load',
     'sign-outs',
     'applied writes sent again',
     'live results',
