@@ -73,9 +73,9 @@ class Device {
 }
 
 export default class Adapter {
-  static seeds = scaled([1, 7, 13, 14, 18, 20, 21, 25, 29, 30, 31, 47], 64);
+  static seeds = scaled([1, 7, 13, 14, 18, 20, 21, 23, 25, 29, 30, 42, 47, 53, 133], 64);
   static features = { relaxed: 0.2, clones: 0.3 };
-  static periodicFeatures = (seed) => seed % 32 === 31 && { quotas: true, revocations: false, subscriptionChanges: false };
+  static periodicFeatures = (seed) => seed % 32 === 23 && { quotas: true, revocations: false, subscriptionChanges: false };
   /** What those seeds must reach, by the names given to `world.count()`. */
   static coverage = [
     ...Object.keys(FAULTS),
