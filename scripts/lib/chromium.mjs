@@ -16,3 +16,6 @@ export const QUIET = [
 
 /** Even headless, Chromium renders the address bar's pop-ups as web pages for each window, which takes seconds of CPU time. */
 export const OMNIBOX_FEATURES = ['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup'];
+
+/** Each makes Chromium store a new site's IndexedDB in SQLite instead of LevelDB. The first does so unconditionally. */
+export const SQLITE_FEATURES = ['IdbSqliteBackingStore', 'IdbSqliteOnDiskRollout'];

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { storageTests } from 'snowglobe/testing';
 import { compiled } from '../../scripts/lib/paths.mjs';
-import { inAllEngines, serveSite } from '../support/browsers.mjs';
+import { BOTH_BACKENDS, inAllEngines, serveSite } from '../support/browsers.mjs';
 
 /** Runs in a page: opens `store`, and notes its `connections`. */
 async function openStore() {
@@ -51,12 +51,13 @@ async function openStore() {
 const TAKEN = [true, 'StorageError', 'taken'];
 
 function defineTests(browser) {
-  const inPage = (title, body) =>
-    browser.test(title, async (t) => {
+  const inPage = (title, body, options = {}) =>
+    browser.test(title, options, async (t) => {
       const page = await browser.open((await serveSite(t, {}, compiled)).address);
       await page.evaluate(openStore);
       await body(page, t);
     });
+  const onBothBackends = (title, body) => inPage(title, body, BOTH_BACKENDS);
 
   inPage('entries survive closing and opening again', async (page) => {
     const seen = await page.evaluate(async () => {
@@ -81,7 +82,7 @@ function defineTests(browser) {
     for (const { name } of storageTests()) await t.test(name, () => page.evaluate(run, name));
   });
 
-  inPage('a list has the keys of its prefix in order', async (page) => {
+  onBothBackends('a list has the keys of its prefix in order', async (page) => {
     const seen = await page.evaluate(async () => {
       for (const key of ['shop/manifest/2', 'shop/chunk/1', 'shop/manifest/10', 'shop2/manifest/1', 'a'])
         await store.put(key, bytes('x'));
@@ -90,7 +91,7 @@ function defineTests(browser) {
     assert.deepEqual(seen, [['shop/manifest/10', 'shop/manifest/2'], []]);
   });
 
-  inPage('a batch is applied whole or not at all, and its failure is an error', async (page) => {
+  onBothBackends('a batch is applied whole or not at all, and its failure is an error', async (page) => {
     const seen = await page.evaluate(async () => {
       await store.put('old', bytes('1'));
       await store.batch([{ key: 'new', value: bytes('2') }, { key: 'old' }]);
@@ -117,7 +118,7 @@ function defineTests(browser) {
     assert.deepEqual(seen, ['1', ['a', 'b', 'c'], 3]);
   });
 
-  inPage('data that were deleted are not written back', async (page) => {
+  onBothBackends('data that were deleted are not written back', async (page) => {
     const seen = await page.evaluate(async () => {
       await store.put('a', bytes('1'));
       const { name } = connections.at(-1);
@@ -134,7 +135,7 @@ function defineTests(browser) {
     assert.deepEqual(seen, [emptied, emptied, false, []]);
   });
 
-  inPage('a former owner changes nothing, whichever write it tries first', async (page) => {
+  onBothBackends('a former owner changes nothing, whichever write it tries first', async (page) => {
     const attempts = await page.evaluate(async () => {
       const errors = [];
       addEventListener('error', ({ message }) => errors.push(message));
@@ -180,7 +181,7 @@ function defineTests(browser) {
     assert.deepEqual({ failed, after }, { failed: TAKEN, after: before });
   });
 
-  inPage('an owner of release 0.2.0 gets a lasting mark, and is displaced only where that stops it', async (page) => {
+  onBothBackends('an owner of release 0.2.0 gets a lasting mark, and is displaced only where that stops it', async (page) => {
     const seen = await page.evaluate(async () => {
       const canDisplace = [await IndexedDbStorage.canDisplaceOwner('test')];
       await raw((entries) => entries.put(new Uint8Array(1), '\0owner/123'));

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { chromiumAnd, inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
+import { BOTH_BACKENDS, chromiumAnd, inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { block, createGate } from '../support/gate.mjs';
 import { scaledSample } from '../support/movie-sample.mjs';
 import { isFullScale, scaled } from '../support/scale.mjs';
@@ -279,7 +279,7 @@ inAllEngines('the life cycle', (browser) => {
     for (const durability of ['strict', 'relaxed']) {
       browser.test(
         `a large write in a pagehide handler is stored, with '${durability}'`,
-        durability === 'strict' ? {} : ONLY_CHROMIUM,
+        durability === 'strict' ? BOTH_BACKENDS : ONLY_CHROMIUM,
         async (t) => {
           const tab = await browser.open((await serveSite(t)).address);
           await tab.evaluate(open, { durability });

@@ -9,10 +9,12 @@
 //     });
 //   });
 
+import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { BROWSER_NAMES, browsersAreRequired, findBrowser, missingBrowser } from '../../scripts/setup/browser.mjs';
 import { PendingCalls, section } from './browsers/evidence.mjs';
 import { launchFirefox } from './browsers/firefox-profile.mjs';
+import { BACKENDS, namedBackend } from './browsers/indexeddb-backend.mjs';
 import { launchChromium } from './browsers/puppeteer.mjs';
 import { startSink } from './browsers/sink.mjs';
 import { Tab } from './browsers/tab.mjs';
@@ -31,6 +33,9 @@ export const ONLY_CHROMIUM = { engines: ['Chromium'] };
 /** The option of a test of a behaviour that differs in one other engine. */
 export const chromiumAnd = (engine) => ({ engines: ['Chromium', engine] });
 
+/** The option of a test that Chromium runs twice: with IndexedDB in LevelDB, and in SQLite. */
+export const BOTH_BACKENDS = { backends: BACKENDS };
+
 /** An empty page that can `import('snowglobe')`. */
 export const PAGE = `<!doctype html><link rel="icon" href="data:,">
 <script type="importmap">{"imports":{"snowglobe":"/dist/entries/browser.js"}}</script>`;
@@ -46,43 +51,56 @@ export async function serveSite(t, pages = {}, root = packageRoot) {
 class Browser {
   #options;
   #sink;
-  #driver;
+  /** By backend. */
+  #drivers = new Map();
   #tabs = [];
   /** The other instances of the current test. */
   #profiles = [];
   #pending = new PendingCalls();
 
-  constructor(name, options) {
+  constructor(name, options, backend = name === 'Chromium' ? (namedBackend() ?? BACKENDS[0]) : undefined) {
     this.#options = options;
     this.name = name;
+    /** In Chromium, where the current test's IndexedDB is stored. */
+    this.backend = backend;
   }
 
   /**
    * Like `test` of node:test. The test's tabs are closed when it ends. If it fails or times out, it first reports their state. The option
-   * `engines` lists the browsers that run it by default.
+   * `engines` lists the browsers that run it by default, and `backends` those of IndexedDB in Chromium.
    */
   test(title, ...rest) {
     const body = rest.pop();
-    const { engines = BROWSER_NAMES, ...given } = rest[0] ?? {};
+    const { engines = BROWSER_NAMES, backends, ...given } = rest[0] ?? {};
     if (!selectedBrowsers(engines).includes(this.name)) return;
     const isSkipped = findBrowser(this.name) === undefined && !browsersAreRequired();
     const options = { timeout: TEST_TIMEOUT_MS, ...given, ...(isSkipped && { skip: `${this.name} is not installed` }) };
-    test(title, options, async (t) => {
-      let hasPassed = false;
-      t.after(async () => {
-        if (!hasPassed) t.diagnostic((await this.evidence()).join('\n'));
-        this.#profiles = [];
-        await this.#closeTabs();
-      });
-      await body(t);
-      hasPassed = true;
+    if (this.name !== 'Chromium' || backends === undefined) return void test(title, options, (t) => this.#run(t, body));
+    for (const backend of backends.filter((backend) => backend === (namedBackend() ?? backend))) {
+      test(`${title}, on ${backend}`, options, (t) => this.#run(t, body, backend));
+    }
+  }
+
+  async #run(t, body, backend) {
+    const usual = this.backend;
+    this.backend = backend ?? usual;
+    let hasPassed = false;
+    t.after(async () => {
+      if (!hasPassed) t.diagnostic((await this.evidence()).join('\n'));
+      this.#profiles = [];
+      this.backend = usual;
+      await this.#closeTabs();
     });
+    await body(t);
+    if (backend !== undefined) assert.deepEqual((await this.#drivers.get(backend)).backends(), [backend]);
+    hasPassed = true;
   }
 
   /** Opens a tab, and resolves when its page has loaded. */
   async open(url) {
-    this.#driver ??= this.#launch();
-    const driver = await this.#pending.track('launch', this.#driver);
+    const { backend } = this;
+    if (!this.#drivers.has(backend)) this.#drivers.set(backend, this.#launch(backend));
+    const driver = await this.#pending.track('launch', this.#drivers.get(backend));
     const tab = new Tab(await this.#pending.track(`new tab for ${url}`, driver.newPage(url)));
     this.#tabs.push(tab);
     await tab.waitFor(() => true);
@@ -91,7 +109,7 @@ class Browser {
 
   /** Another instance of this browser with a separate profile, until the test ends. */
   newProfile(t) {
-    const other = new Browser(this.name, this.#options);
+    const other = new Browser(this.name, this.#options, this.backend);
     this.#profiles.push(other);
     t.after(() => other.quit());
     return other;
@@ -107,11 +125,11 @@ class Browser {
     return [...pending, ...sections.flat()];
   }
 
-  async #launch() {
+  async #launch(backend) {
     const programs = findBrowser(this.name);
     if (programs === undefined) throw missingBrowser(this.name);
-    this.#sink = await startSink();
-    return LAUNCHERS[this.name](programs, this.#sink.address().port, this.#options);
+    this.#sink ??= await startSink();
+    return LAUNCHERS[this.name](programs, this.#sink.address().port, { ...this.#options, backend });
   }
 
   async #closeTabs() {
@@ -124,11 +142,12 @@ class Browser {
   }
 
   async quit() {
-    const driver = await this.#driver?.catch(() => undefined);
-    this.#driver = undefined;
+    const drivers = await Promise.all([...this.#drivers.values()].map((driver) => driver.catch(() => undefined)));
+    this.#drivers.clear();
     this.#sink?.closeAllConnections();
     this.#sink?.close();
-    await driver?.quit();
+    this.#sink = undefined;
+    await Promise.all(drivers.map((driver) => driver?.quit()));
   }
 }
 

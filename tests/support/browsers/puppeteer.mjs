@@ -1,10 +1,11 @@
 // Headless Chromium and Firefox, driven by Puppeteer.
 
 import { createRequire } from 'node:module';
-import { OMNIBOX_FEATURES, QUIET } from '../../../scripts/lib/chromium.mjs';
+import { OMNIBOX_FEATURES, QUIET, SQLITE_FEATURES } from '../../../scripts/lib/chromium.mjs';
 import { scaled } from '../scale.mjs';
 import { LOG_LINES_MAX } from './evidence.mjs';
 import { preferShell } from './headless-shell.mjs';
+import { backendsIn } from './indexeddb-backend.mjs';
 
 const TIMEOUT_MS = 180_000;
 
@@ -21,6 +22,13 @@ function recordLog(page) {
   page.on('error', (error) => add(`crash: ${error.message}`));
   return async () => lines;
 }
+
+const PROFILE_FLAG = '--user-data-dir=';
+const profileOf = (browser) =>
+  browser
+    .process()
+    .spawnargs.find((flag) => flag.startsWith(PROFILE_FLAG))
+    .slice(PROFILE_FLAG.length);
 
 async function launch(options, prepare) {
   const puppeteer = createRequire(new URL('../../runtimes/', import.meta.url))('puppeteer-core');
@@ -47,6 +55,7 @@ async function launch(options, prepare) {
         close: () => page.close(),
       };
     },
+    backends: () => backendsIn(profileOf(browser)),
     quit: () => browser.close(),
   };
 }
@@ -58,13 +67,17 @@ async function overrideQuota(browser, url, quotaSize) {
 }
 
 /** Chromium bypasses the proxy for loopback addresses. */
-export function launchChromium({ CHROMIUM }, sinkPort, { quotaBytes, prefersShell }) {
+export function launchChromium({ CHROMIUM }, sinkPort, { quotaBytes, prefersShell, backend }) {
   const executablePath = prefersShell ? preferShell(CHROMIUM) : CHROMIUM;
+  const features =
+    backend === 'SQLite'
+      ? [`--disable-features=${OMNIBOX_FEATURES}`, `--enable-features=${SQLITE_FEATURES[0]}`]
+      : [`--disable-features=${[...OMNIBOX_FEATURES, ...SQLITE_FEATURES]}`];
   return launch(
     {
       executablePath,
       headless: executablePath === CHROMIUM ? true : 'shell',
-      args: [...QUIET, `--disable-features=${OMNIBOX_FEATURES}`, `--proxy-server=127.0.0.1:${sinkPort}`],
+      args: [...QUIET, ...features, `--proxy-server=127.0.0.1:${sinkPort}`],
     },
     quotaBytes && ((browser, url) => overrideQuota(browser, url, quotaBytes)),
   );
