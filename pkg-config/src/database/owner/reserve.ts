@@ -70,7 +70,7 @@ export class Reserve {
       const added = Math.min(step, bytes - this.bytes);
       if (await this.#extend(this.bytes + added)) continue;
       step = Math.floor(Math.min(added, this.#pieceBytes) / 2);
-      // Chromium frees a value of that size only when it compacts.
+      // Chromium's LevelDB backend frees a value of that size only when it compacts.
       if (step < (this.storage.journalPartBytes ?? STEP_BYTES)) break;
     }
     const marker = new TextEncoder().encode(`${this.bytes} ${this.bytes} ${this.#pieceBytes}`);

@@ -1,5 +1,6 @@
-// Browsers count deleted values towards the quota until they have reclaimed their space. Firefox does that before a retry. Chromium keeps values
-// under 64 KB in LevelDB, which compacts after writes: a full one would stay full. See "At the quota" in docs/internals/ownership.md.
+// Browsers count deleted values towards the quota until they have reclaimed their space. Firefox does that before a retry. Chromium's LevelDB
+// backend has the values under 64 KB, and compacts after writes: a full one would stay full. Its SQLite backend needs no compaction, but no API
+// tells them apart. See "At the quota" in docs/internals/ownership.md.
 import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../base/host-timers.js';
 import { isFull } from '../../base/storage-error.js';
 import type { StorageOperation } from '../../database/storage/adapter.js';
@@ -112,7 +113,7 @@ export class Reclaimer {
       (_, at) => keys[Math.floor(((at + offset) / PROBED_KEYS) * keys.length)],
     );
     await this.#transact('readonly', (entries) => {
-      // The file of the first key also has Chromium's undo logs.
+      // The file of the first key also has the backend's undo logs.
       for (let miss = 0; miss < MISSES_PER_FILE; miss += 1) for (const key of [keys[0], ...sample]) entries.get(`${key}!`);
     });
   }
