@@ -13,7 +13,7 @@ import { packageRoot } from '../support/package.mjs';
 import { servePages } from '../support/page-server.mjs';
 
 const TableName = 'Tasks';
-const template = [
+export const template = [
   {
     TableName,
     BillingMode: 'PAY_PER_REQUEST',

@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inEachBrowser } from '../support/browsers.mjs';
+import { inAllEngines, inEachBrowser, ONLY_CHROMIUM } from '../support/browsers.mjs';
+import { incompressibleString } from '../support/incompressible.mjs';
+import { scaled } from '../support/scale.mjs';
 import { serveSync } from './sync-site.mjs';
+import { startTenant } from './sync-tenant.mjs';
 
 const EMPTY = { pending: 0, rejected: 0, subscriptions: [] };
 
@@ -53,6 +56,27 @@ function watchCounts(total) {
   globalThis.counts = Promise.all([live, poll()]).then(() => [...seen]);
 }
 
+const subscribeInOrder = (loadOrder) => db.sync.subscribe({ TableName: 'Tasks', Key: { list: 'ann' }, loadOrder });
+const loadState = async () => (await db.sync.status()).subscriptions[0].state;
+
+/** Collects the results of a live query in `screens`, as `[id, n]` for each item. */
+function watchScreens(input) {
+  globalThis.screens = [];
+  const query = { TableName: 'Tasks', KeyConditionExpression: '#list = :list', ExpressionAttributeNames: { '#list': 'list' } };
+  db.documentClient().live(
+    { ...query, ExpressionAttributeValues: { ':list': 'ann' }, ...input },
+    ({ Items }) => screens.push(Items.map(({ id, n }) => [id, n])),
+    (error) => errors.push(String(error)),
+  );
+}
+
+async function allItems() {
+  const items = [];
+  for (let page; page === undefined || page.LastEvaluatedKey; items.push(...page.Items))
+    page = await db.documentClient().scan({ TableName: 'Tasks', ExclusiveStartKey: page?.LastEvaluatedKey });
+  return items;
+}
+
 const unavailable = (response) => response.writeHead(503).end();
 
 async function until(t, condition) {
@@ -75,6 +99,37 @@ const loseResponse = (site) =>
       resolve(handle());
     };
   });
+
+/**
+ * Delays each request until `allow()` permits its response, and drops those that are `waiting` at `drop()`. `received` has the ids of all
+ * pulled items. `forward` replaces the site's server.
+ */
+function gateResponses(site, forward) {
+  let allowed = 0;
+  const gate = {
+    waiting: [],
+    received: [],
+    allow(count) {
+      allowed += count;
+      for (; allowed > 0 && gate.waiting.length > 0; allowed -= 1) gate.waiting.shift()(true);
+    },
+    drop() {
+      for (const resume of gate.waiting.splice(0)) resume(false);
+    },
+  };
+  site.hasSockets = false;
+  site.intercept = async (response, handle, message) => {
+    // The round of the opening may precede the first subscription.
+    if (JSON.parse(message).pull?.length === 0) return response.end(await (forward ?? handle)(message));
+    const isAllowed = new Promise((resolve) => gate.waiting.push(resolve));
+    gate.allow(0);
+    if (!(await isAllowed)) return response.destroy();
+    const text = await (forward ?? handle)(message);
+    gate.received.push(...(JSON.parse(text).pull?.pages[0]?.items ?? []).map(({ id }) => id.S));
+    response.end(text);
+  };
+  return gate;
+}
 
 async function openTabIn(profile, site, options = {}) {
   const tab = await profile.open(site.url);
@@ -346,5 +401,117 @@ function defineQuotaTests(browser) {
   }
 }
 
+function defineOrderedLoadTests(browser) {
+  const idOf = (at) => String(at).padStart(5, '0');
+  const idsOf = (count) => Array.from({ length: count }, (_, at) => idOf(at));
+
+  // WebKitGTK has no OPFS.
+  const storage = browser.name === 'WebKit' ? 'indexeddb' : 'opfs';
+  for (const [title, options, only] of [
+    [`workers on ${storage}`, { host: 'worker', storage }, {}],
+    ['pages', {}, ONLY_CHROMIUM],
+  ]) {
+    browser.test(`${title}: a follower continues the load of a closed owner`, only, async (t) => {
+      const [site, ids] = [await serveSync(t), idsOf(130)];
+      for (const id of ids) await site.put(id);
+      const gate = gateResponses(site);
+      const [owner, follower] = [await browser.open(site.url), await browser.open(site.url)];
+      for (const tab of [owner, follower]) await tab.evaluate(open, options);
+      await follower.evaluate(watchScreens);
+      await follower.waitFor(() => screens.length === 1);
+      await follower.evaluate(subscribeInOrder, 'ascending');
+      gate.allow(1);
+      await follower.waitFor(() => screens.length === 2);
+      await until(t, () => gate.waiting.length === 1);
+      await owner.evaluate(increment, ids[0]);
+      await follower.waitFor(() => screens.length === 3);
+      assert.equal(await follower.evaluate(loadState), 'loading');
+
+      // Its request stays unanswered. After a reset, the browser would resend it for a worker that has not ended yet.
+      gate.waiting.pop();
+      await owner.close();
+      gate.allow(Number.POSITIVE_INFINITY);
+      await follower.waitFor(() => events.sync.at(-1).subscriptions[0].state === 'loaded');
+      const screen = (count, first) => ids.slice(0, count).map((id, at) => [id, at === 0 ? first : 1]);
+      await assertConverged(site, [follower], Object.fromEntries(screen(130, 2)));
+      await follower.waitFor(() => screens.at(-1).length === 130);
+      // A live query repeats its result after a failover.
+      const screens = await follower.evaluate(() => screens.filter((items, at) => `${items}` !== `${screens[at - 1]}` || !at));
+      assert.deepEqual(screens, [[], screen(100, 1), screen(100, 2), screen(130, 2)]);
+      assert.deepEqual(gate.received.toSorted(), [ids[0], ...ids]);
+    });
+  }
+
+  if (browser.name !== 'Chromium') return;
+  browser.test('a new device shows messages after one response of a Worker, and survives a reload', async (t) => {
+    const ids = idsOf(scaled(2_500, 30_000));
+    const messages = ids.map((id) => ({ list: 'ann', id, n: 1, text: incompressibleString(1_000, id) }));
+    const [site, tenant] = [await serveSync(t), await startTenant(t, messages)];
+    const gate = gateResponses(site, tenant.handle);
+    const newest = { ScanIndexForward: false, Limit: 50 };
+    const tab = await browser.open(site.url);
+    await tab.evaluate(open);
+    await tab.evaluate(watchScreens, newest);
+    await tab.evaluate(subscribeInOrder, 'descending');
+    gate.allow(1);
+    const firstScreen = ids
+      .slice(-50)
+      .reverse()
+      .map((id) => [id, 1]);
+    assert.deepEqual(await tab.waitFor(() => screens.find((items) => items.length > 0)), firstScreen);
+    assert.deepEqual([gate.received.length, await tab.evaluate(loadState)], [100, 'loading']);
+
+    // Both sides write a visible message and an absent one.
+    await until(t, () => gate.waiting.length === 1);
+    await tab.evaluate(increment, ids.at(-1), ids[0]);
+    await tenant.transactWrite(
+      [ids.at(-2), ids[1]].map((id) => ({ Delete: { TableName: 'Tasks', Key: { list: 'ann', id } } })),
+    );
+    gate.allow(1);
+    await until(t, () => gate.received.length > 100 && gate.waiting.length === 1);
+
+    const online = site.intercept;
+    site.intercept = (response) => response.destroy();
+    gate.drop();
+    await tab.evaluate(increment, ids.at(-1), 'new');
+    await assert.rejects(tab.evaluate(now), /Failed to fetch/);
+    await tab.reload();
+    await tab.evaluate(open);
+    await assert.rejects(tab.evaluate(now), /Failed to fetch/);
+    const loaded = gate.received.length;
+    assert.ok(loaded < ids.length - 2, `${loaded} messages are loaded`);
+    const last = [
+      { ...messages.at(-1), n: 3 },
+      { list: 'ann', id: 'new', n: 1 },
+    ];
+    assert.deepEqual(await tab.evaluate(allItems), [
+      { list: 'ann', id: ids[0], n: 1 },
+      ...messages.slice(-loaded, -2),
+      ...last,
+    ]);
+    assert.equal(await tab.evaluate(loadState), 'loading');
+
+    await tab.evaluate(watchScreens, newest);
+    site.intercept = online;
+    gate.allow(Number.POSITIVE_INFINITY);
+    await tab.evaluate(now);
+    const expected = [{ ...messages[0], n: 2 }, ...messages.slice(2, -2), ...last];
+    assert.deepEqual(await tab.evaluate(allItems), expected);
+    assert.deepEqual(
+      (await tenant.items()).toSorted((a, b) => (a.id < b.id ? -1 : 1)),
+      expected,
+    );
+    assert.deepEqual(
+      [await tab.evaluate(loadState), await tab.evaluate(pending), await tab.evaluate(() => errors)],
+      ['loaded', [], []],
+    );
+    // The rest of the load has not changed the screen, and only written messages have arrived twice.
+    assert.equal(await tab.evaluate(() => new Set(screens.map(String)).size), 1);
+    const unwritten = gate.received.filter((id) => ![ids[0], ids.at(-1)].includes(id));
+    assert.equal(new Set(unwritten).size, unwritten.length);
+  });
+}
+
 inEachBrowser('a replica', defineTests);
 inEachBrowser('a replica with a quota of 4 MiB', defineQuotaTests, { quotaBytes: 4 * 1024 * 1024 });
+inAllEngines('an ordered load', defineOrderedLoadTests, { prefersShell: true });
