@@ -20,6 +20,7 @@ export const OLD_HAS = {
   batches: isReleasedSince('4614e24c'),
   ties: isReleasedSince('4614e24c'),
   cleanupProgress: isReleasedSince('85a3c035'),
+  orderedLoads: isReleasedSince('85a3c035') && releasedCommit !== '85a3c035',
   // A defect: without a lock, such a cleanup fences the owner.
   cleanupsByReaders: releasedCommit === '16f3d10e',
 };

@@ -229,3 +229,131 @@ describe('offline sync', { skip: !OLD_HAS.replicas && 'not applicable: that rele
     assert.deepEqual(await verdicts(client), ['ConditionalCheckFailedException']);
   });
 });
+
+const lacksOrderedLoads = OLD_HAS.replicas && !OLD_HAS.orderedLoads;
+
+describe('ordered loads', { skip: !lacksOrderedLoads && 'not applicable: that release has no sync, or has loadOrder' }, () => {
+  /** The first response has 100, and the rest takes more than one message. */
+  const IDS = range(250).map((n) => String(n).padStart(3, '0'));
+  const stateOf = async ({ sync }) => (await sync.status()).subscriptions[0].state;
+  const receivedBy = ({ network }) =>
+    network.log.flatMap(({ response }) => JSON.parse(response).pull?.pages[0]?.items ?? []).map(({ id }) => id.S);
+
+  async function filledSite(t, release) {
+    const site = await siteOf(t, release);
+    for (const id of IDS) await site.put(id, { n: 1, text: 'x'.repeat(8_000) });
+    return site;
+  }
+
+  async function loadOnce(client) {
+    client.network.intercept = deliverOnce();
+    await assert.rejects(client.sync.now(), /offline/);
+    client.network.intercept = undefined;
+  }
+
+  /** Completes the load, and returns the distinct item counts that were visible at its requests and at its end. */
+  async function countsUntilLoaded(site, client) {
+    const counts = new Set();
+    client.network.intercept = async (text, deliver) => {
+      counts.add((await client.ids()).length);
+      assert.equal(await stateOf(client), 'loading');
+      return deliver(text);
+    };
+    await client.sync.now();
+    client.network.intercept = undefined;
+    assert.deepEqual([await client.items(), await stateOf(client)], [await site.items(), 'loaded']);
+    return [...counts.add((await client.ids()).length)];
+  }
+
+  for (const loadOrder of ['ascending', 'descending']) {
+    const partitions = [{ ...partition(), loadOrder }];
+    const inOrder = loadOrder === 'ascending' ? IDS : IDS.toReversed();
+    const firstPart = inOrder.slice(0, 100).sort();
+    const [visible, absent] = [inOrder.slice(0, 3), inOrder.slice(-3)];
+    const deleteOnServer = ({ server }, ids) =>
+      server.transactWrite({ TransactItems: ids.map((id) => ({ Delete: { TableName: 'Tasks', Key: task(id) } })) });
+
+    test(`${loadOrder}: on an old server, all items appear in one step`, async (t) => {
+      const site = await filledSite(t, 'old');
+      const client = await clientOf(t, 'new', site, { partitions });
+      assert.deepEqual(await countsUntilLoaded(site, client), [0, 250]);
+      assert.deepEqual(receivedBy(client), IDS);
+    });
+
+    test(`${loadOrder}: a rollback of the server during the load skips no item`, async (t) => {
+      const site = await filledSite(t, 'new');
+      const client = await clientOf(t, 'new', site, { partitions });
+      await loadOnce(client);
+      assert.deepEqual(await client.ids(), firstPart);
+      const old = await siteOf(t, 'old', { db: site.db });
+      await deleteOnServer(old, [visible[0], absent[0]]);
+      Object.assign(client.network, { site: old, log: [] });
+      assert.deepEqual(await countsUntilLoaded(site, client), [100, 248]);
+      // Only an ascending load continues.
+      assert.equal(receivedBy(client).length, loadOrder === 'ascending' ? 149 : 248);
+    });
+
+    test(`${loadOrder}: a load with writes continues while old and new servers alternate`, async (t) => {
+      const site = await filledSite(t, 'new');
+      const sites = [site, await siteOf(t, 'old', { db: site.db })];
+      const client = await clientOf(t, 'new', site, { partitions });
+      await loadOnce(client);
+      for (const id of [visible[0], absent[0]]) await client.add(id);
+      let count = 0;
+      client.network.intercept = (text, deliver) => {
+        count += 1;
+        client.network.site = sites[count % 2];
+        return deliver(text);
+      };
+      await client.sync.now();
+      assert.deepEqual([await client.items(), await client.sync.pending()], [await site.items(), []]);
+      assert.deepEqual(
+        (await site.items()).map(({ id, n }) => [id, n]),
+        IDS.map((id) => [id, [visible[0], absent[0]].includes(id) ? 2 : 1]),
+      );
+    });
+
+    for (const release of ['old', 'new']) {
+      test(`${loadOrder}: an old client completes a load with pending writes, on a server of ${release}`, async (t) => {
+        const [first, storage] = [await filledSite(t, 'new'), new CrashingStorage()];
+        let client = await clientOf(t, 'new', first, { storage, partitions });
+        // A write in each state: accepted before the load began, sent without a response, and unsent.
+        for (const id of [visible[0], absent[0]]) await client.add(id);
+        client.network.intercept = (text, deliver) => (receivedBy(client).length === 0 ? deliver(text) : offline());
+        await assert.rejects(client.sync.now(), /offline/);
+        for (const [at, intercept] of [
+          [1, loseResponse],
+          [2, offline],
+        ]) {
+          for (const id of [visible[at], absent[at]]) await client.add(id);
+          client.network.intercept = intercept;
+          await assert.rejects(client.sync.now(), /offline/);
+        }
+        assert.deepEqual([await client.ids(), await stateOf(client)], [[...firstPart, ...absent].sort(), 'loading']);
+        const stored = ({ sync, items }) => Promise.all([sync.pending(), items()]);
+        const expected = await stored(client);
+        assert.equal(expected[0].length, 5);
+        await client.db.close();
+
+        const site = await siteOf(t, release, { db: first.db });
+        client = await clientOf(t, 'old', site, { storage });
+        assert.deepEqual(await stored(client), expected);
+        await client.sync.now();
+        await assertConverged(site, client, await site.items());
+        await client.add(absent[0]);
+        const items = await client.items();
+        await client.db.close();
+
+        client = await clientOf(t, 'new', site, { storage, partitions });
+        assert.deepEqual(await client.items(), items);
+        await assertConverged(site, client, items);
+        const counterOf = (id) => (id === absent[0] ? 3 : [...visible, ...absent].includes(id) ? 2 : 1);
+        assert.deepEqual(
+          items.map(({ id, n }) => [id, n]),
+          IDS.map((id) => [id, counterOf(id)]),
+        );
+        assert.deepEqual([await stateOf(client), receivedBy(client), await verdicts(client)], ['loaded', [absent[0]], []]);
+      });
+    }
+  }
+});
