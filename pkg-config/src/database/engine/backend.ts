@@ -70,8 +70,8 @@ export interface ResponseReader<Result> {
 export interface Subscriber {
   /** Whether a large update may arrive in parts. A tab of an earlier release would show each one as a result. */
   readonly acceptsParts?: boolean | undefined;
-  /** Decodes an update. Returns the function that delivers it. */
-  read(update: EncodedResponse): () => void;
+  /** Decodes an update. Returns the function that delivers it. A session sets `isFirst` if it has just opened or restarted the query. */
+  read(update: EncodedResponse, isFirst?: boolean): () => void;
   /** Called when the query ends with an error. */
   fail(error: unknown): void;
 }

@@ -28,6 +28,8 @@ interface Query {
   isPaused: boolean;
   /** Its id in the engine, while it is open there. */
   id: number | undefined;
+  /** Whether no update has been read since it was opened there. */
+  isFirst?: boolean;
   /** Resolves when the held updates have been delivered. Replaced when the query is reopened. */
   queue: { delivered: Promise<void> | undefined };
   /** Its large updates that are not delivered yet. */
@@ -118,6 +120,7 @@ export class Subscribers {
     const length = session.writeRequest(request);
     if (session.use((engine) => engine.openLive(query.operation, length)) !== Status.Failed) {
       query.id = session.ticket;
+      query.isFirst = true;
       this.#byId.set(query.id, query);
       return;
     }
@@ -211,8 +214,10 @@ export class Subscribers {
   }
 
   #read(query: Query): () => void {
+    const { isFirst } = query;
+    query.isFirst = false;
     try {
-      return query.subscriber.read(this.#session);
+      return query.subscriber.read(this.#session, isFirst);
     } catch (error) {
       // Later updates would be applied to a result that lacks this one.
       this.#closeInEngine(query);

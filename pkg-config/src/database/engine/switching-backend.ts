@@ -251,7 +251,7 @@ export abstract class SwitchingBackend extends Backend {
     const fail = (error: unknown): void => {
       if (!(error instanceof SupersededError) && close() && !(error instanceof DatabaseClosedError)) subscriber.fail(error);
     };
-    const read: Subscriber['read'] = (update) => subscriber.read(update);
+    const read: Subscriber['read'] = (update, isFirst) => subscriber.read(update, isFirst);
     const query: LiveQuery = {
       number: ++this.lastNumber,
       operation,

@@ -20,6 +20,7 @@ import type { PositionCommand } from '../streams/positions.js';
 import { Backlog, mayNeedNoSpace } from './backlog.js';
 import { hasProgress, readProgress } from './cleanup-progress.js';
 import { Compaction } from './compaction.js';
+import { DeliveredResult } from './delivered-result.js';
 import type { EngineFactory, LoadedEngine, SharedStore } from './engines.js';
 import { longRead } from './long-read.js';
 import { loadOf, type MaintenanceLoad } from './merge-pace.js';
@@ -634,17 +635,13 @@ export class SharedBackend extends SwitchingBackend {
     };
   }
 
-  /** A new engine sends the whole result again. That is dropped if it equals the last update. */
+  /** A new engine sends the whole result again. That is dropped if the subscriber has it. */
   override subscribe(operation: string, bytes: Uint8Array, subscriber: Subscriber): () => void {
-    let source: Session['subscribers'];
-    let last: Uint8Array | undefined;
-    const read: Subscriber['read'] = (update) => {
-      const [current, deliver, isFirst] = [copyOf(update), subscriber.read(update), source !== this.session?.subscribers];
-      source = this.session?.subscribers;
+    const result = new DeliveredResult();
+    const read: Subscriber['read'] = (update, isFirst = false) => {
+      const [copy, deliver] = [copyOf(update), subscriber.read(update)];
       return () => {
-        const isRepeated = isFirst && last?.length === current.length && last.every((byte, at) => byte === current[at]);
-        last = current;
-        if (!isRepeated) deliver();
+        if (result.add(copy, isFirst)) deliver();
       };
     };
     const fail = (error: unknown): void => {
