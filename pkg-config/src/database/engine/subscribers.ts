@@ -31,7 +31,7 @@ interface Query {
   /** Whether no update has been read since it was opened there. */
   isFirst?: boolean;
   /** Resolves when the held updates have been delivered. Replaced when the query is reopened. */
-  queue: { delivered: Promise<void> | undefined };
+  queue: { delivered: Promise<void> | undefined; hasDiscarded?: boolean };
   /** Its large updates that are not delivered yet. */
   backlog: number;
   /** The latest delivery in parts. */
@@ -42,6 +42,8 @@ export class Subscribers {
   #session: Session;
   readonly #queries = new Set<Query>();
   readonly #byId = new Map<number, Query>();
+  /** The queries with an update that is held, or that was discarded because it could not be confirmed. */
+  readonly #unconfirmed = new Set<Query>();
   #unwatch: (() => void) | undefined;
   #isDue = false;
   #turn: Promise<void> | undefined;
@@ -79,7 +81,8 @@ export class Subscribers {
     session.subscribers = this;
     this.#unwatch?.();
     this.#unwatch &&= session.onChange(() => this.#deliverSoon());
-    for (const query of [...this.#queries].filter(({ queue }) => queue.delivered !== undefined)) {
+    for (const query of [...this.#unconfirmed]) {
+      if (!this.#unconfirmed.delete(query)) continue;
       query.queue = { delivered: undefined };
       this.#restart(query, query.original.bytes);
     }
@@ -162,6 +165,7 @@ export class Subscribers {
   /** Returns false if the query had ended already. */
   #close(query: Query): boolean {
     if (!this.#queries.delete(query)) return false;
+    this.#unconfirmed.delete(query);
     this.#closeInEngine(query);
     if (this.#queries.size === 0) {
       this.#unwatch?.();
@@ -270,13 +274,17 @@ export class Subscribers {
   #hold(query: Query, stored: Promise<void> | undefined, deliver: Delivery): void {
     const { queue } = query;
     const isLast = query.id === undefined;
+    this.#unconfirmed.add(query);
     // Changes are abandoned when another tab takes over, which then sends the whole result.
     const isStored = stored?.catch(() => this.#session.whenRecovered());
     const delivered: Promise<void> = Promise.all([queue.delivered, isStored]).then(async ([, outcome]) => {
       // A query that the engine has ended gets no further result, so its error is delivered in any case.
       const parts = query.queue === queue && (outcome !== false || isLast) && this.#deliver(query, deliver);
       if (parts instanceof Promise) await parts;
-      if (queue.delivered === delivered) queue.delivered = undefined;
+      queue.hasDiscarded ||= outcome === false;
+      if (queue.delivered !== delivered) return;
+      queue.delivered = undefined;
+      if (query.queue === queue && !queue.hasDiscarded) this.#unconfirmed.delete(query);
     });
     queue.delivered = delivered;
   }
