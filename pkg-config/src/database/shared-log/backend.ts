@@ -101,6 +101,8 @@ export class SharedBackend extends SwitchingBackend {
   readonly #aliveAt = new WeakMap<Task, number>();
   /** Resolves when the latest long read has its engine. Later tasks wait for that, or it would see their writes. */
   #barrier: Promise<void> | undefined;
+  /** Stops the poll that all live queries share. */
+  #stopLivePoll: (() => void) | undefined;
 
   protected get detachedState(): DatabaseState {
     throw new DatabaseClosedError();
@@ -628,6 +630,18 @@ export class SharedBackend extends SwitchingBackend {
     };
   }
 
+  /** For a new live query. Returns the function to call once it has ended. */
+  #pollForQuery(): () => void {
+    // On workerd, a timer ends with the request that has set it.
+    if (this.#driver !== undefined) return this.#poll();
+    this.#stopLivePoll ??= this.#poll();
+    return () => {
+      if (this.liveQueries.size > 0) return;
+      this.#stopLivePoll?.();
+      this.#stopLivePoll = undefined;
+    };
+  }
+
   override onRecord(listener: () => void): () => void {
     const stops = [super.onRecord(listener), this.#poll()];
     return () => {
@@ -649,10 +663,10 @@ export class SharedBackend extends SwitchingBackend {
       subscriber.fail(error);
     };
     const close = super.subscribe(operation, bytes, { read, fail });
-    const stopPolling = this.#poll();
+    const stopPolling = this.#pollForQuery();
     return () => {
-      stopPolling();
       close();
+      stopPolling();
     };
   }
 
