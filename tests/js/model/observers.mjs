@@ -2,18 +2,21 @@
 
 import { sameItems } from './contents.mjs';
 import { host } from './host.mjs';
+import { KeyedQueries, reportFailure } from './live-queries.mjs';
 import { tick } from './register.mjs';
 
 /** Starts those observers of a process that are not running. */
 export function observe(world, instance) {
   const { has } = world;
   instance.observers = instance.observers.filter((observer) => !observer.hasEnded);
-  for (const table of world.tables.filter(({ isObserved }) => isObserved)) {
+  for (const observer of instance.observers.filter((one) => one instanceof KeyedQueries)) {
+    if (instance.isAlive && instance.databases.has(observer.region)) instance.run(() => observer.resume());
+  }
+  for (const table of world.tables.filter(({ isObserved, isAdministered }) => isObserved || isAdministered)) {
     for (const region of table.regions.filter((name) => instance.databases.has(name))) {
       const isNamed = has.namedSubscriptions && table.handled && region === table.home;
-      for (const Observer of [has.live && LiveScan, has.subscriptions && Subscriber, isNamed && NamedSubscriber].filter(
-        Boolean,
-      )) {
+      const whole = table.isObserved ? [has.live && LiveScan, has.subscriptions && Subscriber, isNamed && NamedSubscriber] : [];
+      for (const Observer of [...whole, has.live && KeyedQueries].filter(Boolean)) {
         const isRunning = instance.observers.some(
           (one) => one instanceof Observer && one.table === table && one.region === region,
         );
@@ -43,12 +46,9 @@ class LiveScan {
         guarded(world, () => table.observeLive(region, item));
       }
     };
-    instance.doc(region).live({ TableName: table.name }, update, async (error) => {
+    instance.doc(region).live({ TableName: table.name }, update, (error) => {
       this.hasEnded = true;
-      if (instance.opening) await instance.opening;
-      // Like a request, it fails if the storage cannot read a block.
-      if (instance.isDisturbed && error.name === 'InternalServerError' && error.cause?.reason !== 'damaged') return;
-      if (instance.isAlive && !instance.needsReopening) world.report(`a live query failed: ${error.message}`, error);
+      void reportFailure(world, instance, error);
     });
   }
 

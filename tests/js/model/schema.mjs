@@ -8,7 +8,10 @@ const CATEGORY = { AttributeName: 'category', AttributeType: 'S' };
 const STREAM = { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' };
 const GSI = {
   IndexName: INDEX,
-  KeySchema: [{ AttributeName: 'category', KeyType: 'HASH' }],
+  KeySchema: [
+    { AttributeName: 'category', KeyType: 'HASH' },
+    { AttributeName: 'id', KeyType: 'RANGE' },
+  ],
   Projection: { ProjectionType: 'ALL' },
 };
 /** A change is rejected if the setting has that value already, or if an earlier change is in progress. */

@@ -2,6 +2,8 @@
 
 import { recover } from './audit.mjs';
 import { host } from './host.mjs';
+import { KeyedQueries } from './live-queries.mjs';
+import { KEYS } from './requests.mjs';
 import { toggle } from './schema.mjs';
 import { clientOf, STEPS, writeBlobs } from './steps.mjs';
 
@@ -168,6 +170,24 @@ async function restore(world, instance) {
   await send('deleteBackup', { BackupArn });
 }
 
+/** Live queries open and continue while another instance writes. They are checked at once, because the next replay would correct them. */
+async function followWrites(world) {
+  const { random, config } = world;
+  const instance = await recover(world);
+  const clients = await rivals(world, instance);
+  const queries = instance.observers.find((one) => one instanceof KeyedQueries && one.table === clients[0]?.table);
+  if (queries === undefined) return;
+  const [own, other] = clients;
+  instance.run(() => queries.resume());
+  for (let left = 1 + random.below(6); left > 0; left -= 1) {
+    await (world.chance(0.8) ? other : own)[random.pick(['put', 'put', 'update', 'delete'])](random.pick(KEYS));
+    if (world.chance(0.5)) instance.run(() => queries.reopen());
+    await host.sleep(random.next() * random.pick([0, 2 * config.latencyMs, 2 * config.staleMs]));
+  }
+  await host.sleep(2 * config.staleMs + 100 * config.latencyMs);
+  await queries.audit();
+}
+
 async function verify(world, instance) {
   const { value = [] } = await instance.request('verify', () => databaseOf(world, instance).verify());
   world.check(value.length === 0, `verify() finds ${JSON.stringify(value)}`);
@@ -189,6 +209,7 @@ export const SHARED_STEPS = {
   failCheckpoints: { weight: 6, needs: 'commitFaults', run: failCheckpoints },
   failCleanup: { weight: 40, needs: 'failedCleanups', once: true, run: failCleanup },
   restore: { weight: 2, needs: 'backups', run: restore },
+  followWrites: { weight: 6, needs: 'observers', run: followWrites },
   verify: { weight: 2, run: verify },
   // Observers poll all the time.
   wait: { weight: 2, run: (world) => host.sleep(world.random.pick([6_000, world.has.observers ? 12_000 : 310_000])) },

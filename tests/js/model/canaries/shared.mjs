@@ -81,6 +81,14 @@ export default {
     find: '.map(({ payload }) => payload);',
     replace: '$& if (CANARY && values.length > 1) values.pop();',
   },
+  'a live query with a held update restarts after a catch-up': {
+    file: 'database/engine/subscribers.js',
+    find: 'for (const query of [...this.#unconfirmed])',
+    replace: 'if (!CANARY) $&',
+    with: ['observers'],
+    without: ['lambda', 'singleOwner', 'streamChanges', 'backups'],
+    failsWith: 'a keyed live query',
+  },
   'a write that never settles times out': {
     file: 'database/storage/write-deadline.js',
     find: 'this.#timer.add(write); return promise;',
