@@ -118,6 +118,22 @@ test('opening, a get and a GSI query read a few blocks', async () => {
   await db.close();
 });
 
+test('a get of a small item does not read the large one beside it', async () => {
+  const storage = new CountingStorage();
+  const first = await Snowglobe.open({ storage, template: TABLE });
+  const items = range(5).map((sk) => ({ pk: 'p', sk, text: incompressibleString(sk % 2 === 1 ? 200_000 : 20, sk) }));
+  await Promise.all(items.map((Item) => first.documentClient().put({ TableName, Item })));
+  await first.compact();
+  await first.close();
+  for (const sk of [0, 2, 4]) {
+    const db = await Snowglobe.open({ storage });
+    storage.readBytes = 0;
+    assert.deepEqual((await db.documentClient().get({ TableName, Key: { pk: 'p', sk } })).Item, items[sk]);
+    assert.ok(storage.readBytes > 0 && storage.readBytes <= 10_000, `item ${sk}: ${storage.readBytes} bytes`);
+    await db.close();
+  }
+});
+
 for (const [name, storageOf, options] of [
   ['range reads of short values', () => Object.assign(new MemoryStorage(), { maxValueBytes: 50_000 })],
   ...scaled(
