@@ -1,0 +1,26 @@
+// An object has no timer for a trim. It releases the inputs of an import's last merges at once, and then stays idle.
+
+import '../../support/large-buffers.mjs';
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { assertCompact, importItems, importsEndingAt } from '../support/imports.mjs';
+import { Shop } from './spread-support.mjs';
+
+const DAY_MS = 86_400_000;
+
+for (const { name, template, count } of importsEndingAt([200, 400], [200])) {
+  test(`${name}: the idle object keeps no merged segments, and needs no alarm for that`, async () => {
+    const shop = new Shop({ template, splitBytes: undefined });
+    const { root } = shop;
+    const operations = [];
+    shop.storageFault = (operation) => void operations.push(operation);
+    await shop.wait(importItems(shop.doc, count));
+    await root.advance(100);
+    assert.ok(!operations.splice(0).includes('setAlarm'));
+    const stored = new Map(root.disk.values);
+    await root.advance(2 * DAY_MS);
+    assert.deepEqual([operations, root.alarmRuns, root.instance], [[], 0, undefined]);
+    await shop.inside(root, ({ instance: { db } }) => db.compact());
+    assertCompact(stored, root.disk.values);
+  });
+}

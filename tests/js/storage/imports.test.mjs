@@ -1,0 +1,53 @@
+// An import that ends with merges leaves their inputs in the previous checkpoint. An idle database must not keep them.
+
+import '../../support/large-buffers.mjs';
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isRoot } from '../../support/storage.mjs';
+import { host } from '../model/host.mjs';
+import { assertCompact, importItems, importsEndingAt, TableName } from '../support/imports.mjs';
+import { preload } from '../support/preload.mjs';
+import { TenantStorage } from '../support/tenant-storage.mjs';
+
+const snowglobe = await import('snowglobe');
+await preload(snowglobe);
+
+const open = (storage, template) => snowglobe.Snowglobe.open({ storage, template, compression: false });
+
+async function compactedValues(storage) {
+  const db = await open(storage);
+  await db.compact();
+  await db.close();
+  return storage.values;
+}
+
+/** With its newest root damaged, the database still has every item. */
+async function assertFallback(storage, count) {
+  const root = [...storage.values.keys()].filter(isRoot).sort().at(-1);
+  const damaged = storage.values.get(root).slice();
+  damaged[damaged.length - 1] ^= 1;
+  storage.values.set(root, damaged);
+  const db = await open(storage);
+  assert.deepEqual([(await db.describeTable({ TableName })).Table.ItemCount, await db.verify()], [count, []]);
+  await db.close();
+}
+
+for (const { name, template, count } of importsEndingAt([300, 500], [350])) {
+  for (const [state, end] of Object.entries({ idle: () => host.sleep(10_000), closed: (db) => db.close() })) {
+    test(`${name}: the ${state} database keeps no merged segments, but a previous checkpoint`, (t) => {
+      const warn = t.mock.method(console, 'warn', () => {});
+      const run = async () => {
+        const storage = new TenantStorage();
+        const db = await open(storage, template);
+        await importItems(db.documentClient(), count);
+        await end(db);
+        const stored = storage.copy();
+        await db.close();
+        assertCompact(stored.values, await compactedValues(storage));
+        await assertFallback(stored, count);
+        assert.match(warn.mock.calls[0].arguments[0], /latest checkpoint .* cannot be read/);
+      };
+      return host.until(run());
+    });
+  }
+}
