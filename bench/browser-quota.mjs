@@ -9,13 +9,20 @@ const KINDS = { Segments: 'segment', Journal: 'journal', Reserve: 'reserve' };
 
 const megabytes = (bytes = 0) => `${(bytes / 1e6).toFixed(1)} MB`;
 
+/** The usage depends on where an import ends between two merges, so one size could be a lucky one. */
 export async function measureBrowserQuota({ isQuick }) {
-  const count = isQuick ? 3_000 : 30_000;
+  const [largest, ...smaller] = isQuick ? [3_000, 1_500] : [30_000, 22_000, 15_000];
+  if (!(await measureImport('Browser quota', largest))) return;
+  for (const count of smaller) await measureImport(`Browser quota, ${count.toLocaleString('en')} messages`, count);
+}
+
+/** Returns false without Chromium. */
+async function measureImport(title, count) {
   const measure = (projection) => runInChromium('browser-quota-page.mjs', { count, projection });
   const dexie = await measure();
-  if (dexie === undefined) return;
+  if (dexie === undefined) return false;
   const results = { KEYS_ONLY: await measure('KEYS_ONLY'), ALL: await measure('ALL') };
-  printTable('Browser quota', [
+  printTable(title, [
     [`${count.toLocaleString('en')} messages`, ...STAGES, ...Object.keys(KINDS)],
     ['Dexie', ...dexie.usage.map(megabytes), ...Object.keys(KINDS).map(() => '')],
     ...Object.entries(results).map(([projection, { usage, stored }]) => [
@@ -32,4 +39,5 @@ export async function measureBrowserQuota({ isQuick }) {
       );
     }
   }
+  return true;
 }

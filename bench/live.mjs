@@ -1,14 +1,19 @@
 // Live queries: how soon a change is told beside other databases in a page, and what many of them cost in Node.
 
 import { runInChromium } from './chromium.mjs';
-import { COLLECTION_SIZE, item } from './documents.mjs';
-import { printComparison, printTable, ratio } from './report.mjs';
+import { COLLECTION_SIZE, item, key } from './documents.mjs';
+import { duration, printComparison, printTable, printTarget, ratio } from './report.mjs';
 import { summary } from './rounds.mjs';
 import { snowglobeSubject, TABLE } from './snowglobe-subject.mjs';
 
 const OPERATIONS = ['write to handler', '10 writes'];
 const QUERIES = 100;
 const WRITES = 1_000;
+/** The numbers of unrelated queries that are compared, and the target for the ratio of an operation's times beside them. */
+const [FEW, MANY] = [40, 4_000];
+const RATIO_MAX = 2;
+/** So many queries open and close together, so that the number stays close to {@link FEW}. */
+const OPENED_TOGETHER = 10;
 
 /** @param {{rounds: number}} plan */
 export async function measureLive({ rounds }) {
@@ -16,6 +21,56 @@ export async function measureLive({ rounds }) {
   const results = await runInChromium('live-page.mjs', plan);
   if (results !== undefined) printComparison('Live queries over IndexedDB', results, OPERATIONS, 'snowglobe');
   await many(rounds);
+  await unrelated(rounds);
+}
+
+/** Opens a database with `count` live queries. Half watch one item, and half an item collection. No measured operation concerns them. */
+async function besideQueries(Snowglobe, count) {
+  const { db, close } = await snowglobeSubject(Snowglobe, MANY + COLLECTION_SIZE);
+  const doc = db.documentClient();
+  const collection = (pk) => ({ KeyConditionExpression: 'pk = :pk', ExpressionAttributeValues: { ':pk': pk } });
+  const watch = (n) => doc.live({ TableName: TABLE, ...(n % 2 === 0 ? { Key: key(n) } : collection(`other#${n}`)) }, () => {});
+  for (let n = 0; n < count; n += 1) watch(n);
+  let revision = 0;
+  /** Returns the microseconds of each operation. */
+  const round = async () => {
+    const totals = { Write: 0, 'Open a query': 0, 'Close a query': 0 };
+    const timed = async (name, work) => {
+      const began = performance.now();
+      // Updates are delivered in a microtask, which runs before this continues.
+      await work();
+      totals[name] += (1_000 * (performance.now() - began)) / WRITES;
+    };
+    for (let done = 0; done < WRITES; done += OPENED_TOGETHER) {
+      const places = Array.from({ length: OPENED_TOGETHER }, (_, at) => MANY + ((done + at) % COLLECTION_SIZE));
+      await timed('Write', async () => {
+        for (const n of places) await doc.put({ TableName: TABLE, Item: { ...item(n), revision: ++revision } });
+      });
+      const stops = [];
+      await timed('Open a query', () => stops.push(...places.map(watch)));
+      await timed('Close a query', () => stops.map((stop) => stop()));
+    }
+    return totals;
+  };
+  return { round, close, rounds: [] };
+}
+
+/** What a write, an opening and a closing cost beside many unrelated live queries in memory, against few. */
+async function unrelated(rounds) {
+  const { Snowglobe } = await import('../target/js/entries/node.js');
+  const subjects = [await besideQueries(Snowglobe, FEW), await besideQueries(Snowglobe, MANY)];
+  for (const { round } of subjects) await round();
+  for (let at = 0; at < rounds; at += 1) for (const subject of subjects) subject.rounds.push(await subject.round());
+  const rows = Object.keys(subjects[0].rounds[0]).map((name) => {
+    const [few, many] = subjects.map((subject) => summary(subject.rounds.map((times) => times[name])).median);
+    return { name, few, many };
+  });
+  printTable('Unrelated live queries', [
+    ['', `Beside ${FEW}`, `Beside ${MANY.toLocaleString('en')}`],
+    ...rows.map(({ name, few, many }) => [name, duration(few), `${duration(many)} (${ratio(many / few)})`]),
+  ]);
+  for (const { name, few, many } of rows) printTarget(many <= RATIO_MAX * few, `${name.toLowerCase()}: target ${RATIO_MAX}×`);
+  for (const { close } of subjects) await close();
 }
 
 /** A hundred live queries of a hundred items each, in memory, while a thousand writes pass; and the same writes without them. */
