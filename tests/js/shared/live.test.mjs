@@ -6,6 +6,7 @@ import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { preload } from '../support/preload.mjs';
 
+host.installImmediates();
 const { Store } = await import('./store.mjs');
 const snowglobe = await import('snowglobe');
 await preload(snowglobe);

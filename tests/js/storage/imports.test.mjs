@@ -9,6 +9,7 @@ import { assertCompact, importItems, importsEndingAt, TableName } from '../suppo
 import { preload } from '../support/preload.mjs';
 import { TenantStorage } from '../support/tenant-storage.mjs';
 
+host.installImmediates();
 const snowglobe = await import('snowglobe');
 await preload(snowglobe);
 

@@ -13,7 +13,8 @@ const INDEXED = {
   GlobalSecondaryIndexes: ['One', 'Two'].map((IndexName) => ({ IndexName, KeySchema: [key('group')], Projection: ALL })),
 };
 const TOGETHER = 50;
-const SURPLUS_MAX = 1.15;
+/** Below the minimum, the import would still be in the journal. */
+const RATIO = { min: 0.8, max: 1.15 };
 
 const importsOf = (title, template, counts) => counts.map((count) => ({ name: `${count} ${title}`, template, count }));
 
@@ -38,5 +39,5 @@ const segmentBytes = (values) =>
 /** Takes the stored values of a database, and those after its `compact()`. */
 export function assertCompact(values, compacted) {
   const ratio = segmentBytes(values) / segmentBytes(compacted);
-  assert.ok(ratio <= SURPLUS_MAX, `the segments take ${ratio} times their compacted size`);
+  assert.ok(RATIO.min <= ratio && ratio <= RATIO.max, `the segments take ${ratio} times their compacted size`);
 }
