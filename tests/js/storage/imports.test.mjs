@@ -3,7 +3,8 @@
 import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isRoot } from '../../support/storage.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
+import { ID_TABLE, isRoot } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { assertCompact, importItems, importsEndingAt, TableName } from '../support/imports.mjs';
 import { preload } from '../support/preload.mjs';
@@ -52,3 +53,25 @@ for (const { name, template, count } of importsEndingAt([300, 500], [350])) {
     });
   }
 }
+
+test('the previous catalog is no reason for another checkpoint, however large it is', () => {
+  const run = async () => {
+    const storage = new TenantStorage();
+    const db = await open(storage);
+    const Tags = Array.from({ length: 30 }, (_, at) => ({ Key: `k${at}`, Value: incompressibleString(200, at) }));
+    const create = (_, at) => db.createTable({ ...ID_TABLE, TableName: `Table${at}`, Tags });
+    const [{ TableDescription }] = await Promise.all(Array.from({ length: 60 }, create));
+    // A catalog that is no larger than the previous one follows each removal.
+    for (const TagKeys of [['k0'], ['k1'], ['k2']]) {
+      await db.untagResource({ ResourceArn: TableDescription.TableArn, TagKeys });
+      const put = (id) => ({ Put: { TableName: 'Table0', Item: { id, text: incompressibleString(270_000) } } });
+      await db.documentClient().transactWrite({ TransactItems: [0, 1, 2].map(put) });
+      await host.sleep(3_000);
+    }
+    const { writes } = storage;
+    await host.sleep(3_000);
+    assert.equal(storage.writes, writes);
+    await db.close();
+  };
+  return host.until(run());
+});
