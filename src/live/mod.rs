@@ -44,6 +44,8 @@ pub struct LiveQueries {
     catalog: u64,
     /// The committed state that the results reflect.
     version: ImageVersion,
+    /// Whether the next updates are ordered by query instead of by source.
+    has_caught_up: bool,
     /// Set in a database with `spread`.
     scope: Option<Scope>,
 }
@@ -214,8 +216,14 @@ impl LiveQueries {
             .for_each(|watched| rebase.snapshot(&mut watched.rows));
     }
 
+    /// After the batches of another instance. Their updates come in the order in which the queries were opened, as after a replay.
+    pub fn note_catch_up(&mut self) {
+        self.has_caught_up = true;
+    }
+
     /// Queues the updates for everything that was committed since the last call.
     fn refresh(&mut self, executor: &mut Executor) {
+        let has_caught_up = std::mem::take(&mut self.has_caught_up);
         let version = executor.cluster.image_version();
         if std::mem::replace(&mut self.version, version) == version
             && !self.sources.iter().any(|watched| watched.is_behind)
@@ -241,6 +249,9 @@ impl LiveQueries {
         }
         self.join_current();
         self.resume(executor);
+        if has_caught_up {
+            crate::sort::by_key(self.updates.make_contiguous(), |(id, _)| *id);
+        }
     }
 
     /// Gives each query that is waiting for stored rows a source of its own, so that the others can advance.

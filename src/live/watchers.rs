@@ -2,11 +2,12 @@
 
 use super::query::LiveQuery;
 use super::{LiveId, LiveUpdate};
+use crate::bytes;
 use crate::executor::Executor;
 use crate::ordered::OrderedSet;
 use crate::rows::{ChangedRow, TableSnapshot};
 use crate::runs::Reader;
-use crate::{bytes, sort};
+use crate::sort;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
 

@@ -100,6 +100,7 @@ impl Journal {
         if let Some(debt) = writes.debt {
             Rc::make_mut(&mut self.extensions).insert((DEBT, 0), debt);
         }
+        region.live.note_catch_up();
         Some(())
     }
 }

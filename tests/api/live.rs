@@ -16,6 +16,8 @@ use snowglobe::time::Time;
 struct Live {
     region: Region,
     readers: Vec<Reader>,
+    /// The query of each update.
+    updated: Vec<LiveId>,
 }
 
 struct Reader {
@@ -43,6 +45,7 @@ impl Live {
         let mut live = Live {
             region: Region::new(options),
             readers: Vec::new(),
+            updated: Vec::new(),
         };
         live.call(CreateTable, &serde_json::from_str(INDEXED).unwrap()).unwrap();
         live
@@ -78,6 +81,7 @@ impl Live {
     fn listen(&mut self) -> Vec<Error> {
         let mut errors = Vec::new();
         while let Some((id, news)) = self.region.live.next_update(&mut self.region.executor) {
+            self.updated.push(id);
             let reader = self.readers.iter_mut().find(|reader| reader.id == id).unwrap();
             match news {
                 Ok(mut update) => loop {
@@ -237,6 +241,62 @@ fn what_is_told_is_what_the_operation_answers() {
                 live.call(body.0, &body.1).unwrap();
             }
             live.check();
+        }
+    }
+}
+
+/// Short strings of few letters, so that many are prefixes of others.
+fn word(random: &mut Random) -> String {
+    let letters = (0..=random.below(3)).map(|_| ['\0', 'a', 'b'][random.below(3) as usize]);
+    letters.collect()
+}
+
+fn random_range(random: &mut Random) -> Value {
+    let mut bounds = [word(random), word(random)];
+    bounds.sort();
+    let conditions = [
+        "",
+        " AND l = :a",
+        " AND l < :a",
+        " AND l >= :a",
+        " AND begins_with(l, :a)",
+        " AND l BETWEEN :a AND :b",
+    ];
+    let condition = conditions[random.below(6) as usize];
+    let mut values = json!({":p": {"S": format!("p{}", random.below(2))}});
+    for (name, bound) in [":a", ":b"].into_iter().zip(bounds) {
+        if condition.contains(name) {
+            values[name] = json!({"S": bound});
+        }
+    }
+    json!({"TableName": "indexed", "IndexName": "lsi", "KeyConditionExpression": format!("pk = :p{condition}"),
+        "ExpressionAttributeValues": values})
+}
+
+#[test]
+fn queries_of_nested_ranges_get_one_update_each_in_the_order_of_their_opening() {
+    for seed in 0..4 {
+        let mut random = Random::new(seed, Purpose::Requests);
+        let mut live = Live::new();
+        live.open(Scan, json!({"TableName": "indexed", "IndexName": "lsi"}))
+            .unwrap();
+        for _ in 0..40 {
+            for _ in 0..2 {
+                live.open(Query, random_range(&mut random)).unwrap();
+            }
+            // Its first result may still be queued.
+            let closed = live.readers.remove(random.below(live.readers.len() as u64) as usize);
+            live.region.live.close(closed.id);
+            live.check();
+            for _ in 0..=random.below(6) {
+                let mut item = item(random.below(2), random.below(12), random.below(100));
+                item["l"] = json!({"S": word(&mut random)});
+                live.call(PutItem, &json!({"TableName": "indexed", "Item": item}))
+                    .unwrap();
+            }
+            live.updated.clear();
+            live.check();
+            assert!(live.updated.is_sorted_by(|a, b| a < b), "{:?}", live.updated);
         }
     }
 }

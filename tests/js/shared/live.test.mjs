@@ -56,6 +56,23 @@ simulate('when another instance changes one of 200 watched items, one is decoded
   }
 });
 
+simulate('the updates of another instance arrive in the order in which their queries were opened', async (reader, writer) => {
+  await reader.db.createTable({ ...ID_TABLE, TableName: 'Other' });
+  const order = [];
+  const addresses = [TableName, 'Other', TableName, 'Other'].map((TableName, id) => ({ TableName, Key: { id } }));
+  reader.doc.live({ TableName, Limit: 1 }, () => order.push('first'));
+  for (const address of addresses) reader.doc.live(address, () => order.push(address.Key.id));
+  for (const n of range(3)) {
+    await caughtUp();
+    order.length = 0;
+    await writer.doc.transactWrite({
+      TransactItems: addresses.map(({ TableName, Key }) => ({ Put: { TableName, Item: { ...Key, n } } })),
+    });
+    await caughtUp();
+    assert.deepEqual(order, ['first', 0, 1, 2, 3]);
+  }
+});
+
 simulate('a replay repeats no result, however many updates have led to it', async (reader, writer) => {
   const values = follow(reader, 1);
   const [scans, counts] = [[], []];
