@@ -17,6 +17,8 @@ const DEBT_PER_BYTE: u64 = 16;
 const COMPACTED_SEGMENTS: u64 = 16;
 /// The same for a cleanup, which nobody has asked to wait for. A smaller tree is rewritten for any obsolete entry.
 const CLEANED_SEGMENTS: u64 = 4;
+/// A paused merge keeps the copied part of one segment of each input. In a tree of up to so many segments, that would be a large share.
+const UNPAUSED_SEGMENTS: u64 = 24;
 /// The smallest size class is this share of a segment.
 const CLASS_SHARE: u64 = 64;
 /// Inputs stay stored until a root has installed the output. So merges pause after this many segments, or this share of the stored data.
@@ -507,6 +509,7 @@ impl Merger {
             (0, _) => (least, least),
             sizes => sizes,
         };
+        let may_exceed_debt = self.goal == Goal::Routine && self.room.is_none() && !self.is_limit_fixed;
         for base in self.trees.iter().filter_map(|tree| tree.base.upgrade()) {
             let mut debt = base.debt.get();
             base.edit_merged(&mut |runs| {
@@ -516,7 +519,10 @@ impl Merger {
                     return debt.backoff.fail(self.flushes, 1);
                 }
                 merge.apply(runs, tier);
-                debt.bytes = debt.bytes.saturating_sub(bytes);
+                let continues = may_exceed_debt
+                    && runs.merge_progress().1 > 0
+                    && runs.bytes() <= UNPAUSED_SEGMENTS * self.segment_bytes;
+                debt.bytes = debt.bytes.saturating_sub(bytes).max(continues.into());
                 // Unless space is scarce, the limit also bounds the memory of a resident database.
                 self.uninstalled += if self.room.is_some() { stored_bytes } else { bytes };
                 self.is_cut_short |= debt.bytes == 0;

@@ -210,10 +210,14 @@ impl Inventory {
         listed.map(|known| u64::from(bytes(known))).sum()
     }
 
-    /// The total length of the values that only the previous root lists.
+    /// The total length of the segments that only the previous root lists. Its catalog does not count, because every root has its own.
     pub fn superseded_bytes(&self) -> u64 {
         let previous = Some(self.oldest)..Some(self.current);
-        let superseded = self.entries.values().filter(|known| previous.contains(&known.listed));
+        let segments = self
+            .entries
+            .values()
+            .filter(|known| !known.segment.ptr_eq(&Weak::new()));
+        let superseded = segments.filter(|known| previous.contains(&known.listed));
         superseded.map(|known| u64::from(known.location.bytes)).sum()
     }
 

@@ -135,7 +135,7 @@ impl Maintenance {
         } else if self.options.has_timers && self.space.is_oversized(contents.region) {
             out.emit(Event::TrimDue);
         }
-        self.note_surplus(&contents.journal.inventory, out);
+        self.note_surplus(&contents.journal.inventory, ending.merged > 0, out);
         out.emit(Event::Checkpointed { job, is_unfinished });
     }
 }

@@ -92,10 +92,11 @@ impl Maintenance {
     }
 
     /// After a root. The inputs of the merges that it has installed stay until the next one, which an idle database would never store.
-    pub(super) fn note_surplus(&mut self, inventory: &Inventory, out: &mut Outbox) {
+    /// A root without merges requests nothing, so the checkpoints end with the merges.
+    pub(super) fn note_surplus(&mut self, inventory: &Inventory, has_merged: bool, out: &mut Outbox) {
         let bytes = inventory.superseded_bytes();
         let is_large = SURPLUS_SHARE * bytes > inventory.listed_bytes() && self.buffer.load(2 * bytes, 0) > 0;
-        self.has_surplus = is_large && !self.is_shared() && self.running.is_none();
+        self.has_surplus = has_merged && is_large && !self.is_shared() && self.running.is_none();
         if self.has_surplus && self.options.has_timers {
             out.emit(Event::TrimDue);
         } else {

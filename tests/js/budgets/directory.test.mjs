@@ -19,11 +19,11 @@ import { assertWithin, countPerRequest } from './budget.mjs';
 import { metered, watchInstance } from './metered-module.mjs';
 
 const BUDGETS = {
-  put: { promises: 5.6, turns: 0.11, calls: 25.9, instructions: 129_000 },
-  load: { instructions: 166_500 },
-  miss: { instructions: 65_900 },
+  put: { promises: 4.6, turns: 0.11, calls: 25.9, instructions: 68_800 },
+  load: { instructions: 171_000 },
+  miss: { instructions: 64_600 },
   hit: { instructions: 12_500 },
-  overwrite: { instructions: 402_000 },
+  overwrite: { instructions: 367_200 },
 };
 const SAMPLES = 1_000;
 const CALL_MS = 0.1;

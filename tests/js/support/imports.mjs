@@ -20,7 +20,7 @@ const importsOf = (title, template, counts) => counts.map((count) => ({ name: `$
 
 /** Takes the item counts at which a host's imports end with a merge, without and with indexes. The full scale has more. */
 export const importsEndingAt = (plain, indexed) => [
-  ...importsOf('items', ID_TABLE, scaled(plain, [200, 300, 400, 500, 700, 1_000, 1_400])),
+  ...importsOf('items', ID_TABLE, scaled(plain, [200, 300, 400, 500, 700, 800, 1_000, 1_400, 1_700])),
   ...importsOf('items with two indexes', INDEXED, scaled(indexed, [200, 350, 500])),
 ];
 
