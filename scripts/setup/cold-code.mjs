@@ -6,6 +6,10 @@ import { createReadStream, mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { inRoot, root } from '../lib/paths.mjs';
+import { pathOf } from './symbol-paths.mjs';
+
+/** The default changes with Rust 1.97, and the lists below would then silently match other functions. */
+const MANGLING = ['-C', 'symbol-mangling-version=v0'];
 
 /** The crate's modules that run for each item or stored block, or for each single-item request. They are compiled as in the full module. */
 const HOT = [
@@ -54,7 +58,8 @@ export async function functionsIn(file) {
     else if (references === undefined && line.startsWith('; ')) path = line.slice(2);
     else if (line.startsWith('define ')) {
       references = new Set();
-      functions.set(symbolsIn(line)[0], { path, isCold: / cold\b/.test(attributes), references });
+      const [symbol] = symbolsIn(line);
+      functions.set(symbol, { path: pathOf(symbol, path), isCold: / cold\b/.test(attributes), references });
     } else if (references === undefined || line === '}') [path, attributes, references] = ['', ''];
     else if (line.includes('@')) for (const symbol of symbolsIn(line)) references.add(symbol);
   }
@@ -79,7 +84,7 @@ function symbolsOf(functions, isSelected, isGeneric = (path) => !isOwn(path)) {
 }
 
 /** The attributes to add to the core module, in LLVM's CSV format. */
-export function coreAttributes(functions) {
+function coreAttributes(functions) {
   const [hot, warm] = [HOT, WARM]
     .map(inModules)
     .map((pattern) => symbolsOf(functions, (it) => !isCold(it) && pattern.test(it.path)));
@@ -88,7 +93,7 @@ export function coreAttributes(functions) {
 }
 
 /** The same for the full module. */
-export function fullAttributes(functions) {
+function fullAttributes(functions) {
   const pattern = inModules(CONTROL_PLANE);
   const calleesOf = (it) => [...it.references].flatMap((symbol) => functions.get(symbol) ?? []);
   const isControlPlan = ({ path }) => path.startsWith('snowglobe::request::plan::') && pattern.test(path);
@@ -103,16 +108,38 @@ export function fullAttributes(functions) {
   return [...cold.map((symbol) => `${symbol},optsize\n${symbol},minsize\n`), ...outlined].join('');
 }
 
-/** Returns the compiler's flags. `rustc` runs the compiler on the crate, with cargo's output in `targetDir`. */
-export async function coldCodeFlags(targetDir, rustc, attributesOf) {
+/** The names in a pattern whose removal changes no match, because their code has moved or is gone. */
+export function unusedNames({ source }, paths) {
+  const count = (text) => {
+    const pattern = new RegExp(text);
+    return paths.filter((path) => pattern.test(path)).length;
+  };
+  const all = count(source);
+  const names = [...source.matchAll(/(?<![\\\w])(?!mut )\w{2,}/g)];
+  return names.flatMap(({ 0: name, index }) => (count(`${source.slice(0, index)}#${source.slice(index)}`) === all ? name : []));
+}
+
+export const CORE_LISTS = { attributesOf: coreAttributes, patterns: [inModules(HOT), inModules(WARM), COLD] };
+export const FULL_LISTS = {
+  attributesOf: fullAttributes,
+  patterns: [inModules(CONTROL_PLANE), PER_OPERATION, new RegExp(`^${STAGES}$`)],
+};
+
+/** Returns the compiler's flags, and the unused names of the lists. `rustc` runs the compiler on the crate, with cargo's output in `targetDir`. */
+export async function coldCodeFlags(targetDir, rustc, { attributesOf, patterns }) {
   const listing = join(targetDir, 'unoptimised.ll');
   // The objects stay bitcode, and the linker only prints its version.
   const withoutCode = ['-C', 'linker-plugin-lto', '-C', 'no-prepopulate-passes', '-C', 'link-arg=--version'];
-  await rustc('list the functions', [...withoutCode, `--emit=llvm-ir=${listing}`]);
-  const table = attributesOf(await functionsIn(listing));
+  await rustc('list the functions', [...MANGLING, ...withoutCode, `--emit=llvm-ir=${listing}`]);
+  const functions = await functionsIn(listing);
+  const table = attributesOf(functions);
+  const paths = [...new Set([...functions.values()].map(({ path }) => path))].filter(isOwn);
   // cargo notices a change of the name, not of the content. The path is relative, because rustc splits LLVM's arguments at spaces.
   const file = inRoot('target', `cold-${createHash('sha256').update(table).digest('hex').slice(0, 16)}.csv`);
   mkdirSync(inRoot('target'), { recursive: true });
   writeFileSync(file, table);
-  return ['-C', `llvm-args=-forceattrs-csv-path=${relative(root, file)}`];
+  return {
+    flags: [...MANGLING, '-C', `llvm-args=-forceattrs-csv-path=${relative(root, file)}`],
+    unused: patterns.flatMap((pattern) => unusedNames(pattern, paths)),
+  };
 }

@@ -11,7 +11,7 @@ import { StepFailed } from '../lib/terminal.mjs';
 import { ensureGlueWriter, ensureToolchain } from '../toolchain.mjs';
 import { reordered } from '../wasm/reorder.mjs';
 import { isKept, keepBuilt, takeBuilt } from './built-modules.mjs';
-import { coldCodeFlags, coreAttributes, fullAttributes } from './cold-code.mjs';
+import { CORE_LISTS, coldCodeFlags, FULL_LISTS } from './cold-code.mjs';
 import { ensureNpm, nodeTool } from './npm.mjs';
 
 const TARGET = 'wasm32-unknown-unknown';
@@ -51,8 +51,8 @@ export function __wbg_finalize_init(instance: WebAssembly.Instance, module: WebA
 /** For each kind of build: cargo's profile, and the folder that it builds into. */
 const PROFILES = { release: ['module', 'module'], quick: ['quick', 'quick'], dev: ['dev', 'debug'] };
 
-const FULL = { name: 'wasm', folder: glue, targetDir: cargoTargets.wasm, attributesOf: fullAttributes };
-const CORE = { name: 'wasm-core', folder: coreGlue, targetDir: cargoTargets.core, attributesOf: coreAttributes };
+const FULL = { name: 'wasm', folder: glue, targetDir: cargoTargets.wasm, lists: FULL_LISTS };
+const CORE = { name: 'wasm-core', folder: coreGlue, targetDir: cargoTargets.core, lists: CORE_LISTS };
 
 const RELEASE = { profile: 'release', optimise: 'O1' };
 const INPUTS = [
@@ -61,7 +61,7 @@ const INPUTS = [
     .map((file) => relative(root, file))
     .filter((path) => !/^src.sim\b|(\b|_)tests\.rs$/.test(path)),
   ...['Cargo.toml', 'Cargo.lock', '.cargo', 'allocator'],
-  ...['rust-build.mjs', 'cold-code.mjs', 'glue'].map((name) => `scripts/setup/${name}`),
+  ...['rust-build.mjs', 'cold-code.mjs', 'symbol-paths.mjs', 'glue'].map((name) => `scripts/setup/${name}`),
   ...['binary', 'calls', 'frame-pointer', 'instructions', 'prune', 'reorder'].map((name) => `scripts/wasm/${name}.mjs`),
 ];
 
@@ -93,10 +93,11 @@ async function buildModule(module, { profile, optimise, skipsCore }, env, tools)
   const print = printOf(profile, optimise);
   await unlessDone({ ...step, print }, async () => {
     if (takeBuilt(print, folder)) return;
-    const compiled = await compile(module, profile, env);
+    const { compiled, unused } = await compile(module, profile, env);
     const [glueWriter] = await tools;
     await writeGlue(module, profile, glueWriter, compiled);
     if (module === CORE) keepWarnings();
+    if (unused.length > 0) writeFileSync(join(folder, UNUSED_NAMES), unused.join(', '));
     if (optimise !== 'none') await optimiseWasm(module, optimise);
   });
   // Also if the step was skipped: CI may restore a checkout's outputs without the cache.
@@ -114,6 +115,15 @@ function keepWarnings() {
 /** Clippy sees only the full crate, so this is the check of the code without its features. */
 export function checkCoreWarnings() {
   if (existsSync(CORE_WARNINGS)) throw new StepFailed(readFileSync(CORE_WARNINGS, 'utf8'), 'fix the warnings above.');
+}
+
+/** Cached with a module, like the warnings. */
+const UNUSED_NAMES = 'unused-names.txt';
+
+export function checkColdCodeLists() {
+  const files = [FULL, CORE].map(({ folder }) => join(folder, UNUSED_NAMES)).filter(existsSync);
+  const names = files.map((file) => readFileSync(file, 'utf8')).join(', ');
+  if (names) throw new StepFailed(`These names select no function: ${names}.`, 'correct scripts/setup/cold-code.mjs.');
 }
 
 function rustc(module, profile, env, action, compilerFlags) {
@@ -151,15 +161,15 @@ async function shareDependencies(env) {
   }
 }
 
-/** Returns the path of cargo's output. */
+/** Returns the path of cargo's output, and the unused names in the lists of cold code. */
 async function compile(module, profile, env) {
   const isRelease = profile === 'release';
   if (isRelease) sharedDependencies ??= shareDependencies(env);
   await sharedDependencies;
   const invoke = (action, flags) => rustc(module, profile, env, action, flags);
-  const sizeFlags = isRelease ? await coldCodeFlags(module.targetDir, invoke, module.attributesOf) : [];
-  await invoke(isRelease ? 'compile (release, several minutes)' : 'compile', [...LINKER, ...sizeFlags]);
-  return join(module.targetDir, TARGET, PROFILES[profile][1], 'snowglobe.wasm');
+  const { flags = [], unused = [] } = isRelease ? await coldCodeFlags(module.targetDir, invoke, module.lists) : {};
+  await invoke(isRelease ? 'compile (release, several minutes)' : 'compile', [...LINKER, ...flags]);
+  return { compiled: join(module.targetDir, TARGET, PROFILES[profile][1], 'snowglobe.wasm'), unused };
 }
 
 async function writeGlue({ name, folder }, profile, glueWriter, compiled) {
