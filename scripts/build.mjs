@@ -18,12 +18,14 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { brotliCompress, gzipSync } from 'node:zlib';
+import { clearRecord, recordOf } from './lib/bundled.mjs';
 import { inGroup } from './lib/cpu-time.mjs';
 import { compiled, inRoot, pkg } from './lib/paths.mjs';
 import { run } from './lib/run.mjs';
 import { fingerprint, unlessDone } from './lib/stamp.mjs';
 import { main, StepFailed, say } from './lib/terminal.mjs';
 import { buildCorePackage } from './setup/core-package.mjs';
+import { NOTICES, writeNotices } from './setup/notices.mjs';
 import { nodeTool } from './setup/npm.mjs';
 import { buildWasm, wasmFile } from './setup/rust-build.mjs';
 import { buildScripts } from './setup/script-build.mjs';
@@ -59,8 +61,9 @@ export async function buildPackage() {
   ];
   const print = fingerprint([...inputs, 'target/glue', 'target/glue-core']);
   const promised = ['index.js', 'index.d.ts', basename(wasmFile)].map((name) => join(dist, name));
-  const outputs = [...promised, join(pkg, 'package.json'), join(compiled, 'index.js')];
+  const outputs = [...promised, join(pkg, 'package.json'), join(compiled, 'index.js'), recordOf('package')];
   await unlessDone({ name: 'package', print, outputs }, async () => {
+    clearRecord('package');
     await buildScripts(dist);
     await buildCorePackage(dist);
     writeFileSync(join(pkg, 'package.json'), `${JSON.stringify(publishedManifest(), null, 2)}\n`);
@@ -121,8 +124,13 @@ async function buildConsole() {
     [fingerprint(['pkg-config', 'target/glue'])],
   );
   await unlessDone(
-    { name: 'console', print, outputs: [join(console, 'index.html'), inRoot('www', 'dist', 'index.html')] },
+    {
+      name: 'console',
+      print,
+      outputs: [join(console, 'index.html'), inRoot('www', 'dist', 'index.html'), recordOf('console')],
+    },
     async () => {
+      clearRecord('console');
       const [command, args] = nodeTool('vite/bin/vite.js', 'build');
       await run('console: build the page', command, args, { cwd: inRoot('www'), hint: 'fix the error above in www/.' });
       rmSync(console, { recursive: true, force: true });
@@ -131,6 +139,21 @@ async function buildConsole() {
       cpSync(inRoot('www', 'dist'), console, { recursive: true, filter: (file) => file !== worker });
     },
   );
+}
+
+/** The console's folder gets them too, because it can be served by itself. */
+async function buildNotices() {
+  const folders = [pkg, inRoot('www', 'dist')];
+  const print = fingerprint([
+    'Cargo.lock',
+    'package-lock.json',
+    'scripts/notices',
+    'scripts/setup/notices.mjs',
+    'target/bundled/package.txt',
+    'target/bundled/console.txt',
+  ]);
+  const outputs = folders.map((folder) => join(folder, NOTICES));
+  await unlessDone({ name: 'notices', print, outputs }, () => writeNotices(folders, ['package', 'console']));
 }
 
 /** The JavaScript that a page loads to open a database, as a minifying bundler leaves it. */
@@ -172,7 +195,7 @@ async function reportSizes() {
 /** Does all of it that is not done yet. */
 export async function build(kind) {
   await buildWasm(kind);
-  await inGroup('release', () => buildPackage().then(buildConsole));
+  await inGroup('release', () => buildPackage().then(buildConsole).then(buildNotices));
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -11,9 +11,10 @@ import { run, runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
 import { main } from './lib/terminal.mjs';
 import { findProgram } from './setup/conda.mjs';
+import { checkNotices } from './setup/notices.mjs';
 import { ensureNpm, ensureSite, ensureTools, extraTool } from './setup/npm.mjs';
 import { pythonLinter } from './setup/python.mjs';
-import { checkCoreWarnings } from './setup/rust-build.mjs';
+import { checkColdCodeLists, checkCoreWarnings } from './setup/rust-build.mjs';
 import { ensureToolchain } from './toolchain.mjs';
 
 async function linter(name) {
@@ -45,6 +46,8 @@ const SOURCE_CHECKS = {
 /** These need the built package or its generated types. The build has checked the types of the package itself. */
 const PACKAGE_CHECKS = {
   'warnings of snowglobe/core': checkCoreWarnings,
+  'lists of cold code': checkColdCodeLists,
+  'licence notices': () => checkNotices(pkg),
   'types: the API as the SDK declares it': () => runOpen(process.execPath, [inRoot('scripts', 'api-types.mjs'), '--check']),
   'types: tests': () => tsc('tsconfig.tests.json'),
   'types: console': () => tsc('www', 'tsconfig.json'),

@@ -8,6 +8,7 @@ import { inRoot, pkg } from './lib/paths.mjs';
 import { run } from './lib/run.mjs';
 import { fingerprint, unlessDone } from './lib/stamp.mjs';
 import { main, say } from './lib/terminal.mjs';
+import { NOTICES } from './setup/notices.mjs';
 import { findPython, PIP_FLAGS } from './setup/python.mjs';
 
 const output = inRoot('target', 'wheel');
@@ -16,6 +17,7 @@ const staging = inRoot('target', 'wheel-source');
 /** What `snowglobe serve` can load in Node, relative to the package. */
 const serverFiles = () => [
   'package.json',
+  NOTICES,
   'dist/entries/node.js',
   ...readdirSync(join(pkg, 'dist'))
     .filter((name) => /\.(js|wasm)$/.test(name))

@@ -4,6 +4,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { packageOf, recorder } from '../lib/bundled.mjs';
 import { compiled, glue, inRoot } from '../lib/paths.mjs';
 import { run } from '../lib/run.mjs';
 import { filesUnder } from '../lib/stamp.mjs';
@@ -154,8 +155,8 @@ function bundleLinks(name) {
  */
 function sharedWithIndex(publicNames) {
   const isOwn = (id) =>
-    /[\\/](?:(?:cloudflare|cloudflare[\\/]archive|spread|live|jobs|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|kv[\\/](?:table|wrong-binding)|base64-json|host-buffers)\.js$/.test(
-      id,
+    /[\\/](?:integrations[\\/]cloudflare[\\/].+|(?:live|jobs|sync|sync[\\/]server)[\\/][\w-]+|formats[\\/]numbers|kv[\\/](?:table|wrong-binding)|base64-json|host-buffers)\.js$/.test(
+      id.slice(compiled.length),
     );
   const reexports = [];
   const importer = {
@@ -209,6 +210,7 @@ export const bundleOptions = (source, dist, name) => ({
     // A page without a bundler needs no import map.
     ...(name === 'sync-browser.js' && { paths: { 'snowglobe/core': './core/entries/browser.js' } }),
     banner: licence,
+    plugins: [recorder('package')],
     // Pages may load it without a bundler.
     ...(name === 'live.js' && { minify: true }),
     // A Worker with `snowglobe/cloudflare` would otherwise contain two wasm modules. The static import evaluates the
@@ -270,7 +272,7 @@ function writeEntries(dist, names) {
 
 /** The licences of the libraries in a file ask to be in every copy. */
 function licence({ moduleIds }) {
-  const packages = moduleIds.map((id) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(id)?.[0]).filter(Boolean);
+  const packages = moduleIds.map(packageOf).filter(Boolean);
   return [...new Set(packages)]
     .map((folder) => {
       const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));

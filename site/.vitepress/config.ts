@@ -2,6 +2,7 @@
 
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
+import { recorder } from '../../scripts/lib/bundled.mjs';
 import { bundleRuntime } from '../build/bundle.js';
 import { checkLinks } from '../build/check-links.js';
 import { codeBlocks, literalBraces, tableLayouts } from '../build/markdown.js';
@@ -51,7 +52,10 @@ export default defineConfig({
     search: { provider: 'local', options: search },
   },
   // The search index is one large chunk, which loads on demand.
-  vite: { build: { target: 'es2022', reportCompressedSize: false, chunkSizeWarningLimit: 2000 } },
+  vite: {
+    build: { target: 'es2022', reportCompressedSize: false, chunkSizeWarningLimit: 2000 },
+    plugins: [{ ...recorder('site'), apply: (_, { isSsrBuild }) => !isSsrBuild }],
+  },
   transformHead: ({ siteConfig }) => [['link', { rel: 'icon', href: `${siteConfig.site.base}logo.svg` }]],
   async buildEnd({ outDir, site }) {
     await bundleRuntime(outDir);

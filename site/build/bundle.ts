@@ -4,6 +4,7 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { record } from '../../scripts/lib/bundled.mjs';
 import { movieItems } from '../../scripts/sample/movies.mjs';
 import { bundleName, PACKAGES } from '../runtime/packages.js';
 import { inRoot, read } from './repository.js';
@@ -23,7 +24,8 @@ function readmeProgram(): string {
 }
 
 export async function bundleRuntime(outDir: string): Promise<void> {
-  await build({
+  const { metafile } = await build({
+    metafile: true,
     absWorkingDir: inRoot('site'),
     entryPoints: {
       worker: './runtime/worker.ts',
@@ -43,6 +45,7 @@ export async function bundleRuntime(outDir: string): Promise<void> {
     minifySyntax: true,
     define: { README_PROGRAM: JSON.stringify(readmeProgram()), MOVIES_JSON: JSON.stringify(JSON.stringify(bestKnownMovies())) },
   });
+  record('site', Object.keys(metafile.inputs), inRoot('site'));
   // Where the two entries look for their modules, relative to their own URLs.
   cpSync(inRoot('pkg/dist/snowglobe_wasm_bg.wasm'), join(outDir, 'runtime/snowglobe_wasm_bg.wasm'));
   cpSync(inRoot('pkg/dist/core/snowglobe_core_bg.wasm'), join(outDir, 'runtime/js/snowglobe_core_bg.wasm'));

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { runInNewContext, Script } from 'node:vm';
 import { build, type Plugin as EsbuildPlugin, transform } from 'esbuild';
 import type { Plugin } from 'vite';
+import { record } from '../../scripts/lib/bundled.mjs';
 
 const FRAME = '$frame';
 
@@ -37,17 +38,19 @@ const omitEngineAndSample: EsbuildPlugin = {
 
 async function embeddedModule(): Promise<string> {
   const format = { minify: true, target: 'es2022' };
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
     ...format,
     entryPoints: [fileURLToPath(new URL('../src/embedded.tsx', import.meta.url))],
     bundle: true,
     globalName: 'entry',
     outdir: '.',
     write: false,
+    metafile: true,
     loader: { '.woff2': 'base64' },
     define: { 'import.meta.env.MODE': '"embedded"' },
     plugins: [omitEngineAndSample],
   });
+  record('console', Object.keys(metafile.inputs));
   const [script = '', css] = ['.js', '.css'].map((extension) => outputFiles.find(({ path }) => path.endsWith(extension))?.text);
   // `define` replaces only unbound identifiers, so listing every word finds all globals.
   const words = [...new Set(script.match(/\b[a-z]\w{2,40}\b/gi))].filter((word) => !KEPT.has(word) && !isReserved(word));

@@ -1,7 +1,8 @@
 // VitePress's default theme, with runnable examples and the console.
 
 import type { Theme } from 'vitepress';
-import DefaultTheme from 'vitepress/theme';
+// VitePress has no licence file for its fonts.
+import DefaultTheme from 'vitepress/theme-without-fonts';
 import { LiveExample } from './example.js';
 import { SampleConsole } from './sample-console.js';
 import './pages.css';
