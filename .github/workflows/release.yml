@@ -60,15 +60,11 @@ jobs:
           name: release
       - name: Publish to npm, if that is configured
         env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           NPM_TRUSTED_PUBLISHER: ${{ vars.NPM_TRUSTED_PUBLISHER }}
         run: |
           flags=(--provenance --access public --ignore-scripts)
-          if [[ $GITHUB_EVENT_NAME != push || ( -z $NPM_TOKEN && $NPM_TRUSTED_PUBLISHER != true ) ]]; then
+          if [[ $GITHUB_EVENT_NAME != push || $NPM_TRUSTED_PUBLISHER != true ]]; then
             echo '::notice::Dry run: nothing is published to npm. See Releasing in CONTRIBUTING.md.'
             flags+=(--dry-run)
-          elif [[ -n $NPM_TOKEN ]]; then
-            registry=$(npm config get registry)
-            echo "${registry#*:}:_authToken=\${NPM_TOKEN}" > .npmrc
           fi
           npm publish ./*.tgz "${flags[@]}"

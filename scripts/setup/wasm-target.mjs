@@ -19,6 +19,9 @@ function compilerOnPathHasTarget() {
   return library !== undefined && existsSync(library) && readdirSync(library).some((name) => /^libstd-.*\.rlib$/.test(name));
 }
 
+/** Whether builds use the toolchain of CI and of releases, for which the size limits and the instruction budgets hold. */
+export const usesReleaseToolchain = () => hasCondaRust() && !compilerOnPathHasTarget();
+
 /** Returns undefined if the source fails, so that the next one is tried. */
 async function attempt(source, setUp) {
   try {

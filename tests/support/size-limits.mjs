@@ -1,6 +1,7 @@
 // The three limited sizes: those of the last release, and headroom for the changes until the next one. Tests only print other sizes.
 
 import assert from 'node:assert/strict';
+import { usesReleaseToolchain } from '../../scripts/setup/wasm-target.mjs';
 
 const HEADROOM_PERCENT = 5;
 
@@ -16,5 +17,5 @@ export const printSize = (t, name, bytes) => t.diagnostic(`size of ${name}: ${by
 export function assertSize(t, name, bytes) {
   const limit = Math.floor((SIZES[name] * (100 + HEADROOM_PERCENT)) / 100);
   printSize(t, name, bytes);
-  assert.ok(bytes <= limit, `${name}: ${bytes} bytes exceed the limit of ${limit}`);
+  if (usesReleaseToolchain()) assert.ok(bytes <= limit, `${name}: ${bytes} bytes exceed the limit of ${limit}`);
 }

@@ -18,9 +18,18 @@ runs:
     # Rust is pinned here. A rust-toolchain file would make rustup download this version for everyone who installs from git.
     - shell: bash
       run: |
-        rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt --target wasm32-unknown-unknown
+        rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt
         rustup default 1.95.0
         echo "RUSTUP_TOOLCHAIN=1.95.0" >> "$GITHUB_ENV"
+    # On Linux, micromamba provides the wasm toolchain of .ci/run, and also actionlint, cargo-deny, SeaweedFS and a Node LTS.
+    # Elsewhere, the build adds rustup's target.
+    - if: runner.os == 'Linux'
+      uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+    - if: runner.os == 'Linux'
+      shell: bash
+      run: echo "WASM_TARGET_RUSTUP=0" >> "$GITHUB_ENV"
     # A release is built from scratch.
     - if: github.ref_type != 'tag'
       uses: actions/cache@v4
@@ -29,4 +38,4 @@ runs:
         path: |
           ~/.cache/snowglobe/*
           !~/.cache/snowglobe/installs
-        key: ${{ github.job }}-${{ inputs.cache }}-${{ runner.os }}-${{ hashFiles('Cargo.*', 'scripts/setup/*/Cargo.*', '.github/actions/**') }}
+        key: ${{ github.job }}-${{ inputs.cache }}-${{ runner.os }}-${{ hashFiles('Cargo.*', 'scripts/setup/conda-rust.mjs', 'scripts/setup/*/Cargo.*', '.github/actions/**') }}

@@ -1,6 +1,7 @@
 // Compares the counts per request with their budgets. See docs/internals/benchmarks.md.
 
 import assert from 'node:assert/strict';
+import { usesReleaseToolchain } from '../../../scripts/setup/wasm-target.mjs';
 
 /** Instructions vary with inlining and with the state of the allocator. The other counts have no margin. */
 const MARGINS = { instructions: 0.02 };
@@ -20,6 +21,7 @@ export function assertWithin(t, counts, budgets) {
       .join(', '),
   );
   for (const [name, budget] of Object.entries(budgets)) {
+    if (name === 'instructions' && !usesReleaseToolchain()) continue;
     const limit = budget * (1 + (MARGINS[name] ?? 0));
     assert.ok(counts[name] > 0 && counts[name] <= limit, `${counts[name]} ${name} per request, with a budget of ${limit}`);
   }

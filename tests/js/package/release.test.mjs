@@ -1,14 +1,18 @@
-// The version, and the release workflow's step for npm. That publishes nothing: npm is either a shell function, or has a local registry that is empty.
+// The version, the licence notices, and the release workflow's step for npm. That publishes nothing: npm is either a shell function, or has a local registry that is empty.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { load } from 'js-yaml';
+import { inRoot } from '../../../scripts/lib/paths.mjs';
+import { filesUnder } from '../../../scripts/lib/stamp.mjs';
 import { packPrebuilt, releaseNotes } from '../../../scripts/release.mjs';
+import { checkNotices, NOTICES, noticesOf } from '../../../scripts/setup/notices.mjs';
 import { packageRoot } from '../../support/package.mjs';
 import { servePages } from '../../support/page-server.mjs';
 import { isFullScale } from '../../support/scale.mjs';
@@ -46,18 +50,49 @@ test('the manifests, lock files, changelog and guides have one version', async (
 
 test('only a pushed tag publishes, and only if npm is configured', { skip }, async (t) => {
   const { bash } = await workspace(t);
-  const npm = 'npm() { if [[ $1 == config ]]; then echo https://registry.example/; else echo "$@"; fi; }';
+  const npm = 'npm() { echo "$@"; }';
   for (const [env, isDryRun] of [
-    [{ NPM_TOKEN: '', NPM_TRUSTED_PUBLISHER: 'false' }, true],
-    [{ NPM_TOKEN: 'test', NPM_TRUSTED_PUBLISHER: 'true', GITHUB_EVENT_NAME: 'workflow_dispatch' }, true],
+    [{ NPM_TRUSTED_PUBLISHER: '' }, true],
+    [{ NPM_TRUSTED_PUBLISHER: 'true', GITHUB_EVENT_NAME: 'workflow_dispatch' }, true],
     [{ NPM_TRUSTED_PUBLISHER: 'true' }, false],
-    [{ NPM_TOKEN: 'test' }, false],
   ]) {
     const { stdout } = await bash(`${npm}\n${step}`, env);
     assert.match(stdout, /^publish .*--provenance/m);
     assert.equal(stdout.includes('--dry-run'), isDryRun, JSON.stringify(env));
   }
-  assert.equal((await bash('cat .npmrc')).stdout, `//registry.example/:_authToken=\${NPM_TOKEN}\n`);
+});
+
+const PATCH = 'scripts/first-publication.patch';
+const isPublished = !existsSync(inRoot(PATCH)) && 'not applicable: the package is published';
+
+test('the patch for the first publication applies, and covers each page that says otherwise', {
+  skip: skip || isPublished,
+}, async () => {
+  const git = async (...args) => (await promisify(execFile)('git', args, { cwd: inRoot() })).stdout;
+  const patched = (await git('apply', '--check', '--numstat', PATCH)).match(/\S+$/gm);
+  const pages = [inRoot('README.md'), ...filesUnder('docs')].filter((file) =>
+    /not on the npm registry/.test(readFileSync(file, 'utf8')),
+  );
+  assert.deepEqual(pages.sort(), patched.map((file) => inRoot(file)).sort());
+});
+
+test('the package has the notices of its crates, scripts and fonts, and a missing one fails the check', async (t) => {
+  const text = await readFile(join(packageRoot, NOTICES), 'utf8');
+  const names = [
+    'lz4_flex',
+    'serde-wasm-bindgen',
+    'js-yaml',
+    'preact',
+    '@codemirror/view',
+    '@fontsource-variable/atkinson-hyperlegible-next',
+  ];
+  for (const name of names) assert.match(text, new RegExp(`^${name} \\d`, 'm'));
+  for (const part of ['SIL OPEN FONT LICENSE', 'The Rust Project Developers', 'Vega Datasets'])
+    assert.ok(text.includes(part), part);
+  checkNotices(packageRoot);
+  const { cwd } = await workspace(t);
+  await writeFile(join(cwd, NOTICES), noticesOf([{ name: 'bare', version: '1.0.0', folder: cwd }]));
+  assert.throws(() => checkNotices(cwd), /has no notice of bare 1\.0\.0/);
 });
 
 const FILES = ['dist/snowglobe_wasm_bg.wasm', 'dist/cli.js', 'console/index.html'];
