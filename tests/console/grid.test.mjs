@@ -4,9 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ListBackupsCommand } from '@aws-sdk/client-dynamodb';
 import { scaled } from '../support/scale.mjs';
-import { documents, filmOf, open, shot } from './support/console.mjs';
+import { documents, filmOf, open, server, shot } from './support/console.mjs';
 import { ask, column, found, grid, line, rows, said, setOption, withTable } from './support/items.mjs';
 import { asks, holdEffects } from './support/late.mjs';
+import { deferBatch } from './support/unprocessed.mjs';
 
 const numbers = (from, to) => Array.from({ length: to - from }, (_, n) => from + n);
 
@@ -354,10 +355,11 @@ test('emptying a table needs its name, creates the chosen backup, and deletes th
   assert.equal(await remaining(), 1_030);
   await page.getByLabel('Create a backup first').check();
   await name.fill(TableName);
+  const deferral = await deferBatch(page, server, 'BatchWriteItem');
   await name.press('Enter');
   await page.getByTestId('notice').filter({ hasText: 'Deleted 1,030 items from Emptied' }).waitFor();
+  assert.deepEqual([deferral.hasOccurred, await remaining()], [true, 0]);
   await said(page, /0 items/);
-  assert.equal(await remaining(), 0);
   const [backup] = (await documents.send(new ListBackupsCommand({ TableName }))).BackupSummaries;
   assert.ok(backup.BackupName === 'before-empty-table' && backup.BackupSizeBytes > 1_030);
 });

@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { documents, open, shot } from './support/console.mjs';
+import { documents, open, server, shot } from './support/console.mjs';
 import { createNotes, noteOf, TableName } from './support/drawer.mjs';
 import { rows, said } from './support/items.mjs';
 import { asks, hold } from './support/late.mjs';
 import { source } from './support/source.mjs';
+import { deferBatch } from './support/unprocessed.mjs';
 
 const { entriesOf, surveyOf } = await source('views/items/transfer/survey.ts');
 
@@ -306,8 +307,10 @@ test('an import shows what becomes of each item, and can be taken back', async (
   await documents.put({ TableName, Item: old });
   const page = await open(`/table/${TableName}/items`);
   await page.getByRole('button', { name: 'Import', exact: true }).click();
+  const deferral = await deferBatch(page, server, 'BatchGetItem');
   await dialog(page).getByLabel('Items to import').fill('id;at;note\na;1;first\nb;1;second\nb;;third\nc;1;=1+1\n');
   await fates(page, /2 new.*1 existing: skipped.*1 invalid/);
+  assert.ok(deferral.hasOccurred);
   await dialog(page).getByText('Line 4: invalid key: at is missing').waitFor();
   await shot(page, 'import');
   await dialog(page).getByLabel('Overwrite existing items').check();

@@ -142,6 +142,24 @@ test('paginators of this package and of the SDK', async (t) => {
   assert.deepEqual(names, ['Movie']);
 });
 
+test('paginatedBatchGet() requests the unprocessed keys until none is left', async (t) => {
+  const { db, doc } = await opened();
+  t.after(() => db.close());
+  const Keys = ['a', 'b', 'c'].map((title) => ({ year: 1, title }));
+  for (const Item of Keys) await doc.put({ TableName, Item });
+  const client = {
+    async batchGet({ RequestItems }) {
+      const [first, ...rest] = RequestItems[TableName].Keys;
+      const output = await doc.batchGet({ RequestItems: { [TableName]: { Keys: [first] } } });
+      return rest.length > 0 ? { ...output, UnprocessedKeys: { [TableName]: { Keys: rest } } } : output;
+    },
+  };
+  const found = [];
+  for await (const { Responses } of snowglobe.paginatedBatchGet({ client }, { RequestItems: { [TableName]: { Keys } } }))
+    found.push(...Responses[TableName]);
+  assert.deepEqual(found, Keys);
+});
+
 test('a client of the class DynamoDBDocument has the methods that only that one has', async (t) => {
   const { db, doc } = await opened();
   t.after(() => db.close());

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { DirectoryStorage, Snowglobe } from 'snowglobe';
 import { syncTable } from 'snowglobe/sync/server';
+import { scanAll } from '../../support/ledger.mjs';
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { newDirectory } from '../archive/restore-support.mjs';
 import { openClient, partition, startSite, TASKS, TableName } from './support.mjs';
@@ -84,9 +85,13 @@ test('a restore gives each head a new token of its own', async (t) => {
   const { bucket, site, client } = await setUp(t);
   await client.sync.subscribe(partition('work'));
   await client.sync.now();
+  // A page of the scan for the heads then ends between the two.
+  const { pk } = (await scanAll(site.doc, syncTable.TableName)).find(({ sk }) => sk === -1);
+  for (const sk of [1e6, 2e6, 3e6])
+    await site.doc.put({ TableName: syncTable.TableName, Item: { pk, sk, text: 'x'.repeat(390_000) } });
   await site.db.flushArchive();
   const tokensOf = async ({ doc }) =>
-    (await doc.scan({ TableName: syncTable.TableName })).Items.flatMap(({ sk, token }) => (sk === -1 ? token : []));
+    (await scanAll(doc, syncTable.TableName)).flatMap(({ sk, token }) => (sk === -1 ? token : []));
   const tokens = [...(await tokensOf(site)), ...(await tokensOf(await start(t, bucket.copy())))];
   assert.deepEqual([tokens.length, new Set(tokens).size], [4, 4]);
 });
