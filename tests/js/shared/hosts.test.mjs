@@ -2,12 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { CHAINED_STORE_CASES } from '../../support/chained-store-cases.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { generator } from '../support/random.mjs';
 import { Isolate, Lambda } from './hosts/compute.mjs';
 import { FATES, ObjectStore } from './hosts/object-store.mjs';
-import { denoKv, r2Binding, S3_URL, s3Fetch } from './hosts/services.mjs';
+import { chainedAdapter, denoKv, r2Binding, S3_URL, s3Fetch } from './hosts/services.mjs';
 
 // Imported after the host is installed.
 const { DenoKvStorage, R2Storage, S3Storage, Snowglobe } = await import('snowglobe');
@@ -46,6 +47,20 @@ for (const [name, adapterOf] of Object.entries(ADAPTERS)) {
     },
   );
 }
+
+for (const [name, run] of Object.entries(CHAINED_STORE_CASES))
+  simulate(`the chained store: ${name}`, (store) => run(chainedAdapter(store.connect(), {}, () => {})));
+
+simulate('a listing continues after truncated pages, even empty ones', async (store, t) => {
+  const keys = ['a', 'b', 'c', 'd', 'e'];
+  for (const key of keys) store.set(key, BYTE);
+  store.pageSize = 2;
+  const page = t.mock.method(store, 'page');
+  for (const storage of [ADAPTERS.R2(store), ADAPTERS.S3(store), new DenoKvStorage(denoKv(store.connect()))]) {
+    page.mock.mockImplementationOnce(() => ({ keys: [], cursor: '!' }));
+    assert.deepEqual(await storage.list(''), keys);
+  }
+});
 
 simulate('permanent errors are not retried', async (_, t) => {
   const get = t.mock.fn(() => Promise.reject(new Error('get: Access denied. (10003)')));

@@ -8,7 +8,9 @@ import { fileURLToPath } from 'node:url';
 import { PostgresStorage, Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 import { nodeTool } from '../../../scripts/setup/npm.mjs';
+import { PostgresTable } from '../../../target/js/hosts/object-stores/postgres.js';
 import { DUMP, NAME, VALUES } from '../../released/postgres.mjs';
+import { CHAINED_STORE_CASES } from '../../support/chained-store-cases.mjs';
 import { missingPostgres, pg, postgres, startPostgres } from '../../support/postgres-server.mjs';
 import { startWireProxy } from './wire.mjs';
 
@@ -155,6 +157,9 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     assert.equal(query.mock.callCount(), 61);
     assert.deepEqual(await times(3, (at) => storage.get('abc'[at])), [undefined, BYTES, empty]);
   });
+
+  for (const [at, [name, run]] of Object.entries(CHAINED_STORE_CASES).entries())
+    test(name, () => run(new PostgresTable(shared, `chained${at}`).connect(BYTES.length)));
 
   test('a warm request takes one statement, and a cold start at most 45', async (t) => {
     let statements = 0;
