@@ -324,6 +324,26 @@ test('a long log is searched in few reads, and pruned in slices', async () => {
   assert.deepEqual(await restore(bucket), { 0: 8200 });
 });
 
+test('retention keeps the segments of a base that is being uploaded', async () => {
+  const { bucket, values } = memoryBucket();
+  const shard = await rootOf(bucket, 0);
+  for (const time of [1, 2, 3]) {
+    shard.commit(time);
+    await shard.addBase();
+  }
+  await prune(bucket, 'shop', { now: 8 * DAY });
+  shard.commit(8 * DAY);
+  await shard.upload();
+  const base = await shard.checkpoint();
+  const countSegments = () => [...values.keys()].filter((key) => key.includes('/segment/')).length;
+  const before = countSegments();
+  await prune(bucket, 'shop', { now: 9 * DAY });
+  assert.ok(countSegments() < before, 'no segment has expired');
+  await shard.writer.putBase(base);
+  assert.deepEqual((await verifyArchive(new Archive(bucket, shard.id))).problems, []);
+  assert.deepEqual(await restore(bucket), { 0: 4 });
+});
+
 test('in a directory, names stay apart, and an erased or expired archive leaves nothing', async (t) => {
   const parent = await mkdtemp(join(tmpdir(), 'snowglobe-'));
   t.after(() => rm(parent, { recursive: true }));
