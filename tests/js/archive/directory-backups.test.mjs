@@ -48,6 +48,15 @@ for (const clock of ['real', 'virtual']) {
   });
 }
 
+test('backups of the same millisecond have different ARNs, although their databases share a seed', async (t) => {
+  const arns = [];
+  for (let count = 0; count < 2; count += 1) {
+    const db = await open(t, mapBucket(), { clock: { virtual: Date.UTC(2027, 0, 1) }, seed: 1 });
+    arns.push((await db.createBackup({ TableName, BackupName: 'backup' })).BackupDetails.BackupArn);
+  }
+  assert.notEqual(...arns);
+});
+
 test('policies apply to backup requests over HTTP', async (t) => {
   const principal = 'arn:aws:iam::000000000000:role/operator';
   const db = await open(t, mapBucket(), { credentials: { operator: { secretAccessKey: 'secret', principal } } });

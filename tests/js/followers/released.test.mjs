@@ -63,7 +63,7 @@ async function handshake(t, opened) {
   assert.deepEqual((await receive('key')).bytes, bytesOf(fixture.wrappedKey));
   const proofOf = (role) =>
     createHmac('sha256', bytesOf(fixture.dataKey)).update(`snowglobe ${role} ${token} ${nonce} ${own}`).digest();
-  return { db, send, receive, proofOf };
+  return { db, send, receive, proofOf, nonce };
 }
 
 test('the addresses of a token are as released', async () => {
@@ -94,6 +94,12 @@ test('write access without the data key is not enough', async (t) => {
   const { send, receive, proofOf } = await handshake(t);
   send({ kind: 'proof', proof: ['bytes', 32] }, proofOf('owner'));
   assert.equal(await receive('proof'), undefined);
+});
+
+test('each handshake has a new challenge, so a proof cannot be replayed', async (t) => {
+  const opened = await openFixture(t);
+  const [first, second] = [await handshake(t, opened), await handshake(t, opened)];
+  assert.notEqual(first.nonce, second.nonce);
 });
 
 test('an owner raises its id above the latest one that a released follower knows', async (t) => {

@@ -112,3 +112,15 @@ test('a full store that is pinned whole accepts deletions, and frees their space
   await writer.db.flush();
   await put(writer, next);
 });
+
+test('snapshots of the same second and checkpoint have separate pins', async (t) => {
+  const now = Date.now();
+  t.mock.method(Date, 'now', () => now);
+  const reader = await new Store().open(t, { template });
+  await put(reader, 0, 0);
+  await reader.db.compact();
+  const pins = new Set();
+  reader.storage.after = (method, key) => method === 'put' && isPin(key) && pins.add(key);
+  for (let count = 0; count < 2; count += 1) await reader.db.snapshot();
+  assert.equal(pins.size, 2);
+});

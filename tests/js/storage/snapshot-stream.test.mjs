@@ -104,6 +104,18 @@ test('a stream that is cut off, fails or has no bytes leaves nothing', async () 
   }
 });
 
+test('a failed restore deletes no segment of a concurrent one', async () => {
+  const storage = new MemoryStorage();
+  async function* chunks() {
+    yield snapshot.subarray(0, -10);
+    const stored = await storage.list('snowglobe/segment/');
+    await assert.rejects(Snowglobe.restore(snapshot.subarray(0, -10), { storage }), { name: 'SnapshotError' });
+    assert.deepEqual([stored.length > 0, await storage.list('snowglobe/segment/')], [true, stored]);
+    yield snapshot.subarray(-10);
+  }
+  await (await Snowglobe.restore(chunks(), { storage })).close();
+});
+
 test('a failed restore deletes the data key that it has created', async () => {
   const options = { storage: new AppendingStorage(), encryptionKey: new Uint8Array(32) };
   const keysAfterFailure = async () => {

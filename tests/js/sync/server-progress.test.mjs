@@ -61,6 +61,24 @@ test('a cursor with an empty token reveals no deleted key', async (t) => {
   assert.deepEqual([pull.pages[0].isReset, pull.pages[0].deleted], [true, []]);
 });
 
+test('a gap gives every head a new token, also on later pages of the scan, and no token repeats', async (t) => {
+  const world = await setUp(t);
+  const scan = (input) => world.db.scan({ ...input, Limit: 1 });
+  const methods = ['query', 'transactGetItems', 'transactWriteItems'].map((name) => [name, (input) => world.db[name](input)]);
+  const server = world.instance({ db: { ...Object.fromEntries(methods), scan } });
+  const lists = ['a', 'b'];
+  const tokens = [];
+  for (const step of [
+    () => world.reader(lists.map((list) => partition(list))).sync(),
+    () => world.push(lists.map((list) => put(1, key(1, list)))),
+    () => server.onGap({ TableName: 'Tasks' }),
+  ]) {
+    await step();
+    for (const { sk, token } of await world.items(syncTable.TableName)) if (sk.N === '-1' && token) tokens.push(token.S);
+  }
+  assert.deepEqual([tokens.length, new Set(tokens).size], [6, 6]);
+});
+
 test('a gap in the stream reloads replicas, once', async (t) => {
   t.mock.method(console, 'warn', () => {});
   const world = await setUp(t);
