@@ -152,6 +152,29 @@ test('if every response to a push is lost, receipts settle its writes, and none 
   assert.deepEqual(await verdicts(client), ['ValidationException', 'DependencyRejectedException']);
 });
 
+test('a receipt reports the rejection of a write that only a copy of the replica has sent', async (t) => {
+  const site = await startSite(t, { validate: ({ changes: [{ newItem }] }) => newItem.id !== 'bad' });
+  const storage = new QuotaStorage();
+  const client = await openClient(t, site, { storage });
+  await client.put('good');
+  client.network.intercept = async (text, deliver) => {
+    client.network.intercept = undefined;
+    const response = await deliver(text);
+    await client.put('bad');
+    await (await openClient(t, site, { storage: storage.copy() })).sync.now();
+    return response;
+  };
+  await client.sync.now();
+  assert.deepEqual([await client.ids(), await verdicts(client)], [['good'], ['ValidationException']]);
+});
+
+test('a repeated response to an earlier request is rejected', async (t) => {
+  const client = await openClient(t, await startSite(t));
+  await client.sync.now();
+  client.network.intercept = async () => client.network.log[0].response;
+  await assert.rejects(client.sync.now(), { name: 'ServiceUnavailable' });
+});
+
 test('without receipts, only the partitions of a write in doubt wait for it', async (t) => {
   const site = await startSite(t);
   const client = await openClient(t, site, { partitions: BOTH });

@@ -149,6 +149,79 @@ test('a write that is accepted before the first response stays pending until its
   assert.deepEqual(await counters(), [11, 11, 11, 0]);
 });
 
+test('an accepted write settles when a download brings the deletion of its item', async (t) => {
+  const site = await siteWith(t, 230, large);
+  const client = await openClient(t, site, { partitions: [ordered()] });
+  await client.add(idOf(0));
+  await pull(client);
+  await site.server.transactWrite({ TransactItems: [{ Delete: { TableName, Key: task(idOf(0)) } }] });
+  // These changes exceed a response, so the first one is stored.
+  await site.server.transactWrite(putsOf(idsOf(3, 227), { text: 'x'.repeat(380_000) }));
+  await pull(client, 2);
+  const ids = await client.ids();
+  assert.deepEqual([await stateOf(client), ids.includes(idOf(0)), await client.sync.pending()], ['loading', false, []]);
+});
+
+test('a load continues in the direction of its cursor, whatever the request says', async (t) => {
+  const site = await siteWith(t, 150);
+  const client = await openClient(t, site, { partitions: [ordered()] });
+  await pull(client);
+  // As a client of 0.5.0 sends it.
+  const withoutOrder = (name, value) => (['limit', 'isDescending'].includes(name) ? undefined : value);
+  client.network.intercept = (text, deliver) => deliver(JSON.stringify(JSON.parse(text), withoutOrder));
+  await assertLoaded(client, site);
+});
+
+test('a load that follows a denied partition in the request is reported as unfinished', async (t) => {
+  const site = await siteWith(t, 150, undefined, { authorize: ({ Key }) => Key.list === 'home' && 'write' });
+  const client = await openClient(t, site, { partitions: [ordered('ascending', 'denied'), ordered()] });
+  await pull(client);
+  assert.deepEqual([await stateOf(client), await stateOf(client, 1)], ['denied', 'loading']);
+});
+
+test('a partition that has lost its cursor to a full storage is replaced in one step', async (t) => {
+  const site = await siteWith(t, 150);
+  const storage = new QuotaStorage(MB / 2);
+  const client = await openClient(t, site, { storage, partitions: [ordered()] });
+  client.db.on('storage', () => {});
+  await client.sync.now();
+  await assert.rejects(async () => {
+    for (let at = 0; ; at++) await client.put(`local ${at}`, { text: incompressibleString(2_000) });
+  }, isFull);
+  // The rebase does not fit, so the replica drops its accepted writes, and reloads.
+  await site.server.transactWrite(putsOf(['remote'], { text: incompressibleString(30_000) }));
+  const [before, reloading] = [await client.ids(), []];
+  client.network.intercept = async (text, deliver) => {
+    if ((await stateOf(client)) === 'loading') reloading.push(await client.ids());
+    return deliver(text);
+  };
+  await assertLoaded(client, site);
+  assert.deepEqual(reloading, [before]);
+});
+
+test('an accepted write is not replayed on an item that a full storage has made arrive early', async (t) => {
+  let seed = 0;
+  const site = await siteWith(t, 130, () => ({ text: incompressibleString(40_000, seed++) }));
+  const storage = new QuotaStorage();
+  const client = await openClient(t, site, { storage, partitions: [ordered()] });
+  client.db.on('storage', () => {});
+  await pull(client, 3);
+  await client.db.compact();
+  await client.add(idOf(129));
+  // The first response of a load that starts over is stored, and the second does not fit beside it.
+  const { db, template } = site;
+  client.network.site = { server: createSyncServer({ db, template, epoch: 'second', authorize: () => 'write' }) };
+  await pull(client);
+  storage.quota = storage.bytes() - 0.75 * MB;
+  const views = [];
+  client.network.intercept = async (text, deliver) => {
+    const items = await client.items();
+    return views.push(`${items.length} items, n = ${items.at(-1).n}`) < 3 ? deliver(text) : offline();
+  };
+  await assert.rejects(client.sync.now(), /offline/);
+  assert.deepEqual(views, ['75 items, n = 11', '25 items, n = 11', '75 items, n = 11']);
+});
+
 test('after an invalid cursor, an unfinished load starts over, and a loaded partition is replaced in one step', async (t) => {
   const site = await siteWith(t, 350, large);
   const client = await openClient(t, site, { partitions: [ordered()] });
