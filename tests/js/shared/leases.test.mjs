@@ -37,6 +37,28 @@ for (const fate of FATES) {
   simulate(`competing handlers: ${fate}`, (world) => raceHandlers(world, fate));
 }
 
+for (const travelMs of [100, 300, 500]) {
+  simulate(`a lower version's opening deletes no expired item, at a latency of ${travelMs} ms`, async ({ store, open }) => {
+    const template = { ...TABLE, TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } };
+    const db = await open({ template, version: 1 });
+    const expires = Math.floor(Date.now() / 1000) + 60;
+    for (const id of ['expired', 'deleted']) await db.documentClient().put({ TableName, Item: { id, expires } });
+    await db.compact();
+    await db.documentClient().delete({ TableName, Key: { id: 'deleted' } });
+    await db.close();
+    const failing = (upgraded) => put(upgraded, 'upgraded').then(() => Promise.reject(new Error('a defect')));
+    await assert.rejects(open({ template, version: 2, upgrade: failing }), /a defect/);
+    // A due cleanup precedes the rejection, and the TTL timer may fire between its steps.
+    host.moveClock(25 * 3_600_000);
+    store.travelMs = () => travelMs;
+    await assert.rejects(open({ template, version: 1 }), { reason: 'newer' });
+    let found;
+    const upgrade = async (upgraded) => (found = await upgraded.documentClient().scan({ TableName }));
+    await (await open({ template, version: 2, upgrade })).close();
+    assert.deepEqual(found.Items.map(({ id }) => id).sort(), ['expired', 'upgraded']);
+  });
+}
+
 simulate('a failed upgrade locks out the previous version only if it has changed more than its lease', async ({ open }) => {
   const db = await open({ version: 1 });
   const fail = (use) => {
