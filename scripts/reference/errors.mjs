@@ -11,7 +11,7 @@ const CLASS_MODULES = [
   'base/errors',
   'base/closed-error',
   'base/storage-error',
-  'integrations/kv/update',
+  'integrations/kv/conflicts',
   'tools/testing/shake',
 ];
 const DOCUMENTED_CLASS = /\/\*\*((?:(?!\*\/).)*)\*\/\s*export class (\w+) extends (\w+)/gs;
