@@ -73,6 +73,18 @@ test('without the option, the messages have no new field, and the items appear i
   assert.doesNotMatch(JSON.stringify(client.network.log), /limit|isDescending|unfinished/);
 });
 
+test('the error of an outage ends with the next part', async (t) => {
+  const client = await openClient(t, await siteWith(t, 350, large), { partitions: [ordered()] });
+  await pull(client);
+  const errors = [];
+  client.network.intercept = async (text, deliver) => {
+    errors.push((await client.sync.status()).error?.message);
+    return deliver(text);
+  };
+  await client.sync.now();
+  assert.deepEqual(errors.slice(0, 2), ['offline', undefined]);
+});
+
 test('another loadOrder is a TypeError', async (t) => {
   const { sync } = await openClient(t, await startSite(t), { partitions: [] });
   for (const loadOrder of ['desc', true, null, ''])

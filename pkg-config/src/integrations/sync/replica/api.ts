@@ -20,20 +20,21 @@ export interface Partition {
 /** The options of {@link Sync.subscribe}, beside the partition. */
 export interface PartitionOptions {
   /**
-   * Makes the items of the first load visible response by response, in this order of the sort key. The first response has up to 100.
+   * Makes the items of the first load visible response by response, in this order of the sort key. The first response has up to 100,
+   * and later ones up to 1,500.
    * Default: all items appear in one step.
    *
    * @remarks
    * The partition is `loading` until its last item, and `now()` waits for that. **Meanwhile, an absent item may exist**, even if another
    * item of its transaction is visible, so counts and index queries are incomplete. The visible items belong to the same state of the server
-   * as the current partitions, and a transaction that commits after the first response appears whole.
+   * as the current partitions, and a transaction that commits after the first response appears whole. So an item that changes meanwhile appears ahead of its turn.
    *
    * | Situation | Effect |
    * |---|---|
-   * | A local write | It does not wait for the load. On an absent item, it behaves as in any loading partition. |
+   * | A local write | It commits at once, and is sent between two responses. Locally, its conditions and updates treat an item that has not arrived as absent. The server then executes it on the real item. |
    * | A crash, a reload of the page, or no network | The loaded part stays readable, and the load resumes. |
    * | The server invalidates the cursor, as after a restore | An unfinished load starts over, so its items disappear until they arrive again. A loaded partition is replaced in one step. |
-   * | Another `subscribe()` | The first order stays. |
+   * | Another `subscribe()` | The options of the first one stay, also if it had no order. |
    * | A full storage | The loaded part stays, and the partition has an error. Unsubscribing frees its space. |
    * | A server of 0.5.0 or earlier | The rest appears in one step, and a descending load starts over. |
    * | A client of 0.5.0 or earlier opens the replica | It completes the load, but reports `loaded` too early. So raise `version` when you adopt this option. |
@@ -47,7 +48,7 @@ export interface SyncStatus {
   pending: number;
   /** The number of rejected writes. */
   rejected: number;
-  /** The error of the last round, if it has failed wholly or in part. */
+  /** The error of the last round, if it has failed wholly or in part. It also ends when a load with `loadOrder` continues. */
   error: { name: string; message: string } | undefined;
   /** The subscribed partitions. One is current if it is `loaded` and not stale. Fields that do not apply are absent. */
   subscriptions: (Partition & {

@@ -69,6 +69,12 @@ export class Owner implements ReplicaOwner {
       envelope: options.envelope,
       exchange: exchangeOf(options.envelope, (text) => options.link.send(text, this.#stopped.signal)),
       onPull: (time) => (this.#pulledAt = time),
+      // The round lasts as long as the load, and a page would meanwhile still show that it is offline.
+      onPart: () => {
+        if (this.#error === undefined || this.#failures.size > 0) return;
+        this.#error = undefined;
+        this.#reportSoon();
+      },
     };
   }
 

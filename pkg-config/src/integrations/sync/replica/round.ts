@@ -26,6 +26,8 @@ export interface RoundContext {
   readonly exchange: Exchange;
   /** Receives the time of each complete pull. */
   onPull(time: number): void;
+  /** Called after a part of an ordered load is installed. */
+  onPart(): void;
 }
 
 export class Round {
@@ -154,6 +156,7 @@ export class Round {
     if (loads.some((id) => !this.#held.has(id))) {
       // The setbacks stay, or a load that keeps starting over would never end the round.
       if (response.advanced.length === 0) this.#setbacks += 1;
+      this.context.onPart();
       return false;
     }
     this.context.onPull(time);

@@ -13,7 +13,7 @@ import { plainKey } from '../values.js';
  * `watch()`, call `wake` on the `open` and `message` events of an `EventSource`.
  */
 export interface SyncTransport {
-  /** Delivers a message to the server's `handle()`, and resolves to its response. */
+  /** Delivers a message to the server's `handle()`, and resolves to its response. After 30 seconds, the replica ignores the call and retries with up to four times as long. */
   send(text: string): Promise<string>;
   /** Calls `wake` when one of the partitions may have changed, and after a reconnection. Returns a function that stops it. */
   watch?(partitions: { TableName: string; Key: Record<string, unknown> }[], wake: () => void): () => void;
