@@ -1,6 +1,6 @@
 //! The rules of the commit path that need an exact order of events. The simulators and the model test cover the rest.
 
-use super::door::{START, TABLE, get_body, put_body};
+use super::door::{START, TABLE, get_body, json, put_body};
 use snowglobe::cluster::paging;
 use snowglobe::database::{
     Action, Database, Event, Failure, Id, Job, JournalSize, Layout, Outcome, Output, Ownership, ResponseKind,
@@ -12,6 +12,7 @@ use snowglobe::region::{Region, RegionOptions};
 use snowglobe::replica::{Canary, put_in};
 use snowglobe::request::{Operation, wire};
 use snowglobe::runs::{Cache, Location, SegmentName, Sizes};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// A host that stores nothing.
@@ -415,6 +416,69 @@ fn the_buffer_of_a_large_database_grows_only_if_the_host_can_trim_it() {
         host.request(Job::Trim);
         assert_eq!(host.stored(), (0, usize::from(has_timers)));
     }
+}
+
+#[test]
+fn an_item_that_is_replaced_during_a_cleanup_gets_another_cleanup() {
+    for job in [Job::Cleanup, Job::Compact] {
+        for (number, is_due) in [(1, true), (2, false)] {
+            let mut host = Host::new(Ownership::Locked);
+            for bytes in [1, 2] {
+                host.put_large(1, bytes);
+                host.run().unwrap();
+            }
+            assert!(host.database.cleanup_due().is_some());
+            host.request(job);
+            let write = host.run_until(is_segment);
+            host.put(number);
+            assert_eq!(host.stored(), (1, 0));
+            host.database.complete(write, Outcome::Done).unwrap();
+            host.run().unwrap();
+            assert_eq!(host.database.cleanup_due().is_some(), is_due, "{job:?}, item {number}");
+        }
+    }
+}
+
+#[test]
+fn a_live_query_that_waits_for_a_block_when_an_outage_ends_gets_its_result() {
+    let mut host = Host::with(Ownership::Locked, Cache::new(0, Sizes::default()), false);
+    host.put(1);
+    host.request(Job::Checkpoint);
+    let mut segments = BTreeMap::new();
+    for action in host.run().unwrap() {
+        if let Action::WriteSegment { location, value } = action {
+            segments.insert(location.name, value);
+        }
+    }
+    host.request(Job::Commit);
+    let commit = host.run_until(is_commit);
+    host.fail(commit, Failure::Transient);
+    host.run().unwrap();
+    assert!(host.database.fallback.is_active());
+
+    let scan = wire::read_body(Operation::Scan, br#"{"TableName":"Things"}"#).unwrap();
+    let Region { live, executor, .. } = host.database.readable().unwrap();
+    let id = live.open(executor, Request::new(Operation::Scan, &scan)).unwrap();
+    assert!(live.next_update(executor).is_none());
+    // The outage ends before the host has taken the query's round.
+    host.request(Job::Commit);
+    host.run().unwrap();
+    assert!(!host.database.fallback.is_active());
+
+    let (updated, update) = loop {
+        let Region { live, executor, .. } = host.database.readable().unwrap();
+        if let Some(update) = live.next_update(executor) {
+            break update;
+        }
+        let round = host.database.next_round().expect("a query without a result has a read");
+        for read in &round.reads {
+            let range = read.range.start as usize..read.range.end as usize;
+            round.supply(read, &segments[&read.location.name][range], false);
+        }
+        host.database.resume(&round);
+    };
+    let result = json(&update.unwrap().next_part(usize::MAX).unwrap());
+    assert_eq!((updated, result["Count"].as_u64()), (id, Some(1)));
 }
 
 /// Runs a scenario without and with a mutation. That must stop the database for good.

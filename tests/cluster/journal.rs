@@ -1,9 +1,10 @@
 //! The journal: whatever a region does, its groups and checkpoints make the same region again.
 
-use super::door::{Door, network, put_body};
+use super::door::{Door, get_body, network, put_body};
 use super::storage::snapshot;
 use oorandom::Rand64;
-use snowglobe::cluster::{ChangedTables, Network, Target};
+use serde_json::json;
+use snowglobe::cluster::{ChangedTables, Network, Target, paging};
 use snowglobe::persistence::{Batch, BatchSequencer, CheckpointOptions, CheckpointStep, Fallback, Journal, Replay};
 use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
@@ -520,6 +521,80 @@ fn a_checkpoint_writes_only_the_changes_while_writes_continue() {
     owner.checkpoint(|_| {});
     let again = owner.reopen(RegionOptions::default());
     assert_same(&again, &owner, "after a checkpoint");
+}
+
+impl Owner {
+    /// Sends a transaction that increments a counter, and returns whether it was executed.
+    fn executes(&mut self, token: u32) -> bool {
+        let before = self.counter();
+        let update = json!({"TableName": "Things", "Key": {"pk": {"S": "p0"}, "sk": {"N": "0"}},
+            "UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}});
+        let body = json!({"ClientRequestToken": format!("{token:036}"), "TransactItems": [{"Update": update}]});
+        self.door.ok(Operation::TransactWriteItems, &body.to_string());
+        self.counter() != before
+    }
+
+    fn counter(&mut self) -> serde_json::Value {
+        self.door.ok(Operation::GetItem, &get_body(0, true))["Item"]["n"].clone()
+    }
+}
+
+#[test]
+fn a_token_that_is_flushed_to_an_older_generation_is_valid_for_ten_minutes() {
+    let mut owner = Owner::new(RegionOptions::default());
+    owner.door.ok(Operation::CreateTable, super::door::TABLE);
+    // At minutes 0, 4 and 8. The last two flushes share a generation.
+    for first in [0, 300, 600] {
+        assert!((first..first + 300).all(|token| owner.executes(token)));
+        owner.save();
+        owner.checkpoint(|_| {});
+        owner.door.advance_ms(4 * 60_000);
+    }
+    let tokens = paging::tokens(owner.door.region.cluster());
+    assert_eq!((tokens.generations.len(), tokens.recent.has_overlay()), (2, false));
+    owner.door.advance_ms(3 * 60_000);
+    for mut owner in [owner.reopen(RegionOptions::default()), owner] {
+        assert_eq!([0, 300, 600].map(|token| owner.executes(token)), [true, true, false]);
+    }
+}
+
+#[test]
+fn a_batch_that_is_applied_in_place_brings_its_tokens() {
+    let mut writer = Owner::new(RegionOptions::default());
+    writer.door.ok(Operation::CreateTable, super::door::TABLE);
+    writer.save();
+    let mut other = writer.reopen(RegionOptions::default());
+    assert!(writer.executes(1));
+    let batches = [Batch::new(writer.take())];
+    let applied = (other.journal).apply_in_place(&mut other.door.region, &batches, writer.door.now);
+    assert_eq!((applied, other.counter()), (Some(()), writer.counter()));
+    assert_eq!([1, 2].map(|token| other.executes(token)), [false, true]);
+}
+
+#[test]
+fn an_expired_stream_record_is_not_read_from_a_segment_that_is_still_stored() {
+    const HOUR_MS: u64 = 3_600_000;
+    let mut owner = Owner::new(RegionOptions::default());
+    let created = (owner.door).ok(Operation::CreateTable, &TABLE.replace("\"T\"", "\"Things\""));
+    let arn = &created["TableDescription"]["LatestStreamArn"];
+    owner.door.put(1, "red");
+    owner.door.advance_ms(2 * HOUR_MS);
+    owner.door.put(11, "red");
+    owner.save();
+    owner.checkpoint(|_| {});
+    owner.door.advance_ms(23 * HOUR_MS);
+
+    let mut call = |operation, body: serde_json::Value| owner.door.ok(operation, &body.to_string());
+    let stream = call(Operation::DescribeStream, json!({"StreamArn": arn}));
+    let mut keys = Vec::new();
+    for shard in stream["StreamDescription"]["Shards"].as_array().unwrap() {
+        let start = json!({"StreamArn": arn, "ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"});
+        let iterator = call(Operation::GetShardIterator, start);
+        let page = call(Operation::GetRecords, iterator);
+        let records = page["Records"].as_array().unwrap().iter();
+        keys.extend(records.map(|record| record["dynamodb"]["Keys"]["sk"]["N"].clone()));
+    }
+    assert_eq!(keys, ["11"]);
 }
 
 #[test]
