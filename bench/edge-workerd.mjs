@@ -30,7 +30,7 @@ export const entriesOf = (build) => ({
 });
 
 /** Calls `use` with a function that starts a process, and stops all of them afterwards. `build` is the directory of another package. */
-export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CLASSES } = {}) {
+export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CLASSES, buckets } = {}) {
   const { Miniflare } = await import('../tests/runtimes/miniflare.mjs');
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-bench-'));
   const started = [];
@@ -46,6 +46,7 @@ export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CL
         bindings: { IS_METERED: isMetered, ...bindings },
         durableObjects: Object.fromEntries(classes.map((className) => [className, { className, useSQLite: true }])),
         durableObjectsPersist: join(folder, `objects-${started.length}`),
+        ...(buckets && { r2Buckets: buckets, r2Persist: join(folder, `buckets-${started.length}`) }),
       });
       started.push(miniflare);
       await miniflare.ready;

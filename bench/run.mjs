@@ -1,6 +1,6 @@
 // `npm run bench`: measures all subjects in interleaved rounds, and prints the tables and whether each target is met.
 // `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,browser-quota,large,large-page,restore,restore-latency,directory,followers,slow-storage,
-// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,billed-rows,beyond-cache,spread,idle-tables,tenants,archive,archive-list,soak,supabase`
+// capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,billed-rows,beyond-cache,spread,full-shard,idle-tables,tenants,archive,archive-list,soak,supabase`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
 // `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
@@ -96,14 +96,14 @@ const { values: options, positionals } = parseArgs({
 });
 const selected = [...positionals, ...(options.only?.split(',') ?? [])].map((name) => ALIASES[name] ?? name);
 const unknown = selected.find(
-  (name) => !`${SECTIONS},capacity,large-object,long-jobs,10gb,soak,supabase`.split(',').includes(name),
+  (name) => !`${SECTIONS},capacity,large-object,long-jobs,full-shard,10gb,soak,supabase`.split(',').includes(name),
 );
 if (unknown !== undefined) throw new RangeError(`There is no section ${unknown}`);
 const sections = new Set(
   selected.length > 0 ? selected : (options.full ? `${SECTIONS},capacity,large-object` : SECTIONS).split(','),
 );
 const scale = positiveOption(options, 'scale') ?? (options.full ? 1 : options.quick ? SCALE_QUICK : SCALE);
-// The targets of the directory, beyond-cache, slow-storage, supabase and tenants sections apply to the full size.
+// The targets of the directory, beyond-cache, slow-storage, full-shard, supabase and tenants sections apply to the full size.
 const orderScale = options.scale !== undefined || options.quick ? scale : 1;
 const rounds = positiveOption(options, 'rounds') ?? (options.quick ? 8 : 40);
 const count = Number(options.items);
@@ -162,6 +162,7 @@ if (sections.has('wakes')) await wakes();
 if (sections.has('billed-rows')) await measureBilledRows({ count, isQuick: options.quick });
 if (sections.has('edge')) await measureEdge({ rounds, count, isQuick: options.quick });
 if (sections.has('spread')) await measureSpread({ rounds, isQuick: options.quick });
+if (sections.has('full-shard')) await (await import('./full-shard.mjs')).measureFullShard({ scale: orderScale });
 if (sections.has('http')) await overHttp();
 
 async function supabase() {
