@@ -76,12 +76,12 @@ export class Reference {
       return;
     }
     for (const [name, { key, indexes, ttl }] of Object.entries(release.tables)) {
-      const isRestored = name in this.tables && this.restored.includes(name);
+      if (!(name in this.tables)) this.restored = this.restored.filter((other) => other !== name);
       this.tables[name] ??= emptyTable(key);
       const table = this.tables[name];
       table.indexes = { ...indexes, ...table.indexes };
       if (state === 'pending' || ttl === undefined || table.ttl !== undefined) continue;
-      if (isRestored) this.#world.count('TTLs left off after a restore');
+      if (this.restored.includes(name)) this.#world.count('TTLs left off after a restore');
       else if (table.ttlChangedAt === this.#world.now) this.#world.count('TTLs postponed by the hourly limit');
       else this.enableTtl(name, ttl);
     }

@@ -78,7 +78,7 @@ export default class OwnClass extends Deployment {
 
   /** An eviction can interrupt the last commit. */
   outcomeOf(error, instance, { what }) {
-    return what === 'close' && instance.isDisturbed && /evicted/.test(error.message)
+    return ['flush', 'close'].includes(what) && instance.isDisturbed && /evicted/.test(error.message)
       ? 'unknown'
       : super.outcomeOf(error, instance);
   }
