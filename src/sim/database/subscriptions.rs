@@ -6,6 +6,8 @@ use super::model::TABLE_NAMES;
 use super::report::{Checked, ensure};
 use super::run::Run;
 use super::timeline::Tick;
+use crate::error::Error;
+use crate::limits::STREAM_RETENTION_SECONDS;
 use crate::live::list_streams;
 use crate::persistence::{SubscriptionKey, Subscriptions};
 use crate::request::Operation;
@@ -97,8 +99,12 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, recovered: &Subscripti
             {
                 continue;
             }
+            let iterator = resumed.get(&shard).unwrap_or(&oldest);
+            if handled.is_none() && reports_expired_records(probe, shard, iterator)? {
+                continue;
+            }
             records.retain(|number| Some(*number) > handled);
-            let delivered = read(probe, resumed.get(&shard).unwrap_or(&oldest))?;
+            let delivered = read(probe, iterator)?;
             ensure!(
                 delivered == records,
                 "a subscription skips or repeats records",
@@ -107,6 +113,14 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, recovered: &Subscripti
         }
     }
     Ok(())
+}
+
+/// Whether a shard is older than the retention, and rejects the iterator as trimmed.
+fn reports_expired_records(probe: &mut Probe, shard: ShardId, iterator: &str) -> Checked<bool> {
+    let response = probe.call(Operation::GetRecords, &json!({"ShardIterator": iterator}))?;
+    let expiry_ms = shard.opened_ms() + STREAM_RETENTION_SECONDS * 1000;
+    let is_old = expiry_ms <= probe.region.executor.cluster.date().whole_ms();
+    Ok(is_old && matches!(response, Err(Error::TrimmedDataAccessException)))
 }
 
 /// The shards of a table's streams, each with its `TRIM_HORIZON` iterator.
