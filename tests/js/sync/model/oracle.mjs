@@ -300,13 +300,11 @@ export class Oracle {
     }
   }
 
-  /** Whether a loaded partition may have a reason to wait for another. */
+  /** Whether a loaded partition may have a reason to wait for another. It is not pulled meanwhile, so that reason outlives a restore. */
   mayBeTied(name, other) {
-    const { states, current } = this.#world.history;
-    const { applied } = states[this.#partitionSince[name] ?? 0];
-    return (
-      this.unknownTies.has(name) || [...current.applied].some((write) => !applied.has(write) && ties(write, [name, other]))
-    );
+    const [{ applied }, ...later] = this.#world.history.states.slice(this.#partitionSince[name] ?? 0);
+    const isNewTie = (write) => !applied.has(write) && ties(write, [name, other]);
+    return this.unknownTies.has(name) || later.some((state) => [...state.applied].some(isNewTie));
   }
 
   #checkRejection(write, error) {
