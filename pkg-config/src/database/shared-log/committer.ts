@@ -141,7 +141,8 @@ export class Committer {
    */
   awaitedCheckpoint(loaded: LoadedEngine): Promise<void> | undefined {
     if (this.running === undefined || !this.#mayHaveStarted) return undefined;
-    const isLate = this.store.log.hasGarbage || this.mustWait(loaded) || loadOf(loaded.engine).mergeLag > 0;
+    const isLagging = loadOf(loaded.engine).mergeLag > 0 && !this.pace.isPausing;
+    const isLate = this.store.log.hasGarbage || this.mustWait(loaded) || isLagging;
     return this.#isFirstCommit || isLate ? this.running : undefined;
   }
 

@@ -1,6 +1,8 @@
 // Gives merges further checkpoints when they fall behind, because each checkpoint merges only a fixed amount. See "Steps" in
 // docs/internals/shared-storage.md.
+import { elapsedMs } from '../../base/host-timers.js';
 import type { StoredEngine } from '../engine/stored-format.js';
+import { CLEANUP_PAUSE_MS } from '../jobs/kinds.js';
 
 /** See src/database/shared.rs. */
 export interface MaintenanceLoad {
@@ -33,6 +35,7 @@ export class MergePace {
   /** The steps that this instance owes for its writes. */
   #owed = 0;
   #fullSteps = 0;
+  #steppedAt = Number.NEGATIVE_INFINITY;
   #hasWritten = false;
   #isCompacting = false;
   #isBehind = false;
@@ -42,6 +45,11 @@ export class MergePace {
   /** Whether the host may be about to end this instance, together with any request in flight. */
   get isYoung(): boolean {
     return this.#fullSteps <= YOUNG_STEPS;
+  }
+
+  /** Whether a request in flight may have waited for a step already, so that a second one would exceed the host's CPU limit. */
+  get isPausing(): boolean {
+    return this.isYoung && elapsedMs() - this.#steppedAt < CLEANUP_PAUSE_MS;
   }
 
   /** Whether writes wait for another step. The first one that is owed runs beside them. */
@@ -90,6 +98,7 @@ export class MergePace {
   #countStep(): void {
     this.#owed = Math.max(this.#owed - 1, 0);
     this.#fullSteps += 1;
+    this.#steppedAt = elapsedMs();
     this.#stepsLeft -= 1;
     this.#stepsInRequest -= 1;
   }

@@ -34,7 +34,8 @@ export default class Shared extends SharedDeployment {
     'onlyCleanup',
     'onlyBulkWrites',
   ];
-  static budgetSeeds = scaled([2, 9], 16);
+  /** In 305197, both commits of a request start a step. */
+  static budgetSeeds = scaled([2, 9, 305197], 16);
   static budgetCoverage = BUDGET_COVERAGE;
 
   #budgets;
