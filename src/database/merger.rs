@@ -440,7 +440,9 @@ impl Merger {
             let is_old = (segment.location()).is_some_and(|location| location.name.checkpoint < room.first_checkpoint);
             is_old && u64::from(segment.stored_bytes) > room.bytes / UNINSTALLED_SHARE
         };
-        let bytes = merge.cut(&is_large).unwrap_or(0);
+        // A step writes whole rows, and one may fill its input segment. Without cuts, that size says nothing about the rows.
+        let row_bytes = u64::from(room.first_checkpoint > 0) * merge.largest_input_bytes();
+        let bytes = merge.cut(&is_large).unwrap_or(row_bytes);
         if self.uninstalled > 0 && self.uninstalled + bytes > (room.bytes / 2).min(STEP_SEGMENTS * self.segment_bytes) {
             (self.merge, self.is_cut_short) = (None, true);
         }

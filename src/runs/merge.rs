@@ -112,6 +112,12 @@ impl Merge {
         self.tier.inputs.iter().map(Run::bytes).sum()
     }
 
+    /// The stored size of the largest input segment at its position.
+    pub fn largest_input_bytes(&self) -> u64 {
+        let first = self.tier.inputs.iter().filter_map(|run| run.segments().first());
+        first.fold(0, |largest, segment| largest.max(segment.stored_bytes.into()))
+    }
+
     /// Whether one of its reads has returned wrong bytes.
     pub fn has_met_damage(&self) -> bool {
         !self.suspected.is_empty()

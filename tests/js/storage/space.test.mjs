@@ -79,6 +79,29 @@ test('a storage that something else has filled can drop a table, delete large it
   }
 });
 
+test('deletions free a storage that has room for only one of the large items that a merge copies', async (t) => {
+  const [storage, itemBytes] = [new QuotaStorage(), 300_000];
+  const first = await openOn(t, storage);
+  await first.create('Things');
+  for (const id of range(5)) await first.put('Things', id, itemBytes);
+  await first.db.compact();
+  for (const id of range(3, 5)) await first.put('Things', id, itemBytes);
+  await first.db.close();
+  storage.quota = storage.bytes();
+  const second = await openOn(t, storage);
+  await second.fill('Things', 100, itemBytes);
+  await second.db.close();
+  for (const key of await storage.list('snowglobe/reserve/')) storage.entries.delete(key);
+  storage.quota = storage.bytes() + 1.5 * itemBytes;
+
+  const { db, ids, put, remove } = await openOn(t, storage);
+  // It begins a merge of live items.
+  await db.compact().catch(({ reason }) => assert.equal(reason, 'full'));
+  for (const id of await ids('Things')) await remove('Things', id);
+  await until(() => put('Things', 0).then(Boolean, (error) => assert.ok(isFull(error), error)));
+  assert.deepEqual(await ids('Things'), [0]);
+});
+
 for (const clock of ['real', 'virtual']) {
   test(`${clock} clock: a burst that exceeds the storage stores a part, and the rejected writes have no effect`, async (t) => {
     const { create, put, ids, db } = await openOn(t, new QuotaStorage(8 * MB), { clock });
