@@ -14,6 +14,9 @@ host.installImmediates();
 const snowglobe = await import('snowglobe');
 await preload(snowglobe);
 
+/** `close()` does not wait for a long merge, whose inputs keep the part of a segment that it has copied. */
+const CLOSED_RATIO_MAX = 1.2;
+
 const open = (storage, template) => snowglobe.Snowglobe.open({ storage, template, compression: false });
 
 async function compactedValues(storage) {
@@ -45,7 +48,7 @@ for (const { name, template, count } of importsEndingAt([300, 500], [350])) {
         await end(db);
         const stored = storage.copy();
         await db.close();
-        assertCompact(stored.values, await compactedValues(storage));
+        assertCompact(stored.values, await compactedValues(storage), state === 'closed' ? CLOSED_RATIO_MAX : undefined);
         await assertFallback(stored, count);
         assert.match(warn.mock.calls[0].arguments[0], /latest checkpoint .* cannot be read/);
       };

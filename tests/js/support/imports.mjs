@@ -37,7 +37,7 @@ const segmentBytes = (values) =>
   [...values].reduce((sum, [key, value]) => sum + (key.includes('segment') ? value.length : 0), 0);
 
 /** Takes the stored values of a database, and those after its `compact()`. */
-export function assertCompact(values, compacted) {
+export function assertCompact(values, compacted, max = RATIO.max) {
   const ratio = segmentBytes(values) / segmentBytes(compacted);
-  assert.ok(RATIO.min <= ratio && ratio <= RATIO.max, `the segments take ${ratio} times their compacted size`);
+  assert.ok(RATIO.min <= ratio && ratio <= max, `the segments take ${ratio} times their compacted size`);
 }
