@@ -108,7 +108,8 @@ export class Instance {
         world.detail(
           `${this.name} ${what}: ${error ? `${error.name} ${error.message}` : outcome.isDone ? 'done' : 'abandoned'}`,
         );
-        const isExpected = error && (rejections.includes(error.name) || world.isOverBudget(error));
+        const lacksSpace = what === 'compact' && world.quota !== undefined && error?.reason === 'full';
+        const isExpected = error && (rejections.includes(error.name) || world.isOverBudget(error) || lacksSpace);
         const meaning = error && (isExpected ? 'rejected' : world.deployment.outcomeOf(error, this, request));
         const isDamaged = [error?.reason, error?.cause?.reason].includes('damaged');
         if (isDamaged || (error && !meaning)) world.report(`${what} failed with ${error.name}: ${error.message}`, error);
