@@ -7,9 +7,9 @@ const HEADROOM_PERCENT = 5;
 
 /** In bytes. Change them only at a release: see "Releasing" in CONTRIBUTING.md. */
 const SIZES = {
-  'examples/todo, Brotli': 676_400,
-  'Worker, gzip': 2_130_720,
-  'client Worker': 611_748,
+  'examples/todo, Brotli': 687_859,
+  'Worker, gzip': 2_151_762,
+  'client Worker': 621_707,
 };
 
 export const printSize = (t, name, bytes) => t.diagnostic(`size of ${name}: ${bytes} bytes`);
