@@ -153,9 +153,13 @@ impl Space {
         self.merge_room = largest + largest / 4 + self.stored / MERGE_SHARE;
     }
 
+    /// Before [`Space::note_root`]: shrinks a reserve that is much larger than the ended checkpoint interval has needed.
+    pub fn limit_reserve(&mut self, region: &Region) {
+        self.ceiling = Some(3 * self.target(region));
+    }
+
     /// Continues from a new root. `journal_bytes` follow it.
     pub fn note_root(&mut self, contents: &Contents<'_>, journal_bytes: u64, saved_bytes: u64) {
-        self.ceiling = Some(3 * self.target(contents.region));
         self.saved = saved_bytes;
         self.measure(contents.journal, journal_bytes);
         (self.is_suspended, self.has_written) = (false, true);

@@ -67,6 +67,8 @@ pub(super) struct Ending {
     pub reclaims: bool,
     /// Whether it deletes the dropped tables of a database that is closing.
     pub drops: bool,
+    /// Whether it directly follows another one, whose surplus it releases. Writes probably continue, and need the same reserve.
+    pub follows: bool,
 }
 
 impl Maintenance {
@@ -110,6 +112,7 @@ impl Maintenance {
         let ending = Ending {
             reclaims: self.space.is_reclaiming() || self.space.has_shortage,
             drops: self.is_drop_due(),
+            follows: self.has_surplus && !self.options.has_timers,
             ..Ending::default()
         };
         self.may_drop &= !ending.drops;
@@ -322,6 +325,9 @@ impl Maintenance {
         contents.region.executor.gate.failed_flushes = 0;
         self.buffer.resize(contents.region, contents.journal);
         self.measure_steps(contents.region, contents.journal);
+        if !ending.follows {
+            self.space.limit_reserve(contents.region);
+        }
         self.space
             .note_root(contents, self.buffer.size.bytes, self.buffer.saved_bytes);
         if ending.merged > 0 {

@@ -3,7 +3,8 @@
 import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertCompact, importItems, importsEndingAt } from '../support/imports.mjs';
+import { incompressibleString } from '../../support/incompressible.mjs';
+import { assertCompact, INDEXED, importItems, importsEndingAt, TableName } from '../support/imports.mjs';
 import { Shop } from './spread-support.mjs';
 
 const DAY_MS = 86_400_000;
@@ -24,3 +25,16 @@ for (const { name, template, count } of importsEndingAt([200, 400], [200])) {
     assertCompact(stored, root.disk.values);
   });
 }
+
+test('under steady overwrites, the object keeps its reserve, whose rows would be billed again', async () => {
+  const shop = new Shop({ template: INDEXED, splitBytes: undefined });
+  const reserveRows = [];
+  for (let write = 0; write < 400; write += 1) {
+    // The reserve of compressible items is mostly for their journal, which is empty in a checkpoint that only releases segments.
+    const Item = { id: write % 100, group: write % 7, text: incompressibleString(1_000).repeat(8) };
+    await shop.wait(shop.doc.put({ TableName, Item }));
+    if (write >= 200) reserveRows.push([...shop.root.disk.values.keys()].filter((key) => key.includes('reserve')).length);
+  }
+  const [least, most] = [Math.min(...reserveRows), Math.max(...reserveRows)];
+  assert.ok(least > most / 2, `the reserve has ${least} to ${most} rows`);
+});

@@ -7,7 +7,7 @@ import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 
 export const { TableName } = ID_TABLE;
-const INDEXED = {
+export const INDEXED = {
   ...ID_TABLE,
   AttributeDefinitions: [attribute('id', 'N'), attribute('group', 'N')],
   GlobalSecondaryIndexes: ['One', 'Two'].map((IndexName) => ({ IndexName, KeySchema: [key('group')], Projection: ALL })),
