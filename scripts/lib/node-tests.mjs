@@ -1,5 +1,6 @@
 // Runs Node test files. Each runs as a script: `node --test` would start a second process for it.
 
+import { scaled } from '../../tests/support/scale.mjs';
 import { groupOf } from './budgets.mjs';
 import { Cores } from './cores.mjs';
 import { inGroup, measure } from './cpu-time.mjs';
@@ -9,7 +10,7 @@ import { add, hasNodeCounts, NONE, nodeCounts, nodeFailures, result, staleSeeds,
 import { seconds } from './terminal.mjs';
 
 /** A file that does not exit fails after this time, and the other files still run. */
-const FILE_TIMEOUT_MS = 900_000;
+const FILE_TIMEOUT_MS = scaled(900_000, 2_700_000);
 /** The characters that are repeated of a file that has crashed. */
 const OUTPUT_SHOWN = 1_500;
 const PRELOAD = `--require=${inRoot('scripts', 'lib', 'test-context.cjs')}`;

@@ -1,6 +1,7 @@
 // Orders the tests of a plan so that no core is idle. Tests with timeouts get a core each, and often wait for timers, browsers and servers.
 // Work that does not depend on real time fills those waits at the lowest priority.
 
+import { scaled } from '../../tests/support/scale.mjs';
 import { step } from './terminal.mjs';
 import { MODELS } from './test-plan.mjs';
 
@@ -22,7 +23,7 @@ export const LONG = [
 ];
 
 /** Background tests have no timeout while they yield to the foreground. This one starts when that has ended. */
-const BACKGROUND_TIMEOUT_MS = 1_200_000;
+const BACKGROUND_TIMEOUT_MS = scaled(1_200_000, 3_600_000);
 
 /** Divides a plan into stages `{ suite, tests, lane }`, in the order in which they start. */
 export function stagesOf(plan) {
