@@ -174,7 +174,7 @@ fn damage_fails_only_the_requests_that_need_it() {
         "transient damage",
         "write to a damaged block",
     ];
-    check_seeds(run_damage, scaled(7, 20), &hard_states);
+    check_seeds(run_damage, scaled(10, 20), &hard_states);
 }
 
 #[test]
