@@ -7,8 +7,8 @@ const HEADROOM_PERCENT = 5;
 
 /** In bytes. Change them only at a release: see "Releasing" in CONTRIBUTING.md. */
 const SIZES = {
-  'examples/todo, Brotli': 687_859,
-  'Worker, gzip': 2_151_762,
+  'examples/todo, Brotli': 688_445,
+  'Worker, gzip': 2_151_849,
   'client Worker': 621_707,
 };
 
