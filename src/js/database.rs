@@ -368,6 +368,12 @@ impl Engine {
         self.database.has_erased()
     }
 
+    #[wasm_bindgen(js_name = isReplaced)]
+    pub fn is_replaced(&self, checkpoint: f64, epoch: f64, number: f64) -> bool {
+        let Location { name, .. } = leftover(&[checkpoint, epoch, number, 0.0]);
+        self.database.journal.inventory.is_replaced(name)
+    }
+
     #[wasm_bindgen(js_name = resumeCompaction)]
     pub fn resume_compaction(&mut self, unmerged: Option<String>) {
         self.database.resume_compaction(unmerged);

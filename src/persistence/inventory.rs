@@ -121,6 +121,12 @@ impl Inventory {
         (self.entries.get(&name)).is_some_and(|known| known.listed >= Some(self.oldest))
     }
 
+    /// Whether the newest root that may be stored omits a value of its own or an earlier checkpoint. Only a snapshot can still read it.
+    pub fn is_replaced(&self, name: SegmentName) -> bool {
+        name.checkpoint <= self.latest
+            && (self.entries.get(&name)).is_some_and(|known| known.listed < Some(self.latest))
+    }
+
     /// Starts a catalogue that lists nothing.
     pub(super) fn begin_catalogue(&mut self) {
         self.entries

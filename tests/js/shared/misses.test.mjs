@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict';
 import { host } from '../model/host.mjs';
 import { durationOf, isBlockRead, itemOf, never, openCold, openOn, simulate, TableName } from '../support/cold-database.mjs';
+import { load } from '../support/compiled.mjs';
 
 const { Snowglobe } = await import('snowglobe');
+const { deferred } = await load('base/deferred.js');
 const TRIP_MS = 100;
 const CONSISTENT = { ConsistentRead: true };
 const tripsOf = async (work) => Math.round((await durationOf(work)) / TRIP_MS);
@@ -70,6 +72,31 @@ for (const readMs of [50, 150, 250, 5_000]) {
     await other.doc.put({ Item: { id: 3 } });
     assert.deepEqual(await get(3, CONSISTENT), { id: 3 });
     assert.equal((await read).Responses[TableName].length, 2);
+    await Promise.all([db.close(), other.db.close()]);
+  });
+}
+
+for (const compactor of ['its own', 'another']) {
+  simulate(`a read that a write has overtaken reports no damage if ${compactor} instance replaces its segment`, async () => {
+    const { db, doc, hooks, get, store, states } = await openCold('shared', { readTimeoutMs: 600_000 });
+    const other = await openOn(store, 'shared');
+    await doc.put({ Item: { id: 2 } });
+    const [block, segment] = [deferred(), deferred()];
+    delayOneBlock(hooks, () => block.promise);
+    const RequestItems = { [TableName]: { Keys: [{ id: 1 }, { id: 2 }] } };
+    const read = db.documentClient().batchGet({ RequestItems }).promise();
+    await doc.delete({ Key: { id: 2 } });
+    await (compactor === 'its own' ? db : other.db).compact();
+    // This checkpoint deletes the garbage, but stores no root yet.
+    other.hooks.before = (method, key) => method === 'put' && key.includes('/segment') && segment.promise;
+    const compacted = other.db.compact();
+    await host.sleep(TRIP_MS);
+    block.resolve();
+    const error = await read.catch((error) => error);
+    segment.resolve();
+    assert.deepEqual([error.name, error.cause?.reason], ['InternalServerError', 'busy']);
+    assert.deepEqual([await get(1), states], [itemOf(1), []]);
+    await compacted;
     await Promise.all([db.close(), other.db.close()]);
   });
 }

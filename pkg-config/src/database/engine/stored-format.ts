@@ -125,6 +125,8 @@ export interface StoredEngine {
   postponeCleanup(seconds: number): void;
   unmergedTrees(): string;
   hasErased(): boolean;
+  /** Whether its newest root omits a segment, so that other instances may delete it. */
+  isReplaced(checkpoint: number, epoch: number, number: number): boolean;
   hasQueuedDeletion(): boolean;
   resumeCompaction(unmerged: string | undefined): void;
   finishCompaction(isErased: boolean, beganMs: number | undefined): void;

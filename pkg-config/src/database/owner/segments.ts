@@ -52,8 +52,8 @@ function isTimeout(error: unknown): boolean {
 export class Segments implements SegmentSource {
   /** The length of the parts of new segments; 0 if they are not divided. */
   readonly partBytes: number;
-  /** Called if a value is missing. It throws if that has another cause than damage. */
-  onMissing: () => Promise<void> | undefined = () => undefined;
+  /** Called if a value of a read is missing. It throws if that has another cause than damage. */
+  onMissing: (read: Float64Array) => Promise<void> | undefined = () => undefined;
   /** Records the outcomes of reads, if set. */
   health: StorageHealth | undefined;
   readonly #readRange: RangeReader | undefined;
@@ -100,7 +100,7 @@ export class Segments implements SegmentSource {
     for (let at = offset; at < offset + length; ) {
       const start = at % partBytes;
       const count = Math.min(partBytes - start, offset + length - at);
-      pieces.push(this.#piece(checkpoint, partKey(key, Math.floor(at / partBytes)), start, count));
+      pieces.push(this.#piece(read, partKey(key, Math.floor(at / partBytes)), start, count));
       at += count;
     }
     if (pieces.length === 1) return pieces[0]!;
@@ -169,7 +169,7 @@ export class Segments implements SegmentSource {
   }
 
   /** A range of one value. Missing bytes are zeros, so that they do not shift the blocks after them. */
-  async #piece(checkpoint: number, key: string, start: number, length: number): Promise<Uint8Array> {
+  async #piece(read: Float64Array, key: string, start: number, length: number): Promise<Uint8Array> {
     const reading =
       this.#readRange?.(key, start, length) ?? this.#part(key).then((all) => all?.subarray(start, start + length));
     void this.health?.watch(
@@ -177,13 +177,13 @@ export class Segments implements SegmentSource {
         kind: 'block',
         id: this.#readRange === undefined ? key : `${key} ${start}`,
         retry: () => this.#probe(key, start, length),
-        readOther: () => this.#probeOther(checkpoint, [key]),
+        readOther: () => this.#probeOther(read[0]!, [key]),
       },
       reading,
     );
     const found = await reading;
     if (found?.length === length) return found;
-    await this.onMissing();
+    await this.onMissing(read);
     const padded = new Uint8Array(length);
     padded.set(found ?? []);
     return padded;

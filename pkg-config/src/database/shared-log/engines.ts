@@ -47,6 +47,7 @@ export interface SharedStore {
 const SKEW_MS = 15 * 60_000;
 
 type EngineUser = 'session' | 'checkpoint';
+type Reader = Pick<LoadedEngine, 'generation' | 'origin' | 'isValid' | 'isReleased' | 'hasReplaced'>;
 
 /** An engine, and the state of the log that it has. */
 export class LoadedEngine {
@@ -94,6 +95,12 @@ export class LoadedEngine {
 
   isAtEndOf(log: SharedLog): boolean {
     return this.isValid && this.generation === log.generation && this.group === log.group && this.server === log.server;
+  }
+
+  /** Whether a read is of a segment that the engine's own checkpoint has replaced. A snapshot keeps only this engine from deleting it. */
+  hasReplaced([checkpoint, epoch, number]: Float64Array): boolean {
+    const isUsable = !this.isReleased && !this.hasFailed && !this.module.termination?.check();
+    return isUsable && this.origin === undefined && this.engine.isReplaced(checkpoint!, epoch!, number!);
   }
 
   retain(user: EngineUser): void {
@@ -208,7 +215,8 @@ export class EngineFactory {
     const [{ database }, { module }] = [this.store, this];
     const [groups, last] = [[...log.groups], log.group];
     let loaded: LoadedEngine | undefined;
-    const source = this.#source(log, () => loaded ?? { generation, isValid: true, isReleased: false, origin: undefined });
+    const replaying = { generation, isValid: true, isReleased: false, origin: undefined, hasReplaced: () => false };
+    const source = this.#source(log, () => loaded ?? replaying);
     const job = checked(database, () => new module.stored!.ReplayJob(value, generation, this.#options()));
     const place = locationAt(job.cataloguePlace);
     try {
@@ -265,12 +273,12 @@ export class EngineFactory {
     return loaded;
   }
 
-  /** A segment that is missing is damage only if its reader has the newest root. */
-  #source(own: SharedLog, reader: () => Pick<LoadedEngine, 'generation' | 'origin' | 'isValid' | 'isReleased'>): SegmentSource {
+  /** A segment that is missing is damage only if the newest root lists it. */
+  #source(own: SharedLog, reader: () => Reader): SegmentSource {
     const { storage, database } = this.store;
     const segments = new Segments(storage, database);
     segments.health = this.store.health;
-    segments.onMissing = async () => {
+    segments.onMissing = async (read) => {
       const state = reader();
       if ((await state.origin?.isCurrent()) === false) state.isValid = false;
       // Nothing waits for the reads of a released engine, so a Worker may cancel them while they hold the log's lock.
@@ -280,7 +288,7 @@ export class EngineFactory {
         if (error?.reason === 'taken') own.confirmedAt = undefined;
         throw error;
       });
-      if (state.isValid && state.generation === log.generation) return;
+      if (state.isValid && state.generation === log.generation && !state.hasReplaced(read)) return;
       throw new StorageError('busy', `checkpoints of the database "${database}" have deleted data that was being read. Retry`);
     };
     const cached = this.#cache.around(segments);
