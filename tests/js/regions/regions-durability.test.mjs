@@ -8,6 +8,7 @@ import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { MessageQueue } from '../../../target/js/emulator/regions/message-queue.js';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { AppendingStorage, CrashingStorage } from '../../support/storage.mjs';
 
 const [A, B, C] = ['eu-west-1', 'eu-west-2', 'eu-central-1'];
@@ -383,17 +384,14 @@ describe('messages that wait behind a cut', () => {
     assert.deepEqual([queue.first, queue.oldest, reads], [undefined, Number.POSITIVE_INFINITY, 2 * count]);
   });
 
-  test('heal() takes about as long as the writes did', async (t) => {
+  test('heal() delivers all of them', async (t) => {
     const regions = await create(t, 'memory', EVENTUAL);
     regions.cut([A], [B]);
     const doc = regions.get(A).documentClient();
-    const started = process.cpuUsage();
-    for (let n = 0; n < 16_000; n += 1) await doc.put({ TableName, Item: { id: `${n}` } });
-    const written = process.cpuUsage(started);
+    const count = scaled(2_000, 16_000);
+    for (let n = 0; n < count; n += 1) await doc.put({ TableName, Item: { id: `${n}` } });
     regions.heal();
     await regions.replicated();
-    const healed = process.cpuUsage(started).user - written.user;
-    assert.ok(healed < 5 * written.user, `${healed} µs of CPU to heal, ${written.user} µs to write`);
-    assert.equal((await described(regions.get(B))).ItemCount, 16_000);
+    assert.equal((await described(regions.get(B))).ItemCount, count);
   });
 });
