@@ -5,6 +5,7 @@ import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { load } from '../support/compiled.mjs';
@@ -121,7 +122,7 @@ async function withBaseAndLog(t, options) {
   return { source, middle, last };
 }
 
-for (const compression of [true, false]) {
+for (const compression of scaled([true], [true, false])) {
   test(`a new reader continues after any piece of a base and a log, compression ${compression}`, async (t) => {
     const { source, middle, last } = await withBaseAndLog(t, { compression });
     const pieces = await source.pieces();

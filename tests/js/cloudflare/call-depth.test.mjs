@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { LIMIT_ERRORS, LIMITS } from './simulated-limits.mjs';
 import { sleep, time } from './simulated-object.mjs';
 import { INDEXED, PLAIN, range, Shop, TableName } from './spread-support.mjs';
@@ -44,9 +45,10 @@ test('stream handlers that write to other shards get each record once', async ()
       await host.instance.doc.update({ ...visit(dynamodb.Keys.id.N * 7 + 1), TableName: 'Audit' });
   };
   const shop = await splitShop({ onStream, stream: { batchSize: 25, maximumRetryAttempts: 0 } });
-  await shop.wait(Promise.all(range(0, 400).map((n) => shop.doc.update(visit(n % IDS.length)))));
+  const rounds = scaled(5, 10);
+  await shop.wait(Promise.all(range(0, rounds * IDS.length).map((n) => shop.doc.update(visit(n % IDS.length)))));
   await assertUnnoticed(shop);
-  assert.deepEqual(await visits(shop, { TableName: 'Audit' }), Array(IDS.length).fill(10));
+  assert.deepEqual(await visits(shop, { TableName: 'Audit' }), Array(IDS.length).fill(rounds));
 });
 
 test('every kind of call between shards succeeds at the limit', async () => {

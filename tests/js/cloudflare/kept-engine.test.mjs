@@ -329,7 +329,7 @@ for (const [title, options] of Object.entries({
   });
 }
 
-const { FIRST_SEED = 0, SEEDS = scaled(3, 20) } = process.env;
+const { FIRST_SEED = 0, SEEDS = scaled(2, 20) } = process.env;
 for (const seed of range(Number(FIRST_SEED), Number(FIRST_SEED) + Number(SEEDS))) {
   test(`the archive and onStream() get every write of both kinds of wake, seed ${seed}`, async () => {
     const { pick, below } = generator(seed);

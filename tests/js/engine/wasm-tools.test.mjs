@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -13,8 +13,10 @@ import { calls } from '../../../scripts/wasm/calls.mjs';
 import { pruned } from '../../../scripts/wasm/prune.mjs';
 import { reordered } from '../../../scripts/wasm/reorder.mjs';
 import { packageRoot } from '../../support/package.mjs';
+import { scaled } from '../../support/scale.mjs';
 
-const whole = readFileSync(join(packageRoot, 'dist', 'snowglobe_wasm_bg.wasm'));
+const [FULL, CORE] = ['snowglobe_wasm_bg.wasm', 'core/snowglobe_core_bg.wasm'].map((file) => join(packageRoot, 'dist', file));
+const whole = readFileSync(existsSync(CORE) ? scaled(CORE, FULL) : FULL);
 
 function assembled(text) {
   const module = binaryen.parseText(text);

@@ -46,7 +46,7 @@ test('in a directory, with a follower that takes over', async (t) => {
     await stores[at].close();
     stores[at] = openKv({ storage });
   }
-  await run(t, stores, 200, { failOver, failovers: 20 });
+  await run(t, stores, scaled(80, 200), { failOver, failovers: scaled(8, 20) });
 });
 
 async function startProcess(directory) {
@@ -85,7 +85,7 @@ test('on document clients with any marshalling options', async (t) => {
   await run(
     t,
     translations.map((options) => openClient(db.documentClient(options))),
-    600,
+    scaled(200, 600),
   );
 });
 
@@ -94,13 +94,13 @@ test('on the AWS SDK with any marshalling options', async (t) => {
   await run(
     t,
     translations.map((options) => openClient(DynamoDBDocument.from(new DynamoDBClient(db.clientConfig()), options))),
-    100,
+    scaled(40, 100),
   );
 });
 
 test('on clients that reorder requests', async (t) => {
   const { doc } = await memoryKv(t);
-  await run(t, [openClient(reordering(doc)), openClient(reordering(doc))], 400);
+  await run(t, [openClient(reordering(doc)), openClient(reordering(doc))], scaled(200, 400));
 });
 
 test('on a slow network, where writes meet the locks of transactions', async (t) => {

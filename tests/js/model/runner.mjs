@@ -10,6 +10,8 @@ const SEARCHED_SEEDS = 300;
 const QUICK_SEEDS = 2;
 /** So many seeds of a longer list than that run twice, to check that they are deterministic. */
 const REPEATED_SEEDS = scaled(1, 2);
+/** The share of the trace that the second run covers. */
+const REPEATED_SHARE = scaled(1 / 3, 1);
 
 export const [name] = process.argv.slice(2);
 const { MODEL_SEED, MODEL_SEEDS, MODEL_CANARY, MODEL_WITH, MODEL_WITHOUT, MODEL_BUILD, MODEL_PART } = process.env;
@@ -82,8 +84,9 @@ export async function checkSeeds(all, features, title) {
     for (const [situation, count] of Object.entries(coverage)) total[situation] = (total[situation] ?? 0) + count;
   }
   for (const [seed, first] of traces) {
-    const { trace } = await run(seed, features);
-    const at = first.findIndex((line, index) => line !== trace[index]);
+    const lines = Math.ceil(first.length * REPEATED_SHARE);
+    const { trace } = await run(seed, features, undefined, isFullScale ? undefined : lines);
+    const at = first.slice(0, lines).findIndex((line, index) => line !== trace[index]);
     if (at < 0) continue;
     // A single seed runs only once, and the cause may be what the seeds in between have left behind.
     failSeed(seed, `a second run differs in line ${at}:\n  ${first[at]}\n  ${trace[at]}`, selection, { MODEL_SEEDS });

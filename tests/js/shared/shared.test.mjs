@@ -92,7 +92,9 @@ test('a read of segments that another instance has deleted is executed again', a
 
 test('sustained contention ends in ThrottlingException, also over HTTP, and applies nothing', async (t) => {
   const [a, b] = await two(t);
-  a.storage.before = (name) => name === 'create' && b.doc.put({ Item: { id: 'other', at: Math.random() } });
+  // Without the delay, the five seconds of retries would keep a core busy.
+  a.storage.before = (name) =>
+    name === 'create' && sleep(50).then(() => b.doc.put({ Item: { id: 'other', at: Math.random() } }));
   const sdk = new DynamoDB({ ...a.db.clientConfig(), maxAttempts: 1 });
   const requests = [a.increment(), sdk.putItem({ TableName, Item: { id: { S: 'counter' } } })];
   const [read] = await Promise.all([

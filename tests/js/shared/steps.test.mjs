@@ -71,7 +71,7 @@ class MeteredStore extends Store {
   }
 }
 
-for (const batch of [5, 100, 400]) {
+for (const batch of scaled([20, 400], [5, 100, 400])) {
   test(`merges keep up with commits of ${batch} items to three trees`, async (t) => {
     const store = new MeteredStore(t, INDEXED);
     const { db, doc } = await store.instance();

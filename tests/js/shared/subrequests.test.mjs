@@ -100,11 +100,7 @@ function testWorker(name, run) {
   });
 }
 
-for (const [batch, requests, isCold] of [
-  [1, 60, false],
-  [9, 20, true],
-  [25, 8, false],
-]) {
+for (const [batch, requests, isCold] of [[1, 60, false], [9, 20, true], ...scaled([], [[25, 8, false]])]) {
   testWorker(
     `merges keep up with writes of ${(batch * ITEM_BYTES) / 1_000} KB to ${isCold ? 'cold isolates' : 'one isolate'}`,
     async (worker, t) => {

@@ -335,6 +335,7 @@ for (const [name, send] of Object.entries(TRANSPORTS)) {
       }
     });
 
+  if (!isFullScale && name === 'in the process') continue;
   fragmentedTest(`a write whose response does not fit is not reported as rejected: ${name}`, async (open, random) => {
     const [db, filler] = [await open('memory'), await open('memory')];
     await send(db, 'BatchWriteItem', putBatch(25));

@@ -64,7 +64,7 @@ for (const entry of entries) {
 
   test(`passes when fixed: ${entry.name}`, async (t) => {
     const run = await prepare(t, entry, entry.fixed);
-    assert.equal((await run({ seeds: scaled(16, undefined) })).untried, 0);
+    assert.equal((await run({ seeds: scaled(10, undefined) })).untried, 0);
   });
 }
 

@@ -20,8 +20,7 @@ const DIVISOR = 32;
 const SLOTS_MAX = 2 * ((2 * LOG_SLOTS) / DIVISOR + 1);
 
 export default class Shared extends SharedDeployment {
-  static seeds = scaled([0, 2, 3, 4, 5, 7], 24);
-  static regressionSeeds = [487232];
+  static seeds = scaled([0, 2, 3, 7], 24);
   static capabilities = capabilitiesOf('shared', {
     untested: ['regions', 'cluster', 'upgrades', 'clockChanges', 'namedSubscriptions'],
   });

@@ -21,7 +21,7 @@ const LEASE_MS = 2_000;
 const UPGRADE_FAILURE = new Error('the upgrade fails');
 
 export default class Tabs extends Deployment {
-  static seeds = scaled([0, 1, 2, 3, 4, 7], 30);
+  static seeds = scaled([0, 2, 3, 4, 7], 30);
   static capabilities = capabilitiesOf('browser', { untested: ['regions', 'cluster', 'keyChanges', 'clockChanges'] });
   static features = {
     webLocks: 0.8,
