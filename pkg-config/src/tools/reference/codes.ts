@@ -162,7 +162,7 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
     meaning:
       'A merge, or a read since the database was loaded, has found a damaged block, and requests that need it fail. It is also reported if an upload to the archive finds a damaged checkpoint.',
     remedy:
-      'If `db.verify()` finds nothing, call `db.compact()`. Otherwise [restore or salvage](docs/guide/troubleshooting.md#the-data-is-damaged) the database.',
+      'If `db.verify()` finds nothing, call `db.compact()`, and in a shared store also scan the table. Otherwise [restore or salvage](docs/guide/troubleshooting.md#the-data-is-damaged) the database.',
   },
   streamLag: {
     severity: 'warning',
