@@ -84,10 +84,10 @@ export class Instance {
 
   /**
    * Sends a request. Resolves with `{ isDone, value }`, with `{ error, isRejected }`, or with `{}` if it gets no response. `rejections`
-   * are the names of errors that are expected without a fault.
+   * are the names of errors that are expected without a fault. `isInDoubt` tells whether an unknown outcome is, too.
    */
-  request(what, send, rejections = []) {
-    return this.#track(what, (request) => this.#world.deployment.send(this, send, request), rejections);
+  request(what, send, rejections = [], isInDoubt = undefined) {
+    return this.#track(what, (request) => this.#world.deployment.send(this, send, request), rejections, isInDoubt);
   }
 
   /** Runs a synchronous call of the database. */
@@ -95,7 +95,7 @@ export class Instance {
     return this.#world.deployment.send(this, call);
   }
 
-  #track(what, send, rejections) {
+  #track(what, send, rejections, isInDoubt) {
     if (!this.isAlive) return Promise.resolve({});
     const world = this.#world;
     world.detail(`${this.name} ${what}`);
@@ -112,7 +112,8 @@ export class Instance {
         const isExpected = error && (rejections.includes(error.name) || world.isOverBudget(error) || lacksSpace);
         const meaning = error && (isExpected ? 'rejected' : world.deployment.outcomeOf(error, this, request));
         const isDamaged = [error?.reason, error?.cause?.reason].includes('damaged');
-        if (isDamaged || (error && !meaning)) world.report(`${what} failed with ${error.name}: ${error.message}`, error);
+        if (isDamaged || (error && !meaning && !isInDoubt?.(error)))
+          world.report(`${what} failed with ${error.name}: ${error.message}`, error);
         else resolve({ ...outcome, isRejected: meaning === 'rejected' });
       };
       (async () => send(request))().then(

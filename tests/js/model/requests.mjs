@@ -167,7 +167,10 @@ export class Client {
   async #request(what, send, rejections) {
     const start = tick();
     const name = `${this.region} ${this.TableName} ${what}`;
-    const outcome = await this.instance.request(name, send, [...CONFLICTS, NOT_FOUND, ...rejections]);
+    // A write that a split has rerouted may be in the stream of a table that is then deleted.
+    const isInDoubt = (error) =>
+      this.world.has.splits && start < this.table.activeSince && `${error}` === 'InternalServerError: Internal server error';
+    const outcome = await this.instance.request(name, send, [...CONFLICTS, NOT_FOUND, ...rejections], isInDoubt);
     const isMissing = outcome.error?.name === NOT_FOUND && !rejections.includes(NOT_FOUND);
     this.world.check(!isMissing || start < this.table.activeSince, `${name} does not find the table, which is ACTIVE`);
     return outcome;
