@@ -164,12 +164,15 @@ export class Client {
     return this.#request(what, () => this.#call(call), rejections);
   }
 
-  async #request(what, send, rejections) {
+  async #request(what, send, rejections, isWrite = false) {
     const start = tick();
     const name = `${this.region} ${this.TableName} ${what}`;
     // A write that a split has rerouted may be in the stream of a table that is then deleted.
     const isInDoubt = (error) =>
-      this.world.has.splits && start < this.table.activeSince && `${error}` === 'InternalServerError: Internal server error';
+      isWrite &&
+      this.world.has.splits &&
+      start < this.table.activeSince &&
+      `${error}` === 'InternalServerError: Internal server error';
     const outcome = await this.instance.request(name, send, [...CONFLICTS, NOT_FOUND, ...rejections], isInDoubt);
     const isMissing = outcome.error?.name === NOT_FOUND && !rejections.includes(NOT_FOUND);
     this.world.check(!isMissing || start < this.table.activeSince, `${name} does not find the table, which is ACTIVE`);
@@ -194,7 +197,7 @@ export class Client {
     const writes = versions.slice(0, 6).map(({ id, label }) => `${id}=${label ?? 'absent'}`);
     const rejections = ['ConditionalCheckFailedException', 'TransactionInProgressException'];
     for (const version of versions) version.isInTransaction = what.includes('transaction');
-    const outcome = await this.#request(`${what} ${writes}`, send, rejections);
+    const outcome = await this.#request(`${what} ${writes}`, send, rejections, true);
     if (outcome.error && !outcome.isRejected) this.instance.noteFailed(this.region, versions);
     const mayBeLost = this.world.has.relaxed && !this.instance.isAlive;
     for (const version of versions) {
