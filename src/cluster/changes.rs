@@ -58,7 +58,9 @@ impl ChangeCursor {
             sort::ascending(&mut ids);
             ids.dedup();
         } else {
-            ids = cluster.latest_catalog().after(None).map(|table| table.id).collect();
+            // A deleted table leaves the catalog first, and its stream gets records until its partitions are retired.
+            let owners = cluster.layout().iter().map(|(owner, _)| owner);
+            ids = (owners.filter(|owner| owner.index.is_none()).map(|owner| owner.table)).collect();
         }
         self.prepared
             .extend(ids.iter().filter(|id| has_prepared(cluster, **id)));

@@ -466,6 +466,32 @@ fn a_stream_record_keeps_the_sequence_number_that_it_was_stored_with() {
     }
 }
 
+/// The table leaves the catalog before its partitions are retired, and a transaction may be decided in between.
+#[test]
+fn the_stream_of_a_table_that_is_being_deleted_is_stored_with_its_decided_transactions() {
+    let options = options(0, network([10.0, 10.0], 0.0, 0.0));
+    let item = json!({"pk": {"S": "p"}, "sk": {"N": "0"}});
+    let puts = ["Things", "Others"].map(|name| json!({"Put": {"TableName": name, "Item": item}}));
+    let transaction = json!({"TransactItems": puts}).to_string();
+    for lead_ms in (0..300).step_by(5) {
+        let mut owner = Owner::new(options.clone());
+        for name in ["Things", "Others"] {
+            (owner.door).ok(Operation::CreateTable, &TABLE.replace("\"T\"", &format!("\"{name}\"")));
+        }
+        owner.door.settle();
+        drop(owner.door.begin(Operation::TransactWriteItems, &transaction));
+        owner.door.advance_ms(lead_ms);
+        drop(owner.door.begin(Operation::DeleteTable, r#"{"TableName":"Things"}"#));
+        for _ in 0..12 {
+            owner.door.advance_ms(5);
+            if owner.save() {
+                let stored = Contents::of(&owner.reopen(options.clone())).changes();
+                assert!(stored == Contents::of(&owner).changes(), "deleted after {lead_ms} ms");
+            }
+        }
+    }
+}
+
 #[test]
 fn reads_and_time_leave_nothing_to_store() {
     let mut owner = Owner::new(RegionOptions::default());
