@@ -373,6 +373,7 @@ impl Space {
         contents: &Contents<'_>,
         is_working: bool,
         is_quiet: bool,
+        is_committing: bool,
         out: &mut Outbox,
     ) -> Result<(), Violation> {
         let region = &*contents.region;
@@ -412,7 +413,8 @@ impl Space {
                 }
                 self.target(region)
             }
-            Phase::Releasing if is_quiet => 0,
+            // A batch that arrived after the release would take the space that its flush needs.
+            Phase::Releasing if is_quiet && !is_committing => 0,
             Phase::Refilling if !is_working => {
                 self.phase = Phase::Idle;
                 return Ok(());

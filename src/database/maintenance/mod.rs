@@ -196,11 +196,9 @@ impl Maintenance {
         out: &mut Outbox,
     ) -> Result<(), Violation> {
         let is_deleting = self.space.phase == Phase::Refilling && self.occasion == Occasion::Full;
-        // A batch that arrived after the release would take the space that its flush needs.
-        let awaits_batch = self.space.phase == Phase::Releasing && is_committing;
-        let is_quiet = self.step.is_none() && self.merger.writing().is_none() && !is_deleting && !awaits_batch;
+        let is_quiet = self.step.is_none() && self.merger.writing().is_none() && !is_deleting;
         if !self.is_halted {
-            self.space.step(contents, is_working, is_quiet, out)?;
+            self.space.step(contents, is_working, is_quiet, is_committing, out)?;
         }
         if self.space.phase == Phase::Releasing {
             self.merger.cancel();

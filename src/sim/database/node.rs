@@ -332,7 +332,17 @@ impl Node {
                     process.value = batches.value.unwrap_or(std::mem::take(&mut process.value));
                     process.batch_action = Some(id);
                 }
-                Output::Action(id, action) => process.background.push((id, action)),
+                Output::Action(id, action) => {
+                    // The batch could take the space that its flush needs.
+                    let is_release = matches!(action, Action::Reserve { bytes: 0 }) && database.needs_space();
+                    ensure!(
+                        !is_release || process.batch_action.is_none(),
+                        "the reserve is released beside a batch",
+                        "batch {}",
+                        database.last_batch()
+                    );
+                    process.background.push((id, action));
+                }
                 Output::Event(Event::TrimDue) => process.is_trim_due = true,
                 Output::Event(Event::Committed { .. }) => {
                     (process.commit, self.stored) = (Commit::None, process.landed.take().unwrap_or(self.stored));
