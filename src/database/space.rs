@@ -359,10 +359,17 @@ impl Space {
         self.phase != Phase::Idle || self.resizing.is_some()
     }
 
+    /// Whether the admitted writes depend on the reserve. Deletions do so only if there is none, as after a crash during a reclamation:
+    /// their old images could take all free space.
+    fn is_needed(&self, region: &Region) -> bool {
+        let admitted = region.executor.gate.admitted;
+        admitted.grows || self.held == 0 && admitted.memory > 0
+    }
+
     /// Whether a commit waits for the reserve. A batch that no checkpoint can flush would stay in the journal for good.
     pub fn holds_commit(&self, region: &Region) -> bool {
         let admitted = region.executor.gate.admitted;
-        let is_uncovered = admitted.grows && admitted.space.cast_signed() > self.credit(region);
+        let is_uncovered = self.is_needed(region) && admitted.space.cast_signed() > self.credit(region);
         self.phase == Phase::Releasing
             || self.resizing.is_some() && (is_uncovered || self.phase != Phase::Idle && !self.admits_deletions(false))
     }
@@ -385,7 +392,7 @@ impl Space {
             self.demand = 0;
             self.is_blocking = self.is_blocking && region.has_queued_deletion();
         }
-        self.has_written |= gate.admitted.grows;
+        self.has_written |= self.is_needed(region);
         if !self.is_enabled || self.resizing.is_some() {
             return Ok(());
         }

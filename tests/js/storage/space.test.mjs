@@ -310,6 +310,48 @@ test('a crash at any step of reclaiming space loses nothing, and the next owner 
   }
 });
 
+for (const hasReserve of [true, false]) {
+  const state = hasReserve ? 'a full database' : 'a database that has crashed while its reserve was released';
+  test(`the old images of deleted items leave room for the flush in ${state}`, async (t) => {
+    const filled = new QuotaStorage(2 * MB);
+    const first = await openOn(t, filled);
+    await first.create('Things');
+    const count = await first.fill('Things');
+    await first.db.compact();
+    await first.db.close();
+    const DeleteRequests = range(20).map((id) => ({ DeleteRequest: { Key: { id } } }));
+    const deleteBatch = ({ client }) => client.batchWrite({ RequestItems: { Things: DeleteRequests } });
+
+    const roomy = Object.assign(filled.copy(), { quota: Number.POSITIVE_INFINITY });
+    let batchBytes;
+    roomy.onChange = ([{ key, value }]) => {
+      if (key.includes('/journal/')) batchBytes ??= value?.length;
+    };
+    await deleteBatch(await openOn(t, roomy));
+    assert.ok(batchBytes > filled.bytes('/reserve/'));
+
+    const storage = filled.copy();
+    if (!hasReserve) for (const key of await storage.list('snowglobe/reserve/')) await storage.delete(key);
+    assert.equal(storage.bytes('/reserve/') > 0, hasReserve);
+    const opened = await openOn(t, storage);
+    if (hasReserve) await opened.fill('Things', count);
+    // Without the reserve, the batch just fits. If both change at once, they do so in the worse order.
+    storage.quota = storage.bytes() - storage.bytes('/reserve/') + batchBytes + 200;
+    const write = storage.batch.bind(storage);
+    storage.batch = async (operations) => {
+      if (operations[0].key.includes(hasReserve ? '/journal/' : '/reserve/')) await new Promise(setImmediate);
+      return write(operations);
+    };
+    await deleteBatch(opened);
+    await opened.remove('Things', 20);
+    await opened.put('Things', 0);
+    assert.deepEqual(
+      opened.events.filter((event) => event.startsWith('growing')),
+      [],
+    );
+  });
+}
+
 test('the reserve follows the size of the database', async (t) => {
   const storage = new QuotaStorage();
   const { db, create, put } = await openOn(t, storage);
