@@ -15,6 +15,18 @@ const FILE_TIMEOUT_MS = scaled(900_000, 2_700_000);
 const OUTPUT_SHOWN = 1_500;
 const PRELOAD = `--require=${inRoot('scripts', 'lib', 'test-context.cjs')}`;
 const FLAGS = [PRELOAD, '--test-reporter=spec'];
+/** Loading the SDK takes most of the time of its files, so they share a process. */
+const SHARED_FOLDER = 'tests/js/sdk/';
+
+/** The processes that run the files, in their order. Each has the `file` that reports name, and Node's arguments. */
+export function processesOf(files) {
+  const shared = files.filter((file) => file.startsWith(SHARED_FOLDER));
+  return files.flatMap((file) => {
+    if (shared.length < 2 || !shared.includes(file)) return { file, args: [...FLAGS, file] };
+    const args = [...FLAGS, inRoot('scripts', 'lib', 'one-process.mjs'), ...shared];
+    return file === shared[0] ? { file: SHARED_FOLDER, args } : [];
+  });
+}
 
 export class NodeTests {
   /** The beginning of each failure. */
@@ -32,15 +44,15 @@ export class NodeTests {
 
   /** Returns the sum of the files' counts. */
   run(files, env) {
-    return this.#runAll(this.#cores, files, (file) => {
-      if (file === files.at(-1)) this.#onLastStart();
-      return runCaptured(process.execPath, [...FLAGS, file], { env, signal: AbortSignal.timeout(FILE_TIMEOUT_MS) });
+    return this.#runAll(this.#cores, files, (args, isLast) => {
+      if (isLast) this.#onLastStart();
+      return runCaptured(process.execPath, args, { env, signal: AbortSignal.timeout(FILE_TIMEOUT_MS) });
     });
   }
 
   /** The same at the lowest priority, where a file may take any time. It fails if `signal` aborts. */
   runInBackground(files, env, signal) {
-    return this.#runAll(new Cores(), files, (file) => runInBackground(process.execPath, [...FLAGS, file], { env, signal }));
+    return this.#runAll(new Cores(), files, (args) => runInBackground(process.execPath, args, { env, signal }));
   }
 
   /** Resolves the next time that `run()` starts its last file. */
@@ -51,12 +63,13 @@ export class NodeTests {
   }
 
   async #runAll(cores, files, execute) {
-    const counts = await Promise.all(files.map((file) => cores.run(() => this.#runFile(file, execute))));
+    const run = ({ file, args }, at, all) => cores.run(() => this.#runFile(file, () => execute(args, at === all.length - 1)));
+    const counts = await Promise.all(processesOf(files).map(run));
     return counts.reduce(add, NONE);
   }
 
   async #runFile(file, execute) {
-    const { value, ...time } = await measure(() => inGroup(groupOf(file), () => execute(file)));
+    const { value, ...time } = await measure(() => inGroup(groupOf(file), execute));
     const { code, output } = value;
     const cpu = time.cpuMs === undefined ? '' : `, ${seconds(time.cpuMs)} CPU`;
     this.#print(`\n${file} (${seconds(time.elapsedMs)}${cpu})\n${withoutNodeCounts(output).trimEnd()}`);

@@ -45,7 +45,9 @@ function runOnCore() {
   const preload = `--require=${inRoot('scripts', 'lib', 'test-context.cjs')}`;
   // With NODE_TEST_CONTEXT, the child would ignore the reporter.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, SNOWGLOBE_TEST_ENTRY: 'snowglobe/core' };
-  const args = [preload, reporter, inRoot('tests', 'js', 'core', 'rerun', 'main.mjs'), ...FILES];
+  const hook = `--import=${new URL('rerun/register.mjs', import.meta.url)}`;
+  const byPath = new Map(FILES.map((file) => [inRoot('tests', 'js', `${file}.test.mjs`), file]));
+  const args = [preload, reporter, hook, inRoot('scripts', 'lib', 'one-process.mjs'), ...byPath.keys()];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     env,
     encoding: 'utf8',
@@ -58,7 +60,7 @@ function runOnCore() {
   const byFile = Object.fromEntries(FILES.map((file) => [file, []]));
   let file;
   for (const result of results) {
-    if (FILES.includes(result.name)) file = result.name;
+    if (byPath.has(result.name)) file = byPath.get(result.name);
     else byFile[file].push(result);
   }
   return byFile;

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { NodeTests } from '../../../scripts/lib/node-tests.mjs';
+import { NodeTests, processesOf } from '../../../scripts/lib/node-tests.mjs';
 import { inRoot, root } from '../../../scripts/lib/paths.mjs';
 import { filesUnder } from '../../../scripts/lib/stamp.mjs';
 import { summary } from '../../../scripts/lib/tally.mjs';
@@ -92,6 +92,12 @@ test('files that fail or crash are counted, and the others still run and are mea
   assert.match(tests.failures.join(), /1\.test\.mjs exited with code 3/);
   assert.deepEqual(tests.times.map(({ file }) => file).sort(), files);
   if (process.platform === 'linux') assert.ok(tests.times.reduce((sum, { cpuMs }) => sum + cpuMs, 0) >= 200);
+});
+
+test('the files of the SDK share a process, and every file runs once', () => {
+  const files = ['tests/js/kv/a.test.mjs', 'tests/js/sdk/b.test.mjs', 'tests/js/sync/c.test.mjs', 'tests/js/sdk/d.test.mjs'];
+  const filesOf = ({ args }) => args.filter((arg) => files.includes(arg));
+  assert.deepEqual(processesOf(files).map(filesOf), [[files[0]], [files[1], files[3]], [files[2]]]);
 });
 
 test('hooks and uncaught errors belong to the test that has started their code', async (t) => {
