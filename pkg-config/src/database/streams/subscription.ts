@@ -4,6 +4,7 @@
 import { dateOf } from '../../base/clock.js';
 import { isCore, isPageBuild } from '../../base/edition.js';
 import { DatabaseClosedError, EngineFailedError } from '../../base/errors.js';
+import { failureCodeOf } from '../../base/failure-code.js';
 // biome-ignore lint/style/noRestrictedImports: retries belong to the subscriber, which may be in another thread.
 import { hostMicrotask, hostTimeout } from '../../base/host-timers.js';
 import type { StorageError } from '../../base/storage-error.js';
@@ -526,12 +527,13 @@ export class StreamSubscription {
       const isUnstored = (error as Error).name === 'ResourceNotFoundException' && backend.storageState()?.fault !== undefined;
       if (isUnstored) return { Records: [], NextShardIterator: reading.next! };
       const { name, cause } = error as Error;
-      // The storage could not confirm ownership or read a block. That passes, unless the database is taken, and nothing wakes the subscription then.
-      const isUnconfirmed = name === 'ServiceUnavailable' && cause !== undefined;
+      // The storage could not confirm ownership or read a block, the request timed out, or memory was full. That passes, unless the database
+      // is taken, and nothing wakes the subscription then.
+      const isUnavailable = name === 'ServiceUnavailable' && (cause !== undefined || failureCodeOf(error) === 'memoryFull');
       const isUnread = name === 'InternalServerError' && cause !== undefined && (cause as StorageError).reason !== 'damaged';
       // An upgrade that has failed after a rollback fences all requests until its next attempt.
       const isFenced = name === 'StorageError';
-      if ((isUnconfirmed || isUnread || isFenced) && state?.isTaken === false) {
+      if ((isUnavailable || isUnread || isFenced) && state?.isTaken === false) {
         const { backoff } = this.plan;
         if (!this.stopped) await (backoff ? this.park(reading, backoff.waitToRead()) : this.pause(STORAGE_RETRY_MS));
         return this.stopped ? { Records: [] } : this.page(reading, limit);
