@@ -6,6 +6,7 @@ import { imports, installPatches, switches } from '../../model/patches.mjs';
 import { checkCoverage, checkSeeds, mainSeeds, name, runModel, selection } from '../../model/runner.mjs';
 import { CANARIES, REQUIRED_STATES } from './canaries.mjs';
 import { loadCheckout, playHistory } from './play.mjs';
+import { ProcessDeployment } from './process-deployment.mjs';
 import { SCENARIOS } from './scenarios.mjs';
 
 const { MODEL_FROM } = process.env;
@@ -15,8 +16,9 @@ const EARLIER_STEPS = 20;
 const canaries = CANARIES[name] ?? {};
 const patchErrors = installPatches(canaries);
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);
-const build = await loadCheckout(new URL('../../../../', import.meta.url), imports);
-const earlier = MODEL_FROM && (await loadCheckout(pathToFileURL(`${MODEL_FROM}/`)));
+const hasObjects = !(Deployment.prototype instanceof ProcessDeployment);
+const build = await loadCheckout(new URL('../../../../', import.meta.url), imports, hasObjects);
+const earlier = MODEL_FROM && (await loadCheckout(pathToFileURL(`${MODEL_FROM}/`), imports, hasObjects));
 
 function runSeed(seed, { canary, forced }) {
   host.reset(seed);

@@ -3,21 +3,22 @@
 import { fileURLToPath } from 'node:url';
 import { host } from '../../model/host.mjs';
 import { intercept } from '../../model/run.mjs';
+import { preload } from '../../support/preload.mjs';
 import { World } from './world.mjs';
 
 /** The steps of a tick take less than this, or they would decide when records expire. */
 const HUNG_MS = 50 * 60_000;
 
-/** `imports` are the dynamic imports that virtual time would not wait for. */
-export async function loadCheckout(root, imports = []) {
+/** `imports` are the dynamic imports that virtual time would not wait for. With `hasObjects`, the package takes the process for workerd. */
+export async function loadCheckout(root, imports = [], hasObjects = true) {
   const folder = new URL('target/js/', root);
-  const { loadBuild } = await import('../../cloudflare/simulated-isolate.mjs');
-  const build = await loadBuild(fileURLToPath(folder));
-  const { Snowglobe } = await import(new URL('entries/node.js', folder));
+  const isolate = hasObjects ? await import('../../cloudflare/simulated-isolate.mjs') : host.installImmediates();
+  const build = await isolate?.loadBuild(fileURLToPath(folder));
+  const entry = await import(new URL('entries/node.js', folder));
   const { Folder } = await import(new URL('hosts/directory/folder.js', folder));
   for (const module of imports) await module;
-  await host.until(Snowglobe.open({ storage: 'memory' }).then((db) => db.close()));
-  return { ...build, Snowglobe, Folder };
+  await preload(entry);
+  return { ...build, Snowglobe: entry.Snowglobe, Folder };
 }
 
 /** Runs `steps(world)`, and returns the result that ../../model/runner.mjs expects. */
