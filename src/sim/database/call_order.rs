@@ -39,6 +39,8 @@ struct Call {
     /// `None` for a marker, whose response is the contents of a fork.
     request: Option<(Operation, Value)>,
     response: Option<Response>,
+    /// Whether a round has failed while it was pending.
+    has_failed_read: bool,
 }
 
 struct Run<'s> {
@@ -169,8 +171,11 @@ impl Run<'_> {
             }
             Sent::Pending(ticket) => self.pending.insert(ticket, self.calls.len()).and(None),
         };
-        let request = Some((operation, body));
-        self.calls.push(Call { request, response });
+        self.calls.push(Call {
+            request: Some((operation, body)),
+            response,
+            has_failed_read: false,
+        });
     }
 
     fn mark(&mut self) -> Checked {
@@ -181,6 +186,7 @@ impl Run<'_> {
         self.calls.push(Call {
             request: None,
             response,
+            has_failed_read: false,
         });
         Ok(())
     }
@@ -197,6 +203,12 @@ impl Run<'_> {
                 round.supply(read, &[], false);
             }
             self.coverage.hit("failed read");
+            for at in self.pending.values() {
+                self.calls
+                    .get_mut(*at)
+                    .into_iter()
+                    .for_each(|call| call.has_failed_read = true);
+            }
         } else {
             self.node.storage.disk.supply(&round);
         }
@@ -230,7 +242,8 @@ impl Run<'_> {
         }));
         let mut recovered = self.recovered.iter().peekable();
         let filled = TABLES.len() * (1 + PARTITION_KEYS * SORT_KEYS) as usize;
-        for (at, Call { request, response }) in self.calls.iter().enumerate() {
+        for (at, call) in self.calls.iter().enumerate() {
+            let Call { request, response, .. } = call;
             let has_no_effect = match response {
                 Some(Err(Error::Unreadable { .. })) => self.coverage.count("failed read") > 0,
                 Some(Err(Error::InternalServerError)) => self.coverage.count("cancelled write") > 0,
@@ -241,8 +254,12 @@ impl Run<'_> {
                 Some((operation, body)) => reference.call(*operation, body)?,
                 None => Ok(contents(&mut reference)?),
             };
+            let is_estimate = match (response, &expected) {
+                (Some(Ok(own)), Ok(expected)) => call.has_failed_read && without_sizes(own) == without_sizes(expected),
+                _ => false,
+            };
             ensure!(
-                response.as_ref() == Some(&expected),
+                response.as_ref() == Some(&expected) || is_estimate,
                 "a result is not that of call order",
                 "call {at}, {request:?}: {response:?} instead of {expected:?}"
             );
@@ -259,6 +276,18 @@ impl Run<'_> {
             recovered.peek()
         );
         Ok(())
+    }
+}
+
+/// A table's description estimates these if it cannot read the block at a partition boundary.
+fn without_sizes(value: &Value) -> Value {
+    let is_size = |name: &str| ["ItemCount", "TableSizeBytes", "IndexSizeBytes"].contains(&name);
+    match value {
+        Value::Object(members) => (members.iter().filter(|(name, _)| !is_size(name)))
+            .map(|(name, member)| (name.clone(), without_sizes(member)))
+            .collect(),
+        Value::Array(items) => items.iter().map(without_sizes).collect(),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.clone(),
     }
 }
 
