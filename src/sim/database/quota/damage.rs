@@ -176,6 +176,8 @@ impl DamagedRun<'_> {
             self.run.pass(2_000);
             self.run.run_job(Job::Compact, None)?;
         }
+        // A compaction does not read a tree that needs no merge, so the manual's remedy includes this.
+        self.run.node.verify()?;
         ensure!(!self.has_known_damage(), "damage is still reported", "after its end");
         self.run.reopen(Writes::new())?;
         self.run.node.verify()
