@@ -46,6 +46,27 @@ async function openAll(seed, count, options, behaviour) {
   return { browser, pages };
 }
 
+test('a worker that returns from the back/forward cache while the storage fails does not serve a stale read', async () => {
+  for (let seed = 0; seed < 8; seed += 1) {
+    const browser = browserOf(seed);
+    const worker = await browser.until(open(Object.assign(browser.tab('worker'), { isWorker: true })));
+    await browser.until(worker.tab.run(() => worker.db.createTable(TABLE)));
+    const page = await browser.until(open(browser.tab('page')));
+    assert.equal(await browser.until(worker.add('a')), 1);
+    const read = () => worker.tab.run(() => worker.doc.get({ TableName: 'Counters', Key: { id: 'a' }, ConsistentRead: true }));
+    // The outage begins before it leaves, so its next check fails without retries, ahead of its heartbeat.
+    await browser.pass(300);
+    browser.isStorageDown = () => true;
+    assert.equal((await browser.until(read())).Item.n, 1);
+    await browser.until(worker.tab.hide());
+    browser.isStorageDown = () => false;
+    assert.equal(await browser.until(page.add('a')), 2);
+    await browser.pass(20_000);
+    browser.isStorageDown = () => true;
+    assert.equal((await browser.until(worker.tab.show().then(read))).Item.n, 2, `seed ${seed}`);
+  }
+});
+
 test("a follower's close() completes its flush, also if the leader is frozen or has ended", async () => {
   for (const fault of [undefined, 'freeze', 'kill']) {
     const { browser, pages } = await openAll(1, 2, { durability: 'relaxed' });

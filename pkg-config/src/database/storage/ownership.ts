@@ -4,7 +4,9 @@
 export interface Ownership {
   /** Called as soon as a transaction finds that there is a later owner. */
   onLost: () => void;
-  /** Whether a fence has found that already. */
+  /** Awaited if the storage has failed to confirm the ownership, before any response that relies on it. */
+  onUnconfirmed?: () => Promise<void>;
+  /** Whether a fence has found a later owner already. */
   readonly isLost?: boolean;
   /** Set if there is no fence. A failed write then has an unknown outcome, and counts as lost. */
   readonly isUnfenced?: boolean;

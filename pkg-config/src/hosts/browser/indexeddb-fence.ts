@@ -73,6 +73,7 @@ interface Write {
 /** Runs the transactions of one owner. */
 export class Fence implements Ownership, SiteData {
   onLost: () => void = () => {};
+  onUnconfirmed?: () => Promise<void>;
   readonly #emptied = deferred();
   readonly emptied = this.#emptied.promise;
   writes = 0;
@@ -278,6 +279,7 @@ export class Fence implements Ownership, SiteData {
       } catch (error) {
         // A failing storage is reported by the next write.
         if (error === this.#lost) throw error;
+        if (this.onUnconfirmed) await this.onUnconfirmed();
       }
     })().finally(() => {
       this.#confirming = undefined;

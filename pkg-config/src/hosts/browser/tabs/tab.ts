@@ -545,6 +545,8 @@ export class Tab {
       this.#wasFenced = this.#site.exclusive === undefined;
       void this.#resign(term);
     };
+    // Without the storage, only its locks tell a worker that it has been in the back/forward cache.
+    if (!isPage()) local.ownership.onUnconfirmed = () => this.#rejoinIfDropped().catch(() => {});
     if (local.storage.connection) local.storage.connection.onServerLost = () => void this.#reconnectFollowers(term);
     // After the persistence's listener, which stores the last changes.
     this.#watchLeaving();
