@@ -191,7 +191,8 @@ fn position(
                 // A child starts no later than the position after its parent's last record.
                 (None, Some(next)) if stored.is_none() => *next < first,
                 // The children of a split start in the step of that record. It was in the handler when its shard expired.
-                (None, Some(next)) => was_blocked && step(next.previous()) != step(first),
+                // Step 0 has no record: the parent was an empty first shard, and only the previous stream can have blocked it.
+                (None, Some(next)) => was_blocked && (step(first) == 0 || step(next.previous()) != step(first)),
                 (None, None) => was_blocked,
             }
         }
