@@ -9,6 +9,7 @@ import { load } from '../support/compiled.mjs';
 
 const { Snowglobe } = await loadPackage();
 const { IndexedDbStorage } = await load('hosts/browser/indexeddb.js');
+const { Reserve } = await load('database/owner/reserve.js');
 
 const ONE = Uint8Array.of(1);
 const [FULL, TAKEN] = [{ reason: 'full' }, { reason: 'taken' }];
@@ -78,6 +79,39 @@ test('writes that exceed the quota do not starve concurrent ones', async () => {
     assert.equal((await use(keys)).length, 30);
   }
 });
+
+const MIB = 2 ** 20;
+
+/** Grows a reserve twice, under a quota that ignores the writes in flight, as Chromium's does. */
+async function growReserve(store, quotaBytes) {
+  const [sizes, put] = [new Map(), store.put.bind(store)];
+  let [inFlight, concurrency, written] = [0, 0, 0];
+  store.put = async (key, value) => {
+    const others = [...sizes].reduce((sum, [other, size]) => sum + (other === key ? 0 : size), 0);
+    if (others + value.length > quotaBytes) throw new DOMException('No room', 'QuotaExceededError');
+    concurrency = Math.max(concurrency, ++inFlight);
+    await put(key, value);
+    sizes.set(key, value.length);
+    [inFlight, written] = [inFlight - 1, written + value.length];
+  };
+  const reserve = new Reserve(store, 'shop');
+  await reserve.resize(MIB / 8);
+  return { bytes: await reserve.resize(2 * MIB), concurrency, written };
+}
+
+test("the reserve stays within Chromium's quota", async () => {
+  const use = await openStore(browserOf(1));
+  const { bytes } = await use(growReserve, 1.2 * MIB);
+  assert.ok(bytes > MIB && bytes <= 1.2 * MIB, `${bytes} bytes`);
+});
+
+for (const [abortRule, expected] of Object.entries({ any: 1, last: 4 })) {
+  test(`abort rule ${abortRule}: the reserve writes each new piece once, ${expected} at a time`, async () => {
+    const use = await openStore(Object.assign(browserOf(1), { abortRule }));
+    const { bytes, concurrency, written } = await use(growReserve, Infinity);
+    assert.deepEqual([bytes, concurrency, Math.floor(written / (MIB / 8))], [2 * MIB, expected, 17]);
+  });
+}
 
 test('a follower drops the stream records that fill the quota', async () => {
   const browser = Object.assign(browserOf(1), { quotaBytes: 600_000 });
