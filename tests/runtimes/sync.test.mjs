@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inAllEngines, inEachBrowser, ONLY_CHROMIUM } from '../support/browsers.mjs';
+import { BOTH_BACKENDS, inAllEngines, inEachBrowser, ONLY_CHROMIUM } from '../support/browsers.mjs';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { scaled } from '../support/scale.mjs';
 import { serveSync } from './sync-site.mjs';
@@ -364,13 +364,19 @@ function defineTests(browser) {
 function defineQuotaTests(browser) {
   if (browser.name !== 'Chromium') return;
 
-  browser.test('a pull of about the quota is rejected without an outage', async (t) => {
+  browser.test('a pull of about the quota is rejected without a lasting outage', BOTH_BACKENDS, async (t) => {
     const site = await serveSync(t);
     const tab = await openTabIn(browser, site, { auto: false });
     for (let id = 0; id < 70; id++) await site.put(`${id}`, { photo: crypto.getRandomValues(new Uint8Array(60_000)) });
     const failure = await tab.evaluate(() => db.sync.now().catch(({ name, cause }) => [name, cause?.reason]));
-    assert.deepEqual(failure, ['ServiceUnavailable', 'full']);
-    await tab.evaluate(increment, 'a');
+    if (browser.backend === 'SQLite') {
+      assert.deepEqual(failure, ['ServiceUnavailable', 'full']);
+      await tab.evaluate(increment, 'a');
+    } else {
+      // A compaction can miss the deleted values, so even a small commit may fail until the next one.
+      assert.equal(failure[1], 'full');
+      await tab.waitFor(`async (id) => (await (${increment})(id), true)`, 'a');
+    }
   });
 
   for (const options of [{ storage: 'indexeddb' }, { storage: 'opfs', host: 'worker' }]) {
