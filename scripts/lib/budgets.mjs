@@ -6,20 +6,20 @@ import { root } from './paths.mjs';
 import { SIMULATED } from './test-schedule.mjs';
 
 /**
- * In CPU minutes of a cold run. Together they keep it at about 70 minutes on two cores. Exceeding one fails nothing, but a change that does so
+ * In CPU minutes of a cold run. Together they keep it at about an hour on two slow cores. Exceeding one fails nothing, but a change that does so
  * makes room in its group.
  */
 export const BUDGETS = {
-  node: { title: 'Node tests', minutes: 26 },
-  compile: { title: 'Other Rust compilations, lint', minutes: 22 },
-  browsers: { title: 'Suites in browsers', minutes: 13 },
-  models: { title: 'Models', minutes: 9 },
-  console: { title: 'Console', minutes: 11 },
-  tools: { title: 'Packaging, site, Python, libraries', minutes: 9 },
-  hosts: { title: 'workerd, Deno, Bun, servers', minutes: 14 },
-  release: { title: 'Release modules and package', minutes: 15 },
-  native: { title: 'Native tests and simulators', minutes: 5 },
-  setup: { title: 'Set-up', minutes: 15 },
+  node: { title: 'Node tests', minutes: 20 },
+  compile: { title: 'Other Rust compilations, lint', minutes: 21 },
+  browsers: { title: 'Suites in browsers', minutes: 12 },
+  models: { title: 'Models', minutes: 8 },
+  console: { title: 'Console', minutes: 8 },
+  tools: { title: 'Packaging, site, Python, libraries', minutes: 7 },
+  hosts: { title: 'workerd, Deno, Bun, servers', minutes: 12 },
+  release: { title: 'Release modules and package', minutes: 11 },
+  native: { title: 'Native tests and simulators', minutes: 4 },
+  setup: { title: 'Set-up', minutes: 12 },
 };
 
 /** The group of a Node test file. */
