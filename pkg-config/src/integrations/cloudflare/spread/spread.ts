@@ -277,8 +277,11 @@ export class Spread implements Maintainer, ContinuousWork {
 
   async #erase(isChild = this.#role !== 'root'): Promise<void> {
     if (isChild) this.#role = 'erased child';
-    await this.#object.erase();
-    this.#carrier = undefined;
+    try {
+      await this.#object.erase();
+    } finally {
+      this.#carrier = undefined;
+    }
   }
 
   /** Deletes every shard, the root last. Once the root has begun, it finishes even if this call fails. */
