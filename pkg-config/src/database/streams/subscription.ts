@@ -67,6 +67,8 @@ export interface Activity {
   wake(): void;
   /** Whether a shard was handled to its end, or is skipped. */
   isFinished(shard: string): boolean;
+  /** Whether `onGap` may still have to succeed for a shard that has expired. */
+  mayOweGap(): boolean;
 }
 
 /** How the package reaches the engine. */
@@ -95,7 +97,7 @@ interface Reading {
   /** The shard and its stream, as they were last listed. */
   listed: FeedShard;
   feed: Feed;
-  /** Set until the stored position has told whether the shard's predecessor has expired with unhandled records. */
+  /** Set until the stored position has told whether the shard's predecessor has expired with unhandled records, and that is reported. */
   isOrphan: boolean;
   /** Where to go on; undefined once the shard was read to its end. */
   next: string | undefined;
@@ -164,6 +166,8 @@ export class StreamSubscription {
       settled: () => this.settled(),
       wake: () => this.wake(),
       isFinished: (shard) => this.isFinished(shard),
+      mayOweGap: () =>
+        this.opening !== undefined || this.readings.some(({ shard, isOrphan }) => isOrphan || this.expired.has(shard)),
     });
     if (!isPageBuild && plan.position === undefined)
       this.progress = new TimeProgress(reach.backend.clock.isHost ? Date.now() : 0);
@@ -567,8 +571,10 @@ export class StreamSubscription {
       // The dropped records are those of later shards.
       page = { Records: [] };
     }
-    if (reading.isOrphan && !this.stopped && !this.isRolledBack && (await this.checkPredecessor(reading, page))) {
-      return this.stopped ? { Records: [] } : this.page(reading, limit);
+    if (reading.isOrphan && !this.stopped && !this.isRolledBack) {
+      const mustRepeat = await this.checkPredecessor(reading, page);
+      reading.isOrphan = false;
+      if (mustRepeat) return this.stopped ? { Records: [] } : this.page(reading, limit);
     }
     return skipsExpired ? (this.fixStart(reading, page, end) ?? this.page(reading, limit)) : page;
   }
@@ -596,7 +602,6 @@ export class StreamSubscription {
 
   /** Reports a gap before the shard, if the stored position has one. Resolves with whether the shard must be read again. */
   private async checkPredecessor(reading: Reading, page: GetRecordsOutput): Promise<boolean> {
-    reading.isOrphan = false;
     const shard = reading.listed;
     const stored = (await this.storedPosition()!).get(reading.shard);
     if (stored === undefined || this.isRolledBack) return false;

@@ -304,9 +304,9 @@ export class StreamTrigger implements ContinuousWork {
     if (this.#subscription !== undefined) this.#activity?.wake();
   }
 
-  /** Whether every closed stream shard has been handled to its end. */
+  /** Whether every closed stream shard has been handled to its end, or has expired and been reported as a gap. */
   hasHandledClosedShards(backend: Backend): boolean {
-    if (this.#subscription?.isClosed !== false || this.isHeld()) return false;
+    if (this.#subscription?.isClosed !== false || this.isHeld() || this.#activity!.mayOweGap()) return false;
     const isHandled = ({ id, newest }: FeedShard): boolean => newest !== undefined || this.#activity!.isFinished(id);
     return tableStreams(backend.feeds()).every(({ shards }) => shards.every(isHandled));
   }
