@@ -38,6 +38,8 @@ export class Uploader {
   #isLogTurn = false;
   /** No upload of this database that has ended had a later batch. */
   #attempted: number;
+  /** The checkpoint at the opening. In a full storage, the last owner may have started a chain there without storing that. */
+  readonly #openedRoot: PendingBase | undefined;
   #base: { readonly pending: PendingBase; readonly stored: StoredBase; readonly missing: Location[] } | undefined;
 
   constructor(
@@ -48,6 +50,7 @@ export class Uploader {
     private readonly origin: OriginWriter,
   ) {
     this.#attempted = backlog.stored;
+    this.#openedRoot = backlog.root;
   }
 
   get isKeyPending(): boolean {
@@ -140,7 +143,7 @@ export class Uploader {
     const changes = log.changes.map((change, at) => ({ ...change, reading: readingAfter(state, shipped + at) }));
     const wasUnchanged = shipped <= this.restoredBatch || writer.header!.isUnchanged;
     const isUnchanged = wasUnchanged && !changes.some(({ hasData }, at) => hasData && shipped + 1 + at > this.restoredBatch);
-    await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes, backlog.root, isUnchanged));
+    await this.#attempt(shipped + changes.length, writer.appendLog(log.body, changes, this.#openedRoot, isUnchanged));
     if (writer.progress!.group >= stored) backlog.advance(writer.progress!, bytes, readAt);
     else backlog.advance(writer.progress!, log.body.length);
     state.base!.logBytes += Math.max(log.body.length, LOG_WEIGHT_MIN);

@@ -7,6 +7,7 @@ import Directory from './directory.mjs';
 
 export default class Archived extends Directory {
   static seeds = scaled([2, 3], 8);
+  static regressionSeeds = [353959];
   static callOrderSeeds = 0;
   static scenarioCoverage = ['rejections for space', 'restores', 'restores during faults'];
   /** Deleted items stay in the directory until they are uploaded. */
