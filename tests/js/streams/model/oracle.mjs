@@ -88,6 +88,13 @@ export class Oracle {
     check(isExcused || this.#isReported(name, record), `hidden gap: ${name} has missed record ${record.id}, ${message}`);
   }
 
+  /** A failing batch of a removed stream does not delay the next stream. The gap is reported once that batch has succeeded. */
+  #isBehindRetry(name, record) {
+    const isRetried = ({ table, stream, state }) =>
+      table === record.table && stream === record.stream && state.isAttempted && state.handledAt === undefined;
+    return this.#hasNoTrace(record) && this.#owed(name).some(isRetried);
+  }
+
   /** The handler is called with a record. */
   attempt(name, id) {
     const state = this.subscriptions[name].owed[id];
@@ -96,7 +103,8 @@ export class Oracle {
     const { table, key } = this.records[id];
     for (const earlier of this.#owed(name)) {
       const isSkipped = earlier.id < id && earlier.table === table && earlier.key === key && !earlier.state.isAttempted;
-      if (isSkipped && earlier.expiresAt <= Date.now()) this.#checkReported(name, earlier, `and gets ${id} before onGap`);
+      if (isSkipped && earlier.expiresAt <= Date.now() && !this.#isBehindRetry(name, earlier))
+        this.#checkReported(name, earlier, `and gets ${id} before onGap`);
     }
   }
 

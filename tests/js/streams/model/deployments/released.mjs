@@ -9,8 +9,12 @@ export const FIXTURE = new URL('../../../../released/gap-histories.json', import
 
 export default class Released extends ProcessDeployment {
   static seeds = scaled(16, 400);
-  /** The empty first shards of a new stream get another parent at a restart, and expire while they are blocked. */
-  static regressionSeeds = [225160];
+  static regressionSeeds = [
+    // The empty first shards of a new stream get another parent at a restart, and expire while they are blocked.
+    225160,
+    // A batch still fails when its stream is removed and another begins.
+    211393,
+  ];
   values = new Map();
 
   /** Fills the storage, and returns the state of its history. */
