@@ -374,7 +374,7 @@ function defineQuotaTests(browser) {
       await tab.evaluate(increment, 'a');
     } else {
       // A compaction can miss the deleted values, so even a small commit may fail until the next one.
-      assert.equal(failure[1], 'full');
+      assert.match(failure.join(), /^(ServiceUnavailable|InternalServerError),full$/);
       await tab.waitFor(`async (id) => (await (${increment})(id), true)`, 'a');
     }
   });

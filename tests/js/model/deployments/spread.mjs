@@ -14,7 +14,10 @@ const isServing = ({ instance }) => instance?.host?.instance.database.backend.se
 
 export default class Spread extends ObjectDeployment {
   static seeds = scaled([7, 9], 10);
-  /** They lose stream records if a table is ACTIVE before all shards have its change. In 695826, a parent's positions are lost before a split. */
+  /**
+   * The first five lose stream records if a table is ACTIVE before all shards have its change. In 695826, a parent's positions are lost before
+   * a split. In 588568, the deletion of the root fails after its data is gone.
+   */
   static regressionSeeds = [18, 29, 140, 179, 8105, 695826, 588568];
   static callOrderSeeds = 0;
   static features = {

@@ -9,6 +9,7 @@ const SETTLE_MS = 70_000;
 
 export default class Spread extends DurableObject {
   static seeds = scaled(2, 50);
+  /** The closed stream shard of a parent expires while `onGap` fails. */
   static regressionSeeds = [12047];
   without = ['remove', 'toggleSubscription', 'split', 'drop'];
   padding = 'x'.repeat(600);
