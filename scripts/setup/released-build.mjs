@@ -10,6 +10,7 @@ import { StepFailed } from '../lib/terminal.mjs';
 
 /** The releases that can run beside this one, newest first. */
 const COMMITS = [
+  '15e5b95ab1499974fb66d8bfdea944a350e18442',
   '5ca656363429a6c626c99ae92cb411fe0fdb8a4d',
   '85a3c0358423dfcaf0dbc7a0a57c9597311fce9d',
   '4614e24cebcb5ec509a2b567dc5c6e531b0b34ba',
