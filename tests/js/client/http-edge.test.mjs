@@ -40,17 +40,32 @@ async function raw(url, ...parts) {
 const message = (operation, body, more = '', version = 'HTTP/1.1') =>
   `POST / ${version}\r\nHost: x\r\nContent-Type: ${json}\r\nX-Amz-Target: DynamoDB_20120810.${operation}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n${more}\r\n${body}`;
 
-/** A thread that sends a text, says so, and tells what came back until the connection was closed. */
-const sendingClient = `
-  const { parentPort, workerData: { hostname, port, text, sent } } = require('node:worker_threads');
-  const socket = require('node:net').connect(port, hostname);
-  let answer = '';
-  socket.setEncoding('latin1').on('data', (chunk) => { answer += chunk; });
-  socket.on('error', (error) => { answer += error.code; }).on('close', () => parentPort.postMessage(answer));
-  socket.write(text, () => {
-    Atomics.store(sent, 0, 1);
-    Atomics.notify(sent, 0);
+/** Like `raw`, for a client that sends all of its request before it reads, as Python's does. Rejects if the connection is reset. */
+async function sentInFull(url, request) {
+  const { hostname, port } = new URL(url);
+  const socket = connect(Number(port), hostname).pause();
+  await new Promise((resolve, reject) => {
+    socket.on('error', reject).write(request, (error) => (error ? reject(error) : resolve()));
   });
+  return Buffer.concat(await socket.toArray()).toString('latin1');
+}
+
+/** More than the system's socket buffers hold. */
+const LONG = 'x'.repeat(16_000_000);
+
+/** A thread that sends a request on each of `count` connections, signals that, and posts what they have received when all are closed. */
+const sendingClient = `
+  const { parentPort, workerData: { hostname, port, text, sent, count } } = require('node:worker_threads');
+  const send = () => new Promise((resolve) => {
+    const socket = require('node:net').connect(port, hostname);
+    let response = '';
+    socket.setEncoding('latin1').on('data', (chunk) => { response += chunk; });
+    socket.on('error', (error) => { response += error.code; }).on('close', () => resolve(response));
+    socket.write(text, () => {
+      if (Atomics.add(sent, 0, 1) === count - 1) Atomics.notify(sent, 0);
+    });
+  });
+  Promise.all(Array.from({ length: count }, send)).then((responses) => parentPort.postMessage(responses));
 `;
 
 describe('the HTTP edge', () => {
@@ -262,6 +277,33 @@ describe('the HTTP edge', () => {
     assert.equal((await ask({ headers: headersOf('ListTables'), body: '{}' })).status, 200);
   });
 
+  test('a client that is still sending a rejected request receives the response', async () => {
+    const chunked = message('ListTables', '').replace('Content-Length: 0', 'Transfer-Encoding: chunked');
+    for (const [status, request] of [
+      [431, message('ListTables', '{}', `X-Long: ${LONG}\r\n`)],
+      [400, message('ListTables', LONG, 'No colon\r\n')],
+      [413, `${chunked}1;${LONG}\r\n`],
+      [400, message('ListTables', LONG, 'Content-Encoding: gzip\r\n')],
+    ]) {
+      assert.match(await sentInFull(server.url, request), new RegExp(`^HTTP/1\\.1 ${status} .*connection: close`, 'is'));
+    }
+  });
+
+  test('a request that follows the last response of its connection is not executed', async () => {
+    const { hostname, port } = new URL(server.url);
+    const socket = connect({ port: Number(port), host: hostname, allowHalfOpen: true }).resume();
+    const corrupt = message('ListTables', 'x'.repeat(2_000), 'Content-Encoding: gzip\r\n');
+    const Key = { id: { S: 'late' } };
+    socket.write(corrupt.slice(0, -1_000));
+    await once(socket, 'end');
+    await once(socket.end(corrupt.slice(-1_000) + message('PutItem', JSON.stringify({ TableName, Item: Key }))), 'close');
+    const { text } = await ask({
+      headers: headersOf('GetItem'),
+      body: JSON.stringify({ TableName, Key, ConsistentRead: true }),
+    });
+    assert.equal(text, '{}');
+  });
+
   test('a preflight allows every header that AWS’s clients send', async () => {
     const origin = 'http://page.example';
     const answer = await ask({ method: 'OPTIONS', headers: { origin, 'access-control-request-method': 'POST' } });
@@ -316,18 +358,23 @@ describe('the HTTP edge', () => {
     await slow.close();
   });
 
-  test('a stop answers a request that the system has taken and the server has not', async () => {
-    const own = await serve(db.httpEndpoint(), { port: 0 });
-    const { hostname, port } = new URL(own.url);
-    const sent = new Int32Array(new SharedArrayBuffer(4));
-    const client = new Worker(sendingClient, {
-      eval: true,
-      workerData: { hostname, port: Number(port), text: message('ListTables', '{}'), sent },
+  for (const count of [1, 20]) {
+    test(`a stop responds on ${count} connections that the system has queued and the server has not accepted`, async () => {
+      const own = await serve(db.httpEndpoint(), { port: 0 });
+      const { hostname, port } = new URL(own.url);
+      const sent = new Int32Array(new SharedArrayBuffer(4));
+      const client = new Worker(sendingClient, {
+        eval: true,
+        workerData: { hostname, port: Number(port), text: message('ListTables', '{}'), sent, count },
+      });
+      const received = once(client, 'message');
+      // This thread is the server's: while it waits, no connection is accepted.
+      for (let seen = 0; seen < count; seen = Atomics.load(sent, 0)) Atomics.wait(sent, 0, seen);
+      await own.stop();
+      const [responses] = await received;
+      assert.equal(responses.length, count);
+      for (const response of responses)
+        assert.match(response, /^HTTP\/1\.1 200 .*connection: close.*\{"TableNames":\["Edge"\]\}$/is);
     });
-    const answered = once(client, 'message');
-    // This thread is the server's: while it waits, nobody fetches the connection.
-    Atomics.wait(sent, 0, 0);
-    await own.stop();
-    assert.match((await answered)[0], /^HTTP\/1\.1 200 .*connection: close.*\{"TableNames":\["Edge"\]\}$/is);
-  });
+  }
 });

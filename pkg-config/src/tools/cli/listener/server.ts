@@ -9,6 +9,7 @@ import type { HttpResponse } from '../../../database/client/http.js';
 import { type BodyReply, json } from '../../server/messages.js';
 import { isLoopback } from '../../server/origins.js';
 import { type Endpoint, type RouteOptions, Router } from '../../server/routes.js';
+import { closeAfterClient, rejectMalformed, stopServer } from './closing.js';
 import { consoleFiles } from './console-files.js';
 import { EventStreams } from './event-stream.js';
 import { readBody } from './request-body.js';
@@ -31,9 +32,6 @@ export interface RunningServer {
   /** Stops accepting requests, finishes those in flight, and closes. */
   stop(): Promise<void>;
 }
-
-/** How long connections may take to finish once the server stops. */
-const graceMs = 5_000;
 
 /** The minimum size of a response that is worth compressing. */
 const gzipBytesMin = 4_096;
@@ -61,7 +59,7 @@ export async function startServer(
     headersTimeout: Math.min(requestTimeoutMs, 20_000),
     connectionsCheckingInterval: Math.min(requestTimeoutMs / 2, 5_000),
   };
-  const server = createServer(timeouts);
+  const server = createServer(timeouts).on('clientError', rejectMalformed);
   // Longer than the idle time of common clients' connection pools, so that a client never writes into a connection being closed.
   server.keepAliveTimeout = 65_000;
   await listen(server, port, host);
@@ -70,6 +68,8 @@ export async function startServer(
   const streams = new EventStreams();
   let stopping = false;
   server.on('request', (request, response) => {
+    // It follows the last response of its connection, so its client would never learn its outcome.
+    if (request.socket.writableEnded) return;
     handleRequest(router, streams, request, response, () => stopping).catch((error: unknown) => fail(response, error));
   });
   return {
@@ -79,7 +79,7 @@ export async function startServer(
       stopping = true;
       streams.close();
       router.close?.();
-      return stop(server);
+      return stopServer(server);
     },
   };
 }
@@ -107,24 +107,6 @@ function listenError(error: NodeJS.ErrnoException, port: number, host: string): 
   return error;
 }
 
-const nextImmediate = promisify(setImmediate);
-
-async function stop(server: Server): Promise<void> {
-  // When a port closes, the system resets the connections on it that the server has not accepted yet. The event loop accepts them between
-  // one immediate and the next.
-  await nextImmediate();
-  await nextImmediate();
-  await new Promise<void>((resolve, reject) => {
-    const deadline = setTimeout(() => server.closeAllConnections(), graceMs);
-    server.close((error) => {
-      clearTimeout(deadline);
-      if (error === undefined) resolve();
-      else reject(error);
-    });
-    server.closeIdleConnections();
-  });
-}
-
 async function handleRequest(
   router: Routes,
   streams: EventStreams,
@@ -143,6 +125,13 @@ async function handleRequest(
   const sent = 'api' in reply ? await encoded(request, reply.api) : reply;
   // The rest of a body that was too long may still be arriving, and a request in flight during shutdown is the last on its connection.
   if (!body.isComplete || isStopping()) response.setHeader('connection', 'close');
+  // Node calls this after the last response on a connection.
+  if (!body.isComplete) {
+    socket.destroySoon = () => {
+      request.resume();
+      closeAfterClient(socket);
+    };
+  }
   send(response, sent);
 }
 
