@@ -2,6 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { DynamoDBClient, ScanCommand } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocumentClient, paginateScan } from '@aws-sdk/lib-dynamodb';
@@ -136,11 +139,16 @@ test('with fake timers', async (t) => {
 });
 
 /** What Node's test runner prints of a file of tests. */
-function printed(program) {
+function printed(program, variables) {
   const head = "import test from 'node:test';\nimport { loaded } from 'snowglobe/testing';\n";
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const args = ['--test-reporter=tap', '--input-type=module', '--eval', head + program];
-  return spawnSync(process.execPath, args, { cwd: import.meta.dirname, env, encoding: 'utf8', timeout: 120_000 });
+  return spawnSync(process.execPath, args, {
+    cwd: import.meta.dirname,
+    env: { ...env, ...variables },
+    encoding: 'utf8',
+    timeout: 120_000,
+  });
 }
 
 test('a seed that fails, or cannot begin, says so in the first test', () => {
@@ -159,6 +167,31 @@ test('a seed that fails, or cannot begin, says so in the first test', () => {
   for (const endpoint of ['localhost:8000', 'http://', '', 8000]) {
     const message = `endpoint is ${typeof endpoint === 'string' ? `'${endpoint}'` : endpoint}; it must be a URL such as 'http://localhost:8000'`;
     assert.throws(() => loaded(() => {}, { endpoint }), { name: 'TypeError', message });
+  }
+});
+
+test("the user's AWS settings do not lead a default client away from the test's database", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'snowglobe-profile-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const AWS_CONFIG_FILE = join(folder, 'config');
+  writeFileSync(AWS_CONFIG_FILE, '[default]\nignore_configured_endpoint_urls = true\n');
+  // The agent stands in for AWS, so that a failure sends nothing.
+  const program = `
+    import { Agent } from 'node:https';
+    import { DynamoDB } from '@aws-sdk/client-dynamodb';
+    loaded(() => {});
+    const httpsAgent = new Agent();
+    httpsAgent.createConnection = ({ host }, done) => done(new Error('a request to ' + host));
+    test(() => new DynamoDB({ maxAttempts: 1, requestHandler: { httpsAgent } }).listTables({}));`;
+  const unset = Object.keys(process.env).filter((name) => name.startsWith('AWS_'));
+  const clean = { ...Object.fromEntries(unset.map((name) => [name, undefined])), AWS_EC2_METADATA_DISABLED: 'true' };
+  for (const variables of [
+    { AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' },
+    { AWS_CONFIG_FILE },
+    { AWS_PROFILE: '', AWS_ACCESS_KEY_ID: '', AWS_REGION: '' },
+  ]) {
+    const { stdout, status } = printed(program, { ...clean, AWS_CONFIG_FILE: join(folder, 'none'), ...variables });
+    assert.equal(status, 0, stdout);
   }
 });
 

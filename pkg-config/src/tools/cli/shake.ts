@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { Snowglobe } from 'snowglobe';
 import { forkPath } from '../server/forks.js';
 import type { Endpoint } from '../server/routes.js';
-import { CREDENTIALS } from '../testing/endpoint.js';
+import { hasCredentials } from '../testing/endpoint.js';
 import { settingsOf } from '../testing/options.js';
 import { forCommand } from './forks/advice.js';
 import type { Fork } from './forks/fork.js';
@@ -102,7 +102,6 @@ async function search(command: Command, fork: Fork, processes: TestProcesses, en
 function environment(endpoint: string): NodeJS.ProcessEnv {
   const { env } = process;
   const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || REGION;
-  const hasCredentials = Object.keys(env).some((name) => CREDENTIALS.test(name) && env[name] !== '');
   return {
     ...env,
     AWS_ENDPOINT_URL_DYNAMODB: endpoint,
@@ -111,7 +110,7 @@ function environment(endpoint: string): NodeJS.ProcessEnv {
     AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'false',
     AWS_REGION: region,
     AWS_DEFAULT_REGION: env['AWS_DEFAULT_REGION'] || region,
-    ...(!hasCredentials && { AWS_ACCESS_KEY_ID: 'local', AWS_SECRET_ACCESS_KEY: 'local' }),
+    ...(!hasCredentials(env) && { AWS_ACCESS_KEY_ID: 'local', AWS_SECRET_ACCESS_KEY: 'local' }),
     // Tells pytest-snowglobe not to start its own server.
     SNOWGLOBE_SHAKE_ENDPOINT: endpoint,
   };

@@ -8,8 +8,11 @@ import { type Exchange, intercept } from './intercept.js';
 /** The endpoints of DynamoDB and of its streams, and that of all services. */
 const OWN = ['AWS_ENDPOINT_URL_DYNAMODB', 'AWS_ENDPOINT_URL_DYNAMODB_STREAMS'];
 const COMMON = 'AWS_ENDPOINT_URL';
-/** Variables that lead to credentials. Whoever has them may need them for other services. */
-export const CREDENTIALS = /^AWS_(ACCESS_KEY_ID|PROFILE|WEB_IDENTITY|CONTAINER_CREDENTIALS)/;
+const CREDENTIALS = /^AWS_(ACCESS_KEY_ID|PROFILE|WEB_IDENTITY|CONTAINER_CREDENTIALS)/;
+
+/** Whether a variable leads to credentials. They must stay, because the application may need them for other services. */
+export const hasCredentials = (env: NodeJS.ProcessEnv): boolean =>
+  Object.keys(env).some((name) => CREDENTIALS.test(name) && env[name] !== '');
 
 /** An endpoint where nobody listens. */
 const NOWHERE = 'http://127.0.0.1:1';
@@ -49,8 +52,10 @@ export function answerClients(config: SdkClientConfig, endpoint: string | undefi
   const given = [endpoint, ...OWN.map((name) => env[name]), env[COMMON]].filter(isEndpoint);
   if (address === undefined && !intercept([NOWHERE, ...given], exchange)) return;
   for (const name of OWN) env[name] = address ?? (env[name] || endpoint || NOWHERE);
-  env['AWS_REGION'] ??= config.region;
-  if (Object.keys(env).some((name) => CREDENTIALS.test(name))) return;
+  // If this or its key in a profile is true, clients call AWS.
+  env['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'] = 'false';
+  env['AWS_REGION'] ||= config.region;
+  if (hasCredentials(env)) return;
   env['AWS_ACCESS_KEY_ID'] = config.credentials.accessKeyId;
   env['AWS_SECRET_ACCESS_KEY'] = config.credentials.secretAccessKey;
 }
