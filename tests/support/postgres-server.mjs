@@ -6,7 +6,6 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -14,6 +13,7 @@ import { promisify } from 'node:util';
 import { inRoot } from '../../scripts/lib/paths.mjs';
 import { findPostgres, postgresEnvironment } from '../../scripts/setup/postgres.mjs';
 import { freePorts } from './free-ports.mjs';
+import { NOBODY, publicTmpdir } from './other-user.mjs';
 
 const { resolve } = createRequire(inRoot('tests', 'runtimes', 'package.json'));
 const load = async (name) => (await import(pathToFileURL(resolve(name)))).default;
@@ -23,9 +23,6 @@ const execute = promisify(execFile);
 const programs = await findPostgres();
 /** The reason to skip a test, if any. */
 export const missingPostgres = programs === undefined && 'needs PostgreSQL and PgBouncer on PATH, or apt';
-
-/** Neither server runs as root. */
-const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
 
 async function query(connectionString, text, values) {
   const client = new pg.Client({ connectionString }).on('error', () => {});
@@ -63,7 +60,8 @@ async function launch([command, ...args], options, url, signal) {
 
 /** `fsync` matters only to benchmarks, because a crash of the server keeps the page cache. */
 export async function startPostgres({ fsync = false } = {}) {
-  const folder = await mkdtemp(join(tmpdir(), 'snowglobe-postgres-'));
+  // Neither server runs as root.
+  const folder = await mkdtemp(join(publicTmpdir(), 'snowglobe-postgres-'));
   let { root } = programs;
   if (NOBODY) await chown(folder, NOBODY.uid, NOBODY.gid);
   if (NOBODY && root) {

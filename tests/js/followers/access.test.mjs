@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { publicTmpdir } from '../../support/other-user.mjs';
 import { add } from './counters.mjs';
 import { sharedDirectory } from './support.mjs';
 
@@ -16,7 +17,7 @@ function outsiderOf({ parent, directory, start }) {
 
 describe('another user', { skip, concurrency: true }, () => {
   test('cannot follow, close the database, or hold more than 128 connections', async (t) => {
-    const shared = sharedDirectory(t);
+    const shared = sharedDirectory(t, publicTmpdir());
     const owner = await shared.open();
     const outsider = outsiderOf(shared);
     assert.equal(await outsider.send('open'), 'denied');
@@ -26,7 +27,7 @@ describe('another user', { skip, concurrency: true }, () => {
   });
 
   test('cannot pose as a dead owner, or prevent its replacement', async (t) => {
-    const shared = sharedDirectory(t);
+    const shared = sharedDirectory(t, publicTmpdir());
     const owner = shared.peer();
     await owner.send('add');
     await owner.kill();

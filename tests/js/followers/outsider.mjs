@@ -4,16 +4,16 @@ import { readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { Snowglobe } from 'snowglobe';
+import { NOBODY } from '../../support/other-user.mjs';
 import { load } from '../support/compiled.mjs';
 import { optionsOf } from './counters.mjs';
 
-const NOBODY = 65_534;
 const [directory] = process.argv.slice(2);
 const { encodeFrame, FrameReader } = await load('hosts/followers/frames.js');
 // That user may be unable to read the package, so all of it is loaded first.
 await (await Snowglobe.open(optionsOf(`${directory}.other`))).close();
-process.setgid(NOBODY);
-process.setuid(NOBODY);
+process.setgid(NOBODY.gid);
+process.setuid(NOBODY.uid);
 
 const [path] = JSON.parse(readFileSync(`${directory}/LOCK`, 'utf8')).sockets;
 const nonce = '0'.repeat(32);

@@ -18,8 +18,8 @@ export async function until(condition) {
 
 export const versionChange = (db) => new Promise((resolve) => db.on('versionchange', resolve));
 
-export function sharedDirectory(t) {
-  const parent = mkdtempSync(join(tmpdir(), 'snowglobe-followers-'));
+export function sharedDirectory(t, folder = tmpdir()) {
+  const parent = mkdtempSync(join(folder, 'snowglobe-followers-'));
   const directory = join(parent, 'data');
   // Idle handles do not keep the process alive while a test waits for an event.
   const timer = setInterval(() => {}, 1_000);

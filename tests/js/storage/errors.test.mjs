@@ -34,9 +34,10 @@ test('denied: a folder that is there and may not be written to', {
   const directory = await folder(t);
   await mkdir(join(directory, 'entries'));
   await chmod(directory, 0o555);
-  // Root may write everywhere, so the program becomes somebody else.
+  // Root may write everywhere, so the program changes its user. That one may be unable to read the package, so a first opening loads it.
   const program = `
     import { DirectoryStorage } from ${JSON.stringify(import.meta.resolve('snowglobe'))};
+    await (await DirectoryStorage.open(${JSON.stringify(await folder(t))})).close();
     if (process.getuid() === 0) process.seteuid(65534);
     const { name, reason, message } = await DirectoryStorage.open(${JSON.stringify(directory)}).catch((error) => error);
     console.log(JSON.stringify({ name, reason, message }));`;
