@@ -20,7 +20,8 @@ export function ask(command, args, options = {}) {
 }
 
 function start(command, args, { cwd = root, env, stdio }) {
-  return chargeOnExit(spawn(command, args, { cwd, env: { ...process.env, ...env }, stdio }));
+  // With the caller's NODE_ENV, npm would omit the build tools, or Vite would make a development build.
+  return chargeOnExit(spawn(command, args, { cwd, env: { ...process.env, NODE_ENV: undefined, ...env }, stdio }));
 }
 
 /** The exit code of `nice` for a missing command. */

@@ -1,13 +1,15 @@
 // npm dependencies, exactly as the lock files say. The root's are needed by everything; those of tests/runtimes, tests/packaging,
 // tests/stacks, tests/libraries, scripts/tools, site and bench are large and installed only by the commands that use them.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { inRoot } from '../lib/paths.mjs';
 import { run } from '../lib/run.mjs';
 import { fingerprint, unlessDone } from '../lib/stamp.mjs';
+import { StepFailed } from '../lib/terminal.mjs';
 import { installThroughCache } from './cached-installs.mjs';
 import { findNodeLts } from './conda.mjs';
+import { missingPackages } from './missing-packages.mjs';
 
 // Under `npm run`, npm says where it lies itself; that spares a search on PATH and npm.cmd on Windows.
 const npm = process.env.npm_execpath?.endsWith('.js') ? [process.execPath, process.env.npm_execpath] : ['npm'];
@@ -23,33 +25,33 @@ export function nodeTool(path, ...args) {
 /** A command of a package in scripts/tools. */
 export const extraTool = (path, ...args) => nodeTool(`../scripts/tools/node_modules/${path}`, ...args);
 
-/** Whether the locked packages are already installed: by a manual `npm ci`, or by npm itself while it prepares this package. */
-function isInstalled(folder) {
-  const packages = (path) =>
-    existsSync(path) ? Object.entries(JSON.parse(readFileSync(path, 'utf8')).packages ?? {}) : undefined;
-  const installed = packages(inRoot(folder, 'node_modules', '.package-lock.json'));
-  const locked = packages(inRoot(folder, 'package-lock.json'));
-  if (installed === undefined || locked === undefined) return false;
-  const versions = new Map(installed.map(([path, { version }]) => [path, version]));
-  const isThere = (path) => existsSync(inRoot(folder, path, 'package.json'));
-  // What other systems need is optional.
-  return locked.every(
-    ([path, { version, optional }]) =>
-      !path.startsWith('node_modules/') ||
-      (versions.get(path) === version && isThere(path)) ||
-      (optional && !versions.has(path)),
-  );
-}
+/** They override the user's configuration, and that of an npm command which runs this one. */
+const COMPLETE = [
+  '--include=dev',
+  '--include=optional',
+  '--include=peer',
+  '--legacy-peer-deps=false',
+  '--dry-run=false',
+  '--global=false',
+];
+
+const isInstalled = (folder) => missingPackages(inRoot(folder)).length === 0;
 
 async function installAndBuild(folder, what, built, isLowPriority) {
   const cwd = inRoot(folder);
+  const title = `npm dependencies: ${what}`;
   // npm was seen to report success with most packages missing: then it is asked once more.
   for (let attempt = 0; attempt < 2 && !isInstalled(folder); attempt += 1) {
-    const hint = existsSync(inRoot(folder, 'package-lock.json'))
-      ? `check the network; if package.json was changed, run \`npm install\` in ${cwd} once to update its lock file.`
-      : `run \`npm install\` in ${cwd} to write its lock file.`;
-    const command = npmCommand('ci', '--ignore-scripts', '--no-progress', '--loglevel=error');
-    await run(`npm dependencies: ${what}`, ...command, { cwd, hint, isLowPriority });
+    const hint = `check the network; if package.json was changed, run \`npm install\` in ${cwd} once to update its lock file.`;
+    const command = npmCommand('ci', ...COMPLETE, '--ignore-scripts', '--no-progress', '--loglevel=error');
+    await run(title, ...command, { cwd, hint, isLowPriority });
+  }
+  const [first, ...others] = missingPackages(cwd);
+  if (first !== undefined) {
+    throw new StepFailed(
+      `${title}: npm has not installed ${first}${others.length > 0 ? ` and ${others.length} more` : ''}.`,
+      'check the network and `npm config list`, then run the same command again.',
+    );
   }
   // Install scripts do not run; these packages are useless without theirs.
   for (const name of built) {
@@ -71,7 +73,10 @@ async function install(folder, what, { built = [], outputs = [], isLowPriority }
   const name = `npm-${what}`;
   const print = fingerprint(manifests, [process.version, process.platform, process.arch]);
   const modules = inRoot(folder, 'node_modules');
-  await unlessDone({ name, print, outputs: [modules, ...outputs], stamp: join(modules, '.snowglobe-stamp') }, async () => {
+  const stamp = join(modules, '.snowglobe-stamp');
+  // It survives a manual `npm install` that removes packages.
+  if (!isInstalled(folder)) rmSync(stamp, { force: true });
+  await unlessDone({ name, print, outputs: [modules, ...outputs], stamp }, async () => {
     const work = () => installAndBuild(folder, what, built, isLowPriority);
     await (existsSync(modules) ? work() : installThroughCache({ name, print, folder: modules }, work));
     // A workspace may have packages of its own, which are not in the cache.
@@ -79,7 +84,21 @@ async function install(folder, what, { built = [], outputs = [], isLowPriority }
   });
 }
 
-export const ensureNpm = ({ isLowPriority } = {}) => install('.', 'build and tests', { isLowPriority });
+/** The bundler's range. On other versions, npm skips its binary without an error. */
+export function checkNodeVersion(version = process.versions.node) {
+  const [major, minor] = version.split('.').map(Number);
+  if (major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19)) return;
+  throw new StepFailed(
+    `The build needs Node 22.12 or later, or 20.19, and this is ${version}.`,
+    'install a current Node (https://nodejs.org), and run the same command again.',
+  );
+}
+
+export async function ensureNpm({ isLowPriority } = {}) {
+  checkNodeVersion();
+  await install('.', 'build and tests', { isLowPriority });
+}
+
 export const ensureRuntimes = () => install('tests/runtimes', 'Deno, Bun and workerd', { built: ['bun'] });
 export const ensurePackaging = () => install('tests/packaging', 'Vite, Workbox, Next.js, Vue, SvelteKit, Vitest and Jest');
 export const ensureLibraries = () => install('tests/libraries', 'the libraries to be used with the package');
@@ -96,7 +115,7 @@ export async function ensureStacks() {
 /** Examples have no lock file, because users copy them. This one links pkg/, so build that first. */
 export function ensureTodoExample() {
   const cwd = inRoot('examples', 'todo');
-  const flags = ['--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
+  const flags = [...COMPLETE, '--ignore-scripts', '--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
   return unlessDone(
     {
       name: 'npm-todo',
