@@ -24,7 +24,7 @@ const QUICK = {
   folder: join(cache, `rust-${VERSION}-quick`),
   library: `rust-std-${TARGET}`,
   // cargo tells compilers apart only by their version. This flag makes it rebuild what was linked against the other library.
-  env: { CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUSTFLAGS: '--cfg=prebuilt_std' },
+  env: { CARGO_ENCODED_RUSTFLAGS: '--cfg=prebuilt_std' },
 };
 
 /** A toolchain's folder exists only when it is complete. */

@@ -1,15 +1,14 @@
 // Debian's Rust toolchain, unpacked into the cache, with a standard library for wasm32-unknown-unknown built from its sources. This is
 // the fallback for machines on which rustup cannot download. It installs nothing and does not need root.
 
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
-import { cache, inRoot } from '../lib/paths.mjs';
-import { ask, run } from '../lib/run.mjs';
+import { cache } from '../lib/paths.mjs';
+import { run } from '../lib/run.mjs';
 import { StepFailed } from '../lib/terminal.mjs';
 import { aptDownload } from './apt.mjs';
-import { buildStandardLibrary, RUSTUP_HINT } from './standard-library.mjs';
+import { buildStandardLibrary, compilerVersion, isTooOld, MINIMUM_VERSION, RUSTUP_HINT } from './standard-library.mjs';
 
-const [, MINIMUM_VERSION] = /^rust-version = "(.+)"/m.exec(readFileSync(inRoot('Cargo.toml'), 'utf8'));
 const SOURCES = 'rust-web-src';
 /** Exists only when it is complete. */
 const toolchain = join(cache, `debian-rust-${MINIMUM_VERSION}`);
@@ -53,9 +52,9 @@ async function unpack(archives, root) {
 }
 
 function checkVersion(env) {
-  const version = /^rustc (\S+)/.exec(ask('rustc', ['--version'], { env: { ...process.env, ...env } }) ?? '')?.[1];
+  const version = compilerVersion(env);
   if (version === undefined) throw new StepFailed('Debian’s rustc-web does not run on this machine.', RUSTUP_HINT);
-  if (version.localeCompare(MINIMUM_VERSION, 'en', { numeric: true }) < 0) {
+  if (isTooOld(version)) {
     throw new StepFailed(`Debian’s rustc-web is ${version}, and Cargo.toml requires ${MINIMUM_VERSION}.`, RUSTUP_HINT);
   }
 }

@@ -1,8 +1,18 @@
 // The wasm modules of `snowglobe` and `snowglobe/core`: cargo, wasm-bindgen and, for a release, wasm-opt. What it leaves in target/glue
 // and target/glue-core goes into the package as it is.
 
-import { appendFileSync, copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join, relative } from 'node:path';
+import {
+  appendFileSync,
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
 import { inGroup } from '../lib/cpu-time.mjs';
 import { cargoTargets, coreGlue, glue, root } from '../lib/paths.mjs';
 import { ask, logOf, run, sideBySide } from '../lib/run.mjs';
@@ -151,6 +161,7 @@ function rustc(module, profile, env, action, compilerFlags) {
   });
 }
 
+let fetched;
 let sharedDependencies;
 
 /** Both modules have the same dependencies. A first build compiles them once, and copies them to the other folder. */
@@ -159,20 +170,32 @@ async function shareDependencies(env) {
   if (existsSync(join(CORE.targetDir, output))) return;
   // cargo cannot build only the dependencies. With this flag, the compiler exits before it reads the crate.
   await rustc(FULL, 'release', env, 'compile the dependencies', ['--version']);
+  // cargo would trust the files of an interrupted copy.
+  const staging = join(CORE.targetDir, 'copying');
   for (const folder of [join(TARGET, output), output]) {
-    cpSync(join(FULL.targetDir, folder), join(CORE.targetDir, folder), { recursive: true, preserveTimestamps: true });
+    const copy = join(CORE.targetDir, folder);
+    for (const old of [staging, copy]) rmSync(old, { recursive: true, force: true });
+    cpSync(join(FULL.targetDir, folder), staging, { recursive: true, preserveTimestamps: true });
+    mkdirSync(dirname(copy), { recursive: true });
+    renameSync(staging, copy);
   }
 }
 
 /** Returns the path of cargo's output, and the unused names in the lists of cold code. */
 async function compile(module, profile, env) {
   const isRelease = profile === 'release';
+  const hint = 'check the network, then run the same command again.';
+  fetched ??= run('wasm: download the crates', 'cargo', ['fetch', '--target', TARGET], { env, hint });
+  await fetched;
+  const output = join(module.targetDir, TARGET, PROFILES[profile][1]);
+  // cargo compares modification times, so in a shared CARGO_TARGET_DIR it would take another checkout's module for this one's.
+  rmSync(join(output, 'deps', 'snowglobe.wasm'), { force: true });
   if (isRelease) sharedDependencies ??= shareDependencies(env);
   await sharedDependencies;
   const invoke = (action, flags) => rustc(module, profile, env, action, flags);
   const { flags = [], unused = [] } = isRelease ? await coldCodeFlags(module.targetDir, invoke, module.lists) : {};
   await invoke(isRelease ? 'compile (release, several minutes)' : 'compile', [...LINKER, ...flags]);
-  return { compiled: join(module.targetDir, TARGET, PROFILES[profile][1], 'snowglobe.wasm'), unused };
+  return { compiled: join(output, 'snowglobe.wasm'), unused };
 }
 
 async function writeGlue({ name, folder }, profile, glueWriter, compiled) {

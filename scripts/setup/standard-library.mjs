@@ -1,11 +1,20 @@
-// Builds Rust's standard library for wasm from its sources, for a compiler in the cache.
+// What every source of a compiler needs: its minimum version, and a standard library for wasm that is built from its sources.
 
-import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../lib/run.mjs';
+import { inRoot } from '../lib/paths.mjs';
+import { ask, run } from '../lib/run.mjs';
 
 export const TARGET = 'wasm32-unknown-unknown';
 export const RUSTUP_HINT = `install Rust with rustup (https://rustup.rs) and run \`rustup target add ${TARGET}\`.`;
+
+export const [, MINIMUM_VERSION] = /^rust-version = "(.+)"/m.exec(readFileSync(inRoot('Cargo.toml'), 'utf8'));
+
+/** The version of the compiler that `env` selects, or undefined if it does not run. */
+export const compilerVersion = (env) =>
+  /^rustc (\S+)/.exec(ask('rustc', ['--version'], { env: { ...process.env, ...env } }) ?? '')?.[1];
+
+export const isTooOld = (version) => version.localeCompare(MINIMUM_VERSION, 'en', { numeric: true }) < 0;
 
 /** `prefix` has the compiler's `bin` and `lib`, and `env` selects it. */
 export async function buildStandardLibrary(prefix, env) {

@@ -10,7 +10,7 @@ import { StepFailed, say } from '../lib/terminal.mjs';
 import { hasApt } from './apt.mjs';
 import { canDownloadCondaRust, ensureCondaRust, hasCondaRust } from './conda-rust.mjs';
 import { ensureDebianRust, hasDebianRust } from './debian-rust.mjs';
-import { RUSTUP_HINT, TARGET } from './standard-library.mjs';
+import { compilerVersion, isTooOld, MINIMUM_VERSION, RUSTUP_HINT, TARGET } from './standard-library.mjs';
 
 const RUSTUP_TIMEOUT_MS = 300_000;
 
@@ -33,8 +33,18 @@ async function attempt(source, setUp) {
   }
 }
 
+function checkCompilerOnPath() {
+  const version = compilerVersion();
+  if (version === undefined || !isTooOld(version)) return;
+  throw new StepFailed(
+    `The build needs Rust ${MINIMUM_VERSION} or later, and this is ${version}.`,
+    'run `rustup update stable && rustup default stable`, or install Rust from https://rustup.rs.',
+  );
+}
+
+const mayUseRustup = () => process.env.WASM_TARGET_RUSTUP !== '0' && ask('rustup', ['--version']) !== undefined;
+
 async function addWithRustup() {
-  if (process.env.WASM_TARGET_RUSTUP === '0' || ask('rustup', ['--version']) === undefined) return undefined;
   const title = `rustup: add the target ${TARGET} (WASM_TARGET_RUSTUP=0 prevents this)`;
   await run(title, 'rustup', ['target', 'add', TARGET], { log: 'rustup', timeout: RUSTUP_TIMEOUT_MS });
   return compilerOnPathHasTarget() ? {} : undefined;
@@ -42,10 +52,22 @@ async function addWithRustup() {
 
 /** Makes the target available. Returns the environment variables that builds for it need. */
 export async function ensureWasmTarget(isRelease) {
-  if (compilerOnPathHasTarget()) return {};
+  // This overrides RUSTFLAGS and cargo's configuration. They are meant for native code, and the cache of modules does not know them.
+  return { CARGO_ENCODED_RUSTFLAGS: '', ...(await selectCompiler(isRelease)) };
+}
+
+async function selectCompiler(isRelease) {
+  if (compilerOnPathHasTarget()) {
+    checkCompilerOnPath();
+    return {};
+  }
   if (hasCondaRust(isRelease)) return ensureCondaRust(isRelease);
   if (hasDebianRust()) return ensureDebianRust();
-  let env = await attempt('rustup', addWithRustup);
+  let env;
+  if (mayUseRustup()) {
+    checkCompilerOnPath();
+    env = await attempt('rustup', addWithRustup);
+  }
   if (canDownloadCondaRust()) env ??= await attempt('conda-forge', () => ensureCondaRust(isRelease));
   if (env !== undefined) return env;
   if (!hasApt()) throw new StepFailed(`No Rust compiler on this machine can build for ${TARGET}.`, RUSTUP_HINT);
