@@ -4,8 +4,9 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build, buildKind, buildOptions } from './build.mjs';
 import { inRoot } from './lib/paths.mjs';
+import { checkPort } from './lib/port.mjs';
 import { become, run } from './lib/run.mjs';
-import { main, StepFailed, say } from './lib/terminal.mjs';
+import { main, say } from './lib/terminal.mjs';
 import { ensureTodoExample, npmCommand } from './setup/npm.mjs';
 
 const cwd = inRoot('examples', 'todo');
@@ -13,9 +14,7 @@ const cwd = inRoot('examples', 'todo');
 await main(async () => {
   const { values } = parseArgs({ options: { ...buildOptions, port: { type: 'string' }, data: { type: 'string' } } });
   const { port, data } = values;
-  if (port !== undefined && !(/^\d+$/.test(port) && port <= 65535)) {
-    throw new StepFailed(`--port=${port} is not a port.`, 'use a number from 0 to 65535.');
-  }
+  if (port !== undefined) checkPort(port);
   await build(buildKind(values, 'quick'));
   await ensureTodoExample();
   await run('examples/todo: build the page', ...npmCommand('run', 'build:sync'), { cwd });

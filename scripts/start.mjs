@@ -1,10 +1,11 @@
 // npm start [-- --port N] [-- --data DIR]: set up what is missing, build, and serve the endpoint with the console and a table of
-// movies. The line `listening on ...` is passed on once the table is loaded.
+// movies. The line `listening on ...` is passed on once the table is loaded. Without --port, it takes the first free port from 8000.
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build, buildKind, buildOptions } from './build.mjs';
 import { pkg } from './lib/paths.mjs';
+import { choosePort } from './lib/port.mjs';
 import { become } from './lib/run.mjs';
 import { main, say, step } from './lib/terminal.mjs';
 import { loadSample, spreadLeaders, VEGA_CREDIT } from './sample/load.mjs';
@@ -13,12 +14,13 @@ const LISTENING = /^listening on (\S+)/m;
 
 await main(async () => {
   const { values } = parseArgs({
-    options: { ...buildOptions, port: { type: 'string', default: '8000' }, data: { type: 'string' } },
+    options: { ...buildOptions, port: { type: 'string' }, data: { type: 'string' } },
   });
+  const port = await choosePort(values.port);
   // Nobody wants to wait for the last tenth of speed before the first look.
   await build(buildKind(values, 'quick'));
   const place = values.data ? ['--data', values.data] : ['--memory'];
-  const cli = [join(pkg, 'dist', 'cli.js'), 'serve', '--port', values.port, '--control', '--private', ...place];
+  const cli = [join(pkg, 'dist', 'cli.js'), 'serve', '--port', port, '--control', '--private', ...place];
   return become(process.execPath, cli, {
     cwd: process.cwd(),
     intercept: LISTENING,

@@ -1,6 +1,9 @@
 // Loads the sample table into a running endpoint, through the AWS SDK as any application would.
 
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { Agent, request } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { inRoot } from '../lib/paths.mjs';
 import { movieItems, moviesTable } from './movies.mjs';
 
@@ -41,11 +44,17 @@ export async function loadSample(endpoint, items = vegaMovies()) {
   return items.length;
 }
 
+/** Unlike `fetch()` and the global agent, a new agent ignores the environment's proxy, which cannot reach this machine's loopback. */
+async function send(url, body) {
+  const [response] = await once(request(url, { method: body ? 'POST' : 'GET', agent: new Agent() }).end(body), 'response');
+  return text(response);
+}
+
 /** Gives each zone a share of the sample's leaders, which all start in the first. The server must run with `--control`. */
 export async function spreadLeaders(endpoint) {
-  const { partitions } = await (await fetch(`${endpoint}/_snowglobe/cluster`)).json();
+  const { partitions } = JSON.parse(await send(`${endpoint}/_snowglobe/cluster`));
   for (const [n, { replicas }] of partitions.filter(({ table }) => table === moviesTable.TableName).entries()) {
     const { id, role } = replicas[n % replicas.length];
-    if (role === 'follower') await fetch(`${endpoint}/_snowglobe/cluster/promote`, { method: 'POST', body: `[${id}]` });
+    if (role === 'follower') await send(`${endpoint}/_snowglobe/cluster/promote`, `[${id}]`);
   }
 }
