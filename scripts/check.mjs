@@ -7,6 +7,7 @@ import { biome, Checks, clippy, native, rustfmt, tsc } from './lib/checks.mjs';
 import { runOpen } from './lib/run.mjs';
 import { filesUnder } from './lib/stamp.mjs';
 import { main } from './lib/terminal.mjs';
+import { isolateTests } from './lib/test-environment.mjs';
 import { ensureNpm } from './setup/npm.mjs';
 import { buildWasm } from './setup/rust-build.mjs';
 
@@ -41,6 +42,7 @@ async function build() {
 }
 
 await main(async () => {
+  isolateTests();
   await ensureNpm();
   const checks = new Checks();
   await checks.run({ biome });

@@ -1,7 +1,7 @@
 // `npm test` runs the quick tests, on the module of `npm start` unless a release build exists. `npm run test:extended [-- SUITE...]` runs the
 // others, and `npm test -- SUITE...` whole suites, both on the release build. --dev tests a build with debug assertions instead.
 // `npm test -- --repeat N FILE` runs one Node test file N times, and fails if any run does. --before-extended omits the quick tests that
-// the extended ones repeat.
+// the extended ones repeat, and `--quick SUITE` runs only the quick tests of a suite.
 //
 // Each sets up what is missing, continues after a failure, and ends with `N passed, N failed, N skipped`. With CI=true, an unexpected skip
 // is a failure.
@@ -20,6 +20,7 @@ import { cargoTargets, inRoot, isCi } from './lib/paths.mjs';
 import { runCaptured, runInBackground, runOpen } from './lib/run.mjs';
 import { add, cargoCounts, failUnexpectedSkips, NONE, result, staleSeeds, summary } from './lib/tally.mjs';
 import { main, report, StepFailed, say, seconds } from './lib/terminal.mjs';
+import { isolateTests } from './lib/test-environment.mjs';
 import { nativeRuns, omissions, planOf, repetitionOf } from './lib/test-plan.mjs';
 import { runStages, stagesOf } from './lib/test-schedule.mjs';
 import { availableBrowsers } from './setup/browser.mjs';
@@ -238,13 +239,16 @@ await main(async () => {
   const { values, positionals } = parseArgs({
     options: {
       ...buildOptions,
+      quick: { type: 'boolean' },
       extended: { type: 'boolean' },
       'before-extended': { type: 'boolean' },
       repeat: { type: 'string' },
     },
     allowPositionals: true,
   });
-  const part = ['extended', 'before-extended'].find((name) => values[name]) ?? (positionals.length > 0 ? 'all' : 'quick');
+  const part =
+    ['quick', 'extended', 'before-extended'].find((name) => values[name]) ?? (positionals.length > 0 ? 'all' : 'quick');
+  isolateTests();
   createSharedFolder();
   // Builds that npm starts during the tests use the same profile.
   if (values.dev) process.env.SNOWGLOBE_BUILD = 'dev';
@@ -261,7 +265,7 @@ await main(async () => {
   for (const failure of nodeTests.failures.slice(0, FAILURES_SHOWN)) console.log(`\n${failure}`);
   printTable([...rows, { title: 'Total', outcome: { ...total, note: '' }, ...time }]);
   printStaleSeeds([...staleNativeSeeds, ...nodeTests.staleSeeds]);
-  if (part === 'quick') console.log(`\n${omissions().join('\n')}`);
+  if (part === 'quick' && positionals.length === 0) console.log(`\n${omissions().join('\n')}`);
   console.log(`\n${summary(total)}`);
   return total.failed ? 1 : 0;
 });
