@@ -82,6 +82,17 @@ jobs:
           node: '24'
       - run: npm test -- js
 
+  foreign:
+    name: Node 26, with other settings
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: ./.github/actions/setup
+        with:
+          node: '26'
+      - run: node scripts/foreign-machine.mjs
+
   # These have never passed, so a release does not wait for them. In a called workflow, `github.workflow` is the caller's name.
   platforms:
     if: github.workflow == 'CI'

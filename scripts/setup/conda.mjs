@@ -1,6 +1,6 @@
 // Programs that neither npm nor rustup provides. They are taken from PATH, or from conda-forge into the cache if micromamba is installed.
 
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { cache } from '../lib/paths.mjs';
 import { ask, run } from '../lib/run.mjs';
@@ -9,6 +9,7 @@ const PROGRAMS = {
   actionlint: { version: '1.7.12' },
   'cargo-deny': { version: '0.19.0' },
   node: { version: '24.16.0', packageName: 'nodejs' },
+  newestNode: { version: '26.10.0', packageName: 'nodejs', command: 'node' },
   weed: { version: '4.18', packageName: 'seaweedfs', probe: 'version' },
 };
 
@@ -29,18 +30,32 @@ export async function findProgram(name) {
   return ask(name, [probe]) === undefined ? cachedProgram(name) : name;
 }
 
-/** The path of a Node that is at least the pinned LTS line, which current frameworks and Wrangler need. Undefined if there is none. */
-export async function findNodeLts() {
-  const isRecent = Number.parseInt(process.versions.node, 10) >= Number.parseInt(PROGRAMS.node.version, 10);
-  return isRecent ? process.execPath : cachedProgram('node');
+/** The path of a Node that is at least the pinned line of `name`. Undefined if there is none. */
+async function findNode(name) {
+  const isRecent = Number.parseInt(process.versions.node, 10) >= Number.parseInt(PROGRAMS[name].version, 10);
+  return isRecent ? process.execPath : cachedProgram(name);
 }
 
+/** The LTS line that current frameworks and Wrangler need. */
+export const findNodeLts = () => findNode('node');
+/** The newest even line. */
+export const findNewestNode = () => findNode('newestNode');
+
 async function cachedProgram(name) {
-  const { version, packageName = name } = PROGRAMS[name];
+  const { version, packageName = name, command = name } = PROGRAMS[name];
   const prefix = join(cache, `${packageName}-${version}`);
-  const command = join(prefix, 'bin', name);
-  if (!existsSync(command) && hasMicromamba()) {
-    await createEnvironment(packageName, prefix, [`${packageName}=${version}`], `check the network, or put ${name} on PATH.`);
+  const path = join(prefix, 'bin', command);
+  // micromamba completes this file last. An environment cannot be moved into its place, because its files contain their prefix.
+  const history = join(prefix, 'conda-meta', 'history');
+  const isComplete = () => existsSync(path) && statSync(history, { throwIfNoEntry: false })?.size > 0;
+  if (!isComplete() && hasMicromamba()) {
+    rmSync(prefix, { recursive: true, force: true });
+    await createEnvironment(
+      packageName,
+      prefix,
+      [`${packageName}=${version}`],
+      `check the network, or put ${command} on PATH.`,
+    );
   }
-  return existsSync(command) ? command : undefined;
+  return isComplete() ? path : undefined;
 }
