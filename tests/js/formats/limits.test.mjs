@@ -131,3 +131,9 @@ test('gzip input is read only as its output is consumed', async () => {
   assert.equal((await inflate('GZIP', bytes)).length, 2 ** 20);
   await assert.rejects(inflate('GZIP', bytes.subarray(0, -9)), /unexpected end of file/);
 });
+
+test('gzip members are concatenated, and zeros may pad the last one', async () => {
+  const bytes = Buffer.concat([gzipSync('first,'), gzipSync('second'), Buffer.alloc(20)]);
+  assert.equal(Buffer.from(await inflate('GZIP', bytes)).toString(), 'first,second');
+  await assert.rejects(inflate('GZIP', Buffer.from('no gzip at all')), /incorrect header check/);
+});

@@ -6,8 +6,16 @@ const SLICE_BYTES = 2 ** 14;
 
 /** @param compression as in ImportTable's `InputCompressionType` @throws FileError, TypeError or Node's zlib errors for invalid data */
 export function decompress(chunks: AsyncIterable<Uint8Array>, compression = 'NONE'): AsyncIterable<Uint8Array> {
-  if (compression === 'GZIP') return pipeThrough(chunks, new DecompressionStream('gzip'), SLICE_BYTES);
+  if (compression === 'GZIP') return pipeThrough(chunks, gunzipStream(), SLICE_BYTES);
   return compression === 'ZSTD' ? decompressZstd(chunks) : chunks;
+}
+
+/** A gzip file may have several members, as `cat` and bgzip write it. The standard stream rejects those, and so does Node's from version 24. */
+function gunzipStream(): DecompressionStream {
+  const node = /^Node\.js/.test(globalThis.navigator?.userAgent) ? globalThis.process : undefined;
+  if (node?.getBuiltinModule === undefined) return new DecompressionStream('gzip');
+  const gunzip = node.getBuiltinModule('node:zlib').createGunzip();
+  return node.getBuiltinModule('node:stream').Duplex.toWeb(gunzip) as unknown as DecompressionStream;
 }
 
 export function gzip(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
@@ -41,6 +49,10 @@ async function* pipeThrough(
     }
     writer.close().catch(ignore);
     for (let result = await read; !result.done; result = await reader.read()) yield result.value;
+  } catch (error) {
+    // From version 22, Node wraps zlib's error in one without a message.
+    const { message, cause } = Object(error) as Partial<Error>;
+    throw message === '' && cause !== undefined ? cause : error;
   } finally {
     reader.cancel().catch(ignore);
   }
