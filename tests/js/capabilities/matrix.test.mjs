@@ -83,7 +83,7 @@ test('the matrix in the manual is current; UPDATE_DOCS=1 rewrites it', async () 
   const header = ['Feature', ...Object.values(COLUMNS)];
   const rows = [header, header.map(() => '---'), ...Object.entries(CAPABILITIES).map(row)];
   const matrix = rows.map((cells) => `| ${cells.join(' | ')} |\n`).join('');
-  const page = await readFile(PAGE, 'utf8');
+  const page = (await readFile(PAGE, 'utf8')).replaceAll('\r\n', '\n');
   const [written] = /^\| Feature .*\n(?:\|.*\n)*/m.exec(page);
   if (process.env.UPDATE_DOCS) await writeFile(PAGE, page.replace(written, matrix));
   else assert.equal(written, matrix);

@@ -84,7 +84,7 @@ test('each workload runs a test that exists', () => {
     if (target === undefined) assert.ok(existsSync(inRoot(words.at(-1))), name);
     else {
       // A filter that matches nothing would pass.
-      const tests = readFileSync(inRoot('tests', `${target}.rs`), 'utf8').match(/(?<=#\[test\]\nfn )\w+/g);
+      const tests = readFileSync(inRoot('tests', `${target}.rs`), 'utf8').match(/(?<=#\[test\]\r?\nfn )\w+/g);
       assert.equal(tests.filter((title) => title.includes(words[4])).length, 1, name);
     }
   }
