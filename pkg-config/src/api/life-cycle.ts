@@ -113,10 +113,10 @@ function resumeRestores(settings: Settings, { opened: { backend } }: DatabaseHan
   return undefined;
 }
 
-/** For a single owner; other backends schedule their own work. */
-function resumeTtl({ clock }: Settings, { opened: { backend } }: DatabaseHandle): void {
+/** For a single owner, and the owner of a directory with followers; other backends schedule their own work. */
+function resumeTtl({ clock, followers }: Settings, { opened: { backend } }: DatabaseHandle): void {
   const { session } = backend;
-  if (session === backend && session.persistence?.mayWriteUnasked && !isVirtual(clock)) session.resumeTtl();
+  if ((session === backend || followers) && session?.persistence?.mayWriteUnasked && !isVirtual(clock)) session.resumeTtl();
 }
 
 /** Lets a deletion close a database that was opened in another way. */
