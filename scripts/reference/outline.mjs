@@ -5,7 +5,12 @@ export const MAIN_PAGE = 'api.md';
 
 /** A declaration is on the first page whose `sources` match its file. Those in `first` open the page. */
 export const PAGES = [
-  { file: 'api/kv.md', title: 'Key-value API', sources: /\/kv\b/, first: ['openKv', 'Kv', 'TransactionalKv', 'KvTransaction'] },
+  {
+    file: 'api/kv.md',
+    title: 'Key-value API',
+    sources: /\/kv\b/,
+    first: ['openKv', 'Kv', 'TransactionalKv', 'KvTransaction', 'CountingKvTransaction'],
+  },
   {
     file: 'api/changes.md',
     title: 'Streams, live queries and React API',

@@ -3,7 +3,7 @@ import { borrow, DatabaseClosedError, openStore } from '../integrations/kv/kv.js
 import type { ClientSource, KvOptions, TransactionalKv } from '../integrations/kv/types.js';
 
 export { betterAuthStorage, KvConflictError, keyvStore, kvTable, unstorageDriver } from '../integrations/kv/kv.js';
-export type { Kv, KvEntry, KvTransaction, TransactionalKv } from '../integrations/kv/types.js';
+export type { CountingKvTransaction, Kv, KvEntry, KvTransaction, TransactionalKv } from '../integrations/kv/types.js';
 
 /** Returns a key-value store on a database that has the table `kvTable`. Opening errors reject its calls. */
 export function openKv(source: ClientSource, options?: KvOptions): TransactionalKv {

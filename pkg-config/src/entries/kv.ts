@@ -4,7 +4,7 @@ import type { ObjectNamespace } from '../integrations/cloudflare/object-ids.js';
 import { openOnHost } from '../integrations/kv/kv.js';
 import type { ClientSource, KvOptions, TransactionalKv } from '../integrations/kv/types.js';
 
-export type { Kv, KvEntry, KvTransaction, TransactionalKv } from './kv-client.js';
+export type { CountingKvTransaction, Kv, KvEntry, KvTransaction, TransactionalKv } from './kv-client.js';
 export { betterAuthStorage, KvConflictError, keyvStore, kvTable, unstorageDriver } from './kv-client.js';
 
 // Only development servers have bindings here, so other programs do not load their client.

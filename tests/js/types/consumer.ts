@@ -20,7 +20,15 @@ import {
   TransactionCanceledException,
 } from 'snowglobe';
 import { connect, type Port as WorkerPort } from 'snowglobe/connect';
-import { type Kv, type KvEntry, keyvStore, kvTable, openKv } from 'snowglobe/kv';
+import {
+  type CountingKvTransaction,
+  type Kv,
+  type KvEntry,
+  type KvTransaction,
+  keyvStore,
+  kvTable,
+  openKv,
+} from 'snowglobe/kv';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import {
   type RehearsalPlan,
@@ -241,6 +249,14 @@ export async function keyValue(): Promise<KvEntry<Date> | undefined> {
   openKv({ template: kvTable });
   await openKv().update<number>('count', async (count = 0) => count + 1);
   return openKv(db.documentClient()).entry<Date>('a');
+}
+
+/** An implementation of `KvTransaction` needs no `increment()`. */
+export function keyValueCounter({ get, entry, set, delete: remove }: CountingKvTransaction): Promise<number> {
+  const helper = (tx: KvTransaction) => tx.delete('a');
+  helper({ get, entry, set, delete: remove });
+  void openKv().transaction(helper);
+  return openKv().transaction((tx) => tx.increment('a', { by: 2, ttlMs: 1 }));
 }
 
 /** An implementation of `Kv` needs no `transaction()`. */

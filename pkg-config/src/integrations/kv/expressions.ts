@@ -24,7 +24,7 @@ export function versionCondition(expected: string | null | undefined, own?: stri
 /** The sum of consecutive increments, and the range of their running total, which includes 0. */
 export type Amount = Record<'by' | 'low' | 'high', number>;
 
-interface AdditionTarget {
+export interface AdditionTarget {
   mayCreate?: boolean;
   /** The expiry of a new counter. The update fails on a counter without an expiry, which must not get one. */
   expiresMs?: number | undefined;

@@ -1,5 +1,6 @@
 // `increment()`. Concurrent increments of a key apply in call order, and still share commits: see docs/internals/ownership.md.
-import { type Amount, addition, subtraction } from './expressions.js';
+import { counterExpiry, countOf, overflowError, warnIfPermanent } from './counter.js';
+import { type AdditionTarget, type Amount, addition, subtraction } from './expressions.js';
 import { entryOf, expiryAfter, type ItemKey, isCount, liveEntry, newVersion, valueAttribute } from './items.js';
 import { read, write } from './requests.js';
 import type { TableClient } from './table-client.js';
@@ -33,10 +34,14 @@ function amountOf(calls: Call[]): Amount {
 const staysSafe = (count: number, { low, high }: Amount) => isCount(count + low) && isCount(count + high);
 
 /** Returns the new count, or `undefined` if the condition fails. */
-async function sendAddition(client: TableClient, Key: ItemKey, ...[amount, own, target]: Parameters<typeof addition>) {
+async function sendAddition(client: TableClient, Key: ItemKey, calls: Call[], own: string, target: AdditionTarget) {
+  const amount = amountOf(calls);
   const added = await client.send('update', { Key, ...addition(amount, own, target) });
+  if (!added) return undefined;
   try {
-    return added && entryOf<number>(added.Attributes!).value;
+    const entry = entryOf<number>(added.Attributes!);
+    for (const { ttlMs } of calls) warnIfPermanent(entry, ttlMs);
+    return entry.value;
   } catch (error) {
     // A condition cannot tell a hand-written fraction from an integer.
     await client.send('update', { Key, ...subtraction(amount.by, own) });
@@ -62,26 +67,18 @@ async function add(
   // Only the first can create the counter.
   const { ttlMs } = calls[0]!;
   for (let exists = isLive; ; ) {
-    const added = await sendAddition(
-      client,
-      Key,
-      amount,
-      own,
-      exists ? {} : { mayCreate: true, expiresMs: expiryAfter(ttlMs) },
-    );
+    const added = await sendAddition(client, Key, calls, own, exists ? {} : { mayCreate: true, expiresMs: expiryAfter(ttlMs) });
     if (added !== undefined) return added;
     const item = await read(client, Key);
     // The AWS SDK resent the update.
     if (item?.version === own) return entryOf<number>(item).value;
     const entry = liveEntry(item);
-    const count = entry ? entry.value : 0;
-    if (!isCount(count)) throw new TypeError(`Cannot increment the key '${Key.sk}': the value is not a safe integer`);
+    const count = countOf(Key.sk, entry);
     if (!staysSafe(count, amount)) return undefined;
     exists = entry !== undefined && item!.val !== undefined;
     if (exists) continue;
     const sum = count + amount.by;
-    const expiresMs = entry ? entry.expiresMs : expiryAfter(ttlMs);
-    if (await write(client, Key, valueAttribute(sum), expiresMs, entry?.version ?? null)) return sum;
+    if (await write(client, Key, valueAttribute(sum), counterExpiry(entry, ttlMs), entry?.version ?? null)) return sum;
   }
 }
 
@@ -96,7 +93,7 @@ async function unapplied(calls: Call[]): Promise<Call[]> {
 
 /** Sends a call that applies only directly after the write of `version`. */
 function sendAfter(client: TableClient, Key: ItemKey, call: Call, own: string, version: string): void {
-  call.count = sendAddition(client, Key, amountOf([call]), own, { version });
+  call.count = sendAddition(client, Key, [call], own, { version });
   call.count.catch(() => {});
 }
 
@@ -175,6 +172,6 @@ function enqueue(client: TableClient, Key: ItemKey, call: Call): Promise<number 
 
 export async function increment(client: TableClient, Key: ItemKey, by: number, ttlMs: number | undefined): Promise<number> {
   const count = await enqueue(client, Key, { by, ttlMs });
-  if (count === undefined) throw new RangeError(`Cannot increment the key '${Key.sk}': the result is not a safe integer`);
+  if (count === undefined) throw overflowError(Key.sk);
   return count;
 }

@@ -1,14 +1,26 @@
 // `transaction()`: ordinary reads, and one TransactWriteItems on the condition that they are still current. See docs/internals/ownership.md.
 import { ATTEMPTS, backOff, conflictError } from './conflicts.js';
+import { counterExpiry, countOf, overflowError } from './counter.js';
 import { expect } from './expect.js';
 import { versionCondition } from './expressions.js';
-import { entryOf, expiryAfter, type Item, type ItemKey, isLive, itemKey, newItem, valueAttribute, versionOf } from './items.js';
+import {
+  entryOf,
+  expiryAfter,
+  type Item,
+  type ItemKey,
+  isCount,
+  isLive,
+  itemKey,
+  newItem,
+  valueAttribute,
+  versionOf,
+} from './items.js';
 import { checked, expectNoCondition } from './options.js';
 import { read } from './requests.js';
 import type { RetryLock } from './retry-locks.js';
 import type { TableClient } from './table-client.js';
 import { type ReadTracker, TrackedRead } from './tracked-read.js';
-import type { KvTransaction } from './types.js';
+import type { CountingKvTransaction } from './types.js';
 
 const KEYS_MAX = 100;
 
@@ -21,6 +33,8 @@ interface Access {
   version?: string | null;
   /** The buffered write, as an action of TransactWriteItems. */
   write?: { Item?: Item; Key?: ItemKey };
+  /** Set if the last write is an increment. `write` has its item once this resolves. */
+  sum?: Promise<number> | undefined;
 }
 
 /** The live items of some keys at one instant. */
@@ -42,8 +56,9 @@ const versionIn = (item: Item | undefined) => (item ? versionOf(item.version) : 
 const keysOf = (accesses: Access[]) => accesses.map(({ Key }) => Key.sk);
 const checkUse = (isMisused?: boolean) => expect(!isMisused, 'tx', 'used before its function ends: await each read');
 
-async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: KvTransaction) => Result) {
+async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: CountingKvTransaction) => Result) {
   const { accesses, snapshot } = attempt;
+  const sums: Promise<number>[] = [];
   const tracker: ReadTracker = {
     onAwait: () => void attempt.unawaitedReads++,
     onMisuse: () => void attempt.unawaitedReads++,
@@ -71,27 +86,51 @@ async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: KvTra
   }
   async function entry(key: string) {
     const access = accessOf(key);
-    if (!access.write) access.read ??= load(access);
-    const item = access.write ? ifLive(access.write.Item) : await access.read;
+    // A later call may replace them meanwhile.
+    const { write, sum } = access;
+    if (sum) await sum;
+    if (!write) access.read ??= load(access);
+    const item = write ? ifLive(write.Item) : await access.read;
     return item && entryOf<never>(item);
   }
   const value = async (key: string) => (await entry(key))?.value;
   try {
-    return await fn({
+    const result = await fn({
       entry: (key) => new TrackedRead(entry(key), tracker),
       get: (key) => new TrackedRead(value(key), tracker),
       set(key, value, options) {
         expectNoCondition(options, 'use entry() for a condition');
         // An invalid call must not count as an access.
         const Item = newItem(itemKey(key), valueAttribute(value), expiryAfter(checked(options, 'ttlMs').ttlMs));
-        accessOf(key).write = { Item };
+        Object.assign(accessOf(key), { write: { Item }, sum: undefined });
       },
       delete(key, options?: unknown) {
         expectNoCondition(options, 'use entry() for a condition');
         const access = accessOf(key);
-        access.write = { Key: access.Key };
+        Object.assign(access, { write: { Key: access.Key }, sum: undefined });
+      },
+      increment(key, options) {
+        const { by = 1, ttlMs } = checked(options, 'by', 'ttlMs');
+        const access = accessOf(key);
+        const write: Access['write'] = {};
+        const sum = entry(key).then((counter) => {
+          const count = countOf(key, counter) + by;
+          if (!isCount(count)) throw overflowError(key);
+          write.Item = newItem(access.Key, valueAttribute(count), counterExpiry(counter, ttlMs));
+          return count;
+        });
+        Object.assign(access, { write, sum });
+        sums.push(sum);
+        const tracked = new TrackedRead(sum, tracker);
+        // The transaction reports the failure, so an unused result is no unhandled rejection.
+        tracked.catch(() => {});
+        return tracked;
       },
     });
+    attempt.hasEnded = true;
+    // A failed increment counts as an error of the function, even if a later write has replaced it.
+    for (const sum of sums) await sum;
+    return result;
   } finally {
     attempt.hasEnded = true;
   }
@@ -125,7 +164,7 @@ async function snapshotOf(client: TableClient, reads: Access[]): Promise<Snapsho
 export async function transaction<Result>(
   client: TableClient,
   lock: RetryLock,
-  fn: (tx: KvTransaction) => Result | PromiseLike<Result>,
+  fn: (tx: CountingKvTransaction) => Result | PromiseLike<Result>,
 ) {
   // Those of the latest attempt, which prepare the next one.
   let reads: Access[] = [];

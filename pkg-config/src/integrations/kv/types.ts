@@ -92,7 +92,8 @@ export interface Kv {
   take<Value = unknown>(key: string): Promise<Value | undefined>;
   /**
    * Adds `by` (default: 1) to a counter, and returns the sum. Both are safe integers other than −0. An absent key counts as 0, and
-   * only then does `ttlMs` apply, which makes a fixed window.
+   * only then does `ttlMs` apply, which makes a fixed window. If a call with `ttlMs` meets a counter without an expiry, it logs a
+   * warning, once for each process or isolate.
    *
    * Concurrent increments share commits. Each has its own stream record, except through the AWS SDK, where several can become one write.
    * A call takes three requests if the key has expired, or if it has `ttlMs` and the counter has no expiry.
@@ -158,6 +159,18 @@ export interface KvTransaction extends Pick<Kv, 'get' | 'entry'> {
   delete(key: string): void;
 }
 
+/** The argument of a transaction's function: a {@link KvTransaction} that can also increment counters. */
+export interface CountingKvTransaction extends KvTransaction {
+  /**
+   * Adds to a counter at the commit, and returns the sum. It has the options of {@link Kv.increment}, and keeps the expiry as that does.
+   * It reads its key, so another write to that key is a conflict. It takes effect in call order among the transaction's calls.
+   *
+   * It needs no `await` unless you use the sum, to which the rules of a read apply. If the stored value is not a safe integer, or the
+   * counter would overflow, the transaction rejects, even if its function catches the error. Invalid arguments throw, as in `set()`.
+   */
+  increment(key: string, options?: ExpiryOptions & { by?: number | undefined }): Promise<number>;
+}
+
 /** The result of `openKv()`: a {@link Kv} that can also change several keys atomically. */
 export interface TransactionalKv extends Kv {
   /**
@@ -189,7 +202,7 @@ export interface TransactionalKv extends Kv {
    * @throws KvConflictError after 50 attempts; TransactionCanceledException if the commit is throttled; the database's error if the items
    * exceed 4 MB
    */
-  transaction<Result>(fn: (tx: KvTransaction) => Result | PromiseLike<Result>): Promise<Result>;
+  transaction<Result>(fn: (tx: CountingKvTransaction) => Result | PromiseLike<Result>): Promise<Result>;
 }
 
 /** The second argument of `openKv()`. */
