@@ -12,6 +12,14 @@ import { memoryKv } from './support.mjs';
 const CANARIES = {
   'retries take turns': ['a hot key', /took \d+ runs/, 'transaction', 'hasTimers && writes.length > 0', 'false'],
   'a retry locks its keys in one order': ['a hot key', /hangs/, 'retry-locks', '.sort()', ''],
+  'retries that no longer write a key skip their turn': [
+    'limited seats',
+    /consecutive commits/,
+    'retry-locks',
+    '!last.written.includes(key)',
+    'last.written.length === 0',
+  ],
+  'blind writers share a turn': ['blind writers', /consecutive commits/, 'retry-locks', "isBlind && 'write'", 'false'],
   'a turn expires': ['a nested retry', /hangs/, 'retry-locks', 'hostTimeout(unlocked.resolve, BACKOFF_MS_MAX)', 'undefined'],
   'a reader gets a snapshot': ['a reader', /attempts conflicted/, 'transaction', 'count > 0 && writes.length === 0', 'false'],
   'a snapshot serves the reads': ['a reader', /equal/, 'transaction', 'item = snapshot?.has(Key.sk)', 'item = false'],
@@ -50,7 +58,8 @@ for (const [rule, [round, failure, ...patch]] of Object.entries(CANARIES)) {
     // Without jitter, no retry succeeds by luck.
     t.mock.method(Math, 'random', () => 0);
     const { doc, kv } = await memoryKv(t);
-    const run = (store) => unlessHanging(checkProgress(generator(1), (call) => perform(store, call), 'seed 1', [round]));
+    const run = (store) =>
+      unlessHanging(checkProgress(generator(1), (call) => perform(store, call), 'seed 1', { names: [round] }));
     await run(kv);
     const { openStore, borrow } = await import(`data:text/javascript,${encodeURIComponent(await patchedStore(...patch))}`);
     await assert.rejects(run(openStore(doc, undefined, borrow, Error)), failure);

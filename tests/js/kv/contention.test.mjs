@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { openKv } from 'snowglobe/kv';
 import { retried } from './retried.mjs';
-import { memoryKv } from './support.mjs';
+import { keysOf, memoryKv } from './support.mjs';
 
 const NEVER = new Promise(() => {});
 
@@ -126,4 +126,37 @@ test('a reader whose snapshot is cancelled is validated instead, and then gets a
     await kv.increment('a');
   });
   assert.deepEqual([seen, requests], [[undefined, 1, 2], 4]);
+});
+
+test('500 orders on one key run twice each, although no retry writes the key of its first attempt', async (t) => {
+  const { kv } = await memoryKv(t);
+  t.mock.method(Math, 'random', () => 0);
+  let runs = 0;
+  const order = async (tx) => {
+    runs++;
+    tx.set(`orders/${await tx.increment('last-order')}`, 'tea');
+  };
+  await Promise.all(Array.from({ length: 500 }, () => kv.transaction(order)));
+  assert.deepEqual([runs, (await keysOf(kv.list('orders/'))).length], [999, 500]);
+});
+
+test('blind writers take turns if their commits keep cancelling each other', async (t) => {
+  const { doc } = await memoryKv(t);
+  t.mock.method(Math, 'random', () => 0);
+  const send = doc.transactWrite.bind(doc);
+  const cancelled = Object.assign(new Error(), { CancellationReasons: [{ Code: 'TransactionConflict' }] });
+  let isLocked = false;
+  t.mock.method(doc, 'transactWrite', async (input) => {
+    if (isLocked) throw cancelled;
+    isLocked = true;
+    await sleep(5);
+    return send(input).finally(() => (isLocked = false));
+  });
+  const kv = openKv(doc);
+  const runsOf = async (runs) => {
+    await kv.transaction((tx) => tx.set('updatedAt', ++runs));
+    return runs;
+  };
+  const most = Math.max(...(await Promise.all(Array.from({ length: 60 }, () => runsOf(0)))));
+  assert.ok(most <= 10, `${most} runs`);
 });

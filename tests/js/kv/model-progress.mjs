@@ -1,4 +1,4 @@
-// The rounds of the model of `snowglobe/kv` that demand progress, or a rejection. Each runs on one store, and counts its functions' runs.
+// The rounds of the model of `snowglobe/kv` that demand progress, or a rejection. Each runs on one store, and counts its functions' runs or its consecutive commits.
 // A step with `runs: [first, last]` applies only to those runs of its function.
 
 import assert from 'node:assert/strict';
@@ -8,6 +8,8 @@ const ALWAYS = 50;
 
 const entry = (key) => ({ method: 'entry', key });
 const add = (key) => ({ method: 'add', key });
+const increment = (key) => ({ method: 'increment', key });
+const set = (key) => ({ method: 'set', key, value: 1 });
 const transaction = (steps) => ({ method: 'transaction', steps });
 /** Another transaction, which commits while this function runs. */
 const nested = (steps, runs) => ({ method: 'nested', steps, runs });
@@ -25,20 +27,45 @@ const stored = async (send, keys) => (await send({ sequence: keys.map((key) => (
 async function hotKey(random, send, [hot, ...others]) {
   const count = 12 + random.below(8);
   const plans = Array.from({ length: count }, () => {
-    const uses = others.flatMap((key) => random.pick([[], [entry(key)], [add(key)]]));
+    const uses = others.flatMap((key) => random.pick([[], [entry(key)], [add(key)], [increment(key)]]));
     return shuffled(random, [add(hot), ...uses]);
   });
   const results = await send({ sequence: plans.map((steps) => transaction([...steps, { method: 'wait' }])) });
-  const numbers = results.map((result, at) => valuesOf(result)[plans[at].findIndex(({ key }) => key === hot)]);
+  const readsOf = (steps) => steps.filter(({ method }) => method !== 'increment');
+  const numbers = results.map((result, at) => valuesOf(result)[readsOf(plans[at]).findIndex(({ key }) => key === hot)]);
   assert.deepEqual(
     numbers.sort((a, b) => a - b),
     [...plans.keys()],
   );
-  const additions = (key) => plans.flat().filter((step) => step.method === 'add' && step.key === key).length;
+  const additions = (key) => plans.flat().filter((step) => step.method !== 'entry' && step.key === key).length;
   assert.deepEqual(await stored(send, KEYS), KEYS.map(additions));
   const runs = results.reduce((sum, { attempts }) => sum + attempts.length, 0);
   assert.ok(runs <= 4 * count, `${count} transactions took ${runs} runs`);
 }
+
+/**
+ * A burst of transactions, each with a key of its own, whose retries cannot conflict once `first` or a few of them have committed.
+ * Their backoff has a jitter of 4 ms, so they can still take a few consecutive commits.
+ */
+const burst = (plan) => async (random, send, keys, hasLocks) => {
+  const { first = [], steps, total } = plan(random, keys);
+  const own = Array.from({ length: 32 }, (_, n) => `own/${n}`);
+  const plans = own.map((key) => [...steps, { method: 'wait' }, random.pick([set, increment])(key)]);
+  const results = await send({ sequence: [...plans, first].map(transaction) });
+  assert.deepEqual(await stored(send, [keys[0], ...own]), [total, ...own.map(() => 1)]);
+  await send(transaction(own.map((key) => ({ method: 'delete', key }))));
+  const commits = new Set(results.map(({ position }) => position)).size;
+  assert.ok(hasLocks || commits <= own.length / 2, `${own.length} transactions took ${commits} consecutive commits`);
+};
+
+/** The first one creates a key, or the first few get a seat. The others only read that key. */
+const limitedSeats = burst(({ pick }, [key]) => {
+  const upTo = pick([1, 3]);
+  return { steps: [{ ...add(key), upTo }], total: upTo };
+});
+
+/** All write a key without reading it, and a key that they read changes once. */
+const blindWriters = burst((_, [key, blind]) => ({ first: [add(key)], steps: [entry(key), set(blind)], total: 1 }));
 
 /** The worst steady writer changes all keys between any two reads. They are equal at every instant. */
 const besideWriter = (keys, runs) => keys.flatMap((key) => [entry(key), nested(KEYS.map(add), runs)]);
@@ -64,33 +91,39 @@ async function readerThatWrites(_, send, [key]) {
 
 /** A retry waits for a nested transaction, whose own retry needs the same key. */
 async function nestedRetry(_, send, [common, outer, inner]) {
-  const conflicting = (key) => [entry(key), nested([add(key)], [1, 1]), { method: 'set', key: common, value: 7 }];
+  const conflicting = (key) => [entry(key), nested([add(key)], [1, 1]), entry(common), set(common)];
   const { attempts } = await send(transaction([...conflicting(outer), nested(conflicting(inner), [2, 2])]));
-  assert.deepEqual([attempts.length, await stored(send, [common, outer, inner])], [2, [7, 1, 1]]);
+  // The nested commit conflicts with the second attempt.
+  assert.deepEqual([attempts.length, await stored(send, [common, outer, inner])], [3, [1, 1, 1]]);
 }
 
 /** The read is of a new key, of one that was read, or of one that was written. */
-const withRead = (method, isRejected) => async (random, send, keys) => {
-  const steps = [entry(keys[0]), add(keys[1]), { method, key: random.pick(keys) }];
-  const result = await send(transaction(steps));
-  assert.deepEqual([result === 'TypeError', await stored(send, [keys[1]])], [isRejected, [isRejected ? 0 : 1]]);
+const withRead = (method, value, isRejected) => async (random, send, keys) => {
+  const key = random.pick(keys);
+  const result = await send(transaction([entry(keys[0]), add(keys[1]), { method, key, value }]));
+  const count = value === 'increment' && key === keys[1] ? 2 : 1;
+  assert.deepEqual([result === 'TypeError', await stored(send, [keys[1]])], [isRejected, [isRejected ? 0 : count]]);
 };
 
 const PROGRESS_ROUNDS = {
   'a hot key': hotKey,
+  'limited seats': limitedSeats,
+  'blind writers': blindWriters,
   'a reader': reader,
   'a reader of another key': readerOfAnotherKey,
   'a reader that writes': readerThatWrites,
   'a nested retry': nestedRetry,
-  'a forgotten read': withRead('forget', true),
-  'a spread read': withRead('spread', true),
-  'an unused read': withRead('ignore', false),
+  'a forgotten read': withRead('forget', 'get', true),
+  'a spread read': withRead('spread', 'get', true),
+  'an unused read': withRead('ignore', 'get', false),
+  'a forgotten increment': withRead('forget', 'increment', true),
+  'an unused increment': withRead('ignore', 'increment', false),
 };
 
 /** @param send executes a call on one store */
-export async function checkProgress(random, send, label, names = Object.keys(PROGRESS_ROUNDS)) {
+export async function checkProgress(random, send, label, { names = Object.keys(PROGRESS_ROUNDS), hasLocks = false } = {}) {
   for (const name of names) {
-    await PROGRESS_ROUNDS[name](random, send, shuffled(random, KEYS)).catch((cause) => {
+    await PROGRESS_ROUNDS[name](random, send, shuffled(random, KEYS), hasLocks).catch((cause) => {
       throw new Error(`${label}, ${name}: ${cause.message}`, { cause });
     });
     await send(transaction(KEYS.map((key) => ({ method: 'delete', key }))));

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { generator } from '../support/random.mjs';
 import { checkProgress } from './model-progress.mjs';
-import { applyTransaction, conflictsOf, randomTransaction } from './model-transactions.mjs';
+import { applyIncrement, applyTransaction, conflictsOf, randomTransaction } from './model-transactions.mjs';
 
 const FIRST_SEED = Number(process.env.FIRST_SEED ?? 1);
 const SEEDS = Number(process.env.KV_SEEDS ?? 1);
@@ -46,10 +46,7 @@ function apply(entry, { method, value, options: { ttlMs, ifVersion, by } = {}, r
     const next = Array.isArray(entry?.value) ? [...entry.value, value] : [value];
     return [next, { value: next, expiry: expiry ?? entry?.expiry, isNew: true }];
   }
-  const count = entry?.value ?? 0;
-  if (!Number.isInteger(count)) return ['TypeError', entry];
-  if (!Number.isSafeInteger(count + by)) return ['RangeError', entry];
-  return [count + by, { value: count + by, expiry: entry ? entry.expiry : expiry, isNew: true }];
+  return applyIncrement(entry, by, expiry);
 }
 
 /** The entries after a call, by key. Undefined if the call would have had another result. */
@@ -61,9 +58,11 @@ function after(entries, call) {
 }
 
 /** A transaction that throws discards its writes, so it uses only the keys whose stored values it has read. */
-function keysOf({ steps, key }) {
+function keysOf({ steps, key, result }) {
   if (!steps) return [key];
-  const isStoredRead = (step) => step.method === 'entry' && steps.find((first) => first.key === step.key) === step;
+  const isStoredRead = (step) => /entry|increment/.test(step.method) && steps.find((first) => first.key === step.key) === step;
+  // Only its first step is known to have run.
+  if (result.failure) return isStoredRead(steps[0]) ? [steps[0].key] : [];
   return (steps.at(-1).method === 'throw' ? steps.filter(isStoredRead) : steps).map((step) => step.key);
 }
 
@@ -145,8 +144,9 @@ async function checkListings({ pick }, send, entries, label) {
  * @param clients functions that each run `perform()` on a store of the same empty database
  * @param failOver ends the database's owner during the rounds that it gets, and resolves when all clients work again
  * @param mayOvertake set if calls that wait for a transaction's lock keep no order
+ * @param hasLocks set if a commit that meets another one on a key is cancelled
  */
-export async function runModel(clients, rounds, { failOver, failovers = 0, mayOvertake = false } = {}) {
+export async function runModel(clients, rounds, { failOver, failovers = 0, mayOvertake = false, hasLocks = mayOvertake } = {}) {
   const reached = new Set();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const random = generator(seed);
@@ -182,7 +182,7 @@ export async function runModel(clients, rounds, { failOver, failovers = 0, mayOv
     }
     for (const key of KEYS) await send({ method: 'delete', key });
     const client = random.pick(clients);
-    await checkProgress(random, (call) => client({ ...call, aheadMs }), `seed ${seed}`);
+    await checkProgress(random, (call) => client({ ...call, aheadMs }), `seed ${seed}`, { hasLocks });
   }
   return reached;
 }

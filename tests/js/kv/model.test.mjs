@@ -110,6 +110,7 @@ test('on a slow network, where writes meet the locks of transactions', async (t)
     t,
     [0, 1].map(() => openClient(conflicting(db.documentClient()))),
     150,
+    { hasLocks: true },
   );
 });
 
@@ -138,7 +139,21 @@ const withoutValidation = (db) => (fn) => {
   return openKv(doc).transaction(fn);
 };
 
+/** A store whose transactions get another `increment()`. */
+const withIncrement = (kv, incrementOf) => ({
+  transaction: (fn) => kv.transaction((tx) => fn({ ...tx, increment: incrementOf(tx) })),
+});
+
 const canaries = {
+  "a transaction's counter that never expires": (kv) =>
+    withIncrement(
+      kv,
+      (tx) =>
+        (key, { by }) =>
+          tx.increment(key, { by }),
+    ),
+  'an increment that commits outside its transaction': (kv) =>
+    withIncrement(kv, () => (key, options) => kv.increment(key, options).catch(() => {})),
   'a transaction that drops the check of a key that it only reads': (_, db) => withActions(db, unchecked(/^ConditionCheck/)),
   'a transaction that drops the check of an absent key': (_, db) => withActions(db, unchecked(/attribute_not_exists/)),
   'a transaction that drops the check of a key that it writes': (_, db) => withActions(db, unchecked(/^Put version/)),

@@ -4,42 +4,54 @@ export const realNow = Date.now;
 let offsetMs = 0;
 Date.now = () => realNow() + offsetMs;
 
-/** The steps that start a read and do not await it. */
+/** The steps that call the method in their `value`, and do not await it. */
 const UNAWAITED = {
   forget: async (read) => void (await read),
   spread: (read) => ({ ...read }),
   ignore() {},
 };
 
-/** Returns the value and version of each read, for each attempt. The last attempt is the one that counts. */
+/** The length of the longest chain of transactions, each of which ended before the last attempt of the next one began. */
+let consecutive = 0;
+
+/**
+ * Returns the value and version of each read, for each attempt. The last attempt is the one that counts, and `sums` has the results of
+ * its awaited increments. `position` is the transaction's place in a chain of consecutive commits.
+ */
 async function transact(kv, steps) {
   const attempts = [];
+  let [sums, position] = [];
   const thrown = new Error('thrown by the model');
   const run = async (tx) => {
     const reads = [];
     attempts.push(reads);
+    [sums, position] = [[], consecutive + 1];
     const read = async (key) => {
       const entry = await tx.entry(key);
       reads.push(entry ? [entry.value, entry.version] : null);
       return entry?.value;
     };
-    for (const { method, key, value, options, pause, runs, steps: inner } of steps) {
+    for (const { method, key, value, options, pause, runs, upTo = Infinity, isAwaited, steps: inner } of steps) {
       if (runs && (attempts.length < runs[0] || attempts.length > runs[1])) continue;
       for (let left = pause; left > 0; left--) await undefined;
       if (method === 'throw') throw thrown;
       if (method === 'entry') await read(key);
-      else if (method === 'add') tx.set(key, ((await read(key)) ?? 0) + 1);
+      else if (method === 'add') {
+        const count = (await read(key)) ?? 0;
+        if (count < upTo) tx.set(key, count + 1);
+      } else if (method === 'increment' && isAwaited) sums.push(await tx.increment(key, options));
+      else if (method === 'increment') tx.increment(key, options);
       else if (method === 'wait') await new Promise((resolve) => setTimeout(resolve));
       else if (method === 'nested') await transact(kv, inner);
-      else if (method in UNAWAITED) UNAWAITED[method](tx.get(key));
+      else if (method in UNAWAITED) UNAWAITED[method](tx[value](key));
       else tx[method](key, value, options);
     }
   };
-  const hasThrown = await kv.transaction(run).then(
-    () => false,
-    (error) => error === thrown || Promise.reject(error),
-  );
-  return { attempts, hasThrown };
+  const error = await kv.transaction(run).catch((error) => error);
+  const failure = /^Cannot increment/.test(error?.message) ? error.name : undefined;
+  if (error && error !== thrown && !failure) throw error;
+  consecutive = Math.max(consecutive, position);
+  return { attempts, sums, position, hasThrown: error === thrown, failure };
 }
 
 export async function perform(kv, { method, key, value, options, isAsync, steps, sequence, aheadMs }) {

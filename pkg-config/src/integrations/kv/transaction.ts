@@ -172,7 +172,7 @@ export async function transaction<Result>(
   for (let count = 0; count < ATTEMPTS; count++) {
     // Only a timer ends the turn of a function that never returns.
     const hasTimers = count > 0 && (await backOff(count));
-    const unlock = hasTimers && writes.length > 0 ? await lock(keysOf(reads), keysOf(writes), count === 1) : undefined;
+    const unlock = hasTimers && writes.length > 0 ? await lock(keysOf(reads), keysOf(writes), count) : undefined;
     try {
       client.check();
       const snapshot = count > 0 && writes.length === 0 ? await snapshotOf(client, reads) : undefined;
@@ -197,7 +197,7 @@ export async function transaction<Result>(
       if (hasReturned) checkUse(attempt.isMisused || isIncomplete);
       if (writes.length === 0 ? isConsistent : await commit(client, accesses)) return result;
     } finally {
-      unlock?.(writes.length > 0);
+      unlock?.(keysOf(writes));
     }
   }
   throw conflictError('commit the transaction');

@@ -186,8 +186,9 @@ export interface TransactionalKv extends Kv {
    * same keys ends within three attempts, beside any writer. The exceptions are items that exceed 4 MB together, and a snapshot that a
    * concurrent write cancels, as it can on AWS and in a spread database.
    *
-   * After an attempt that wrote, the store's retries on a common key take turns, so most commit at their second attempt. A turn ends
-   * after 480 ms, even if its function has not. In a Worker, only the retries of one request take turns.
+   * After an attempt that wrote, the store's retries on a common key take turns, so most commit at their second attempt. Those that
+   * only read that key share a turn, and so do those that only write it. A turn ends after 480 ms, even if its function has not, but the
+   * wait for one has no limit: see docs/reference/key-value.md#contention. In a Worker, only the retries of one request take turns.
    *
    * It follows the store's earlier calls on the keys that it reads or commits. **Later calls, first attempts of other transactions and
    * `close()` do not wait for it.** After `close()`, it starts no commit, and rejects with `DatabaseClosedError`.
