@@ -29,6 +29,18 @@ const COUNTER = `
   export { KvObject } from 'snowglobe/cloudflare';
   export default { fetch: async ({ url }, env) => Response.json(await openKv(env.KV_OBJECT).increment(new URL(url).pathname)) };`;
 
+/** Completes the guide's subclass with an archive. */
+const ARCHIVED = `
+  import { connect } from 'snowglobe/cloudflare';
+  import { openKv } from 'snowglobe/kv';
+  export default {
+    async fetch(_, env) {
+      const count = await openKv(env.KV_OBJECT).increment('visits');
+      await connect(env.KV_OBJECT, 'snowglobe').flushArchive();
+      return Response.json([count, (await env.ARCHIVE.list()).objects.length > 0]);
+    },
+  };`;
+
 const ROUNDS = scaled(24, 60);
 
 const bundleText = (contents) => bundle({ stdin: { contents, resolveDir: here('.') } });
@@ -78,6 +90,11 @@ describe('workerd', () => {
     const workers = [
       worker(await bundleText(COUNTER), [], { name: 'counter', durableObjects: { [binding.name]: object } }),
       worker(await bundleText(guide['live-worker.mjs']), [], { name: 'live', durableObjects: { [binding.name]: object } }),
+      worker(await bundleText(guide['kv-object.mjs'] + ARCHIVED), [], {
+        name: 'archived',
+        durableObjects: { [binding.name]: object },
+        r2Buckets: ['ARCHIVE'],
+      }),
       worker(await bundleText(SPREAD), ['Spread'], { name: 'spread' }),
       ...['a', 'b'].map((name) => worker(modules, [], { name, durableObjects, r2Buckets: ['R2'] })),
       worker(requests, [], { name: 'requests', durableObjects, compatibilityFlags: ['nodejs_compat'] }),
@@ -124,6 +141,8 @@ describe('workerd', () => {
     for await (const [{ data }] of messages) if (data.includes('Sale')) break;
     webSocket.close();
   });
+
+  test("the guide's subclass has an archive", async () => assert.deepEqual(await send('archived/'), [1, true]));
 
   test('a watcher and a missing binding are errors', async () => {
     assert.match(await send('a/KV', { method: 'watch' }), /^TypeError.*live query/);
