@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { everyWay } from '../../support/region.mjs';
 
 const file = new URL('../../conformance/cases/shapes.txt', import.meta.url);
-const lines = (await readFile(file, 'utf8')).split('\n').filter((line) => line !== '' && !line.startsWith('#'));
+const lines = (await readFile(file, 'utf8')).split(/\r?\n/).filter((line) => line !== '' && !line.startsWith('#'));
 assert.equal(lines.length % 2, 0, 'a line for each request, a line for its answer');
 
 /** Cases as `[operation, input, answer]`. */

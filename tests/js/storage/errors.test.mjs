@@ -41,7 +41,10 @@ test('denied: a folder that is there and may not be written to', {
     if (process.getuid() === 0) process.seteuid(65534);
     const { name, reason, message } = await DirectoryStorage.open(${JSON.stringify(directory)}).catch((error) => error);
     console.log(JSON.stringify({ name, reason, message }));`;
-  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program]);
+  // Only root could remove it as it is.
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program]).finally(() =>
+    chmod(directory, 0o700),
+  );
   const { name, reason, message } = JSON.parse(stdout);
   assert.deepEqual([name, reason], ['StorageError', 'denied']);
   assert.match(message, /^the database directory .* is not accessible to this program: EACCES/);
