@@ -140,23 +140,29 @@ test('500 orders on one key run twice each, although no retry writes the key of 
   assert.deepEqual([runs, (await keysOf(kv.list('orders/'))).length], [999, 500]);
 });
 
-test('blind writers take turns if their commits keep cancelling each other', async (t) => {
-  const { doc } = await memoryKv(t);
-  t.mock.method(Math, 'random', () => 0);
-  const send = doc.transactWrite.bind(doc);
-  const cancelled = Object.assign(new Error(), { CancellationReasons: [{ Code: 'TransactionConflict' }] });
-  let isLocked = false;
-  t.mock.method(doc, 'transactWrite', async (input) => {
-    if (isLocked) throw cancelled;
-    isLocked = true;
-    await sleep(5);
-    return send(input).finally(() => (isLocked = false));
+for (const [users, use] of Object.entries({
+  'blind writers': (tx, n) => tx.set('updatedAt', n),
+  readers: async (tx, n) => tx.set(`members/${n}`, (await tx.get('team')) ?? 0),
+})) {
+  test(`${users} of a common key take turns if their commits keep cancelling each other`, async (t) => {
+    const { doc } = await memoryKv(t);
+    t.mock.method(Math, 'random', () => 0);
+    const send = doc.transactWrite.bind(doc);
+    const cancelled = Object.assign(new Error(), { CancellationReasons: [{ Code: 'TransactionConflict' }] });
+    let isLocked = false;
+    t.mock.method(doc, 'transactWrite', async (input) => {
+      if (isLocked) throw cancelled;
+      isLocked = true;
+      await sleep(5);
+      return send(input).finally(() => (isLocked = false));
+    });
+    const kv = openKv(doc);
+    const runsOf = async (_, n) => {
+      let runs = 0;
+      await kv.transaction((tx) => ++runs && use(tx, n));
+      return runs;
+    };
+    const most = Math.max(...(await Promise.all(Array.from({ length: 60 }, runsOf))));
+    assert.ok(most <= 10, `${most} runs`);
   });
-  const kv = openKv(doc);
-  const runsOf = async (runs) => {
-    await kv.transaction((tx) => tx.set('updatedAt', ++runs));
-    return runs;
-  };
-  const most = Math.max(...(await Promise.all(Array.from({ length: 60 }, () => runsOf(0)))));
-  assert.ok(most <= 10, `${most} runs`);
-});
+}

@@ -30,7 +30,11 @@ interface Failure {
   CancellationReasons?: { Code?: string }[];
 }
 
+export const hasReason = (error: Failure | undefined, code: string) =>
+  error?.CancellationReasons?.some(({ Code }) => Code === code);
+
 /** Whether a request had no effect because its condition failed, or because it is a transaction that met another write. */
 export const isConflict = (error: Failure | undefined) =>
   error?.name === 'ConditionalCheckFailedException' ||
-  error?.CancellationReasons?.some(({ Code }) => Code === 'ConditionalCheckFailed' || Code === 'TransactionConflict');
+  hasReason(error, 'ConditionalCheckFailed') ||
+  hasReason(error, 'TransactionConflict');

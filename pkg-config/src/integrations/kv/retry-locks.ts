@@ -4,18 +4,16 @@ import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import { callQueues } from './call-queues.js';
 import { BACKOFF_MS_MAX } from './conflicts.js';
 
-/** Blind writes conflict only where a commit locks its items, as on AWS. So a transaction that keeps failing stops sharing its turn. */
-const SHARED_WRITE_RETRIES = 3;
-
 /**
  * Locks keys for reading and for writing. Resolves with the function that unlocks them, or with nothing if the retry skips its turn.
  *
- * @param retry counts from 1
+ * @param isExclusive shares no lock, not even that of a key which it only reads or only writes
  */
 export type RetryLock = (
   readKeys: string[],
   writtenKeys: string[],
-  retry: number,
+  isFirstRetry: boolean,
+  isExclusive: boolean,
 ) => Promise<((actuallyWritten: string[]) => void) | undefined>;
 
 export function retryLocks(): RetryLock {
@@ -23,7 +21,7 @@ export function retryLocks(): RetryLock {
   const queues = callQueues();
   /** The keys that the last holder had locked for writing, and those that it then wrote. */
   let last: Record<'locked' | 'written', string[]> = { locked: [], written: [] };
-  return async (readKeys, writtenKeys, retry) => {
+  return async (readKeys, writtenKeys, isFirstRetry, isExclusive) => {
     const unlocked = deferred();
     // In one order, so that no two retries wait for each other.
     for (const key of [...new Set([...readKeys, ...writtenKeys])].sort()) {
@@ -32,14 +30,14 @@ export function retryLocks(): RetryLock {
         locked.resolve();
         return unlocked.promise;
       };
-      const isBlind = !readKeys.includes(key) && retry <= SHARED_WRITE_RETRIES;
-      queues.queueOf(key).run(key, hold, writtenKeys.includes(key) ? isBlind && 'write' : 'read');
+      const isBlind = !readKeys.includes(key);
+      queues.queueOf(key).run(key, hold, !isExclusive && (writtenKeys.includes(key) ? isBlind && 'write' : 'read'));
       await locked.promise;
     }
     // After a get-or-create has committed, the others only read its key. Skipping costs a writer at most one more attempt.
     const hasLeftUnwritten = writtenKeys.some((key) => last.locked.includes(key) && !last.written.includes(key));
     const hasConflicted = readKeys.some((key) => last.written.includes(key));
-    if (retry === 1 && hasLeftUnwritten && !hasConflicted) return void unlocked.resolve();
+    if (isFirstRetry && hasLeftUnwritten && !hasConflicted) return void unlocked.resolve();
     // The holder may wait for a nested transaction that needs these locks, or for ever.
     const timer = hostTimeout(unlocked.resolve, BACKOFF_MS_MAX);
     return (written) => {

@@ -2,7 +2,7 @@
 import { untrackedTimeout } from '../../base/zones.js';
 import type { DocumentClient } from '../../database/client/document-client.js';
 import { callQueues } from './call-queues.js';
-import { ATTEMPTS, backOff, isConflict } from './conflicts.js';
+import { ATTEMPTS, backOff, hasReason, isConflict } from './conflicts.js';
 import type { Connection } from './connection.js';
 import { type Item, type ItemKey, itemKey, liveEntry } from './items.js';
 import { type KeyQueue, PIPELINED } from './key-queue.js';
@@ -61,7 +61,11 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
    * Sends a request, or calls a function with the client. It does so synchronously if it can, so that concurrent calls share an RPC, and
    * `db.close()` finds them in flight.
    */
-  async function use(work: Method | ((doc: DocumentClient) => undefined), input?: object): Promise<Output | undefined> {
+  async function use(
+    work: Method | ((doc: DocumentClient) => undefined),
+    input?: object,
+    onCancelled?: () => void,
+  ): Promise<Output | undefined> {
     if (state === 'closed') throw new ClosedError();
     opened ??= open();
     let connection = opened;
@@ -71,7 +75,10 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
       return await (typeof work === 'string' ? (doc[work](input as never) as Promise<Output>) : work(doc));
     } catch (error) {
       if (connection instanceof Promise) opened = undefined;
-      else if (isConflict(error as Error)) return undefined;
+      else if (isConflict(error as Error)) {
+        if (!hasReason(error as Error, 'ConditionalCheckFailed')) onCancelled?.();
+        return undefined;
+      }
       throw explained(error as Error, TableName);
     }
   }
@@ -88,9 +95,9 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
     });
   }
 
-  /** Resolves to `undefined` after a conflict. */
-  const transact = (method: Method, actions: (readonly [kind: string, input: object])[]) =>
-    use(method, { TransactItems: actions.map(([kind, input]) => ({ [kind]: { TableName, ...input } })) });
+  /** Resolves to `undefined` after a conflict. It calls `onCancelled` if no condition has failed, so only an item's lock was in the way. */
+  const transact = (method: Method, actions: (readonly [kind: string, input: object])[], onCancelled?: () => void) =>
+    use(method, { TransactItems: actions.map(([kind, input]) => ({ [kind]: { TableName, ...input } })) }, onCancelled);
 
   function watch<Value>(
     Key: ItemKey,

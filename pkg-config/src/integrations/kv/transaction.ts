@@ -23,6 +23,8 @@ import { type ReadTracker, TrackedRead } from './tracked-read.js';
 import type { CountingKvTransaction } from './types.js';
 
 const KEYS_MAX = 100;
+/** Where a commit locks its items, as on AWS, retries that share a turn cancel each other. After this many cancellations, one runs alone. */
+const CANCELLATIONS_MAX = 3;
 
 /** An attempt's use of a key. */
 interface Access {
@@ -143,13 +145,14 @@ async function validate(client: TableClient, reads: Access[]) {
   return output && reads.every(({ version }, at) => versionIn(ifLive(output.Responses![at]?.Item)) === version);
 }
 
-const commit = (client: TableClient, accesses: Access[]) =>
+const commit = (client: TableClient, accesses: Access[], onCancelled: () => void) =>
   client.transact(
     'transactWrite',
     accesses.map(({ Key, version, write }) => [
       write ? (write.Item ? 'Put' : 'Delete') : 'ConditionCheck',
       { ...(write ?? { Key }), ...versionCondition(version) },
     ]),
+    onCancelled,
   );
 
 /** Resolves to `undefined` if a write cancels it, or if the items exceed 4 MB. The next attempt then reads each key. */
@@ -169,10 +172,13 @@ export async function transaction<Result>(
   // Those of the latest attempt, which prepare the next one.
   let reads: Access[] = [];
   let writes: Access[] = [];
+  let cancellations = 0;
   for (let count = 0; count < ATTEMPTS; count++) {
     // Only a timer ends the turn of a function that never returns.
     const hasTimers = count > 0 && (await backOff(count));
-    const unlock = hasTimers && writes.length > 0 ? await lock(keysOf(reads), keysOf(writes), count) : undefined;
+    const isExclusive = cancellations >= CANCELLATIONS_MAX;
+    const unlock =
+      hasTimers && writes.length > 0 ? await lock(keysOf(reads), keysOf(writes), count === 1, isExclusive) : undefined;
     try {
       client.check();
       const snapshot = count > 0 && writes.length === 0 ? await snapshotOf(client, reads) : undefined;
@@ -195,7 +201,7 @@ export async function transaction<Result>(
       const isConsistent =
         writes.length === 0 && (reads.every(({ Key }) => snapshot?.has(Key.sk)) || (await validate(client, reads)));
       if (hasReturned) checkUse(attempt.isMisused || isIncomplete);
-      if (writes.length === 0 ? isConsistent : await commit(client, accesses)) return result;
+      if (writes.length === 0 ? isConsistent : await commit(client, accesses, () => cancellations++)) return result;
     } finally {
       unlock?.(keysOf(writes));
     }
