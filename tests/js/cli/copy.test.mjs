@@ -169,6 +169,8 @@ describe('a part of a table', () => {
     assert.match((await run(bytes, 'gzip.snapshot')).stdout, /^shop-orders: 2 items copied$/m);
     const { code, stderr } = await run(bytes.subarray(0, 15), 'truncated.snapshot');
     assert.deepEqual([code, stderr], [1, `snowglobe: ${keys}: invalid gzip data: unexpected end of file\n`]);
+    const padded = Buffer.concat([gzipSync('id\n3\n'), Buffer.alloc(2 ** 20), gzipSync('5\n')]);
+    assert.match((await run(padded, 'padded.snapshot')).stderr, /invalid gzip data: it continues after zero padding\n$/);
   });
 });
 

@@ -136,4 +136,9 @@ test('gzip members are concatenated, and zeros may pad the last one', async () =
   const bytes = Buffer.concat([gzipSync('first,'), gzipSync('second'), Buffer.alloc(20)]);
   assert.equal(Buffer.from(await inflate('GZIP', bytes)).toString(), 'first,second');
   await assert.rejects(inflate('GZIP', Buffer.from('no gzip at all')), /incorrect header check/);
+  for (const zeros of [1, 8, 2 ** 20]) {
+    const padded = Buffer.concat([gzipSync('first,'), Buffer.alloc(zeros)]);
+    assert.equal(Buffer.from(await inflate('GZIP', padded)).toString(), 'first,');
+    await assert.rejects(inflate('GZIP', Buffer.concat([padded, gzipSync('second')])), /continues after zero padding/);
+  }
 });

@@ -1,4 +1,5 @@
 // Streaming compression. Output is produced on demand, so memory use does not depend on the compression ratio.
+import { checkingPadding } from './gzip-padding.js';
 import { decompressZstd } from './zstd.js';
 
 /** Deflate expands its input at most 1,032 times. */
@@ -6,16 +7,18 @@ const SLICE_BYTES = 2 ** 14;
 
 /** @param compression as in ImportTable's `InputCompressionType` @throws FileError, TypeError or Node's zlib errors for invalid data */
 export function decompress(chunks: AsyncIterable<Uint8Array>, compression = 'NONE'): AsyncIterable<Uint8Array> {
-  if (compression === 'GZIP') return pipeThrough(chunks, gunzipStream(), SLICE_BYTES);
+  if (compression === 'GZIP') return decompressGzip(chunks);
   return compression === 'ZSTD' ? decompressZstd(chunks) : chunks;
 }
 
 /** A gzip file may have several members, as `cat` and bgzip write it. The standard stream rejects those, and so does Node's from version 24. */
-function gunzipStream(): DecompressionStream {
-  const node = /^Node\.js/.test(globalThis.navigator?.userAgent) ? globalThis.process : undefined;
-  if (node?.getBuiltinModule === undefined) return new DecompressionStream('gzip');
+function decompressGzip(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  // Node 20 has no `navigator`.
+  const node = /^Node\.js/.test(globalThis.navigator?.userAgent ?? 'Node.js') ? globalThis.process : undefined;
+  if (node?.getBuiltinModule === undefined) return pipeThrough(chunks, new DecompressionStream('gzip'), SLICE_BYTES);
   const gunzip = node.getBuiltinModule('node:zlib').createGunzip();
-  return node.getBuiltinModule('node:stream').Duplex.toWeb(gunzip) as unknown as DecompressionStream;
+  const stream = node.getBuiltinModule('node:stream').Duplex.toWeb(gunzip) as unknown as DecompressionStream;
+  return checkingPadding(chunks, gunzip, (input) => pipeThrough(input, stream, SLICE_BYTES));
 }
 
 export function gzip(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {

@@ -4,6 +4,7 @@ import { stat } from 'node:fs/promises';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { ChecksumError, FileError } from '../../base/formats/file-error.js';
+import { checkingPadding } from '../../base/formats/gzip-padding.js';
 import { type ItemRecord, type ReadOptions, readItems } from '../../base/formats/read-items.js';
 import type { TableKeys } from '../../base/formats/reader.js';
 import { detectBinaryFormat } from '../../base/formats/text.js';
@@ -92,9 +93,11 @@ async function* decompressed(source: AsyncGenerator<Uint8Array>): AsyncGenerator
       yield* source;
     })();
     const compression = detectBinaryFormat(first)?.compression;
-    // Unlike DecompressionStream, zlib is specified to read concatenated gzip files. Errors surface in the iteration, not the callback.
-    if (compression === 'GZIP') yield* pipeline(chunks, createGunzip({ chunkSize: 2 ** 16 }), () => {});
-    else yield* compression === 'ZSTD' ? decompressZstd(chunks) : chunks;
+    if (compression === 'GZIP') {
+      // Unlike DecompressionStream, zlib is specified to read concatenated gzip files. Errors surface in the iteration, not the callback.
+      const gunzip = createGunzip({ chunkSize: 2 ** 16 });
+      yield* checkingPadding(chunks, gunzip, (input) => pipeline(input, gunzip, () => {}));
+    } else yield* compression === 'ZSTD' ? decompressZstd(chunks) : chunks;
   } catch (error) {
     if (error instanceof FileError) throw error;
     const { code, message } = error as NodeJS.ErrnoException;
