@@ -358,6 +358,24 @@ describe('the HTTP edge', () => {
     await slow.close();
   });
 
+  test('a stop executes at most one more request of each client that keeps reconnecting', async () => {
+    const endpoint = db.httpEndpoint();
+    const clients = 8;
+    let [count, stopped] = [0, undefined];
+    const exchange = (request) => {
+      count += 1;
+      if (count === 50) stopped = own.stop();
+      return endpoint.exchange(request);
+    };
+    const own = await serve({ exchange, describe: () => endpoint.describe() }, { port: 0 });
+    async function untilRejected() {
+      for (;;) await sentInFull(own.url, message('ListTables', '{}', 'Connection: close\r\n'));
+    }
+    await Promise.allSettled(Array.from({ length: clients }, untilRejected));
+    await stopped;
+    assert.ok(count >= 50 && count <= 50 + clients, `${count} requests`);
+  });
+
   for (const count of [1, 20]) {
     test(`a stop responds on ${count} connections that the system has queued and the server has not accepted`, async () => {
       const own = await serve(db.httpEndpoint(), { port: 0 });

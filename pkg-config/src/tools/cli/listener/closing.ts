@@ -41,8 +41,11 @@ export function rejectMalformed(
   else socket.destroy();
 }
 
-/** The event loop accepts one connection in each iteration, and reads from it in the next. Until then, Node may take it for idle. */
-async function acceptQueued(server: Server): Promise<void> {
+/**
+ * The event loop accepts one connection in each iteration, and reads from it in the next. Until then, Node may take it for idle.
+ * New requests must wait for this, or their clients reconnect, and the queue never empties.
+ */
+export async function acceptQueued(server: Server): Promise<void> {
   let [accepted, before] = [0, 0];
   const count = () => {
     accepted += 1;
@@ -57,10 +60,9 @@ async function acceptQueued(server: Server): Promise<void> {
   server.off('connection', count);
 }
 
-/** Resolves when the requests that have reached the machine are finished, and the port is closed. */
-export async function stopServer(server: Server): Promise<void> {
-  await acceptQueued(server);
-  await new Promise<void>((resolve, reject) => {
+/** Closes the port, and resolves when the requests in flight have finished. */
+export function closeServer(server: Server): Promise<void> {
+  return new Promise((resolve, reject) => {
     const deadline = setTimeout(() => server.closeAllConnections(), graceMs);
     server.close((error) => {
       clearTimeout(deadline);

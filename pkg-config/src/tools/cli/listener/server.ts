@@ -9,7 +9,7 @@ import type { HttpResponse } from '../../../database/client/http.js';
 import { type BodyReply, json } from '../../server/messages.js';
 import { isLoopback } from '../../server/origins.js';
 import { type Endpoint, type RouteOptions, Router } from '../../server/routes.js';
-import { closeAfterClient, rejectMalformed, stopServer } from './closing.js';
+import { acceptQueued, closeAfterClient, closeServer, rejectMalformed } from './closing.js';
 import { consoleFiles } from './console-files.js';
 import { EventStreams } from './event-stream.js';
 import { readBody } from './request-body.js';
@@ -66,7 +66,8 @@ export async function startServer(
   const address = server.address() as AddressInfo;
   const router = routesFor(isLoopback(address.address));
   const streams = new EventStreams();
-  let stopping = false;
+  /** Set by a stop. It resolves when the port closes. */
+  let stopping: Promise<void> | undefined;
   server.on('request', (request, response) => {
     // It follows the last response of its connection, so its client would never learn its outcome.
     if (request.socket.writableEnded) return;
@@ -76,10 +77,10 @@ export async function startServer(
     url: `http://${urlHost(host)}:${address.port}`,
     openRoutes: router.openRoutes ?? [],
     stop: () => {
-      stopping = true;
+      stopping = acceptQueued(server);
       streams.close();
       router.close?.();
-      return stopServer(server);
+      return stopping.then(() => closeServer(server));
     },
   };
 }
@@ -112,19 +113,20 @@ async function handleRequest(
   streams: EventStreams,
   request: IncomingMessage,
   response: ServerResponse,
-  isStopping: () => boolean,
+  stopping: () => Promise<void> | undefined,
 ): Promise<void> {
   const { method = 'GET', url: path = '/', socket } = request;
   const sourceIp = socket.remoteAddress;
   const body = await readBody(request);
   // The client disconnected during its request.
   if (body === undefined) return;
+  if (stopping()) await stopping();
   const host = request.headers.host || localHost(socket);
   const reply = await router.answer({ method, path, host, headers: headersOf(request), body: body.bytes, sourceIp });
   if ('subscribe' in reply) return streams.open(response, reply);
   const sent = 'api' in reply ? await encoded(request, reply.api) : reply;
   // The rest of a body that was too long may still be arriving, and a request in flight during shutdown is the last on its connection.
-  if (!body.isComplete || isStopping()) response.setHeader('connection', 'close');
+  if (!body.isComplete || stopping()) response.setHeader('connection', 'close');
   // Node calls this after the last response on a connection.
   if (!body.isComplete) {
     socket.destroySoon = () => {
