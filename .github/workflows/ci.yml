@@ -72,25 +72,18 @@ jobs:
       - run: npm test -- gradual
 
   node:
-    name: Node 24
+    name: Node 24 and 26
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/setup
         with:
           node: '24'
       - run: npm test -- js
-
-  foreign:
-    name: Node 26, with other settings
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v6
-      - uses: ./.github/actions/setup
+      - uses: actions/setup-node@v6
         with:
-          node: '26'
+          node-version: '26'
       - run: node scripts/foreign-machine.mjs
 
   # These have never passed, so a release does not wait for them. In a called workflow, `github.workflow` is the caller's name.

@@ -35,7 +35,7 @@ async function buildTargets(optLevel) {
   const output = ['--target', host, '--target-dir', cargoTargets.fuzz];
   const profile = ['--config', `profile.dev.opt-level=${optLevel}`, '--config', 'profile.dev.debug=false'];
   await run('fuzz: compile', 'cargo', ['build', '--bins', ...fuzzManifest, ...output, ...profile], {
-    env: { RUSTFLAGS },
+    env: { RUSTFLAGS, CARGO_ENCODED_RUSTFLAGS: undefined },
     hint: 'fix the error above.',
   });
   return join(cargoTargets.fuzz, host, 'debug');

@@ -12,7 +12,7 @@ import { findNodeLts } from './conda.mjs';
 import { missingPackages } from './missing-packages.mjs';
 
 // Under `npm run`, npm says where it lies itself; that spares a search on PATH and npm.cmd on Windows.
-const npm = process.env.npm_execpath?.endsWith('.js') ? [process.execPath, process.env.npm_execpath] : ['npm'];
+const npm = process.env.npm_execpath?.endsWith('npm-cli.js') ? [process.execPath, process.env.npm_execpath] : ['npm'];
 
 /** npm with these arguments, as command and arguments. */
 export const npmCommand = (...args) => [npm[0], [...npm.slice(1), ...args]];

@@ -10,12 +10,13 @@ import { mock, test } from 'node:test';
 import { promisify } from 'node:util';
 import { DirectoryStorage, MemoryStorage, Snowglobe, StorageError } from 'snowglobe';
 import { movieTable } from '../../support/movies.mjs';
+import { publicTmpdir } from '../../support/other-user.mjs';
 
 const Item = { year: 1999, title: 'The Matrix' };
 const { TableName } = movieTable;
 
-async function folder(t) {
-  const directory = await mkdtemp(join(tmpdir(), 'snowglobe-errors-'));
+async function folder(t, parent = tmpdir()) {
+  const directory = await mkdtemp(join(parent, 'snowglobe-errors-'));
   t.after(() => rm(directory, { recursive: true, force: true }));
   return directory;
 }
@@ -31,7 +32,7 @@ const refusal = (reason, message) => (error) => {
 test('denied: a folder that is there and may not be written to', {
   skip: process.platform === 'win32' && 'not applicable: needs POSIX permissions',
 }, async (t) => {
-  const directory = await folder(t);
+  const directory = await folder(t, publicTmpdir());
   await mkdir(join(directory, 'entries'));
   await chmod(directory, 0o555);
   // Root may write everywhere, so the program changes its user. That one may be unable to read the package, so a first opening loads it.
