@@ -51,7 +51,9 @@ export async function scanAll(doc, TableName, IndexName) {
     items.push(...page.Items);
     ExclusiveStartKey = page.LastEvaluatedKey;
   } while (ExclusiveStartKey !== undefined);
-  return items.sort((a, b) => a.id - b.id);
+  // Other ids follow in the scan's order. With NaN, the result would depend on the version of V8.
+  const rank = ({ id }) => (Number.isNaN(Number(id)) ? Number.MAX_VALUE : Number(id));
+  return items.sort((a, b) => rank(a) - rank(b));
 }
 
 export const readBooks = async (doc) => ({
