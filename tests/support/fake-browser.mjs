@@ -58,6 +58,20 @@ class Tab {
     this.isFrozen = true;
   }
 
+  /** Freezes when its next transaction runs, and resolves then. */
+  freezeInTransaction() {
+    const { browser } = this;
+    const { onTransaction } = browser;
+    return new Promise((resolve) => {
+      browser.onTransaction = (tab) => {
+        onTransaction(tab);
+        if (tab !== this) return;
+        browser.onTransaction = onTransaction;
+        resolve(this.freeze());
+      };
+    });
+  }
+
   thaw() {
     this.isFrozen = false;
   }
@@ -111,6 +125,8 @@ class Browser {
   messages = 0;
   /** Which failed request aborts a transaction after `commit()`: `'any'`, `'last'` as in Firefox, or `'none'`. */
   abortRule = 'any';
+  /** As in WebKit: even after `commit()`, a transaction ends only when its tab has received the results. */
+  commitNeedsTab = false;
   hasLocks = true;
   /** Counts WebKit's network processes. A document or a worker reaches IndexedDB only through the one that it began with. */
   networkProcess = 0;

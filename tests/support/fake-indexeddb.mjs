@@ -168,7 +168,7 @@ class FakeTransaction {
       this.#run();
       if (this.#isOrphan) return;
       // Others wait until the tab has heard of it, and asks for nothing more.
-      this.#isBlocking = !this.#isCommitted;
+      this.#isBlocking = !this.#isCommitted || tab.browser.commitNeedsTab;
       if (this.#isBlocking) entries.reader = db.frame ?? tab;
       tab.browser.later(db, tab, () =>
         this.#isCommitted || !this.#requests[0]?.request.onsuccess ? this.#end() : this.#continue(),

@@ -35,7 +35,7 @@ async function deleteAt(location: Location | undefined, settings: Settings): Pro
     await abandonedStores();
   };
   if (storage === 'opfs') return (await lazyModule('tabs')).deleteFromOpfs(name, () => location!.closeOutdated(null));
-  if (typeof storage === 'string') return deleteFromBrowser(name, storage);
+  if (typeof storage === 'string') return deleteFromBrowser(settings, storage);
   if (isStorageAdapter(storage)) {
     return borrow(storage, async () => {
       await closeAll();
@@ -73,11 +73,11 @@ function mayHaveOwners(storage: StorageAdapter, name: string): boolean {
   return storage.isExclusive !== true && (!(storage instanceof MemoryStorage) || isNameOpen(name));
 }
 
-async function deleteFromBrowser(name: string, storage: 'auto' | 'memory' | 'indexeddb'): Promise<void> {
+async function deleteFromBrowser({ name, readTimeoutMs }: Settings, storage: 'auto' | 'memory' | 'indexeddb'): Promise<void> {
   if (storage === 'memory') return;
   if ('indexedDB' in globalThis) {
     const { deleteShared } = await lazyModule('tabs');
-    await deleteShared(name).catch((error) => Promise.reject(refusalOf(name, error)));
+    await deleteShared(name, readTimeoutMs).catch((error) => Promise.reject(refusalOf(name, error)));
   } else if (storage === 'indexeddb') throw noIndexedDb();
 }
 

@@ -304,7 +304,7 @@ export class Snowglobe {
    * Deletes a stored database, after closing it in this thread and in all tabs. It needs no encryption key, and a missing database is not
    * an error. If it is interrupted, the database is either intact or deleted.
    *
-   * @throws TypeError for invalid options; StorageError `busy` if another process has the directory open
+   * @throws TypeError for invalid options; StorageError `busy` if another process has the directory open, or a suspended tab blocks IndexedDB
    */
   static async delete(options?: DeleteOptions): Promise<void> {
     const settings = settingsOf(options);

@@ -9,4 +9,5 @@ export { deleteFromOpfs } from '../hosts/browser/tabs/opfs-site.js';
 export { Tab } from '../hosts/browser/tabs/tab.js';
 export { connect } from '../hosts/remote/connection.js';
 
-export const siteOf = ({ storage, name }: Settings): Site => (storage === 'opfs' ? opfsSite : indexedDbSite)(name);
+export const siteOf = ({ storage, name, readTimeoutMs }: Settings): Site =>
+  storage === 'opfs' ? opfsSite(name) : indexedDbSite(name, readTimeoutMs);

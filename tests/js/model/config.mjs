@@ -61,6 +61,7 @@ export const PERIODIC_FEATURES = {
   layoutMigrations: (seed) => seed % 4 === 3,
   chained: (seed) => seed % 3 === 2,
   networkKills: (seed) => seed % 11 > 7,
+  stalls: (seed) => seed % 13 === 12,
   keptEngines: (seed) => (seed % 11) % 3 < 2,
 };
 

@@ -98,6 +98,8 @@ export async function launchMiniBrowser(t, root, pages, count) {
   });
   return {
     tabs: polled.map((page) => new PolledTab(page)),
+    /** The ids of the processes that run pages. */
+    webProcesses: () => descendantsOf(browser.pid).flatMap(({ name, pid }) => (name === 'WebKitWebProces' ? [pid] : [])),
     killNetworkProcess() {
       // Linux keeps 15 characters of a name.
       const found = descendantsOf(browser.pid).filter(({ name }) => name === 'WebKitNetworkPr');

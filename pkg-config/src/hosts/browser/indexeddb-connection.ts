@@ -1,6 +1,6 @@
 // A connection to the IndexedDB database of one name. It reconnects when the browser closes or loses it.
 
-import { delay, elapsedMs } from '../../base/host-timers.js';
+import { deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
 import { isPage } from '../../base/page-lifecycle.js';
 import { StorageError, storageError } from '../../base/storage-error.js';
 import { isWebKit } from '../../base/webkit.js';
@@ -27,8 +27,16 @@ interface Connection {
   close(): void;
 }
 
+export interface ConnectionOptions {
+  /** A missing database is not created. */
+  readonly mustExist?: boolean;
+  readonly timeoutMs?: number;
+}
+
 export class IndexedDbConnection {
   readonly name: string;
+  /** The deadline of each transaction. Exceeding it closes the connection, so that the caller's remaining steps cannot run late. */
+  timeoutMs: number;
   /** Counts lost connections. A transaction that was in progress then may have been committed. */
   losses = 0;
   /** Counts the transactions that were given up with their iframe. Their work never learns the outcome. */
@@ -45,20 +53,49 @@ export class IndexedDbConnection {
   #hasReportedLoss = false;
   #wasOpen: boolean;
   #failingSince: number | undefined;
-  #isClosed = false;
+  /** Set once it is closed. All later transactions fail with it. */
+  #closedError: StorageError | undefined;
 
-  /** With `mustExist`, a missing database is not created. */
-  constructor(name: string, mustExist = false) {
+  constructor(name: string, { mustExist = false, timeoutMs = Number.POSITIVE_INFINITY }: ConnectionOptions = {}) {
     this.name = name;
+    this.timeoutMs = timeoutMs;
     this.#wasOpen = mustExist;
   }
 
-  /** Runs `work` in a transaction, and again on a new connection if the old one is lost. @throws StorageError */
-  async transact<T>(
+  get isClosed(): boolean {
+    return this.#closedError !== undefined;
+  }
+
+  /**
+   * Runs `work` in a transaction, and again on a new connection if the old one is lost.
+   *
+   * @throws StorageError. After `busy`, the transaction stays in the browser's queue, ahead of all later ones.
+   */
+  transact<T>(
     mode: IDBTransactionMode,
     work: Work<T>,
     durability: IDBTransactionDurability = 'strict',
     onlyDeletes = false,
+  ): Promise<T> {
+    const result = this.#transactWithRetries(mode, work, durability, onlyDeletes);
+    const { name, timeoutMs } = this;
+    if (timeoutMs === Number.POSITIVE_INFINITY) return result;
+    return new Promise((resolve, reject) => {
+      const cancelTimer = deadlineTimer(() => {
+        const error = stalledError(name, timeoutMs);
+        void this.close(error);
+        reject(error);
+      }, timeoutMs);
+      result.then(cancelTimer, cancelTimer);
+      result.then(resolve, reject);
+    });
+  }
+
+  async #transactWithRetries<T>(
+    mode: IDBTransactionMode,
+    work: Work<T>,
+    durability: IDBTransactionDurability,
+    onlyDeletes: boolean,
   ): Promise<T> {
     for (let attempt = 1; ; attempt += 1) {
       const opening = this.#connect();
@@ -88,9 +125,10 @@ export class IndexedDbConnection {
     }
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    (await this.#connection?.catch(() => undefined))?.close();
+  /** It does not wait for a pending opening, which a suspended tab can block. */
+  async close(error = failureOf(this.name, new Error(`the storage of the database "${this.name}" is closed`))): Promise<void> {
+    this.#closedError ??= error;
+    this.#connection?.then((connection) => connection.close()).catch(() => {});
   }
 
   #drop(opening: Promise<Connection>): void {
@@ -100,7 +138,7 @@ export class IndexedDbConnection {
   }
 
   #connect(): Promise<Connection> {
-    if (this.#isClosed) throw failureOf(this.name, new Error(`the storage of the database "${this.name}" is closed`));
+    if (this.#closedError !== undefined) throw this.#closedError;
     if (this.#isDeleted) throw emptiedError(this.name);
     if (this.#connection !== undefined) return this.#connection;
     const opening = withIndexedDb((factory, frame) => this.#open(factory, frame));
@@ -201,15 +239,29 @@ export const emptiedError = (name: string, cause?: unknown): StorageError =>
 
 export const isEmptied = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'emptied';
 
+const stalledError = (name: string, ms: number): StorageError =>
+  new StorageError(
+    'busy',
+    `IndexedDB did not respond within ${ms} ms (readTimeoutMs). A suspended tab may be blocking the database "${name}": switch to that tab, or close it`,
+  );
+
+export const isBusy = (error: unknown): error is StorageError => error instanceof StorageError && error.reason === 'busy';
+
 export const noIndexedDb = (): StorageError => new StorageError('failed', 'IndexedDB is not available on this host');
 
-/** Deletes the IndexedDB database itself. Resolves with false if that fails, or has to wait for a connection that stays open. */
-export function dropDatabase(name: string): Promise<boolean> {
+/**
+ * Deletes the IndexedDB database itself. Resolves with false if that fails, times out, or has to wait for a connection that stays open.
+ * A pending request cannot erase later writes, because later openings wait behind it.
+ */
+export function dropDatabase(name: string, timeoutMs: number): Promise<boolean> {
   const drop = (factory: IDBFactory): Promise<boolean> =>
     new Promise((resolve, reject) => {
       const request = factory.deleteDatabase(storeName(name));
+      const cancelTimer = deadlineTimer(() => resolve(false), timeoutMs);
       request.onblocked = () => resolve(false);
-      settled(request).then(() => resolve(true), reject);
+      settled(request)
+        .finally(cancelTimer)
+        .then(() => resolve(true), reject);
     });
   return withIndexedDb(drop).catch(() => false);
 }

@@ -4,7 +4,7 @@ import { hostLocks } from '../remote/web-lock.js';
 import { IndexedDbConnection, isEmptied, keysOf, settled } from './indexeddb-connection.js';
 
 export function indexedDbReader(name: string): StorageReader {
-  const connection = new IndexedDbConnection(name, true);
+  const connection = new IndexedDbConnection(name, { mustExist: true });
   const read = <Result>(request: (entries: IDBObjectStore) => IDBRequest<Result>): Promise<Result | undefined> =>
     connection
       .transact('readonly', (entries, transaction) => {

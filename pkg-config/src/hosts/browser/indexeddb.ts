@@ -6,6 +6,7 @@ import type { Ownership } from '../../database/storage/ownership.js';
 import type { JournalStorage } from '../../database/storage/values.js';
 import { type HeldLock, holdLock, hostLocks } from '../remote/web-lock.js';
 import {
+  type ConnectionOptions,
   emptiedError,
   ended,
   failureOf,
@@ -30,7 +31,7 @@ const JOURNAL_PART_BYTES = 60 * 1024;
 
 /**
  * Stores in the browser's IndexedDB: a database for each name, with one object store from keys to bytes. A Web Lock decides which tab opens it,
- * and a fence stops every tab that opened it earlier.
+ * and a fence stops every tab that opened it earlier. The static methods fail with `busy` if a transaction exceeds their `timeoutMs`.
  */
 export class IndexedDbStorage implements JournalStorage {
   readonly maxValueBytes = 8 * 1024 * 1024;
@@ -58,9 +59,14 @@ export class IndexedDbStorage implements JournalStorage {
    *
    * @throws StorageError `emptied` if that one was deleted; others when another tab or worker has the database, or the browser lets this page store nothing
    */
-  static async open(name: string, held?: HeldLock, expected?: string): Promise<IndexedDbStorage> {
+  static async open(
+    name: string,
+    held: HeldLock | undefined,
+    expected: string | undefined,
+    timeoutMs: number,
+  ): Promise<IndexedDbStorage> {
     const lock = held ?? (await lockOf(name));
-    const connection = new IndexedDbConnection(name, expected !== undefined);
+    const connection = new IndexedDbConnection(name, { mustExist: expected !== undefined, timeoutMs });
     let fence: Fence | undefined;
     try {
       fence = (await Fence.claim(connection).catch(ignoreFull)) ?? (await Fence.claim(connection, true));
@@ -69,6 +75,8 @@ export class IndexedDbStorage implements JournalStorage {
       storage.instance = await readInstance(connection);
       if (expected !== undefined && storage.instance !== expected) throw emptiedError(name);
       storage.instance ??= await createInstance(connection);
+      // An owner's calls have deadlines of their own, after which the connection must stay usable.
+      connection.timeoutMs = Number.POSITIVE_INFINITY;
       return storage;
     } catch (error) {
       fence?.close();
@@ -79,8 +87,8 @@ export class IndexedDbStorage implements JournalStorage {
   }
 
   /** Fences all owners, and deletes the data in one transaction. */
-  static erase(name: string): Promise<void> {
-    return connected(name, async (connection) => {
+  static erase(name: string, timeoutMs: number): Promise<void> {
+    return connected(name, { timeoutMs }, async (connection) => {
       const fence = await Fence.claim(connection);
       try {
         const keys = await fence.read((entries) => keysOf(entries, '', FIRST_CHARACTER));
@@ -94,10 +102,13 @@ export class IndexedDbStorage implements JournalStorage {
     });
   }
 
-  /** Deletes the data without fencing its owner, which needs no free space. */
-  static wipe(name: string): Promise<unknown> {
-    return connected(name, (connection) =>
-      connection.transact('readwrite', (entries, transaction) => {
+  /** Deletes the data without fencing its owner, which needs no free space. Returns whether it was committed. */
+  static wipe(name: string, timeoutMs: number): Promise<boolean> {
+    return connected(name, { timeoutMs }, (connection) =>
+      connection.transact('readwrite', async (entries, transaction) => {
+        // After a timeout nobody notifies the owner, which would continue on the wiped store.
+        await settled(entries.get(INSTANCE_KEY));
+        if (connection.isClosed) return false;
         entries.delete(IDBKeyRange.lowerBound(FIRST_CHARACTER));
         entries.delete(INSTANCE_KEY);
         transaction.commit();
@@ -107,16 +118,16 @@ export class IndexedDbStorage implements JournalStorage {
   }
 
   /** Whether the database with this {@link instance} is gone. @throws StorageError if the storage fails */
-  static isDeleted(name: string, instance: string | undefined): Promise<boolean> {
-    return connected(name, readInstance, true).then(
+  static isDeleted(name: string, instance: string | undefined, timeoutMs: number): Promise<boolean> {
+    return connected(name, { mustExist: true, timeoutMs }, readInstance).then(
       (stored) => stored !== instance,
       (error) => isEmptied(error) || Promise.reject(error),
     );
   }
 
   /** Reads from a database's store that another tab may have open. */
-  static look<T>(name: string, read: (storage: Pick<StorageAdapter, 'get'>) => Promise<T>): Promise<T> {
-    return connected(name, (connection) =>
+  static look<T>(name: string, read: (storage: Pick<StorageAdapter, 'get'>) => Promise<T>, timeoutMs: number): Promise<T> {
+    return connected(name, { timeoutMs }, (connection) =>
       read({
         get: (key) =>
           connection.transact('readonly', (entries, transaction) => {
@@ -129,8 +140,8 @@ export class IndexedDbStorage implements JournalStorage {
   }
 
   /** Whether opening the store would stop the writes of its present owner. */
-  static canDisplaceOwner(name: string): Promise<boolean> {
-    return connected(name, Fence.canDisplaceOwner);
+  static canDisplaceOwner(name: string, timeoutMs: number): Promise<boolean> {
+    return connected(name, { timeoutMs }, Fence.canDisplaceOwner);
   }
 
   /** Without Web Locks, a tab of release 0.2.0 ignores the fence, so the journal has to look for other writers. */
@@ -218,8 +229,12 @@ export class IndexedDbStorage implements JournalStorage {
   }
 }
 
-async function connected<T>(name: string, use: (connection: IndexedDbConnection) => Promise<T>, mustExist = false): Promise<T> {
-  const connection = new IndexedDbConnection(name, mustExist);
+async function connected<T>(
+  name: string,
+  options: ConnectionOptions,
+  use: (connection: IndexedDbConnection) => Promise<T>,
+): Promise<T> {
+  const connection = new IndexedDbConnection(name, options);
   try {
     return await use(connection);
   } finally {

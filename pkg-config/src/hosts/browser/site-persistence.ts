@@ -2,19 +2,22 @@
 import type { ResponseKind } from '../../database/engine/session-persistence.js';
 import type { StoredEngine } from '../../database/engine/stored-format.js';
 import { Persistence } from '../../database/owner/persistence.js';
+import type { ReadDeadline } from '../../database/storage/read-deadline.js';
 import type { SiteData } from './site-data.js';
 
 export class SitePersistence<Engine extends StoredEngine> extends Persistence<Engine> {
   readonly #site: SiteData;
+  readonly #deadline: ReadDeadline;
 
-  constructor(site: SiteData, ...args: ConstructorParameters<typeof Persistence<Engine>>) {
+  constructor(site: SiteData, deadline: ReadDeadline, ...args: ConstructorParameters<typeof Persistence<Engine>>) {
     super(...args);
     this.#site = site;
+    this.#deadline = deadline;
   }
 
   override whenStored(kind: ResponseKind): Promise<void> | undefined {
     const stored = super.whenStored(kind);
     const intact = this.#site.whenIntact();
-    return intact === undefined ? stored : Promise.all([stored, intact]).then();
+    return intact === undefined ? stored : Promise.all([stored, this.#deadline.run('owner', () => intact)]).then();
   }
 }

@@ -143,10 +143,10 @@ export const DEGRADED_STATES: Record<string, DegradedState> = {
   },
   'Frozen owner': {
     code: 'unreachable',
-    deployments: 'OPFS',
+    deployments: 'OPFS, and IndexedDB in WebKit',
     effect: 'Requests of other tabs fail.',
     recovery: 'Ends when that tab resumes or closes.',
-    link: 'docs/reference/guarantees.md#failover-in-opfs',
+    link: 'docs/reference/guarantees.md#failover',
   },
   'Unreachable owner': {
     code: 'unreachable',

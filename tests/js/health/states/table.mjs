@@ -298,10 +298,15 @@ export const STATES = {
     },
   },
   'Frozen owner': {
-    deployments: ['opfs'],
+    deployments: BROWSERS,
     async enter(run) {
       const owner = await follow(run);
-      await owner.freeze();
+      if (run.deployment.location.storage === 'opfs') owner.freeze();
+      else {
+        owner.browser.commitNeedsTab = true;
+        run.send(put('in flight')).catch(() => {});
+        await owner.freezeInTransaction();
+      }
       return () => owner.thaw();
     },
   },

@@ -16,6 +16,7 @@ const NETWORK_KILLS = {
   without: ['relaxed', 'upgrades', 'checkpoints', 'manyItems', 'outages', 'fatalOutages', 'encryption'],
 };
 const HANDOVERS = { ...STALE_LEADERS, with: ['handovers', 'webLocks'] };
+const STALLS = { ...STALE_LEADERS, with: ['stalls', 'webLocks'] };
 
 export default {
   'health: a leader without a lock clears the warning that it has inherited': {
@@ -78,7 +79,7 @@ export default {
   },
   'a deletion is committed before it is announced': {
     file: 'hosts/browser/tabs/deletion.js',
-    find: 'async function commit(database) {',
+    find: 'async function commit(database, timeoutMs) {',
     replace: '$& if (CANARY) return false;',
     ...FAILOVERS,
   },
@@ -139,8 +140,27 @@ export default {
   },
   'a follower without IndexedDB does not offer to lead': {
     file: TAB,
-    find: 'IndexedDbStorage.isDeleted(this.#database, instance)',
+    find: 'IndexedDbStorage.isDeleted(this.#database, instance, this.#timeoutMs)',
     replace: '(CANARY ? false : $&)',
     ...HANDOVERS,
+  },
+  'a takeover that IndexedDB blocks fails the requests': {
+    file: TAB,
+    find: 'return this.#stall(canDisplace)',
+    replace: 'return CANARY || this.#stall(canDisplace)',
+    ...STALLS,
+  },
+  'a candidate whose claim times out notifies the other tabs': {
+    file: TAB,
+    find: "message['kind'] === 'busy'",
+    replace: '$& && !CANARY',
+    with: ['stalls'],
+    without: [...STALLS.without, 'webLocks'],
+  },
+  'a deletion stops at its timeout': {
+    file: 'hosts/browser/tabs/deletion.js',
+    find: 'return isWiped ?',
+    replace: 'return CANARY || isWiped ?',
+    ...STALLS,
   },
 };

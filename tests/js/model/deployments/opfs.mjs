@@ -22,6 +22,8 @@ export default class Opfs extends Tabs {
     super(world);
     // A worker notices the end of WebKit's network process only through IndexedDB.
     world.has.networkKills = false;
+    // Only a transaction of IndexedDB stalls other tabs that way.
+    world.has.stalls = false;
   }
 
   get site() {

@@ -7,6 +7,7 @@ import { capabilitiesOf } from '../config.mjs';
 import { Deployment } from '../deployment.mjs';
 import { host } from '../host.mjs';
 import { handOver, killNetworkProcess, reloadCutOffWorkers } from '../network-process.mjs';
+import { stallOwner } from '../stalls.mjs';
 import { STEPS, traffic } from '../steps.mjs';
 import { TABS_STEPS, whileHidden } from '../tabs-steps.mjs';
 
@@ -66,6 +67,7 @@ export default class Tabs extends Deployment {
     killNetworkProcess: this.#fault(10, 'networkKills', () => killNetworkProcess(this.world)),
     removeFrames: this.#fault(10, 'networkKills', (instance) => this.tabOf(instance).document.removeFrames()),
     handOver: { weight: 40, needs: 'handovers', once: true, run: handOver },
+    stallOwner: { weight: 40, needs: 'stalls', once: true, run: stallOwner },
     failUpgrade: { weight: 4, needs: 'upgrades', run: () => this.#failUpgrade() },
     ...TABS_STEPS,
   };
@@ -88,6 +90,7 @@ export default class Tabs extends Deployment {
     this.#browser = this.scheduler = Object.assign(browserOf(world.seed), {
       abortRule: config.abortRule,
       hasLocks: has.webLocks === true,
+      commitNeedsTab: has.stalls === true,
       isFull: () => isOut('full'),
       isStorageDown: () => isOut('down') || (isOut('flaky') && world.chance(0.3)),
       onTransaction: (tab) => world.noteStorageCall(`a transaction of ${tab.name}`),

@@ -5,7 +5,7 @@ import { StorageError } from '../../../base/storage-error.js';
 import { PortTransport } from '../../remote/transport.js';
 import { type HeldLock, holdLock, hostLocks, type LockManagerLike } from '../../remote/web-lock.js';
 import { IndexedDbStorage } from '../indexeddb.js';
-import { dropDatabase, storeName } from '../indexeddb-connection.js';
+import { dropDatabase, isBusy, storeName } from '../indexeddb-connection.js';
 import { type Announcement, presenceLockName } from './tab.js';
 
 const POLL_MS = 25;
@@ -15,15 +15,15 @@ const LOCK_POLLS_MAX = 120;
 const CLOSE_POLLS_MAX = 20;
 const ATTEMPTS_MAX = 3;
 
-/** @throws StorageError */
-export async function deleteShared(database: string): Promise<void> {
+/** @throws StorageError; `busy` if a transaction exceeds `timeoutMs`, after which no further step runs */
+export async function deleteShared(database: string, timeoutMs: number): Promise<void> {
   const channel = 'BroadcastChannel' in globalThis ? new BroadcastChannel(storeName(database)) : undefined;
   const transport = channel && new PortTransport<Announcement>(channel, () => {});
   const announce = (): void => transport?.send({ kind: 'delete' });
   try {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await deleteLocked(database, announce);
+        return await deleteLocked(database, timeoutMs, announce);
       } catch (error) {
         // A tab that was opening the database has fenced this attempt.
         if ((error as Partial<StorageError>).reason !== 'taken' || attempt === ATTEMPTS_MAX) throw error;
@@ -34,16 +34,16 @@ export async function deleteShared(database: string): Promise<void> {
   }
 }
 
-async function deleteLocked(database: string, announce: () => void): Promise<void> {
+async function deleteLocked(database: string, timeoutMs: number, announce: () => void): Promise<void> {
   const locks = hostLocks();
   if (locks === undefined) {
-    const isCommitted = await commit(database);
+    const isCommitted = await commit(database, timeoutMs);
     announce();
     await delay(CLOSE_POLLS_MAX * POLL_MS);
-    return isCommitted ? undefined : IndexedDbStorage.erase(database);
+    return isCommitted ? undefined : IndexedDbStorage.erase(database, timeoutMs);
   }
-  const granted = await commitAndLock(locks, database, announce);
-  const lock = granted ?? (await stealLock(locks, database));
+  const granted = await commitAndLock(locks, database, timeoutMs, announce);
+  const lock = granted ?? (await stealLock(locks, database, timeoutMs));
   let isLost = false;
   void lock.lost.then(() => {
     isLost = true;
@@ -52,37 +52,55 @@ async function deleteLocked(database: string, announce: () => void): Promise<voi
     // The connection of a frozen tab would block `deleteDatabase()`, and with it every later opening. Then an empty store remains.
     const isUnused = granted !== undefined && (await haveTabsClosed(locks, database));
     // The commit may have failed, or a tab that was ahead in the queue may have stored a new database.
-    const erased = IndexedDbStorage.erase(database);
-    await erased.catch(() => {});
+    const erased = IndexedDbStorage.erase(database, timeoutMs);
+    await erased.catch((error) => isBusy(error) && Promise.reject(error));
     // This also works in a storage that is too full or too damaged to be opened.
-    if (!isUnused || isLost || !(await dropDatabase(database))) await erased;
+    if (!isUnused || isLost || !(await dropDatabase(database, timeoutMs))) await erased;
   } finally {
     lock.release();
   }
 }
 
 /** Fences the leader and removes the data, without the lock. Returns false if that is not possible while the database is open. */
-async function commit(database: string): Promise<boolean> {
+async function commit(database: string, timeoutMs: number): Promise<boolean> {
+  let isWiped = false;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     try {
-      if (!(await IndexedDbStorage.canDisplaceOwner(database))) break;
-      await IndexedDbStorage.erase(database);
+      if (!(await IndexedDbStorage.canDisplaceOwner(database, timeoutMs))) break;
+      await IndexedDbStorage.erase(database, timeoutMs);
       return true;
     } catch (error) {
+      // An announcement would reload the page, and hide the error. But the owner of a wiped store is not fenced, and needs it.
+      if (isBusy(error)) return isWiped ? false : Promise.reject(error);
       // A full storage has no room for the fence's keys.
-      if ((error as Partial<StorageError>).reason === 'full') await IndexedDbStorage.wipe(database).catch(() => {});
+      if (
+        (error as Partial<StorageError>).reason === 'full' &&
+        (await IndexedDbStorage.wipe(database, timeoutMs).catch(() => false))
+      )
+        isWiped = true;
     }
   }
   return false;
 }
 
 /** Returns undefined if the lock is not granted in time. */
-async function commitAndLock(locks: LockManagerLike, database: string, announce: () => void): Promise<HeldLock | undefined> {
+async function commitAndLock(
+  locks: LockManagerLike,
+  database: string,
+  timeoutMs: number,
+  announce: () => void,
+): Promise<HeldLock | undefined> {
   const request = new AbortController();
   // Requested first, so that tabs which reload queue behind it.
   const granted = holdLock(locks, storeName(database), { signal: request.signal });
   granted.catch(() => {});
-  await commit(database);
+  try {
+    await commit(database, timeoutMs);
+  } catch (error) {
+    request.abort();
+    (await granted.catch(() => undefined))?.release();
+    throw error;
+  }
   // A tab that is still opening the database ignores the announcement, so it is repeated.
   for (let poll = 0; poll < LOCK_POLLS_MAX; poll += 1) {
     announce();
@@ -93,8 +111,9 @@ async function commitAndLock(locks: LockManagerLike, database: string, announce:
   return granted.catch(() => undefined);
 }
 
-async function stealLock(locks: LockManagerLike, database: string): Promise<HeldLock> {
-  if (await IndexedDbStorage.canDisplaceOwner(database)) return holdLock(locks, storeName(database), { steal: true });
+async function stealLock(locks: LockManagerLike, database: string, timeoutMs: number): Promise<HeldLock> {
+  if (await IndexedDbStorage.canDisplaceOwner(database, timeoutMs))
+    return holdLock(locks, storeName(database), { steal: true });
   throw new StorageError('busy', `the database "${database}" is open in a tab that runs an older release: close that tab`);
 }
 

@@ -62,12 +62,12 @@ export const browserSite = (name: string): Omit<Site, 'lock' | 'open' | 'isDelet
   emptiedError,
 });
 
-export function indexedDbSite(database: string): Site {
+export function indexedDbSite(database: string, timeoutMs: number): Site {
   const name = storeName(database);
   return {
     ...browserSite(name),
     lock: (signal) => holdLock(hostLocks()!, name, { signal }),
-    open: (lock, expected) => IndexedDbStorage.open(database, lock, expected),
-    isDeleted: (instance) => IndexedDbStorage.isDeleted(database, instance).catch(() => false),
+    open: (lock, expected) => IndexedDbStorage.open(database, lock, expected, timeoutMs),
+    isDeleted: (instance) => IndexedDbStorage.isDeleted(database, instance, timeoutMs).catch(() => false),
   };
 }

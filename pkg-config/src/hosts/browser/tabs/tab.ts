@@ -31,6 +31,7 @@ import { DatabaseServer, type Restartable, type Served } from '../../remote/serv
 import { PortTransport } from '../../remote/transport.js';
 import { type HeldLock, holdLock, isHeld } from '../../remote/web-lock.js';
 import { IndexedDbStorage } from '../indexeddb.js';
+import { isBusy } from '../indexeddb-connection.js';
 import { type Identity, identityOf, identityOptions, isReplaced, isUpgraded } from './identity.js';
 import type { Channel, LeaderStorage, Site } from './site.js';
 import { Standby } from './standby.js';
@@ -79,6 +80,8 @@ export type Announcement =
   | { readonly kind: 'here' }
   /** The sender deletes the database, or has found that the browser has cleared that `instance` of it. */
   | { readonly kind: 'delete'; readonly instance?: string | undefined }
+  /** The sender's claim has timed out. Its `opening` messages have kept the other tabs from finding that out. */
+  | { readonly kind: 'busy'; readonly message: string }
   /** The key is about to change. The next leader needs it. */
   | { readonly kind: 'key'; readonly key: MasterKey; readonly former: MasterKey };
 
@@ -106,6 +109,8 @@ export class Tab {
   readonly #database: string;
   /** For the leader's ownership checks. */
   readonly #deadline: ReadDeadline;
+  /** The option `readTimeoutMs`. */
+  readonly #timeoutMs: number;
   /** The option `version`. */
   readonly #version: number | undefined;
   /** Undefined until this tab has found the database. */
@@ -152,7 +157,7 @@ export class Tab {
   #isPageFrozen = false;
   readonly #ignoreFreezing = onPageFrozen((isFrozen) => (this.#isPageFrozen = isFrozen));
   readonly #ignoreRestoring = onPageRestored(() => this.#rejoin());
-  /** Whether a leader has responded since the last election began. */
+  /** Whether a leader has responded since the last election or takeover began. */
   #hasHeardLeader = false;
   #heartbeat: ReturnType<typeof hostTimeout> | undefined;
   #missedHeartbeats = 0;
@@ -177,6 +182,7 @@ export class Tab {
     this.#keys = keys;
     this.#database = settings.name;
     this.#deadline = new ReadDeadline(settings);
+    this.#timeoutMs = settings.readTimeoutMs;
     this.#version = settings.version;
     this.#name = site.name;
     this.#site = site;
@@ -509,7 +515,12 @@ export class Tab {
       const { reason, isInArchive } = error as Partial<StorageError> & { isInArchive?: true };
       this.#wasFenced = reason === 'taken' && !this.#site.exclusive;
       if (reason === 'emptied' && this.#identity !== undefined) this.#closeCleared();
-      else if (!term.isOver && (reason !== 'taken' || isInArchive) && reason !== 'emptied') {
+      else if (isBusy(error) && !this.#site.exclusive && !this.#isClosed) {
+        // IndexedDB is blocked. The next claim waits for it again, and live queries continue then.
+        this.#broadcast.send({ kind: 'busy', message: error.message });
+        this.#stall(error);
+        if (this.#opening !== undefined) return this.#endTerm();
+      } else if (!term.isOver && (reason !== 'taken' || isInArchive) && reason !== 'emptied') {
         this.#endTerm();
         if (this.#opening !== undefined) this.#opening.reject(error);
         else if (!this.#isClosed) this.#retryLater(error as Error);
@@ -580,7 +591,7 @@ export class Tab {
   /** @throws StorageError if this tab cannot read the storage either */
   async #offerToLead(): Promise<void> {
     const instance = this.#identity?.instance;
-    const isDeleted = await IndexedDbStorage.isDeleted(this.#database, instance);
+    const isDeleted = await IndexedDbStorage.isDeleted(this.#database, instance, this.#timeoutMs);
     if (!this.#isFollower) return;
     // The leader cannot find that out.
     if (isDeleted) this.#announceCleared();
@@ -709,6 +720,8 @@ export class Tab {
     else if (message['kind'] === 'delete') {
       if (message['instance'] === undefined) this.#outdate(null);
       else if (message['instance'] === this.#identity?.instance) this.#closeCleared();
+    } else if (message['kind'] === 'busy') {
+      if (this.#isFollower) this.#stall(new StorageError('busy', String(message['message'])));
     } else if (message['kind'] === 'here') {
       if (this.#isFollower) this.#sayHello();
       else if (this.#shouldResign) void this.#resign(this.#term!);
@@ -864,8 +877,13 @@ export class Tab {
     if (lock !== undefined) {
       this.#lockRequest.abort();
       await this.#openAsLeader(lock);
-    } else if (this.#opening !== undefined) this.#opening.reject(busyError());
-    else this.backend.stall(busyError());
+    } else this.#stall(busyError());
+  }
+
+  /** Fails the opening, or the requests that wait for a leader. */
+  #stall(error: StorageError): void {
+    if (this.#opening !== undefined) this.#opening.reject(error);
+    else if (!this.#isClosed && !this.#isDisconnected) this.backend.stall(error);
   }
 
   /** Other followers time out at the same moment. With a random delay, the first one to act notifies the rest. */
@@ -881,6 +899,7 @@ export class Tab {
   async #takeOver(): Promise<void> {
     if (this.#locks === undefined) return void this.#openAsLeader(undefined);
     const request = this.#lockRequest;
+    this.#hasHeardLeader = false;
     const { held = [] } = await this.#locks.query();
     const leader = held.find(({ name }) => name === this.#name);
     const prefix = presenceLockName(this.#name, '');
@@ -890,9 +909,14 @@ export class Tab {
       );
     }
     // A leader that the fence cannot stop would acknowledge writes that are lost, so this tab waits for it. A failing storage shows at the opening.
-    const canDisplace = await IndexedDbStorage.canDisplaceOwner(this.#database).catch(() => true);
+    const canDisplace = await IndexedDbStorage.canDisplaceOwner(this.#database, this.#timeoutMs).catch((error) =>
+      isBusy(error) ? error : true,
+    );
     const isCurrent = (): boolean => this.#isFollower && request === this.#lockRequest;
-    if (!canDisplace || !isCurrent() || request.signal.aborted) return;
+    // A leader that has responded meanwhile was only slow.
+    if (!canDisplace || this.#hasHeardLeader || !isCurrent() || request.signal.aborted) return;
+    // In WebKit, a leader that is suspended during a transaction blocks all later ones, so no tab can replace it.
+    if (isBusy(canDisplace)) return this.#stall(canDisplace);
     request.abort();
     // If the request was granted meanwhile, this tab would steal the lock from itself.
     if ((await this.#isGranted) || !isCurrent()) return;
