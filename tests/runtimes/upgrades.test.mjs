@@ -80,6 +80,36 @@ function defineTests(browser) {
     await b.waitFor(async () => (await indexedDB.databases()).map(({ name }) => name).join() === 'snowglobe:other');
   });
 
+  browser.test('two tabs at once open a database that has no object store, with and without Web Locks', async (t) => {
+    for (const hasLocks of [true, false]) {
+      const { address } = await serveSite(t);
+      const tabs = [await browser.open(address), await browser.open(address)];
+      await tabs[0].evaluate(async () => {
+        const request = indexedDB.open('snowglobe:shop');
+        await new Promise((resolve) => (request.onsuccess = resolve));
+        request.result.close();
+      });
+      // Both start on one message, with their code loaded.
+      const prepare = async (options, hasLocks, id) => {
+        if (!hasLocks) delete Navigator.prototype.locks;
+        const { Snowglobe } = await import('snowglobe');
+        await (await Snowglobe.open({ storage: 'memory' })).close();
+        globalThis.channel = new BroadcastChannel('start');
+        globalThis.written = new Promise((resolve) => (channel.onmessage = resolve)).then(async () => {
+          globalThis.db = await Snowglobe.open(options);
+          await db.documentClient().put({ TableName: 'Notes', Item: { id } });
+        });
+      };
+      for (const [at, tab] of tabs.entries())
+        await tab.evaluate(prepare, { name: 'shop', template: NOTES }, hasLocks, `tab ${at}`);
+      await tabs[0].evaluate(() => new BroadcastChannel('start').postMessage(''));
+      for (const tab of tabs) await tab.evaluate(() => written);
+      for (const tab of tabs) await tab.evaluate(() => db.close());
+      await open(tabs[0], { version: 1 });
+      assert.deepEqual(await tabs[0].evaluate(() => ids()), ['0 to 1', 'tab 0', 'tab 1']);
+    }
+  });
+
   browser.test(
     'persistentStorage asks the browser without waiting, and a page deletes the OPFS database of a worker',
     chromiumAnd('WebKit'),

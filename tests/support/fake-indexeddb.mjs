@@ -35,6 +35,7 @@ function isServed(tab, request, frame) {
 /** One database: its entries, by key. */
 class Store extends Map {
   connections = new Set();
+  objectStoreNames = ['entries'];
   /** The tab or iframe whose transaction is waiting for further requests. It blocks all others. */
   reader;
   /** The tab that has recovered the database last. */
@@ -66,7 +67,7 @@ export class Databases extends Map {
     const fail = (error) => reject(request, error, frame);
     if (tab.hasNoStorage || tab.browser.isStorageDown()) return fail(new DOMException('The disk is gone', 'UnknownError'));
     const isNew = !this.has(name);
-    if (isNew) this.set(name, new Store());
+    if (isNew) this.set(name, Object.assign(new Store(), { objectStoreNames: [] }));
     request.result = new FakeDatabase(tab, this.get(name), () => this.#deleteIfUnused(name), frame);
     request.transaction = { abort: () => this.delete(name) };
     if (isNew) request.onupgradeneeded?.();
@@ -130,12 +131,20 @@ class FakeDatabase {
     for (const holder of [tab, entries]) holder.connections.add(this);
   }
 
-  createObjectStore() {}
+  get objectStoreNames() {
+    return this.entries.objectStoreNames;
+  }
 
-  transaction(_, mode, { durability } = {}) {
+  createObjectStore(name) {
+    this.objectStoreNames.push(name);
+  }
+
+  transaction(name, mode, { durability } = {}) {
     if (this.isLost) throw inRealm(connectionLost(), this.frame);
     if (!this.tab.connections.has(this))
       throw inRealm(new DOMException('The database connection is closing', 'InvalidStateError'), this.frame);
+    if (!this.objectStoreNames.includes(name))
+      throw inRealm(new DOMException('One of the specified object stores was not found', 'NotFoundError'), this.frame);
     return new FakeTransaction(this, mode, durability);
   }
 

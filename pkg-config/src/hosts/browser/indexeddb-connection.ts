@@ -31,6 +31,8 @@ export interface ConnectionOptions {
   /** A missing database is not created. */
   readonly mustExist?: boolean;
   readonly timeoutMs?: number;
+  /** The caller holds the database's lock, or has won the election where there are no Web Locks. */
+  readonly isOwner?: boolean;
 }
 
 export class IndexedDbConnection {
@@ -52,14 +54,19 @@ export class IndexedDbConnection {
   #connection: Promise<Connection> | undefined;
   #hasReportedLoss = false;
   #wasOpen: boolean;
+  readonly #isOwner: boolean;
   #failingSince: number | undefined;
   /** Set once it is closed. All later transactions fail with it. */
   #closedError: StorageError | undefined;
 
-  constructor(name: string, { mustExist = false, timeoutMs = Number.POSITIVE_INFINITY }: ConnectionOptions = {}) {
+  constructor(
+    name: string,
+    { mustExist = false, timeoutMs = Number.POSITIVE_INFINITY, isOwner = false }: ConnectionOptions = {},
+  ) {
     this.name = name;
     this.timeoutMs = timeoutMs;
     this.#wasOpen = mustExist;
+    this.#isOwner = isOwner;
   }
 
   get isClosed(): boolean {
@@ -180,8 +187,17 @@ export class IndexedDbConnection {
 
   async #open(factory: IDBFactory, frame: Frame | undefined): Promise<Connection> {
     try {
-      const database = await openDatabase(factory, this.name, this.#wasOpen);
-      return { database, frame, close: () => database.close() };
+      for (;;) {
+        const database = await openDatabase(factory, this.name, this.#wasOpen);
+        if (database.objectStoreNames.length > 0) return { database, frame, close: () => database.close() };
+        // Other code has created it, or the browser has lost its store. It has no data, but only an upgrade could add a store.
+        const mayReplace = this.#isOwner && !this.#wasOpen && !this.isClosed;
+        // Requested while this connection is open, so that it precedes the opening of another tab that replaces the database too.
+        const deletion = mayReplace && settled(factory.deleteDatabase(storeName(this.name)));
+        database.close();
+        if (!deletion) throw emptiedError(this.name);
+        await deletion;
+      }
     } catch (error) {
       if (isServerLost(error)) this.#reportLoss();
       throw error;

@@ -66,7 +66,7 @@ export class IndexedDbStorage implements JournalStorage {
     timeoutMs: number,
   ): Promise<IndexedDbStorage> {
     const lock = held ?? (await lockOf(name));
-    const connection = new IndexedDbConnection(name, { mustExist: expected !== undefined, timeoutMs });
+    const connection = new IndexedDbConnection(name, { mustExist: expected !== undefined, timeoutMs, isOwner: true });
     let fence: Fence | undefined;
     try {
       fence = (await Fence.claim(connection).catch(ignoreFull)) ?? (await Fence.claim(connection, true));
@@ -99,7 +99,7 @@ export class IndexedDbStorage implements JournalStorage {
       } finally {
         fence.close();
       }
-    });
+    }).catch((error) => (isEmptied(error) ? undefined : Promise.reject(error)));
   }
 
   /** Deletes the data without fencing its owner, which needs no free space. Returns whether it was committed. */
@@ -141,7 +141,7 @@ export class IndexedDbStorage implements JournalStorage {
 
   /** Whether opening the store would stop the writes of its present owner. */
   static canDisplaceOwner(name: string, timeoutMs: number): Promise<boolean> {
-    return connected(name, { timeoutMs }, Fence.canDisplaceOwner);
+    return connected(name, { timeoutMs }, Fence.canDisplaceOwner).catch((error) => isEmptied(error) || Promise.reject(error));
   }
 
   /** Without Web Locks, a tab of release 0.2.0 ignores the fence, so the journal has to look for other writers. */
