@@ -1,4 +1,4 @@
-// How pages and service workers load the package: one module, no synchronous request, no dynamic import, and a retry after a failed download.
+// How pages and service workers load the package: one module, no synchronous request, no dynamic import, and a retry or the precache after a failed download.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -7,6 +7,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { chromiumAnd, inAllEngines, ONLY_CHROMIUM, PAGE, serveSite } from '../support/browsers.mjs';
 import { packageRoot } from '../support/package.mjs';
+import { servePages } from '../support/page-server.mjs';
 
 const DEFINITION = {
   TableName: 'Things',
@@ -156,6 +157,56 @@ function defineTests(browser) {
       assert.equal(await tab.evaluate(send, 'put'), 'stored');
       const { Items } = await tab.evaluate(() => db.documentClient().scan({ TableName: 'Things', ConsistentRead: true }));
       assert.deepEqual(Items, [{ id: 'from the worker' }]);
+    },
+  );
+
+  browser.test(
+    'a service worker opens the database from its precached module, offline or after a deployment',
+    ONLY_CHROMIUM,
+    async (t) => {
+      const body = `
+      import { Snowglobe } from '/dist/core/entries/browser.js';
+      async function store(id) {
+        const db = await Snowglobe.open({ name: 'outbox', template: ${JSON.stringify(DEFINITION)} });
+        await db.documentClient().put({ TableName: 'Things', Item: { id } });
+        const { Count } = await db.scan({ TableName: 'Things', ConsistentRead: true });
+        return db.close().then(() => Count);
+      }
+      addEventListener('activate', (event) => event.waitUntil(clients.claim()));
+      addEventListener('fetch', (event) => {
+        if (event.request.method !== 'POST') return;
+        event.respondWith(event.request.text().then(store).catch(({ name }) => name).then(Response.json));
+      });`;
+      const path = '/dist/core/snowglobe_core_bg.wasm';
+      const outages = {
+        offline: (site) => site.stop(),
+        removed: (_, pages) => (pages[path] = (_, response) => response.writeHead(404).end()),
+        'replaced by a page': (_, pages) => (pages[path] = PAGE),
+      };
+      for (const [name, begin] of Object.entries(outages)) {
+        const pages = {
+          '/': PAGE,
+          '/worker.js': { body, headers: { 'content-type': 'text/javascript' } },
+          [path]: {
+            body: await readFile(join(packageRoot, path)),
+            headers: { ...WASM, 'cache-control': 'max-age=0, must-revalidate' },
+          },
+        };
+        const site = await servePages(packageRoot, pages);
+        t.after(() => site.stop());
+        const tab = await browser.open(site.address);
+        await tab.evaluate(async (path) => {
+          globalThis.cache = await caches.open('precache');
+          await cache.add(`${path}?revision=1`);
+          await navigator.serviceWorker.register('/worker.js', { type: 'module' });
+        }, path);
+        await tab.waitFor(() => navigator.serviceWorker.controller !== null);
+        begin(site, pages);
+        const post = () => fetch('/outbox', { method: 'POST', body: 'a' }).then((response) => response.json());
+        assert.equal(await tab.evaluate(post), 'ModuleLoadError', `${name}: another revision may not fit the code`);
+        await tab.evaluate(async (path) => cache.put(path, await cache.match(`${path}?revision=1`)), path);
+        assert.equal(await tab.evaluate(post), 1, name);
+      }
     },
   );
 

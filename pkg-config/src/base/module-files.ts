@@ -109,14 +109,28 @@ export async function moduleAt(address: Address): Promise<ArrayBufferView | Resp
   const isElsewhere = /^(?!file:)[a-z][a-z\d+.-]+:/i.test(text);
   try {
     if (isNode() && !isElsewhere) return await readFile(text);
-    const response = await fetch(address);
-    // Servers of single-page applications return their HTML page for unknown paths.
-    const isPage = response.headers.get('content-type')?.startsWith('text/html') === true;
-    if (response.ok && !isPage) return response;
-    throw new Error(isPage ? `${text} is an HTML page` : `${text} returned HTTP ${response.status}`);
+    return checked(await fetch(address), text);
   } catch (cause) {
+    const cached = isNode() ? undefined : await fromCache(text).catch(() => undefined);
+    if (cached !== undefined) return cached;
     throw notFound((cause as Error).message, cause);
   }
+}
+
+function checked(response: Response, url: string): Response {
+  // Servers of single-page applications return their HTML page for unknown paths.
+  const isPage = response.headers.get('content-type')?.startsWith('text/html') === true;
+  if (response.ok && !isPage) return response;
+  throw new Error(isPage ? `${url} is an HTML page` : `${url} returned HTTP ${response.status}`);
+}
+
+/**
+ * A service worker's own requests bypass its `fetch` handler, and so its precache. Only the exact URL counts, because another revision
+ * may not fit the code. It rejects on a host without `caches`.
+ */
+async function fromCache(url: string): Promise<Response | undefined> {
+  const response = await caches.match(url);
+  return response && checked(response, url);
 }
 
 async function readFile(place: string): Promise<ArrayBufferView> {
