@@ -8,6 +8,9 @@ import { scaled } from '../support/scale.mjs';
 import { source } from './support/source.mjs';
 
 const { formatDoc, isKvTable, KV_TEMPLATE, kvCopy, kvDefect, kvItem, versioned } = await source('data/kv.ts');
+const [{ readLine }, { planOf }, { requestOf }, { fits }] = await Promise.all(
+  ['kv-line', 'plan', 'request', 'fits'].map((name) => source(`views/items/ask/${name}.ts`)),
+);
 
 const db = await Snowglobe.open({ storage: 'memory', template: [kvTable] });
 const kv = openKv(db);
@@ -78,12 +81,12 @@ test('a draft that the store cannot hold is rejected with the reason', () => {
   const val = N(1);
   const cases = [
     [{}, /needs a value/],
-    [{ val, doc: S('1') }, /either val or doc/],
-    [{ val: N('9007199254740993') }, /val: JavaScript would round 9007199254740993 to 9007199254740992/],
-    [{ val: { L: [N('0.1234567890123456789')] } }, /val: JavaScript would round/],
-    [{ doc: S('{"id": 12345678901234567891}') }, /doc: JavaScript would round/],
+    [{ val, doc: S('1') }, /two values/],
+    [{ val: N('9007199254740993') }, /value: JavaScript would round 9007199254740993 to 9007199254740992/],
+    [{ val: { L: [N('0.1234567890123456789')] } }, /value: JavaScript would round/],
+    [{ doc: S('{"id": 12345678901234567891}') }, /value: JavaScript would round/],
     [{ doc: S('[1e999]') }, /to Infinity/],
-    [{ doc: S('{\n"a": 1,\n}') }, /doc, line 3, column 1: expected a name/],
+    [{ doc: S('{\n"a": 1,\n}') }, /value, line 3, column 1: expected a name/],
     [{ doc: S('{"a":1,"a":2}') }, /duplicate name "a"/],
     [{ doc: S('{"$ref":1}') }, /tag \$ref is invalid/],
     [{ doc: S('{"$undefined":true}') }, /must be defined/],
@@ -93,6 +96,7 @@ test('a draft that the store cannot hold is rejected with the reason', () => {
     [{ val, sk: N(1) }, /enter the key/],
     [{ val, sk: S('é'.repeat(513)) }, /exceeds 1,024 bytes/],
     [{ val, pk: S('flags/'), sk: S('new') }, /Put the whole key in sk/],
+    [{ value: val }, /value: in JSON, this attribute is called val/],
     [{ val, ttl: N(1) }, /ttl: the store does not keep/],
     [{ val, expiresMs: S('tomorrow') }, /whole number \(N\) of milliseconds/],
     [{ val, expires: N(4e12) }, /whole number \(N\) of seconds/],
@@ -106,7 +110,7 @@ test('pk follows sk, and cannot be edited by itself', () => {
   const base = { ...KEY, val: N(1) };
   assert.deepEqual(kvItem({ ...base, sk: S('c/d') }, base).pk, S('c/'));
   assert.deepEqual(created({ pk: KEY.sk, val: N(1) }), base);
-  for (const pk of [S('c/'), KEY.sk]) assert.throws(() => kvItem({ ...base, pk }, base), /derived from sk/);
+  for (const pk of [S('c/'), KEY.sk]) assert.throws(() => kvItem({ ...base, pk }, base), /derived from the key/);
 });
 
 test('an edit of either attribute of the expiry takes effect', () => {
@@ -152,4 +156,56 @@ test('a table with another name or other keys is an ordinary table', () => {
     assert.equal(isKvTable(table), false);
     assert.deepEqual(versioned(table, KEY), KEY);
   }
+});
+
+test('a query finds entries by key, value and expiry', async () => {
+  const values = {
+    'q/int': 5,
+    'q/half': 0.5,
+    'q/text': 'true',
+    'q/flag': true,
+    'q/map': { on: true },
+    'q/empty': '',
+    'http://q/': 20,
+  };
+  for (const [key, value] of Object.entries(values)) await kv.set(key, value, value === 5 ? { ttlMs: 1e9 } : {});
+  const known = new Set(['pk', 'sk']);
+  const cases = [
+    ['key = q/int', 'GetItem', 'q/int'],
+    ['key: "http://q/"', 'GetItem', 'http://q/'],
+    ['key = q/none', 'GetItem', ''],
+    ['key begins_with q/h', 'Query', 'q/half'],
+    ['key begins_with http://', 'Scan', 'http://q/'],
+    ['key = q/int OR key = q/map', 'Scan', 'q/int q/map'],
+    ['key = q/int value = 6', 'Query', ''],
+    ['sk = q/int val = 5', 'Scan', 'q/int'],
+    ['value = 0.50', 'Scan', 'q/half'],
+    ['value = true', 'Scan', 'q/flag q/text'],
+    ['value = "true"', 'Scan', 'q/text'],
+    ['value = ""', 'Scan', 'q/empty'],
+    [`value = '{ "on": true }'`, 'Scan', 'q/map'],
+    ['value in (5, 0.5)', 'Scan', 'q/half q/int'],
+    ['value contains true', 'Scan', 'q/flag q/map q/text'],
+    ['key ^= q/ value <> true value not contains on', 'Query', 'q/empty q/half q/int'],
+    ['NOT value <> 5', 'Scan', 'q/int'],
+    ['value > 0.1', 'Scan', 'http://q/ q/half q/int'],
+    ['value between 0 and 10 OR value = 20', 'Scan', 'http://q/ q/half q/int'],
+    ['value not exists', 'Scan', ''],
+    ['expiry exists', 'Scan', 'q/int'],
+    ['expiry between 2020-01-31 and 2999-01-31T18:00', 'Scan', 'q/int'],
+    ['expiry < 2020-01-31', 'Scan', ''],
+  ];
+  for (const [text, operation, keys] of cases) {
+    const line = readLine(kvTable, text, known);
+    const plan = planOf(kvTable, line, '');
+    const { Item, Items = Item ? [Item] : [] } = await call(plan.operation, {
+      ...requestOf(plan, known),
+      ConsistentRead: true,
+    });
+    const found = Items.filter((item) => fits(kvTable, item, plan.rest, plan.words, known)).map(({ sk }) => sk.S);
+    assert.deepEqual([line.misspellings, plan.operation, found.sort().join(' ')], [[], operation, keys], text);
+  }
+  assert.match(readLine(kvTable, 'expiry < soon', known).misspellings[0].advice, /requires a time/);
+  assert.match(readLine(kvTable, 'value.on = true', known).misspellings[0].advice, /value contains/);
+  assert.equal(readLine({ ...kvTable, TableName: 'Other' }, 'key = a', known).conditions[0].name, 'key');
 });

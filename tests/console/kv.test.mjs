@@ -5,7 +5,7 @@ import { CreateTableCommand, UpdateContinuousBackupsCommand } from '@aws-sdk/cli
 import { kvTable, openKv } from 'snowglobe/kv/client';
 import { documents, open, press } from './support/console.mjs';
 import { Drawer } from './support/drawer.mjs';
-import { ask, column, grid, rows } from './support/items.mjs';
+import { ask, column, grid, line, rows, said } from './support/items.mjs';
 
 const { TableName } = kvTable;
 const ITEMS = `/table/${TableName}/items`;
@@ -55,6 +55,44 @@ test('the grid shows key, value and expiry, and marks what the store cannot retu
   assert.equal(await grid(page).getByText('Unreadable').count(), 0);
 });
 
+test("a query uses the grid's names", async () => {
+  const { kv, page } = await setUp();
+  await kv.set('links/docs', 'https://example.com');
+  await kv.set('links/rate', 0.5);
+  await ask(page, 'key = links/docs');
+  await said(page, /^GetItem.*Sort key: key.*1 item/);
+  assert.deepEqual(await column(page, 'key'), ['links/docs']);
+  await ask(page, 'key begins_with links/ value < 1');
+  await said(page, /^Query.*Filter: value.*1 item returned/);
+  assert.deepEqual(await column(page, 'key'), ['links/rate']);
+  await line(page).fill('key = links/d');
+  await page.getByRole('option', { name: 'links/docs' }).waitFor();
+  await ask(page, 'key = Links/docs');
+  await page.getByRole('button', { name: 'key = links/docs' }).waitFor();
+});
+
+test("the editor uses the grid's names, and hides what saving derives", async () => {
+  const { kv, drawer, page, show } = await setUp();
+  const names = () => drawer.box.locator('.name').evaluateAll((all) => all.map((name) => name.value ?? name.textContent));
+  await kv.set('named', 1);
+  await show('named', 'named');
+  assert.deepEqual(await names(), ['key', 'value']);
+  await drawer.press('Add attribute');
+  await page.keyboard.type('expiry');
+  await page.keyboard.press('Enter');
+  await drawer.field('Type of expiry').selectOption('N');
+  await drawer.field('expiry').fill('4000000000000');
+  await drawer.save();
+  await drawer.told('Saved named: expiry');
+  assert.equal((await kv.entry('named')).expiresMs, 4e12);
+  assert.deepEqual(await names(), ['key', 'value', 'expiry']);
+  await drawer.press('Remove expiry');
+  assert.deepEqual(await names(), ['key', 'value']);
+  await drawer.save();
+  await drawer.says('No changes');
+  assert.deepEqual(Object.keys(await getRaw('named', 'named')).sort(), ['pk', 'sk', 'val', 'version']);
+});
+
 test('a fraction is readable, and a conditional write cannot overwrite an edit or an undo', async () => {
   const { kv, drawer, show, undo } = await setUp();
   const versions = [await kv.set('flags/rate', 1, { ttlMs: 1e9 })];
@@ -66,14 +104,14 @@ test('a fraction is readable, and a conditional write cannot overwrite an edit o
     versions.push(version);
   };
   await show('flags/', 'flags/rate');
-  await drawer.field('val').fill('0.5');
+  await drawer.field('value').fill('0.5');
   await drawer.says(/Stores 0.5 with the expiry \d+ \w+ \d{4}/);
   await drawer.save();
-  await drawer.told('Saved flags/rate: val');
+  await drawer.told('Saved flags/rate: value');
   await expectValue(0.5);
-  await drawer.field('doc').fill('2');
+  await drawer.field('value').fill('2');
   await drawer.save();
-  await drawer.told('Saved flags/rate: doc');
+  await drawer.told('Saved flags/rate: value');
   await expectValue(2);
   await drawer.press('More');
   await drawer.press('Delete');
@@ -81,9 +119,9 @@ test('a fraction is readable, and a conditional write cannot overwrite an edit o
   // Each undo writes a new version, which must not block the next one.
   await undo('Deleted flags/rate');
   await expectValue(2);
-  await undo('Saved flags/rate: doc');
+  await undo('Saved flags/rate: value');
   await expectValue(0.5);
-  await undo('Saved flags/rate: val');
+  await undo('Saved flags/rate: value');
   await expectValue(1);
 });
 
@@ -91,12 +129,12 @@ test('an object is edited indented, and invalid JSON is not saved', async () => 
   const { kv, drawer, page, show } = await setUp();
   const version = await kv.set('users/ken', { name: 'Ken' });
   await show('users/', 'users/ken');
-  assert.equal(await drawer.field('doc').inputValue(), '{\n  "name": "Ken"\n}');
-  await drawer.field('doc').fill('{\n  "name": "Kenneth",\n}');
-  await drawer.says('doc, line 3, column 1: expected a name in double quotes, found }');
+  assert.equal(await drawer.field('value').inputValue(), '{\n  "name": "Ken"\n}');
+  await drawer.field('value').fill('{\n  "name": "Kenneth",\n}');
+  await drawer.says('value, line 3, column 1: expected a name in double quotes, found }');
   await page.keyboard.press('Control+s');
   assert.equal((await kv.entry('users/ken')).version, version);
-  await drawer.field('doc').fill('{\n  "name": "Kenneth"\n}');
+  await drawer.field('value').fill('{\n  "name": "Kenneth"\n}');
   await drawer.save();
   await drawer.told('Saved users/ken');
   assert.equal((await getRaw('users/', 'users/ken')).doc, '{"name":"Kenneth"}');
@@ -109,9 +147,9 @@ test('the value of a new key is JSON, and is previewed', async () => {
     const [key, json] = [`typed/${at}`, JSON.stringify(value)];
     await go(`${ITEMS}?item=new`);
     await drawer.says('Condition: no item has this key');
-    await drawer.field('sk').fill(key);
-    await drawer.says('doc: enter the value as JSON');
-    await drawer.field('doc').fill(json);
+    await drawer.field('key').fill(key);
+    await drawer.says('value: enter it as JSON');
+    await drawer.field('value').fill(json);
     await drawer.says(`Stores ${json} with no expiry, if no item has this key`);
     await drawer.save();
     await drawer.told(`Created ${key}`);
@@ -133,7 +171,7 @@ test('a new item and a duplicate are stored in the partition of their key', asyn
   await drawer.press('More');
   await drawer.press('Duplicate');
   await drawer.says('Stores {"on":true} with no expiry, if no item has this key');
-  await drawer.field('sk').fill('copy');
+  await drawer.field('key').fill('copy');
   await drawer.save();
   await drawer.told('Created copy');
   assert.deepEqual(await kv.get('copy'), { on: true });
@@ -143,10 +181,10 @@ test("the application's concurrent write is overwritten only on request", async 
   const { kv, drawer, show } = await setUp();
   await kv.set('shared', 1);
   await show('shared', 'shared');
-  await drawer.field('val').fill('2');
+  await drawer.field('value').fill('2');
   await kv.set('shared', [3]);
   await drawer.save();
-  await drawer.box.getByRole('row', { name: 'val 1 [3] 2' }).waitFor();
+  await drawer.box.getByRole('row', { name: 'value 1 [3] 2' }).waitFor();
   assert.deepEqual(await kv.get('shared'), [3]);
   await drawer.press('Overwrite');
   await drawer.told('Saved shared');
@@ -161,7 +199,7 @@ test('an unreadable or misplaced item is repaired, and an undo restores it', asy
   await putRaw({ pk: 'bad/', sk: 'bad/json', doc: '[1,]' });
   await show('bad/', 'bad/json');
   await drawer.box.getByText("Cannot read the key 'bad/json'").waitFor();
-  await drawer.field('doc').fill('[1]');
+  await drawer.field('value').fill('[1]');
   await drawer.save();
   await drawer.told('Saved bad/json');
   assert.deepEqual(await kv.get('bad/json'), [1]);

@@ -21,11 +21,32 @@ import { definedType, keyOf, type TableDescription } from './table.js';
 import { branchesOf, typeOfValue } from './tree.js';
 import { dateAndTime } from './words.js';
 
+export { groupOf };
+
 const ATTRIBUTES = ['pk', 'sk', 'val', 'doc', 'version', 'expiresMs', 'expires'];
 /** Milliseconds per unit of the two attributes that hold the expiry. */
 const EXPIRY_UNITS = { expiresMs: 1, expires: 1_000 };
 /** Indentation can make a text hundreds of times as long, and a text field with that many lines takes seconds to lay out. */
 const INDENTED_MAX = 100_000;
+
+/** The names that the console shows, each with its stored attribute. A value can also be in `doc`. */
+export const KV_ATTRIBUTES: ReadonlyMap<string, string> = new Map([
+  ['key', 'sk'],
+  ['value', 'val'],
+  ['expiry', 'expiresMs'],
+]);
+/** Saving derives these, so the grid and the editor hide them. */
+export const KV_INTERNAL = ['pk', 'version', 'expires'];
+
+/** The name that the console shows for a stored attribute. */
+export function kvLabel(name: string): string {
+  return [...KV_ATTRIBUTES].find(([, stored]) => stored === (name === 'doc' ? 'val' : name))?.[0] ?? name;
+}
+
+/** A path in an item of any table, as the editor names it. */
+export function pathLabel(table: TableDescription, [first = '', ...rest]: readonly string[]): string {
+  return [isKvTable(table) ? kvLabel(first) : first, ...rest].join('.');
+}
 
 /** The draft of a new item. It has `doc`, because `val` would store `false` or `5` as a string. Saving derives the other attributes. */
 export const KV_TEMPLATE: Item = { sk: { S: '' }, doc: { S: '' } };
@@ -48,8 +69,12 @@ export function isKvTable(table: TableDescription): boolean {
  */
 export function kvItem(draft: Item, base: Item): Item {
   const extra = Object.keys(draft).find((name) => !ATTRIBUTES.includes(name));
-  if (extra !== undefined)
-    throw new Error(`${extra.slice(0, 40)}: the store does not keep this attribute. Use val, doc or expiresMs, or remove it`);
+  if (extra !== undefined) {
+    // The JSON views show the stored attributes.
+    const stored = KV_ATTRIBUTES.get(extra);
+    if (stored !== undefined) throw new Error(`${extra}: in JSON, this attribute is called ${stored}`);
+    throw new Error(`${extra.slice(0, 40)}: the store does not keep this attribute. Use value or expiry, or remove it`);
+  }
   const key = editedKey(draft, base);
   const { val, doc } = valueAttribute(editedValue(draft)) as { val?: unknown; doc?: string };
   const value = val === undefined ? { doc } : { val: val instanceof Uint8Array ? { B: base64(val) } : val };
@@ -58,30 +83,30 @@ export function kvItem(draft: Item, base: Item): Item {
 }
 
 function editedKey(draft: Item, base: Item): { pk: string; sk: string } {
-  if (!stringIn(draft, 'sk')) throw new Error('sk: enter the key, as a string');
+  if (!stringIn(draft, 'sk')) throw new Error('key: enter the key, as a string');
   const key = itemKey(stringIn(draft, 'sk') as string);
   const pk = draft['pk'] === undefined ? '' : stringIn(draft, 'pk');
   const repeatsNewKey = pk === key.sk && key.sk !== stringIn(base, 'sk');
   // Any other `pk` was meant as a part of the key, and would be lost.
   if (pk !== '' && pk !== key.pk && !repeatsNewKey && !isSame(draft['pk'], base['pk']))
-    throw new Error('pk: it is derived from sk. Put the whole key in sk, and leave pk empty');
+    throw new Error('pk: it is derived from the key. Put the whole key in sk, and remove pk');
   return key;
 }
 
 function editedValue({ val, doc }: Item): unknown {
-  if (val !== undefined && doc !== undefined) throw new Error('The value is in either val or doc. Remove one of them');
-  if (val !== undefined) return explained('val', () => nativeValue(val));
-  if (doc === undefined) throw new Error('The item needs a value. Add val, or doc with a string of JSON');
+  if (val !== undefined && doc !== undefined) throw new Error('The item has two values, in val and doc. Remove one of them');
+  if (val !== undefined) return explained('value', () => nativeValue(val));
+  if (doc === undefined) throw new Error('The item needs a value. Add the attribute value');
   const json = doc['S'];
-  if (typeof json !== 'string') throw new Error('doc: it must be a string of JSON. To store this value, rename it to val');
-  if (json.trim() === '') throw new Error('doc: enter the value as JSON, such as 5, false or "text"');
+  if (typeof json !== 'string') throw new Error('value: doc must be a string of JSON. To store this value, rename it to val');
+  if (json.trim() === '') throw new Error('value: enter it as JSON, such as 5, false or "text"');
   const parseExactly = () => {
     // Unlike `parse`, it locates a syntax error, and rejects a duplicate name.
     parseJson(json);
     scanJson(json, (token, start, end) => token === 'number' && exactNumber(json.slice(start, end)));
     return parse(json);
   };
-  return explained('doc', parseExactly, json);
+  return explained('value', parseExactly, json);
 }
 
 /** Adds the attribute to the message of an error, and the position of a syntax error in `json`. */
@@ -132,11 +157,13 @@ function editedExpiry(draft: Item, base: Item): number | undefined {
   if (name === undefined) return undefined;
   const ms = timeIn(draft[name], name);
   if (ms === undefined || ms > Date.now() + TTL_MS_MAX)
-    throw new Error(`${name}: it must be a whole number (N) of ${name === 'expires' ? 'seconds' : 'milliseconds'} since 1970`);
+    throw new Error(
+      `${kvLabel(name)}: it must be a whole number (N) of ${name === 'expires' ? 'seconds' : 'milliseconds'} since 1970`,
+    );
   if (edited.length > 0 && other !== undefined && !hasOneExpiry(draft))
-    throw new Error('expiresMs and expires are different times. Remove one of them');
+    throw new Error('expiry and expires are different times. Remove one of them');
   // The store would treat the saved key as absent, and TTL would delete it.
-  if (ms <= Date.now()) throw new Error(`${name}: ${dateAndTime(ms)} is in the past. Change or remove it`);
+  if (ms <= Date.now()) throw new Error(`${kvLabel(name)}: ${dateAndTime(ms)} is in the past. Change or remove it`);
   return ms;
 }
 

@@ -1,5 +1,6 @@
 // What is known of a table's attributes. DynamoDB defines keys only; all else is learnt from the items that were read.
 import type { AttributeValue, Item } from '../../backend/backend.js';
+import { isKvTable, KV_ATTRIBUTES, KV_INTERNAL, kvLabel } from '../../data/kv.js';
 import { cellText } from '../../data/plain-json.js';
 import { keyNamesOf, type TableDescription } from '../../data/table.js';
 
@@ -50,8 +51,11 @@ export function placesOf(number: string): number {
 /** The attributes of a table, keys first. */
 export class Attributes {
   readonly #all = new Map<string, Attribute>();
+  /** The names that queries of a key-value store have for its attributes. */
+  readonly #labels = new Map<string, Attribute>();
 
   constructor(table: TableDescription) {
+    if (isKvTable(table)) for (const label of KV_ATTRIBUTES.keys()) this.#labels.set(label, new Attribute(label));
     const keys = keyNamesOf(table);
     for (const name of [...keys, ...table.AttributeDefinitions.map(({ AttributeName }) => AttributeName)]) this.of(name);
   }
@@ -63,6 +67,10 @@ export class Attributes {
       for (const [name, value] of Object.entries(item)) {
         names.add(name);
         this.of(name).learn(value);
+      }
+      for (const [label, attribute] of this.#labels) {
+        const value = item[KV_ATTRIBUTES.get(label) as string];
+        if (value !== undefined && label !== 'expiry') attribute.learn(value);
       }
     }
     return names;
@@ -76,8 +84,16 @@ export class Attributes {
     return [...this.#all.values()];
   }
 
+  /** The names to suggest in a query. */
+  get inQueries(): readonly Attribute[] {
+    if (this.#labels.size === 0) return this.all;
+    const others = this.all.filter(({ name }) => !this.#labels.has(kvLabel(name)) && !KV_INTERNAL.includes(name));
+    return [...this.#labels.values(), ...others];
+  }
+
+  /** What a name in a query stands for. */
   get(name: string): Attribute | undefined {
-    return this.#all.get(name);
+    return this.#labels.get(name) ?? this.#all.get(name);
   }
 
   /** An attribute, which may be new. */

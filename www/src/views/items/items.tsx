@@ -10,11 +10,11 @@ import { go, note, route } from '../../state/route.js';
 import { tableNamed } from '../../state/tables.js';
 import { supports } from '../../state/target.js';
 import { Asking } from './ask/asking.js';
+import { readLine } from './ask/kv-line.js';
 import { AskLine } from './ask/line.js';
 import { Outcome, Planned } from './ask/outcome.js';
 import { planOf } from './ask/plan.js';
 import { kindOfStatement, tableOfStatement } from './ask/statement.js';
-import { read } from './ask/terms.js';
 import { deleteItems } from './drawer/delete.js';
 import { Drawer } from './drawer/drawer.js';
 import { Choice } from './grid/choice.js';
@@ -73,7 +73,7 @@ export function Items({ table }: { table: TableDescription }) {
     return isNearest ? all.toSpliced(table.KeySchema.length, 0, SCORE) : all;
   }, [table, attributes, names, wishes.value, isNearest, grouping, showsEntries]);
   const statement = kindOfStatement(text.value);
-  const line = read(text.value, attributes.names);
+  const line = readLine(table, text.value, attributes.names);
   const plan = planOf(table, line, via);
 
   const ask = (written = text.value) => {

@@ -11,6 +11,7 @@ import { isMetered } from '../../../state/target.js';
 import type { Attributes } from '../attributes.js';
 import { idOf } from '../grid/id.js';
 import { fits } from './fits.js';
+import { readLine } from './kv-line.js';
 import { FIRST_LIMIT, pagesOf, type Question } from './pages.js';
 import { type Plan, planOf } from './plan.js';
 import { Reading } from './reading.js';
@@ -18,7 +19,6 @@ import { readRange, refreshLimit } from './refresh.js';
 import { requestOf } from './request.js';
 import { kindOfStatement } from './statement.js';
 import { unsupportedReason } from './statement-support.js';
-import { read } from './terms.js';
 
 /** What stands in the address. */
 export interface Asked {
@@ -73,7 +73,7 @@ export class Answer {
     const statement = kindOfStatement(asked.line);
     if (statement === undefined) {
       const known = attributes.names;
-      const line = read(asked.line, known);
+      const line = readLine(table, asked.line, known);
       this.plan = planOf(table, line, asked.via);
       this.#advice = line.misspellings[0]?.advice ?? this.plan.advice;
       this.order = orderOf(this.plan);

@@ -17,6 +17,10 @@ export interface Condition extends Part {
   readonly name: string;
   readonly operator: Operator;
   readonly values: readonly Written[];
+  /** The name as it was written, if it stands for this attribute. */
+  readonly label?: string;
+  /** Set if the values are not also read as strings. */
+  readonly isNumeric?: boolean;
 }
 export interface Word extends Part {
   readonly word: string;

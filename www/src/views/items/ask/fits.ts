@@ -1,10 +1,11 @@
 // Whether an item is what a line asks for. The page looks itself at what DynamoDB cannot filter by.
 import type { AttributeValue, Item } from '../../../backend/backend.js';
+import { kvValue } from '../../../data/kv.js';
 import { compareValues } from '../../../data/order.js';
 import { type TableDescription, valueIn } from '../../../data/table.js';
 import { type Clause, isGroup, type Word } from './clauses.js';
 import { foundIn } from './found.js';
-import { pathOf, readingsOf } from './values.js';
+import { comparesKvNumbers, pathOf, readingsOf } from './values.js';
 
 /** True if all conditions hold, and each word is in some text of the item, in capitals or not. */
 export function fits(
@@ -24,7 +25,7 @@ function holds(table: TableDescription, item: Item, condition: Clause, known: Re
     return condition.join === 'OR' ? results.includes(true) : !results.includes(condition.join === 'NOT');
   }
   const { operator } = condition;
-  const value = at(item, pathOf(condition.name, known));
+  const value = comparesKvNumbers(condition) ? kvValue(item) : at(item, pathOf(condition.name, known));
   if (operator === 'exists') return value !== undefined;
   if (operator === 'not exists') return value === undefined;
   const readings = readingsOf(table, condition);

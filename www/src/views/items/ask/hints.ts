@@ -1,6 +1,7 @@
 // What could come next in the line: attributes, then operators, then values that items have.
 import type { AttributeValue } from '../../../backend/backend.js';
 import { TYPES, type Type } from '../../../data/faults.js';
+import { isKvTable } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { indexesOf, type TableDescription } from '../../../data/table.js';
 import type { Attribute, Attributes } from '../attributes.js';
@@ -28,6 +29,10 @@ const OPERATORS: readonly (readonly [text: string, meaning: string])[] = [
   ['exists', 'attribute exists'],
   ['not exists', 'attribute does not exist'],
 ];
+const KV_MEANINGS = new Map([
+  ['value', 'any type'],
+  ['expiry', 'date, such as 2030-01-31'],
+]);
 const MOST = 9;
 
 const TEXT = String.raw`"[^"]*"?|'[^']*'?|[^\s"'()=<>!~^*,]*`;
@@ -69,7 +74,7 @@ function operatorsFor(part: string, from: number): readonly Hint[] {
 
 function attributesFor(part: string, from: number, table: TableDescription, attributes: Attributes): readonly Hint[] {
   const wanted = part.toLowerCase();
-  return attributes.all
+  return attributes.inQueries
     .filter(({ name }) => name.toLowerCase().startsWith(wanted) && name !== part)
     .slice(0, MOST)
     .map((attribute) => ({ text: `${quoted(attribute.name)} `, from, meaning: roleOf(attribute, table) }));
@@ -83,7 +88,7 @@ function roleOf({ name, type = '' }: Attribute, table: TableDescription): string
       return IndexName === '' ? key : `${key} of ${IndexName}`;
     }),
   );
-  return roles[0] ?? TYPES[type as Type] ?? type;
+  return roles[0] ?? (isKvTable(table) ? KV_MEANINGS.get(name) : undefined) ?? TYPES[type as Type] ?? type;
 }
 
 function valuesFor(attribute: Attribute, value: string, from: number): readonly Hint[] {

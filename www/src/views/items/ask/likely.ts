@@ -9,7 +9,10 @@ export interface Likely {
 }
 
 export function likelyOf(line: string, { keys, filters, rest, words }: Plan, attributes: Attributes): Likely | undefined {
-  for (const condition of [...keys, ...filters, ...rest].flatMap(conditionsIn)) {
+  for (const stored of [...keys, ...filters, ...rest].flatMap(conditionsIn)) {
+    // An implied condition is not in the line.
+    if (stored.from === stored.to) continue;
+    const condition = { ...stored, name: stored.label ?? stored.name };
     const likely =
       inQuotes(line, condition, words) ?? byOtherName(line, condition, attributes) ?? inCapitals(line, condition, attributes);
     if (likely !== undefined) return likely;
@@ -34,7 +37,7 @@ function inQuotes(line: string, { to, values, operator }: Condition, words: read
 function byOtherName(line: string, { name, from, to }: Condition, attributes: Attributes): Likely | undefined {
   if (name === '' || /[.[]/.test(name) || attributes.get(name) !== undefined) return undefined;
   const most = name.length > 5 ? 2 : 1;
-  const distances = attributes.all.map((other) => ({ other: other.name, distance: distanceOf(name, other.name) }));
+  const distances = attributes.inQueries.map((other) => ({ other: other.name, distance: distanceOf(name, other.name) }));
   const { other, distance } = distances.sort((a, b) => a.distance - b.distance)[0] ?? { other: '', distance: Infinity };
   if (distance > most) return undefined;
   const condition = line.slice(from, to).replace(name, () => other);

@@ -110,7 +110,7 @@ export function AskLine({ table, attributes, text, line, plan, via, onEnter, onA
           aria-expanded={isShown}
           aria-controls={`${id}hints`}
           aria-activedescendant={active.value === -1 ? undefined : `${id}${active.value}`}
-          placeholder={`${isKvTable(table) ? 'sk = key, val = value' : `${partition?.AttributeName} = …`}${supports('partiql') ? ', search text, or PartiQL' : ' or search text'}`}
+          placeholder={`${isKvTable(table) ? 'key = …, value > …' : `${partition?.AttributeName} = …`}${supports('partiql') ? ', search text, or PartiQL' : ' or search text'}`}
           onFocus={onEnter}
           onInput={written}
           onKeyDown={typed}

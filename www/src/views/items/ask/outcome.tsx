@@ -4,7 +4,7 @@ import { amount, count } from '../../../data/words.js';
 import { Keys } from '../../../parts/keyboard.js';
 import { sentenceOf } from '../../../state/notices.js';
 import type { Answer } from './answer.js';
-import { conditionsIn } from './clauses.js';
+import { type Condition, conditionsIn } from './clauses.js';
 import type { Plan } from './plan.js';
 import { hyphenatedIn } from './statement.js';
 import { unsupportedReason } from './statement-support.js';
@@ -133,20 +133,20 @@ function progressOf(found: number, read: number, all: number | undefined, isWhol
 
 /** Why a plan reads as it does. */
 function reasonOf({ table, index, keys, filters, rest, words, lacks }: Plan): string {
-  const parts = keys.filter(({ name }) => name !== '').map(({ name }) => roleOf(name, index ?? table));
+  const parts = keys.filter(({ name }) => name !== '').map((key) => roleOf(key, index ?? table));
   const later = [...filters, ...rest]
     .flatMap(conditionsIn)
-    .map(({ name }) => name)
+    .map(({ name, label = name }) => label)
     .concat(words.map(({ word }) => `“${word}”`));
   if (later.length > 0) parts.push(`Filter: ${listed(later)}`);
   if (lacks !== undefined) parts.push(`Omits ${lacks}`);
   return [index?.IndexName ?? table.TableName, ...parts].join(' · ');
 }
 
-function roleOf(name: string, place: NonNullable<Plan['index']> | Plan['table']): string {
+function roleOf({ name, label = name }: Condition, place: NonNullable<Plan['index']> | Plan['table']): string {
   const key = 'KeySchema' in place ? place.KeySchema.find(({ AttributeName }) => AttributeName === name) : undefined;
   if (key === undefined) return `Search condition: ${name}`;
-  return `${key.KeyType === 'HASH' ? 'Partition' : 'Sort'} key: ${name}`;
+  return `${key.KeyType === 'HASH' ? 'Partition' : 'Sort'} key: ${label}`;
 }
 
 function listed(names: readonly string[]): string {

@@ -8,7 +8,10 @@ export function Paint({ text, line, plan, known }: { text: string; line: Line; p
     ...line.misspellings.filter(({ to }) => to < text.trimEnd().length).map(({ from, to }) => ({ from, to, mark: 'wrong' })),
     ...[...line.conditions, ...line.groups].flatMap(conditionsIn).map((condition) => {
       const isUnknown =
-        condition.name !== '' && !known.has(condition.name) && !known.has(condition.name.split(/[.[]/)[0] ?? '');
+        condition.name !== '' &&
+        condition.label === undefined &&
+        !known.has(condition.name) &&
+        !known.has(condition.name.split(/[.[]/)[0] ?? '');
       return {
         from: condition.from,
         to: condition.to,

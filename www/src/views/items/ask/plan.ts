@@ -8,6 +8,7 @@ import {
 } from '../../../data/table.js';
 import { type Clause, type Condition, conditionsIn, type Word } from './clauses.js';
 import type { Line } from './terms.js';
+import { comparesKvNumbers } from './values.js';
 
 export interface Plan {
   readonly table: TableDescription;
@@ -60,8 +61,9 @@ export function planOf(table: TableDescription, line: Line, via: string | undefi
   const operation = way.keys.length === 0 ? 'Scan' : isOne && others.length === 0 ? 'GetItem' : 'Query';
   const keyNames = new Set((way.index ?? table).KeySchema.map(({ AttributeName }) => AttributeName));
   const isFilter = (clause: Clause) =>
-    operation === 'Scan' ||
-    conditionsIn(clause).every(({ name }) => !keyNames.has(name) && isFilterable(table, way.index, name));
+    !conditionsIn(clause).some(comparesKvNumbers) &&
+    (operation === 'Scan' ||
+      conditionsIn(clause).every(({ name }) => !keyNames.has(name) && isFilterable(table, way.index, name)));
   const better = way.keys.length === 0 && chosen === undefined ? best[0] : undefined;
   return {
     table,

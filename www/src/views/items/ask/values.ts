@@ -7,12 +7,15 @@ import type { Operator } from './spelling.js';
 
 const ORDERED: ReadonlySet<Operator> = new Set(['<', '<=', '>', '>=', 'between']);
 
+/** A key-value store keeps fractions as JSON text, which only the page can compare as numbers. */
+export const comparesKvNumbers = ({ label, isNumeric }: Condition): boolean => label === 'value' && isNumeric === true;
+
 /** The values of a condition in each way that they can be read: one list for each reading, all of one type. */
 export function readingsOf(
   table: TableDescription,
-  { name, operator, values }: Condition,
+  { name, operator, values, isNumeric }: Condition,
 ): readonly (readonly AttributeValue[])[] {
-  const type = definedType(table, name);
+  const type = isNumeric ? 'N' : definedType(table, name);
   if (values.length === 0) return [];
   // A beginning is always one of a text; the service says so itself where the attribute is a number.
   if (operator === 'begins_with') return [values.map(({ text }) => ({ [type === 'B' ? 'B' : 'S']: text }))];

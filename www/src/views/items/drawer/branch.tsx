@@ -23,8 +23,8 @@ const OPEN_DEPTH = 2;
 const NAME_MAX = 255;
 
 /** The name of an attribute for screen readers. */
-function labelOf(path: readonly string[]): string {
-  const words = visible(path.join('.'));
+function labelOf(name: string): string {
+  const words = visible(name);
   return words.length > NAME_MAX ? `${words.slice(0, NAME_MAX)}…` : words;
 }
 
@@ -56,11 +56,12 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
   );
   const isKey = path.length === 1 && trunk.keys.includes(name);
   const isLocked = isKey || !supports('writes');
-  const isFixed = isLocked || memberType(within) !== undefined;
-  const words = labelOf(path);
+  const isKvAttribute = trunk.isKv && path.length === 1;
+  const isJson = isKvAttribute && name === 'doc' && type === 'S';
+  const isFixed = isLocked || isJson || memberType(within) !== undefined;
+  const words = labelOf(trunk.label(path));
   const mark = trunk.marks.get(markOf(path));
   const misnamed = trunk.misnamed.get(markOf(path));
-  const isKvAttribute = trunk.isKv && path.length === 1;
   const expiry = isKvAttribute ? timeIn(value, name) : undefined;
   const change = (next: Type) => {
     if (next === 'M' || next === 'L' || memberType(next) !== undefined) setOpen(true);
@@ -71,7 +72,7 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
       <div class="branch" style={{ '--depth': path.length - 1 }} data-changed={mark === true || (mark === false && !isOpen)}>
         <Name trunk={trunk} within={within} path={path} isKey={isKey} />
         <span class="type">
-          {type}
+          {isJson ? 'JSON' : type}
           {!isFixed && (
             <select
               aria-label={`Type of ${words}`}
@@ -96,7 +97,7 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
           >
             {heldWords(value)}
           </button>
-        ) : isKvAttribute && name === 'doc' && type === 'S' ? (
+        ) : isJson ? (
           <DocField json={value['S'] as string} onInput={(json) => trunk.set(path, { S: json })} />
         ) : (
           <ValueField label={words} value={value} onInput={(next) => trunk.set(path, next)} />
@@ -115,13 +116,13 @@ function BranchContent({ trunk, within, path, value }: BranchProps) {
 }
 
 function Name({ trunk, within, path, isKey }: Omit<BranchProps, 'value'> & { isKey: boolean }) {
-  const name = path.at(-1) ?? '';
+  const name = path.length === 1 ? trunk.label(path) : (path.at(-1) ?? '');
   const misnamed = trunk.misnamed.get(markOf(path));
   if (isKey || !supports('writes') || within !== 'M' || name.length > NAME_MAX)
     return (
       <span class="name">
         {isKey && <Icon name="key" />}
-        {labelOf([name])}
+        {labelOf(name)}
       </span>
     );
   const rename = ({ currentTarget: { value } }: { readonly currentTarget: HTMLInputElement }) =>
@@ -136,13 +137,13 @@ function Name({ trunk, within, path, isKey }: Omit<BranchProps, 'value'> & { isK
     const tree = parentElement?.closest('.tree');
     if (!rename(event)) return;
     // Whoever has named something goes on with its value, which is drawn before the next key.
-    const label = labelOf([...path.slice(0, -1), value]);
+    const label = labelOf(trunk.label([...path.slice(0, -1), value]));
     queueMicrotask(() => tree?.querySelector<HTMLElement>(`.value[aria-label="${CSS.escape(label)}"]`)?.focus());
   };
   return (
     <input
       class="name"
-      aria-label={`Name of ${labelOf(path)}`}
+      aria-label={`Name of ${labelOf(trunk.label(path))}`}
       aria-invalid={misnamed !== undefined}
       title={visible(name)}
       value={misnamed ?? name}

@@ -21,8 +21,8 @@ export function DocField({ json, onInput }: { json: string; onInput: (json: stri
   return (
     <textarea
       class="value doc"
-      aria-label="doc"
-      placeholder="JSON"
+      aria-label="value"
+      placeholder={'5, false or "text"'}
       data-long={shown.length > LONG}
       rows={Math.min(ROWS, shown.split('\n', ROWS).length)}
       spellcheck={false}

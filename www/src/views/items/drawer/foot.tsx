@@ -1,7 +1,7 @@
 // What Save will do, why it has not done so, and the button itself.
 import { valueAt } from '../../../data/changes.js';
 import { valueWords } from '../../../data/item-words.js';
-import { isKvTable, storedKey } from '../../../data/kv.js';
+import { isKvTable, pathLabel, storedKey } from '../../../data/kv.js';
 import { visible } from '../../../data/plain-json.js';
 import { Keys } from '../../../parts/keyboard.js';
 import { note } from '../../../state/route.js';
@@ -83,7 +83,7 @@ function Clashing({ editing, clash: { now, over }, onSave }: { editing: Editing;
         <tbody>
           {over.map(({ path, was, wanted: mine }) => (
             <tr key={path.join('\n')}>
-              <th>{visible(path.join('.'))}</th>
+              <th>{visible(pathLabel(editing.table, path))}</th>
               <td>{valueWords(was)}</td>
               <td>{valueWords(currentAt(path))}</td>
               <td>{valueWords(mine)}</td>

@@ -2,7 +2,7 @@
 import type { Item } from '../../../backend/backend.js';
 import { differences, reversed, withDifferences } from '../../../data/changes.js';
 import { itemWords } from '../../../data/item-words.js';
-import { isKvTable, withEdits } from '../../../data/kv.js';
+import { isKvTable, pathLabel, withEdits } from '../../../data/kv.js';
 import { sentenceOf, tell } from '../../../state/notices.js';
 import { note, route } from '../../../state/route.js';
 import { idOf } from '../grid/id.js';
@@ -96,7 +96,7 @@ async function write(editing: Editing): Promise<Item | undefined> {
         const old = withDifferences(expected, reversed(differences(before, stored)));
         if ((await rewrite(table, expected, old, region)) === undefined) await refuse(editing, written);
       };
-      const names = [...new Set(wanted.map(({ path }) => path.join('.')))];
+      const names = [...new Set(wanted.map(({ path }) => pathLabel(table, path)))];
       const name = itemWords(table, written);
       tell({ kind: 'done', text: names.length === 0 ? `Repaired ${name}` : `Saved ${name}: ${listWords(names)}`, undo });
       return written;

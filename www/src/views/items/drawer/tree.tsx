@@ -1,7 +1,7 @@
 // An item as a tree: each attribute with its name, its type and a field.
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { AttributeValue, Item } from '../../../backend/backend.js';
-import { isKvTable } from '../../../data/kv.js';
+import { isKvTable, KV_ATTRIBUTES, KV_INTERNAL, kvLabel, pathLabel } from '../../../data/kv.js';
 import { keyNamesOf } from '../../../data/table.js';
 import { branchAt, branchesOf, memberType, renamed, typeOfValue, withBranch } from '../../../data/tree.js';
 import { supports } from '../../../state/target.js';
@@ -17,6 +17,8 @@ export interface Trunk {
   readonly keys: readonly string[];
   /** True for an item of a key-value store. */
   readonly isKv: boolean;
+  /** A path as it is shown. */
+  readonly label: (path: readonly string[]) => string;
   /** The places of what differs from the table, and those that they are in; true for the first. */
   readonly marks: ReadonlyMap<string, boolean>;
   readonly set: (path: readonly string[], value: AttributeValue | undefined) => void;
@@ -33,12 +35,23 @@ export function Tree({ editing }: { editing: Editing }) {
   const trunk = useMemo(() => trunkOf(editing), [editing, changed, misnamed]);
   return (
     <div class="tree">
-      <Branches trunk={trunk} path={[]} value={{ M: editing.item.value }} />
+      <Branches trunk={trunk} path={[]} value={{ M: trunk.isKv ? kvAttributesOf(editing, trunk) : editing.item.value }} />
     </div>
   );
 }
 
+/** Key, value and expiry come first. What saving derives is hidden, unless it was edited, or is the only expiry. */
+function kvAttributesOf({ item, read }: Editing, { marks }: Trunk): Item {
+  const isDerived = (name: string) =>
+    KV_INTERNAL.includes(name) && !marks.has(markOf([name])) && (name !== 'expires' || read.value?.['expiresMs'] !== undefined);
+  const rankOf = (name: string) => [...KV_ATTRIBUTES.keys(), name].indexOf(kvLabel(name));
+  const shown = Object.entries(item.value).filter(([name]) => !isDerived(name));
+  return Object.fromEntries(shown.sort(([one], [other]) => rankOf(one) - rankOf(other)));
+}
+
 function trunkOf(editing: Editing): Trunk {
+  const { table } = editing;
+  const isKv = isKvTable(table);
   const marks = new Map<string, boolean>();
   for (const { path } of editing.wanted.peek()) {
     for (let depth = 1; depth < path.length; depth += 1) marks.set(markOf(path.slice(0, depth)), false);
@@ -48,8 +61,9 @@ function trunkOf(editing: Editing): Trunk {
     const next = withBranch({ M: editing.item.peek() }, path, value);
     editing.edit(next['M'] as Item, stillMisnamed(editing.misnamed.peek(), next));
   };
-  const rename: Trunk['rename'] = (path, next) => {
+  const rename: Trunk['rename'] = (path, typed) => {
     const map = path.slice(0, -1);
+    const next = (isKv && map.length === 0 && KV_ATTRIBUTES.get(typed)) || typed;
     const holder = branchAt({ M: editing.item.peek() }, map);
     const name = path.at(-1) ?? '';
     // A field that goes loses the focus once more.
@@ -57,12 +71,12 @@ function trunkOf(editing: Editing): Trunk {
     const others = new Map(editing.misnamed.peek());
     others.delete(markOf(path));
     const isTaken = next !== name && (next === '' || Object.hasOwn(holder['M'] as Item, next));
-    editing.misnamed.value = isTaken ? others.set(markOf(path), next) : others;
+    editing.misnamed.value = isTaken ? others.set(markOf(path), typed) : others;
     if (!isTaken && next !== name) set(map, renamed(holder, name, next));
     return !isTaken;
   };
-  const { table } = editing;
-  return { keys: keyNamesOf(table), isKv: isKvTable(table), marks, misnamed: editing.misnamed.peek(), set, rename };
+  const label: Trunk['label'] = (path) => pathLabel(table, path);
+  return { keys: keyNamesOf(table), isKv, label, marks, misnamed: editing.misnamed.peek(), set, rename };
 }
 
 /** Names that cannot be given are typed anew, or go with their attribute. */
@@ -115,7 +129,7 @@ export function Branches({ trunk, path, value }: { trunk: Trunk; path: readonly 
       {supports('writes') && (
         <button ref={end} type="button" class="link grow" style={{ '--depth': path.length }} onClick={add}>
           Add {one}
-          {path.length > 0 && <span class="unseen"> to {path.join('.')}</span>}
+          {path.length > 0 && <span class="unseen"> to {trunk.label(path)}</span>}
         </button>
       )}
     </>

@@ -1,6 +1,6 @@
 // The columns of a key-value store's table: key, value and expiry. The store's other attributes are hidden until a person chooses them.
 import type { Item } from '../../../backend/backend.js';
-import { kvDefect, kvExpiry, kvValue, kvValueText } from '../../../data/kv.js';
+import { KV_INTERNAL, kvDefect, kvExpiry, kvValue, kvValueText } from '../../../data/kv.js';
 import { cellText } from '../../../data/plain-json.js';
 import { dateAndTime } from '../../../data/words.js';
 import { Attribute, type Attributes } from '../attributes.js';
@@ -20,7 +20,6 @@ const DERIVED: readonly Column[] = [
   },
   { ...PLAIN, name: 'expiresMs', label: 'expiry', width: 220, track: 'min(220px, 27vw)', show: expiryOf },
 ];
-const INTERNAL = ['pk', 'version', 'expires'];
 const KEY_WIDTH_MAX = 340;
 
 function expiryOf(item: Item) {
@@ -34,7 +33,7 @@ export function kvChoicesOf(attributes: Attributes, names: ReadonlySet<string>, 
   return [
     ...DERIVED.map(({ name, label }) => ({ attribute: new Attribute(name), label, isShown: wishes[name] !== false })),
     ...others.map((attribute) => {
-      const isInternal = INTERNAL.includes(attribute.name);
+      const isInternal = KV_INTERNAL.includes(attribute.name);
       return {
         attribute,
         isInternal,
