@@ -1,4 +1,5 @@
 // Once WebKit has lost its network process, every later `indexedDB.open()` of a document fails. That of a new iframe works.
+// Pages reconnect by themselves from Safari 26.5, so this file can go with the support for earlier versions.
 // See "A lost network process" in docs/internals/ownership.md.
 import { isPage } from '../../base/page-lifecycle.js';
 
