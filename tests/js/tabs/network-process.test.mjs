@@ -88,6 +88,24 @@ describe('a page', () => {
     });
   }
 
+  test("loses no follower's request if the process ends again before it has reconnected", async () => {
+    const { browser, tabs } = await siteOf(['page', 'page']);
+    const [leader, follower] = tabs;
+    // Its openings fail and are retried, so it is still reconnecting when the follower has its new link.
+    leader.tab.hasNoStorage = true;
+    browser.killNetworkProcess();
+    await browser.pass(1_100);
+    // The request waits in its channel.
+    leader.tab.freeze();
+    const write = follower.send();
+    await browser.pass(10);
+    browser.killNetworkProcess();
+    leader.tab.thaw();
+    leader.tab.hasNoStorage = false;
+    const timeout = browser.sleep(LONG_MS).then(() => 'no response');
+    assert.equal(await browser.until(Promise.race([write, timeout])), 2);
+  });
+
   test('does not repeat a write that its removed iframe has stored, after another tab has taken over', async () => {
     const { browser, tabs } = await siteOf(['page', 'page']);
     const [{ tab, add, send }, next] = tabs;

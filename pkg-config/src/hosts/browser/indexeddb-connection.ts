@@ -45,7 +45,7 @@ export class IndexedDbConnection {
   abandoned = 0;
   /** Set from a transaction whose retries found no way to WebKit's network process, until an opening succeeds. */
   isUnrecoverable = false;
-  /** Called once for each connection that may have ended with that process. */
+  /** Called for each connection that may have ended with that process, and again when the next one is open. */
   onServerLost: () => void = () => {};
   /** Called when the connection has ended without {@link close}. The data may be gone, and the next transaction finds that out. */
   onInterrupted: () => void = () => {};
@@ -154,6 +154,8 @@ export class IndexedDbConnection {
       (opened) => {
         const { database: connection, frame } = opened;
         this.#wasOpen = true;
+        // Without a connection, nothing has shown whether the process has ended again since that report.
+        if (this.#hasReportedLoss) this.onServerLost();
         this.isUnrecoverable = this.#hasReportedLoss = false;
         const interrupt = (): void => {
           connection.close();
