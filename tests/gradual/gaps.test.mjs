@@ -59,6 +59,29 @@ for (const [first, second] of ORDERS) {
   });
 }
 
+for (const [first, second] of ORDERS) {
+  for (const hours of [1, -3]) {
+    test(`records keep their IDs and their order between ${first} and ${second}, at clock steps of ${hours} h`, async (t) => {
+      const reopen = history(t);
+      let known = [];
+      for (const [at, release] of [first, second, first, second].entries()) {
+        const db = await reopen(release, hours);
+        await put(db, `${at}`);
+        const records = [];
+        const handler = ({ Records }) =>
+          records.push(...Records.map(({ eventID, dynamodb }) => [dynamodb.SequenceNumber, eventID]));
+        const subscription = db.streams.subscribe(TableName, handler, { startingPosition: 'TRIM_HORIZON' });
+        await subscription.drained().finally(() => subscription.close());
+        assert.deepEqual(records.slice(0, -1), known);
+        assert.ok(known.every(([number, id]) => number < records.at(-1)[0] && id !== records.at(-1)[1]));
+        assert.deepEqual(await read(db), [`${at}`]);
+        known = records;
+      }
+      assert.deepEqual(await readGaps(await reopen('new', 40)), []);
+    });
+  }
+}
+
 for (const [title, handled, expected] of [
   ['handled shards', 'abc', []],
   ['the unread records of a shard', 'ab', ['gap']],

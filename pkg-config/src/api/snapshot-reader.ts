@@ -7,7 +7,7 @@ import { jobBreather } from '../database/engine/breathers.js';
 import type { Engine, EngineModule, SnapshotReader } from '../database/engine/engine.js';
 import type { SchemaState } from '../database/engine/schema-policy.js';
 import { newerVersionError, setSchemaState } from '../database/engine/schema-version.js';
-import { engineOptions, type Settings, storedEngineOptions } from '../database/options/options.js';
+import { restoredEngineOptions, type Settings, storedEngineOptions } from '../database/options/options.js';
 import { locationAt, Segments } from '../database/owner/segments.js';
 import type { StorageAdapter } from '../database/storage/adapter.js';
 import { PREAMBLES_BYTES_MAX, splitSnapshot } from './snapshot-preamble.js';
@@ -81,7 +81,8 @@ export async function readSnapshot(
   source: SnapshotSource,
   openStorage?: () => Promise<StorageAdapter>,
 ): Promise<Engine> {
-  let job: SnapshotReader | undefined = new module.RestoreJob((openStorage ? storedEngineOptions : engineOptions)(settings));
+  const options = openStorage ? storedEngineOptions(settings) : restoredEngineOptions(settings);
+  let job: SnapshotReader | undefined = new module.RestoreJob(options);
   const writer = openStorage && new SegmentWriter(settings, openStorage);
   const breathe = jobBreather(settings.host.pauses);
   try {

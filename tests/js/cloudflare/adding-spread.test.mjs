@@ -34,6 +34,26 @@ for (const [name, { table, options = {}, prepare, cause }] of Object.entries(OBS
   });
 }
 
+test('a stream with dated numbers continues through the splits, in order and without a gap', async () => {
+  const [numbers, gaps] = [new Map(IDS.map((id) => [id, []])), []];
+  const onStream = ({ Records }) => {
+    for (const { dynamodb } of Records) numbers.get(Number(dynamodb.Keys.id.N)).push(BigInt(dynamodb.SequenceNumber.slice(1)));
+  };
+  const shop = new Shop({ onStream, stream: { onGap: (gap) => gaps.push(gap) }, splitBytes: undefined });
+  await shop.put(IDS);
+  await shop.deploy({ splitBytes: SPLIT_BYTES });
+  await shop.put(IDS, { round: 1 });
+  assert.ok((await shop.settledShards()).length > 1);
+  await shop.put(IDS, { round: 2 });
+  await shop.untilAsleep();
+  for (const [id, [dated, second, third, ...more]] of numbers) {
+    assert.ok(dated > 10n ** 18n && dated < second && second < third && more.length === 0, `${id}: ${numbers.get(id)}`);
+    // They are counted from then on. Dated ones would cover this distance in four seconds.
+    assert.ok(third - dated < 10n ** 10n, `${id}: ${numbers.get(id)}`);
+  }
+  assert.deepEqual(gaps, []);
+});
+
 test('a database that has split rejects such an option, and loses nothing', async (t) => {
   t.mock.method(console, 'error', () => {});
   const shop = new Shop();

@@ -60,6 +60,18 @@ test('stream records split a shard whose items are small, but not again once the
   assert.equal((await shop.settledShards()).length, shards.length);
 });
 
+test('an object that gets spread later splits by its new stream records, although the earlier numbers have gaps', async () => {
+  const shop = new Shop({ template, splitBytes: undefined });
+  for (const id of range(0, 80)) {
+    await shop.put([id % 20], { at: id, text: incompressibleString(20_000) });
+    await shop.root.advance(1_000);
+  }
+  await shop.deploy({ splitBytes: 4e6 });
+  const shards = await overwrite(shop, range(0, 20), 5);
+  assert.ok(shards.length >= 2 && shards.length <= 4, `${shards.length}`);
+  assert.equal((await shop.items()).length, 20);
+});
+
 test('the stream records of one hot key cause no split', async () => {
   const shop = new Shop({ template, splitBytes: 1e6 });
   await shop.put(range(1, 60));

@@ -500,6 +500,16 @@ export function engineOptions(settings: Settings): object {
   };
 }
 
+/**
+ * The options for an engine that continues an earlier state, from a storage or a snapshot. Its stream records are numbered by date, because
+ * counted numbers would repeat after a restore, and in other tenants. Tests keep them, because they are reproducible. So does a spread
+ * database, whose splits sample consecutive numbers.
+ */
+export function restoredEngineOptions(settings: Settings): object {
+  const numbersByDate = !settings.isSeeded && !isVirtual(settings.clock) && !settings.isFork && !settings.spread;
+  return { ...engineOptions(settings), numbersByDate };
+}
+
 const CACHE_BYTES = 32 * 1024 * 1024;
 
 export const memoryLimitOf = ({ memoryLimitBytes, host }: Settings): number =>
@@ -511,7 +521,7 @@ export function storedEngineOptions(settings: Settings): { cacheBytes: number; c
   // Checkpoints and merges need room beside the cache.
   const usual = isVirtual(clock) ? Number.POSITIVE_INFINITY : Math.min(CACHE_BYTES, memoryLimitOf(settings) / 8);
   return {
-    ...engineOptions(settings),
+    ...restoredEngineOptions(settings),
     cacheBytes: cacheBytes ?? usual,
     compresses: compression && encryptionKey === undefined,
   };

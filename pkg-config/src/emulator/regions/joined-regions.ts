@@ -60,7 +60,8 @@ export async function openRegions<Database extends Closable>(
     for (const [index, name] of regions.entries()) {
       // No two regions draw the same ids.
       const seed = (given.seed + index) % Number.MAX_SAFE_INTEGER;
-      const settings = settingsOf({ ...options, storage, seed, region: name, name: `${given.name}@${name}` });
+      const own = settingsOf({ ...options, storage, seed, region: name, name: `${given.name}@${name}` });
+      const settings = { ...own, isSeeded: given.isSeeded };
       // Replication reads rows synchronously.
       const local = await openAlone({ ...settings, cacheBytes: Number.POSITIVE_INFINITY, needsAllBlocks: true });
       clock.goOn(local.engine.now());
