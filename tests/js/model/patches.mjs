@@ -88,7 +88,7 @@ const IN_PLACE = {
 };
 
 /** The model's instances have a seed, but number their stream records as those in production do. */
-const DATED = { file: 'database/shared-log/engines.js', find: '!settings.isSeeded', replace: 'true' };
+const DATED = { file: 'database/options/options.js', find: '!settings.isSeeded', replace: 'true' };
 
 /** For deployments/sliced.mjs. Most live updates have several parts. */
 const TIME_SLICES = [
