@@ -78,6 +78,16 @@ function rethrowAsMisconfigured(error: unknown): never {
   throw error instanceof TypeError ? new TypeError(MISCONFIGURED + error.message, { cause: error }) : error;
 }
 
+/** Invalid options are left as they are, for the host to reject. */
+function withBoundCallbacks(stream: SubscribeOptions, object: SnowglobeObject): SubscribeOptions {
+  let bound = stream;
+  for (const name of ['onFailure', 'onGap'] as const) {
+    const callback = stream?.[name];
+    if (typeof callback === 'function') bound = { ...bound, [name]: callback.bind(object) };
+  }
+  return bound;
+}
+
 const defineOwn = (object: object, name: string, value: unknown) =>
   Object.defineProperty(object, name, { value, configurable: true, writable: true });
 
@@ -99,7 +109,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
    * GSIs, vector indexes, streams, TTL and PITR at its next wake. Nothing is ever removed.
    */
   static template: string | object | undefined;
-  /** The options of `db.streams.subscribe()` for {@link onStream}. In `onFailure`, `this` is the object. */
+  /** The options of `db.streams.subscribe()` for {@link onStream}. In `onFailure` and `onGap`, `this` is the object. */
   static stream: SubscribeOptions | undefined;
   /**
    * Lets the database split over many objects of this class, by size and by load, while it serves requests. It is a preview.
@@ -142,7 +152,6 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
       // The subclass initialises its fields first.
       await undefined;
       warnOfMistakes(this, { template, spread, storageLayout });
-      const { onFailure } = Object(stream) as SubscribeOptions;
       if (spread !== undefined) this.#rootId = await rootIdOf(state, spread, env);
       // An object that is about to become a shard cannot look up its tenant yet.
       const options = async (rootId = this.#rootId) => {
@@ -157,7 +166,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
         newOptions: options,
         template,
         onStream: this.onStream?.bind(this),
-        stream: typeof onFailure === 'function' ? { ...stream, onFailure: onFailure.bind(this) } : stream,
+        stream: withBoundCallbacks(stream, this),
         syncOptions: typeof this.syncOptions === 'function' ? this.syncOptions.bind(this) : undefined,
         awaitsRoot: spread !== undefined && this.#rootId === undefined,
         spread,

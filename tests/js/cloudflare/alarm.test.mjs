@@ -340,6 +340,35 @@ test('items expire and reach onStream() with simulated latency', async () => {
   assert.deepEqual([events, object.hasNearAlarm], [['INSERT', 'REMOVE'], false]);
 });
 
+test('a failing onGap() backs off across evictions, and precedes the later records', async () => {
+  const [calls, handled] = [[], []];
+  let isDown = true;
+  const onStream = ({ Records }) => void handled.push(...Records.map(({ dynamodb }) => dynamodb.Keys.id.N));
+  const onGap = () => {
+    calls.push(object.instance);
+    if (isDown) throw new Error('the search service is down');
+    handled.push('gap');
+  };
+  const members = { onStream, stream: { onGap } };
+  const object = objectOf(members);
+  await put(object, { id: 1 });
+  await object.advance(MINUTE_MS);
+  members.onStream = undefined;
+  await put(object, { id: 2 });
+  await object.advance(25 * HOUR_MS);
+  members.onStream = onStream;
+  await put(object, { id: 3 });
+  await object.advance(10 * MINUTE_MS);
+  calls.length = 0;
+  await object.advance(HOUR_MS);
+  assert.ok(calls.length >= 50 && calls.length <= 130, `${calls.length} calls`);
+  assert.ok(new Set(calls).size >= 50, 'the object hibernates between the retries');
+
+  isDown = false;
+  await object.advance(5 * MINUTE_MS);
+  assert.deepEqual([handled, object.hasNearAlarm], [['1', 'gap', '3'], false]);
+});
+
 test('a failing onFailure() loses no batch', async () => {
   const failures = [];
   const onFailure = ({ records }) => {

@@ -47,7 +47,7 @@ export interface Plan<Item> {
   readonly backoff?: Backoff;
 }
 
-/** Schedules the retries of failed batches, and counts them across restarts. */
+/** Schedules the retries of failed batches and of `onGap`, and counts them across restarts. */
 export interface Backoff {
   retries(shard: string, sequenceNumber: string): number;
   /** Resolves when the retry is due. */
@@ -89,6 +89,8 @@ const NEW_SHARD_MS = 20;
 const STORAGE_RETRY_MS = 250;
 const MUTEX_RETRY_MS = 1_000;
 const GAP_RETRY_MS = 1_000;
+/** Takes the place of a batch's sequence number in the retries of `onGap`. */
+const GAP = 'gap';
 const RETENTION_MS = 24 * 3_600_000;
 
 /** One shard, being read. */
@@ -653,10 +655,17 @@ export class StreamSubscription {
         break;
       } catch (error) {
         if (isFirst) console.error('snowglobe: onGap has failed, and will be retried', error);
-        await this.pause(GAP_RETRY_MS);
+        if (!this.stopped) await this.waitAfterGap(reading);
       }
     }
     return !this.stopped;
+  }
+
+  private waitAfterGap(reading: Reading): Promise<unknown> {
+    const { backoff } = this.plan;
+    if (backoff === undefined) return this.pause(GAP_RETRY_MS);
+    const count = backoff.retries(reading.shard, GAP) + 1;
+    return this.park(reading, backoff.wait(reading.shard, { sequenceNumber: GAP, count }));
   }
 
   /** Waits before another attempt; the wait keeps no process alive unless somebody waits for the subscription. */
