@@ -247,6 +247,21 @@ test('without a version, a partly upgraded tenant keeps its expired items, and d
   assert.deepEqual(await tenant.ids(), [0]);
 });
 
+test('without a version, the status of a partly upgraded tenant reports its expired items', async () => {
+  const tenant = await Tenant.create();
+  const problems = async () => (await tenant.wait(tenant.db.status())).problems;
+  await tenant.release(2, writeAndFail);
+  await assert.rejects(tenant.ids(), /a defect/);
+  await tenant.release(undefined);
+  assert.deepEqual(await problems(), []);
+  await tenant.root.advance(100 * DAY_MS);
+  const [{ code, severity, message }, ...others] = await problems();
+  assert.deepEqual([code, severity, others], ['ttlOff', 'warning', []]);
+  assert.match(message, /upgrade to version 2 is incomplete/);
+  await tenant.release(2, exempt);
+  assert.deepEqual([await tenant.ids(), await problems()], [[0], []]);
+});
+
 test('a spread database sweeps despite the incomplete upgrade of its past', async () => {
   const tenant = await Tenant.create();
   await tenant.release(2, writeAndFail);

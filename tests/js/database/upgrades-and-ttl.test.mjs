@@ -101,6 +101,22 @@ for (const [kind, storage] of Object.entries({ 'one owner': single, 'a shared st
     });
   });
 
+  test(`${kind}: the first status of an opening reports a pause once it holds back an expired item`, async (t) => {
+    const app = new Application(t, storage());
+    const problems = (options) => app.visit(options, async (db) => (await db.status()).problems);
+    await app.visit({}, (db) => app.fill(db));
+    await assert.rejects(app.open({ version: 1, upgrade: writeAndFail }), FAILURE);
+    assert.deepEqual(await problems({}), []);
+    app.now += HOUR_MS;
+    for (const isCompacted of [false, true]) {
+      if (isCompacted) await app.visit({}, (db) => db.compact());
+      const [{ code, severity, action }, ...others] = await problems({});
+      assert.deepEqual([code, severity, others], ['ttlOff', 'warning', []]);
+      assert.match(action, /version: 1 /);
+    }
+    assert.deepEqual([await problems({ version: 1 }), await problems({})], [[], []]);
+  });
+
   test(`${kind}: an opening with the target and no upgrade ends the pause`, async (t) => {
     const app = new Application(t, storage());
     await app.visit({}, (db) => app.fill(db));

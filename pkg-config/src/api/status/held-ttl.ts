@@ -1,8 +1,12 @@
-// The problem `ttlOff`: a restore has turned off a TTL that the template declares, and nobody has enabled it again.
+// The problem `ttlOff`: a restore or an incomplete upgrade holds back TTL, and only the application can end that.
 
 import { lineageOf } from '../../database/archive/lineage.js';
 import { tablesWithHeldTtl } from '../../database/engine/restore-state.js';
+import { isIncomplete } from '../../database/engine/schema-policy.js';
+import { schemaState } from '../../database/engine/schema-version.js';
 import type { Session } from '../../database/engine/session.js';
+import type { StorageJob } from '../../database/engine/storage-jobs.js';
+import { NO_VERSION } from '../../database/options/options.js';
 import type { TableDefinition } from '../../database/template/definition.js';
 import type { Report } from './report.js';
 
@@ -28,4 +32,20 @@ export async function checkHeldTtl(
       ACTION,
     );
   }
+}
+
+/**
+ * An opening with `version` ends its pause by itself, or reports why it cannot. `isSweepOverdue()` would miss the pause in an engine
+ * that has not lived until its first sweep, as in a shared store, so this looks for a sweep among the `jobs`.
+ */
+export function checkPausedTtl(report: Report, session: Session, jobs: readonly StorageJob[]): void {
+  if (!jobs.some(({ kind }) => kind === 'ttl') || session.use((engine) => engine.wantedVersion()) !== NO_VERSION) return;
+  const state = session.use(schemaState);
+  if (!isIncomplete(state)) return;
+  report.add(
+    'warning',
+    'ttlOff',
+    `TTL deletes nothing, because the upgrade to version ${state.target} is incomplete`,
+    `Open the database with version: ${state.target} and a corrected upgrade`,
+  );
 }

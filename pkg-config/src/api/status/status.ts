@@ -13,7 +13,7 @@ import type { TableDefinition } from '../../database/template/definition.js';
 import { storageStats } from '../maintenance.js';
 import type { OpenDatabase } from '../open.js';
 import { checkArchive, checkRestores } from './archive.js';
-import { checkHeldTtl } from './held-ttl.js';
+import { checkHeldTtl, checkPausedTtl } from './held-ttl.js';
 import {
   CHECK_TIMEOUT_MS,
   type Draft,
@@ -113,6 +113,7 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
       'Call db.compact() if db.verify() finds nothing. Otherwise restore the database, or salvage it without a backup',
     );
   if (!isCore) checkRestores(report, session);
+  checkPausedTtl(report, session, jobs);
   const { readTemplate = async () => source.opened.template ?? [] } = source;
   await Promise.all([
     !isCore && !isPageBuild && checkHeldTtl(report, session, readTemplate),

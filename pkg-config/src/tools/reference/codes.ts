@@ -219,8 +219,9 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
   ttlOff: {
     severity: 'warning',
     meaning:
-      'The template declares TTL for a table that was restored from an archive over a day ago, and you have not enabled TTL on it since. Expired items stay.',
-    remedy: '[Enable TTL](docs/guide/backup.md#after-a-restore), or remove it from the template.',
+      'Expired items stay. Either the template declares TTL for a table that was restored from an archive over a day ago, and you have not enabled it since. Or the database is open without `version`, and an `upgrade` is incomplete.',
+    remedy:
+      'After a restore, [enable TTL](docs/guide/backup.md#after-a-restore), or remove it from the template. Otherwise open the database with the `version` in the message, and a corrected `upgrade`.',
   },
   upgrading: {
     severity: 'warning',
