@@ -184,6 +184,16 @@ test('mistakes in ordinary expressions have hints', async (t) => {
   }
 });
 
+test('an operator that updates lack has a hint, unlike the same sign in a name', async (t) => {
+  const doc = (await open(t, { template: defineTable(TableName, { key: ['id'] }) })).documentClient();
+  const update = (UpdateExpression) =>
+    doc.update({ TableName, Key: { id: 'a' }, UpdateExpression, ExpressionAttributeValues: { ':n': 1 } });
+  for (const value of ['a * :n', 'a*b', '(a + :n) * :n', 'a / :n', 'a/:n', 'a/2', 'a % :n', 'a || :n', 'NOT a', 'not(a)', '!a'])
+    await assert.rejects(update(`SET a = ${value}`), { hint: /only add and subtract/ }, value);
+  for (const action of ['a/b = :n', 'a% = :n', 'not = :n', 'a = b/c', 'a = not'])
+    await assert.rejects(update(`SET ${action}`), { hint: /part of an attribute name/ }, action);
+});
+
 test('a name that needs a placeholder has a hint', async (t) => {
   const doc = (await open(t)).documentClient();
   const scan = (fields) => doc.scan({ TableName, ExpressionAttributeValues: { ':n': 1 }, ...fields });

@@ -80,6 +80,11 @@ const remedies = (): [RegExp, string | Remedy][] => [
     /Expression: Syntax error; token: "#?(?:is|like)"/i,
     'Write attribute_not_exists(a) for IS NULL, and begins_with() or contains() for LIKE.',
   ],
+  [
+    // A sign between two letters, or a NOT without an operand, is more likely part of a name.
+    /UpdateExpression: Syntax error; token: (?:"\*"|"([/%^|])", near: ".*(?: \1|\1[:#\d])|"(?:!|not)", near: "= ?(?:!|not[ (]))/i,
+    'An update can only add and subtract. Compute the value, and write it on a condition.',
+  ],
   [/Expression: Syntax error; token: "!"/, 'Write <> instead of !=, and NOT instead of !.'],
   [
     /reserved keyword: (?:true|false|null)$/i,
