@@ -162,6 +162,76 @@ test('the stream handler records each change', { timeout }, () =>
   }),
 );
 
+/** Runs the guide's search feed. `/CALL/ARGUMENT` calls a method of the service, which is in the same isolate. */
+async function withSearch(use) {
+  await app.write({
+    'searched.js': `import { Shop as Base } from './src/search';
+      const SEARCH = {
+        calls: [],
+        isDown: false,
+        clear: (tenant) => void SEARCH.calls.push({ tenant, call: 'clear' }),
+        add: (tenant, items) => void SEARCH.calls.push({ tenant, call: 'add', ids: items.map(({ id }) => id).sort() }),
+        update(tenant, records) {
+          SEARCH.calls.push({ tenant, call: SEARCH.isDown ? 'failed' : 'update', ids: records.map(({ eventID }) => eventID) });
+          if (SEARCH.isDown) throw new Error('the search service is down');
+        },
+        setDown: (isDown) => void (SEARCH.isDown = isDown === 'true'),
+        setTime: (ms) => void (Date.now = () => Number(ms)),
+      };
+      console.error = console.warn = () => {};
+      export class Shop extends Base {
+        env = { SEARCH };
+        async dropRecords() {
+          await this.db.updateTable({ TableName: 'Orders', StreamSpecification: { StreamEnabled: false } });
+          await this.db.compact({ dropClosedStreams: true });
+        }
+      }
+      export default {
+        fetch(request) {
+          const [, call, argument] = new URL(request.url).pathname.split('/');
+          SEARCH[call]?.(argument);
+          return Response.json(SEARCH.calls);
+        },
+      };`,
+  });
+  await withWorker('searched.js', {}, (worker) =>
+    use({ ...worker, search: async (path = '') => (await fetch(`${worker.origin}/${path}`)).json() }),
+  );
+}
+
+test("onGap rebuilds its tenant's search index", { timeout }, () =>
+  withSearch(async ({ doc, stub, namespace, search }) => {
+    await search('setDown/true');
+    await doc().put({ TableName: 'Orders', Item: { id: '1' } });
+    await until(async () => (await search()).length > 0);
+    await doc().put({ TableName: 'Orders', Item: { id: '2' } });
+    await stub().dropRecords();
+    await search('setDown/false');
+    await until(async () => (await search()).at(-1).call === 'add');
+    const tenant = namespace.idFromName('acme').toString();
+    assert.deepEqual((await search()).slice(-2), [
+      { tenant, call: 'clear' },
+      { tenant, call: 'add', ids: ['1', '2'] },
+    ]);
+  }),
+);
+
+test('the records of tenants whose streams begin in one millisecond have different IDs', { timeout }, () =>
+  withSearch(async ({ doc, namespace, search }) => {
+    const [start, tenants] = [Date.now(), ['acme', 'globex', 'initech']];
+    await search(`setTime/${start}`);
+    const streams = [];
+    for (const name of tenants) streams.push((await connect(namespace, name).listStreams({})).Streams[0].StreamArn);
+    assert.equal(new Set(streams).size, 1);
+    for (const [at, name] of tenants.entries()) {
+      await search(`setTime/${start + 1 + at}`);
+      await doc(name).put({ TableName: 'Orders', Item: { id: '1' } });
+    }
+    await until(async () => (await search()).length >= tenants.length);
+    assert.equal(new Set((await search()).flatMap(({ ids }) => ids)).size, tenants.length);
+  }),
+);
+
 test('a signed-in replica gets the tasks of its user', { timeout }, (t) =>
   withWorker('src/synced.ts', { kvNamespaces: ['SESSIONS'] }, async ({ origin, stub, kv }) => {
     const options = { transport: undefined, url: origin, headers: () => ({ Cookie: 'session=secret' }) };
