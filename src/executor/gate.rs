@@ -7,7 +7,7 @@ use crate::error::{Error, Unavailable};
 use crate::features::Feature;
 use crate::request::plan::{Action, Control, RecoveryChange, RestoreSource, Source, TableAsk, Work, Write};
 use crate::rows::{flushed_bytes, flushed_overlay_bytes};
-use crate::table::{IndexChange, Projection, Table};
+use crate::table::{IndexChange, KinesisStatus, Projection, StreamView, Table};
 use crate::time::{Span, Time};
 use std::cell::Cell;
 use std::rc::Rc;
@@ -16,6 +16,8 @@ use std::rc::Rc;
 const CHANGE_BYTES: u64 = 1024;
 /// The stored size of a table's definition.
 const DEFINITION_BYTES: u64 = 512;
+/// The stored size of a stream record, apart from its key and images.
+const RECORD_BYTES: u64 = 64;
 /// The output of a backfill that may wait for a checkpoint.
 const BACKFILL_BYTES: u64 = 4 << 20;
 /// The tombstones that each step of a reclamation admits beyond the margin.
@@ -321,12 +323,35 @@ fn retaining_table(write: &Write, cluster: &Cluster, has_outbox: bool) -> Option
         "PITR history keeps deleted items: disable point-in-time recovery"
     } else if table.global.is_some() {
         "Stream records keep deleted items for 24 hours: remove the replicas and the stream"
-    } else if table.has_stream() {
+    } else if recorded_view(table)?.has_old() {
         "Stream records keep deleted items for 24 hours: disable the stream"
+    } else if is_smaller_than_record(write, cluster) {
+        "Stream records take the space of small deleted items for 24 hours: disable the stream"
     } else {
         return None;
     };
     Some((Rc::clone(table), remedy))
+}
+
+/// The images that the records of a table with a stream have. Those of a Kinesis destination have both.
+fn recorded_view(table: &Table) -> Option<StreamView> {
+    let view = table.stream?.view?;
+    let has_kinesis = (table.kinesis.iter()).any(|destination| !matches!(destination.status, KinesisStatus::Disabled));
+    Some(if has_kinesis { StreamView::NewAndOldImages } else { view })
+}
+
+/// Whether the record of a deletion takes all the space that its item frees, if that is compressed like the rest of its table.
+#[cold]
+fn is_smaller_than_record(write: &Write, cluster: &Cluster) -> bool {
+    let (mut stored, mut plain) = (1_u64, 1_u64);
+    if let Some(base) = cluster.snapshot(&write.table, Source::Table).base() {
+        base.segments(&mut |segment| {
+            stored += u64::from(segment.stored_bytes);
+            plain += u64::from(segment.bytes);
+        });
+    }
+    let bytes = paging::row_bytes(cluster, write, true);
+    bytes > 0 && bytes.saturating_mul(stored) / plain <= RECORD_BYTES
 }
 
 fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {
@@ -352,7 +377,11 @@ fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {
             Action::Check => return,
         };
         let has_history = cluster.latest_catalog().recovery(table.id).is_some();
-        let logged = u64::from(table.has_stream()) * (old + new) + u64::from(has_history) * old;
+        let recorded = recorded_view(table).map_or(0, |view| {
+            let images = u64::from(view.has_old()) * old + u64::from(view.has_new()) * new;
+            (RECORD_BYTES + key.len() as u64 + images).min(old + new)
+        });
+        let logged = recorded + u64::from(has_history) * old;
         cost.memory += CHANGE_BYTES + old + new;
         cost.space += flushed_bytes(table, key, new, item) + logged;
         cost.grows |= new > 0;

@@ -170,6 +170,43 @@ for (const [name, more] of [
   });
 }
 
+const streamOf = (StreamViewType) => ({ StreamSpecification: { StreamEnabled: true, StreamViewType } });
+
+for (const view of ['KEYS_ONLY', 'NEW_IMAGE']) {
+  test(`a full storage deletes the items of a table with a ${view} stream, and becomes writable`, async (t) => {
+    const { db, create, fill, put, remove, events } = await openOn(t, new QuotaStorage(2 * MB), { clock: () => START });
+    await create('Things', streamOf(view));
+    const count = await fill('Things');
+    for (const id of range(count)) await remove('Things', id);
+    await put('Things', 0);
+    assert.deepEqual([events.at(-1), await db.verify()], ['saved', []]);
+  });
+}
+
+for (const [view, bytes, message] of [
+  ['OLD_IMAGE', 20_000, /keep deleted items/],
+  ['KEYS_ONLY', 8, /small deleted items/],
+]) {
+  test(`a full storage rejects deletes that free nothing, until the stream is disabled (${view}, ${bytes} bytes)`, async (t) => {
+    const { db, client, create, put, remove } = await openOn(t, new QuotaStorage(MB), { clock: () => START });
+    await create('Things', streamOf(view));
+    let [count, deleted] = [0, 0];
+    const size = bytes < 100 ? 100 : 1;
+    await assert.rejects(async () => {
+      for (; ; count += size) {
+        const results = await Promise.allSettled(range(size, count).map((id) => put('Things', id, bytes)));
+        for (const { reason } of results) if (reason) throw reason;
+      }
+    }, isFull);
+    await assert.rejects(async () => {
+      for (; deleted < count; deleted += 1) await remove('Things', deleted);
+    }, message);
+    await db.updateTable({ TableName: 'Things', StreamSpecification: { StreamEnabled: false } });
+    await remove('Things', deleted);
+    assert.equal((await client.get({ TableName: 'Things', Key: { id: deleted } })).Item, undefined);
+  });
+}
+
 test('a backlog of expired items does not overrun a full storage with stream records', async (t) => {
   let now = START;
   const { db, create, fill, ids, events } = await openOn(t, new QuotaStorage(4 * MB), { clock: () => now });
