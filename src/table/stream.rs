@@ -376,7 +376,8 @@ impl ChangeStream {
     pub fn shard(&self, id: ShardId) -> Option<&Shard> {
         self.shards.iter().find(|shard| shard.id == id)
     }
-    /// An identifier of one of its records that no other record anywhere has: 32 hexadecimal digits.
+    /// The `eventID` of one of its records: 32 hexadecimal digits. It is not stored, so every release must derive the same one. Nothing in
+    /// it names the database: only the label and a dated number tell those of two tenants apart.
     pub fn event_id(&self, record: RecordNumber) -> String {
         let place = format!("{}/{}/{record}", self.table_name, self.label_ms);
         format!("{:032x}", xxh3_128(place.as_bytes()))
