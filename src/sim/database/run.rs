@@ -149,6 +149,8 @@ impl Profile {
             history_days: dice.one_in(5).then_some(1),
             throttling: dice.one_in(8) && !self.has_large_items,
             is_paced: dice.one_in(2) && self.may_be_paced,
+            // A reopening can change it, as another release or `seed` does.
+            numbers_by_date: !(seed ^ now.whole_ms()).is_multiple_of(4),
             split_bytes: (dice.one_in(8) && !self.has_large_items).then_some(1_000),
             clock: ClockStart {
                 start: now,
