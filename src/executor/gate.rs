@@ -351,7 +351,7 @@ fn is_smaller_than_record(write: &Write, cluster: &Cluster) -> bool {
         });
     }
     let bytes = paging::row_bytes(cluster, write, true);
-    bytes > 0 && bytes.saturating_mul(stored) / plain <= RECORD_BYTES
+    bytes > 0 && bytes.saturating_mul(stored) / plain <= RECORD_BYTES + write.key.bytes.as_bytes().len() as u64
 }
 
 fn cost_of(work: &Work, mut request_bytes: u64, cluster: &Cluster) -> Cost {

@@ -207,6 +207,23 @@ for (const [view, bytes, message] of [
   });
 }
 
+test('a full storage rejects deletes of items that are little more than a long key, which their records repeat', async (t) => {
+  const { client, create } = await openOn(t, new QuotaStorage(MB), { clock: () => START });
+  const schema = {
+    AttributeDefinitions: [attribute('pk', 'S'), attribute('sk', 'S')],
+    KeySchema: [key('pk'), key('sk', 'RANGE')],
+  };
+  await create('Things', { ...schema, ...streamOf('KEYS_ONLY') });
+  const keyOf = (n) => ({ pk: incompressibleString(200, n % 50), sk: incompressibleString(80, `sort ${n}`) });
+  let count = 0;
+  await assert.rejects(async () => {
+    for (; ; count += 1) await client.put({ TableName: 'Things', Item: keyOf(count) });
+  }, isFull);
+  await assert.rejects(async () => {
+    for (const n of range(count)) await client.delete({ TableName: 'Things', Key: keyOf(n) });
+  }, /small deleted items/);
+});
+
 test('a backlog of expired items does not overrun a full storage with stream records', async (t) => {
   let now = START;
   const { db, create, fill, ids, events } = await openOn(t, new QuotaStorage(4 * MB), { clock: () => now });
