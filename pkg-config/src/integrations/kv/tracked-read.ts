@@ -48,3 +48,13 @@ export class TrackedRead<Value> extends Promise<Value> {
     return super.then(onValue, onError);
   }
 }
+
+/** The result of an increment. It often becomes part of a key, so a template string counts as a use too. */
+export class TrackedSum extends TrackedRead<number> {
+  static override readonly name = 'Promise';
+
+  override toString(): string {
+    this.valueOf();
+    return super.toString();
+  }
+}

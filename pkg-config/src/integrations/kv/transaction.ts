@@ -19,7 +19,7 @@ import { checked, expectNoCondition } from './options.js';
 import { read } from './requests.js';
 import type { RetryLock } from './retry-locks.js';
 import type { TableClient } from './table-client.js';
-import { type ReadTracker, TrackedRead } from './tracked-read.js';
+import { type ReadTracker, TrackedRead, TrackedSum } from './tracked-read.js';
 import type { CountingKvTransaction } from './types.js';
 
 const KEYS_MAX = 100;
@@ -123,7 +123,7 @@ async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: Count
         });
         Object.assign(access, { write, sum });
         sums.push(sum);
-        const tracked = new TrackedRead(sum, tracker);
+        const tracked = new TrackedSum(sum, tracker);
         // The transaction reports the failure, so an unused result is no unhandled rejection.
         tracked.catch(() => {});
         return tracked;
