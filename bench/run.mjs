@@ -379,7 +379,7 @@ function first() {
     ['', 'Elapsed', 'CPU time'],
     ...Object.entries(tests).map(([way, { seconds, busy }]) => [
       titles[way],
-      duration(seconds.median * 1e6),
+      `${duration(seconds.median * 1e6)} (${ratio(seconds.median / tests.fork.seconds.median)})`,
       `${duration(busy.median * 1e6)} (${ratio(busy.median / tests.fork.busy.median)})`,
     ]),
   ]);

@@ -8,6 +8,7 @@ export const RUNS = [
   'in-process --rounds 16',
   'memory download --quick',
   'start-up',
+  'first',
   'stored indexeddb --rounds 16',
   'kv --rounds 30',
   'kv-hot-key --rounds 15',
@@ -44,6 +45,12 @@ const resources = byColumn('A directory: latency and resources', 'better-sqlite3
 const keyv = byRow('Key-value store', '@keyv/sqlite', 'snowglobe/kv');
 const denoKv = (own) => byRow('Key-value store in Deno', 'Deno KV', `snowglobe/kv ${own}`);
 const hotKey = byRow('One key in Deno', 'Deno KV', 'snowglobe/kv in a directory');
+
+const testFile = (way) => (title, column) => ({
+  ...byRow('A test file', 'dynalite with the AWS SDK, a table per test', way)(title, column),
+  peerName: 'dynalite',
+});
+const withSdk = testFile('snowglobe with the AWS SDK, a table per test');
 
 const firstVisit = byRow('Import to first put, in Chromium', 'Dexie', 'snowglobe/core');
 const indexedDb = byRow('In IndexedDB, in Chromium', 'Dexie');
@@ -115,6 +122,11 @@ export const TABLES = {
     quota('ALL')('The same, a second after the import', 'After 1 s'),
   ],
   Download: 'Download',
+  Tests: [
+    withSdk('With the AWS SDK, and a table for each test', 'Elapsed'),
+    withSdk('The same, CPU time', 'CPU time'),
+    testFile('snowglobe, a fork per test')("With Snowglobe's document client, and a fork for each test", 'Elapsed'),
+  ],
   'Durable Objects': [
     warm('Get', 'get'),
     warm('Put', 'put'),
