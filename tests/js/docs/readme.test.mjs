@@ -116,10 +116,27 @@ describe('examples', { concurrency: 2 }, () => {
   }
 });
 
-test("the value of the README's first program survives a restart", async () => {
+test("the README's programs run twice on one directory, also beside its server", async (t) => {
   const cwd = await mkdtemp(join(folder, 'first-'));
-  await writeFile(join(cwd, 'count.mjs'), programs[0].code);
-  for (const count of [1, 2]) assert.equal((await run(process.execPath, ['count.mjs'], { cwd })).stdout, `${count}\n`);
+  const [{ code: count, text }, { code: movies }] = programs;
+  const [, storage] = /`(storage: .*?)`/.exec(text);
+  await writeFile(join(cwd, 'count.mjs'), count);
+  await writeFile(join(cwd, 'movies.mjs'), movies.replace('open({ ', `open({ ${storage}, `));
+  const printed = async (file) => (await run(process.execPath, [file], { cwd })).stdout;
+  const check = async (runs) =>
+    assert.deepEqual([await printed('count.mjs'), await printed('movies.mjs')], [`${runs}\n`, '8.1\n']);
+  await check(1);
+  await check(2);
+
+  const [, serve] = /`npx snowglobe (serve .*?)`/.exec(text);
+  const server = spawn(process.execPath, [cli, ...serve.split(' '), '--port', '0'], {
+    cwd,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const closed = once(server, 'close');
+  t.after(() => server.kill() && closed);
+  assert.match(String(await Promise.race([once(server.stdout, 'data'), closed])), /^listening on /);
+  await check(3);
 });
 
 test('examples in TypeScript have the types that they say', async () => {
