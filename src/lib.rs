@@ -8,6 +8,8 @@
 //! | `scale` | the number of seeds of the unit tests |
 //! | `limits` | quotas and the engine's own bounds, units in their names |
 //! | `features` | the Cargo features, which `snowglobe/core` leaves out |
+//! | `canary` | deliberate mistakes, which the simulators must find |
+//! | `probe` | the limits that simulators lower, and the states that they count |
 //! | `float` | parsing floats |
 //! | `bytes` | comparing bytes |
 //! | `ordered` | small maps and sets as sorted vectors |
@@ -51,6 +53,7 @@
 pub mod archive;
 pub mod btree;
 pub mod bytes;
+mod canary;
 pub mod checksum;
 pub mod cluster;
 pub mod compression;
@@ -74,6 +77,7 @@ pub mod opfs;
 pub mod ordered;
 pub mod partiql;
 pub mod persistence;
+pub mod probe;
 pub mod region;
 pub mod replica;
 pub mod request;

@@ -10,7 +10,8 @@ use scale::scaled;
 use seeds::{check_canaries, includes_usual, seeds, variable};
 use snowglobe::replica::Canary;
 use snowglobe::sim::database::{
-    Coverage, Finding, Scenario, Steps, run, run_call_order, run_damage, run_quota, run_regions, run_visits,
+    Coverage, Finding, Scenario, Steps, run, run_backups, run_call_order, run_damage, run_quota, run_regions,
+    run_visits,
 };
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -31,7 +32,16 @@ fn scenario(seed: u64) -> Scenario {
         seed,
         steps: Steps::first(STEPS),
         cache_bytes: None,
+        is_plain: false,
         print: None,
+    }
+}
+
+/// A regression seed.
+fn plain(seed: u64) -> Scenario {
+    Scenario {
+        is_plain: true,
+        ..scenario(seed)
     }
 }
 
@@ -61,6 +71,7 @@ fn check_seeds(simulator: Simulator, usual: u64, hard_states: &[&str]) {
             seed,
             steps: variable("SIM_STEPS").unwrap_or(Steps::first(STEPS)),
             cache_bytes: None,
+            is_plain: false,
             print: variable::<String>("SIM_PRINT").map(|_| (|line| eprintln!("{line}")) as fn(&str)),
         };
         if let Err((check, _)) = attempt(simulator, &scenario) {
@@ -100,6 +111,7 @@ fn one_region_matches_the_model() {
         "PITR enabled or disabled",
         "PITR read across a restart",
         "PITR restore",
+        "audit just before the retention period ends",
         "auto scaling configured",
         "backup restored after a restart",
         "checkpoint beside a commit",
@@ -107,7 +119,9 @@ fn one_region_matches_the_model() {
         "checkpoint during a merge",
         "checkpoint during a stall",
         "checkpoint during writes",
+        "checkpoint in a shared store",
         "child shards after a restart",
+        "cleanup",
         "clock set back",
         "commit by checkpoint",
         "commit that waits for a checkpoint",
@@ -117,21 +131,36 @@ fn one_region_matches_the_model() {
         "failed checkpoint",
         "failed read of a merge",
         "failed storage write",
+        "fork during a backfill",
+        "fork or snapshot read after a checkpoint",
         "import",
+        "joint merge with private entries",
+        "merge of a segment that another tree is merging",
+        "merges of the same inputs at one position, with two outputs",
+        "merges of the same inputs at two positions",
         "read during a storage outage",
+        "read that returns wrong bytes once",
         "recovery from the spare checkpoint",
         "restart with requests in flight",
+        "retry just before its token expires",
         "retry of a transaction after a restart",
         "retry of a transaction that was not applied",
+        "scan that skips deleted keys",
         "snapshot restored",
         "split",
+        "stop: buffer of a backfill",
+        "stop: input of a checkpoint's merges",
+        "stop: input of a merge step",
+        "stop: segments to encrypt",
+        "stop: slice of a backfill",
+        "stop: slice of a flush",
         "stream enabled or disabled",
         "subscription resumed after a restart",
         "torn group",
         "write in doubt at a crash",
         "write with an unknown outcome",
     ];
-    check_seeds(run, scaled(50, 300), &hard_states);
+    check_seeds(run, scaled(100, 300), &hard_states);
 }
 
 #[test]
@@ -167,6 +196,17 @@ fn a_quota_stops_only_growth() {
 }
 
 #[test]
+fn backups_share_their_segments_through_erasure() {
+    let hard_states = [
+        "backup deleted in a full storage",
+        "compaction that copies no backup",
+        "item erased from a backup",
+        "joint merge of three trees",
+    ];
+    check_seeds(run_backups, scaled(12, 40), &hard_states);
+}
+
+#[test]
 fn damage_fails_only_the_requests_that_need_it() {
     let hard_states = [
         "damage passed in a full storage",
@@ -179,13 +219,26 @@ fn damage_fails_only_the_requests_that_need_it() {
 
 #[test]
 fn a_compaction_that_cannot_pass_damage_in_a_full_storage_ends() {
-    assert_eq!(run_damage(&scenario(744_523)).err(), None);
+    assert_eq!(run_damage(&plain(744_523)).err(), None);
 }
 
 #[test]
 fn short_visits_complete_a_cleanup() {
     let hard_states = ["cleanup continued after a crash", "crash during a cleanup"];
     check_seeds(run_visits, scaled(6, 20), &hard_states);
+}
+
+#[test]
+fn the_state_for_outages_keeps_no_segment_that_a_backup_has_replaced() {
+    let steps = "16".parse().unwrap();
+    assert_eq!(
+        run_visits(&Scenario {
+            steps,
+            ..scenario(500_027)
+        })
+        .err(),
+        None
+    );
 }
 
 #[test]
@@ -218,20 +271,12 @@ fn a_new_replica_gets_no_index_that_is_being_deleted() {
 #[test]
 fn a_batch_in_flight_does_not_take_the_released_reserve() {
     let steps = "1-7,9-18,21-26,29-42,44-68,71,74".parse().unwrap();
-    assert_eq!(run_quota(&Scenario { steps, ..scenario(313) }).err(), None);
+    assert_eq!(run_quota(&Scenario { steps, ..plain(313) }).err(), None);
 }
 
 fn check_steps(seed: u64, steps: &str) {
     let steps = steps.parse().unwrap();
-    assert_eq!(
-        run(&Scenario {
-            steps,
-            ..scenario(seed)
-        })
-        .err(),
-        None,
-        "seed {seed}"
-    );
+    assert_eq!(run(&Scenario { steps, ..plain(seed) }).err(), None, "seed {seed}");
 }
 
 #[test]
@@ -253,9 +298,27 @@ fn every_canary_of_the_commit_path_fails_a_seed() {
         Canary::RewriteWithoutNumber,
         Canary::CollectMergeOutput,
         Canary::MergeAfterCatalog,
+        Canary::ForkSharesBases,
+        Canary::BackfillSkipsRow,
     ];
     check_canaries(canaries.map(|canary| (canary, 0)), |seed| {
         Some(attempt(run, &scenario(seed)).err()?.0)
+    });
+}
+
+/// The simulator reports the violation only if the storage still has every acknowledged write.
+#[test]
+fn the_engine_stops_before_it_stores_the_mistake_of_a_canary() {
+    let canaries = [
+        Canary::MergeIntoOtherOutput,
+        Canary::MergeLosesEntry,
+        Canary::MergeDropsInput,
+        Canary::FlushSkipsEntry,
+        Canary::CollectListedSegment,
+    ];
+    check_canaries(canaries.map(|canary| (canary, 0)), |seed| {
+        let (check, details) = attempt(run, &scenario(seed)).err()?;
+        (check == "a storage invariant is violated").then_some(details)
     });
 }
 

@@ -17,6 +17,8 @@ const LAYERS: &[&str] = &[
     "scale",
     "limits",
     "features",
+    "canary",
+    "probe",
     "float",
     "bytes",
     "ordered",

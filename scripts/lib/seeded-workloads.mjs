@@ -10,6 +10,7 @@ export const SIMULATORS = {
     'one-region': 'one_region_matches',
     'call-order': 'results_are_those_of_call_order',
     quota: 'a_quota_stops',
+    backups: 'backups_share',
     damage: 'damage_fails',
     visits: 'short_visits',
     regions: 'several_regions_converge',

@@ -8,12 +8,13 @@ use super::runtime::budget::WorkBudget;
 use super::snapshot_read::leader;
 use super::topology::TableOrIndex;
 use super::{Cluster, suspended};
+use crate::canary::{Canary, is_in};
 use crate::error::Error;
 use crate::job::JobStatus;
 use crate::replica::{self, Feed, Likeness, Replica, Reply, ToAdmin, ToLeader};
 use crate::request::plan::{ShardRead, Source, Work, Write};
 use crate::request::respond::ResponseMemory;
-use crate::rows::{Base, Derivation, Derived, Rebase, TableSnapshot};
+use crate::rows::{Base, Derivation, Derived, ForkedBases, Rebase, TableSnapshot};
 use crate::runs::{Eras, Log, Pager, Reader, Round, Unread};
 use crate::store::token::Tokens;
 use crate::table::{ChangeStream, FedIndex, TableId};
@@ -63,7 +64,8 @@ pub fn loading_bytes_max(cluster: &Cluster) -> usize {
         .map_or(0, |paging| paging.loading_bytes_max)
 }
 
-/// Marks a copy that no checkpoint will store, so that its backfills do not wait for one. It repeats the suspended timers of `origin`.
+/// Marks a copy that no checkpoint will store, so that its backfills do not wait for one. It repeats the suspended timers of `origin`,
+/// and gets [bases of its own](ForkedBases).
 pub fn mark_fork(cluster: &mut Cluster, origin: &Cluster) {
     let Some(paging) = &mut cluster.runtime.paging else {
         return;
@@ -73,6 +75,16 @@ pub fn mark_fork(cluster: &mut Cluster, origin: &Cluster) {
     let timers = suspended_messages(origin).filter(|envelope| envelope.from == envelope.to);
     cluster.runtime.deliver_first(timers.cloned().collect());
     resume_sweeps(cluster);
+    let mut bases = ForkedBases::default();
+    for table in cluster.latest_catalog().after(None) {
+        if let Some(base) = cluster.runtime.base(table.id) {
+            bases.add(base, &mut Derivation::all(table));
+        }
+    }
+    // Backups keep their bases, which have no indexes.
+    if !is_in(Canary::ForkSharesBases) {
+        rebase(cluster, &bases.rebase);
+    }
 }
 
 /// Lets TTL sweeps continue, because their deletions so far are being stored.

@@ -6,10 +6,13 @@
 use super::outbox::Outbox;
 use super::protocol::{Action, Id, Violation};
 use super::space::STEP_SEGMENTS;
+use crate::features::Feature;
 use crate::job::{Backoff, JobKind, JobStatus};
 use crate::persistence::{CheckpointOptions, FlushedTree, Inventory, TreeId};
-use crate::rows::{Base, MergeDebt};
+use crate::probe::reached;
+use crate::rows::MergeDebt;
 use crate::runs::{Location, Merge, Run, Segment, Slice, Unread};
+use std::rc::Rc;
 
 /// The debt for each byte that is flushed. It exceeds the write amplification, so merges keep up with any load.
 const DEBT_PER_BYTE: u64 = 16;
@@ -46,7 +49,7 @@ pub(super) enum Goal {
     Routine,
     /// No merge is due, and at most one in so many entries or bytes of a tree is obsolete.
     Obsolete(i64),
-    /// Each tree is one run.
+    /// Each tree is one run, or shares its runs and has no obsolete entry.
     Compact,
 }
 
@@ -105,6 +108,8 @@ pub(super) struct Merger {
     input_left: u64,
     /// Whether a tree has worked off its debt while a merge was due.
     is_cut_short: bool,
+    /// The result of [`Merger::skip_shared_trees`] for the last flush.
+    has_skipped: bool,
     /// Counts the flushes. It is the clock of the backoff.
     flushes: u64,
     merge: Option<Merge>,
@@ -129,6 +134,23 @@ fn name_of(tree: &FlushedTree) -> String {
 
 fn needs_full_merge(tree: &FlushedTree) -> bool {
     tree.base.upgrade().is_some_and(|base| base.debt.get().needs_full_merge)
+}
+
+/// Sets [`FlushedTree::is_shared`]. Only backups and restored tables share segments.
+fn find_shared(trees: &mut [FlushedTree]) {
+    let addresses = |tree: &FlushedTree| -> Vec<usize> {
+        let runs = tree.base.upgrade().map(|base| base.parts().0).unwrap_or_default();
+        let mut addresses: Vec<usize> = runs.segments().map(|segment| Rc::as_ptr(segment).addr()).collect();
+        crate::sort::ascending(&mut addresses);
+        addresses.dedup();
+        addresses
+    };
+    let mut all: Vec<usize> = trees.iter().flat_map(addresses).collect();
+    crate::sort::ascending(&mut all);
+    let is_repeated = |own: &usize| all.get(all.partition_point(|other| other < own) + 1) == Some(own);
+    for tree in trees {
+        tree.is_shared = addresses(tree).iter().any(is_repeated);
+    }
 }
 
 impl Merger {
@@ -158,6 +180,9 @@ impl Merger {
             Some(limit) if self.is_limit_fixed => limit.saturating_sub(flushed),
             Some(limit) => limit + share * flushed,
         };
+        if Feature::Backups.is_built() && (goal.is_forced() || trees.iter().any(|tree| tree.is_backup)) {
+            find_shared(&mut trees);
+        }
         trees.retain(|tree| {
             let Some(base) = tree.base.upgrade() else { return false };
             self.segment_bytes = base.pager.cache.sizes.segment_bytes as u64;
@@ -181,9 +206,7 @@ impl Merger {
             debt.bytes > 0 || debt.backoff.failures > 0
         });
         (self.trees, self.has_debt, self.goal, self.is_cut_short) = (trees, true, goal, goal == Goal::Deferred);
-        if self.room.is_some() {
-            self.skip_shared_trees();
-        }
+        self.has_skipped = self.room.is_some() && self.skip_shared_trees();
         self.flushes += 1;
         self.tracks_progress = false;
         let has_slack = inventory.listed_bytes() < plain_bytes / 4 * 3 && batch_bytes < buffer_bytes / 2;
@@ -207,12 +230,11 @@ impl Merger {
     fn plan_all(&mut self) {
         let mut sized = Vec::new();
         for tree in std::mem::take(&mut self.trees) {
-            if let Some(base) = tree.base.upgrade() {
-                self.plan_tree(&base, tree.has_filters);
-            }
-            sized.push((self.merge.take().map_or(0, |merge| merge.remaining_bytes()), tree));
+            let planned = self.plan_tree(&tree, false);
+            sized.push((planned.map_or(0, |(merge, _)| merge.remaining_bytes()), tree));
         }
         crate::sort::by_key(&mut sized, |(bytes, _)| *bytes);
+        self.merge = None;
         self.trees.extend(sized.into_iter().map(|(_, tree)| tree));
         self.turn = self.trees.len().saturating_sub(1);
     }
@@ -238,14 +260,16 @@ impl Merger {
         }
     }
 
-    /// Merging a segment that a backup, a restored table or a backfill also uses takes space instead of freeing it.
-    fn skip_shared_trees(&self) {
+    /// Merging a segment that a backup, a restored table or a backfill also uses takes space instead of freeing it. Returns whether
+    /// it has skipped a tree with obsolete entries.
+    fn skip_shared_trees(&self) -> bool {
         let bases = || self.trees.iter().filter_map(|tree| tree.base.upgrade());
         let mut names = Vec::new();
         for base in bases() {
             base.segments(&mut |segment| names.extend(segment.location().map(|location| location.name)));
         }
         crate::sort::ascending(&mut names);
+        let mut has_skipped = false;
         for base in bases() {
             let runs = base.parts().0;
             let mut gain = runs.sums().gross_bytes.saturating_sub(runs.sums().bytes);
@@ -258,8 +282,10 @@ impl Merger {
             }
             if gain < 0 {
                 base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
+                has_skipped |= runs.is_obsolete(i64::MAX);
             }
         }
+        has_skipped
     }
 
     /// Records that a catalog has the progress so far. Returns its size, and whether merges are left.
@@ -292,7 +318,7 @@ impl Merger {
 
     /// After forced merges: whether no tree has an entry that was obsolete when they began.
     pub fn has_erased(&self) -> bool {
-        let is_thorough = matches!(self.goal, Goal::ERASE | Goal::Compact);
+        let is_thorough = matches!(self.goal, Goal::ERASE | Goal::Compact) && !self.has_skipped;
         self.trees.iter().filter_map(|tree| tree.base.upgrade()).all(|base| {
             let runs = base.parts().0;
             !runs.has_retained()
@@ -374,7 +400,7 @@ impl Merger {
             };
             let (before, result) = (self.slice.0, merge.run(&mut self.slice));
             self.owed -= (self.slice.0 - before) as i64;
-            let (step, action) = match (result, &merge.output) {
+            let (step, action) = match (result, merge.unstored()) {
                 (Err(Unread::Miss), _) => {
                     let patience_ms = Some(self.patience_ms);
                     (Step::Load, Action::Load { patience_ms })
@@ -409,14 +435,39 @@ impl Merger {
         }
         for _ in 0..self.trees.len() {
             self.turn = (self.turn + 1) % self.trees.len();
-            if let Some(tree) = self.trees.get(self.turn)
-                && let Some(base) = tree.base.upgrade()
-                && self.plan_tree(&base, tree.has_filters)
-            {
+            let Some(tree) = self.trees.get(self.turn) else {
+                continue;
+            };
+            if let Some((mut merge, patience_ms)) = self.plan_tree(tree, false) {
+                // The small steps of a full storage cut their inputs, which each tree does alone.
+                if Feature::Backups.is_built() && tree.is_shared && self.room.is_none() {
+                    merge = self.with_shared_trees(merge);
+                }
+                (self.merge, self.patience_ms) = (Some(merge), patience_ms);
                 return true;
             }
         }
         false
+    }
+
+    /// Lets the trees that share the inputs of a step [join](Merge::join) it. A tree that falls behind would need a copy of its own, so they
+    /// do that without debt too.
+    #[cold]
+    fn with_shared_trees(&self, mut merge: Merge) -> Merge {
+        let shared = || self.trees.iter().filter(|tree| tree.is_shared);
+        // A tree that is still in an earlier merge has to end it, before it can start with the others.
+        if self.goal.is_forced() && merge.is_at_start() {
+            let earlier = |tree: &FlushedTree| self.plan_tree(tree, true).filter(|_| needs_full_merge(tree));
+            let has_debt = |tree: &&FlushedTree| tree.base.upgrade().is_some_and(|base| base.debt.get().bytes > 0);
+            merge = shared()
+                .filter(has_debt)
+                .find_map(earlier)
+                .map_or(merge, |(earlier, _)| earlier);
+        }
+        for (other, _) in shared().filter_map(|tree| self.plan_tree(tree, true)) {
+            merge.join(other);
+        }
+        merge
     }
 
     /// Adapts the planned step to the limit. Returns false if it has to wait for the next checkpoint.
@@ -449,12 +500,14 @@ impl Merger {
         self.merge.is_some()
     }
 
-    fn plan_tree(&mut self, base: &Base, has_filters: bool) -> bool {
-        let mut debt = base.debt.get();
+    /// The next step of a tree, and how long to wait for its reads. If it `follows` another tree, it needs no debt.
+    fn plan_tree(&self, tree: &FlushedTree, follows: bool) -> Option<(Merge, u64)> {
+        let base = tree.base.upgrade()?;
+        let (mut debt, mut planned) = (base.debt.get(), None);
         // The output of a backfill, which comes second, is still growing.
         let mut may_force = self.goal.is_forced();
         base.edit_merged(&mut |runs| {
-            if debt.bytes == 0 || self.merge.is_some() {
+            if debt.bytes == 0 && !follows || planned.is_some() {
                 return;
             }
             let is_forced = std::mem::take(&mut may_force) && {
@@ -472,29 +525,35 @@ impl Merger {
                     Goal::Obsolete(share) if all > CLEANED_SEGMENTS * self.segment_bytes || self.room.is_some() => {
                         is_first && runs.is_obsolete(share)
                     }
+                    // Merging them for the sake of fewer runs would only copy them.
+                    _ if tree.is_shared || tree.is_backup => is_first && runs.is_obsolete(i64::MAX),
                     // With a limit, even a small tree may take several checkpoints, and get a new run in each.
                     _ if !is_first && self.input_limit.is_some() => false,
                     Goal::Compact if all <= debt.bytes || all - oldest > all / COMPACTED_SEGMENTS => true,
                     _ => is_first && runs.is_obsolete(i64::MAX),
                 }
             };
+            // Nothing reads a backup, so it starts a merge only to erase data.
+            if !is_forced && (tree.is_backup || follows) && runs.merge_progress().1 == 0 {
+                return;
+            }
             // An unreadable block must not delay the merges of newer runs.
             let is_due =
                 |tier: &usize| self.goal.is_forced() || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
             let tier = runs
                 .plan_merge(is_forced, self.segment_bytes / CLASS_SHARE)
                 .filter(is_due);
-            self.merge = tier.and_then(|tier| Merge::new(runs, tier, &base.pager, has_filters));
-            self.patience_ms = PATIENCE_MS_PER_RUN * runs.runs().count() as u64;
+            let merge = tier.and_then(|tier| Merge::new(runs, tier, &base.pager, tree.has_filters));
+            planned = merge.map(|merge| (merge, PATIENCE_MS_PER_RUN * runs.runs().count() as u64));
         });
-        if self.merge.is_none() {
+        if planned.is_none() && !follows {
             debt.bytes = 0;
         }
         base.debt.set(debt);
-        self.merge.is_some()
+        planned
     }
 
-    /// Ends the step in each tree that has its tier: none if the table was dropped, and two if a backup shares it.
+    /// Ends the step in each tree that has its tier: none if the table was dropped, and several if backups share it.
     fn end_merge(&mut self, has_succeeded: bool) {
         let Some(merge) = self.merge.take_if(|merge| !has_succeeded || !merge.continues()) else {
             return;
@@ -511,23 +570,33 @@ impl Merger {
             (0, _) => (least, least),
             sizes => sizes,
         };
+        // Unless space is scarce, the limit also bounds the memory of a resident database.
+        let mut output_bytes = if self.room.is_some() { stored_bytes } else { bytes };
         let may_exceed_debt = self.goal == Goal::Routine && self.room.is_none() && !self.is_limit_fixed;
         for base in self.trees.iter().filter_map(|tree| tree.base.upgrade()) {
             let mut debt = base.debt.get();
             base.edit_merged(&mut |runs| {
-                let Some(tier) = merge.tier_in(runs) else { return };
+                reached("merge of a segment that another tree is merging", || {
+                    merge.overlaps(runs)
+                });
+                let mut steps = merge.steps().iter();
+                let Some((step, tier)) = steps.find_map(|step| Some((step, step.tier_in(runs)?))) else {
+                    return;
+                };
                 if !has_succeeded {
                     (debt.bytes, debt.failed_tier) = (0, tier);
                     return debt.backoff.fail(self.flushes, 1);
                 }
-                merge.apply(runs, tier);
+                step.apply(runs, tier);
                 let continues = may_exceed_debt
                     && runs.merge_progress().1 > 0
                     && runs.bytes() <= UNPAUSED_SEGMENTS * self.segment_bytes;
                 debt.bytes = debt.bytes.saturating_sub(bytes).max(continues.into());
-                // Unless space is scarce, the limit also bounds the memory of a resident database.
-                self.uninstalled += if self.room.is_some() { stored_bytes } else { bytes };
+                self.uninstalled += std::mem::take(&mut output_bytes);
                 self.is_cut_short |= debt.bytes == 0;
+                reached("stop: debt of a tree", || {
+                    debt.bytes == 0 && runs.merge_progress().1 > 0
+                });
                 if tier <= debt.failed_tier {
                     debt.backoff = Backoff::default();
                 }
@@ -541,10 +610,12 @@ impl Merger {
         match self.step.take_if(|(own, _)| *own == action) {
             Some(_) if !has_succeeded => self.end_merge(false),
             Some((_, Step::Write(location))) => {
-                if let Some(segment) = self.merge.as_ref().and_then(|merge| merge.output.as_ref()) {
+                if let Some(segment) = self.merge.as_ref().and_then(Merge::unstored) {
                     segment.mark_stored(location);
                 }
-                self.end_merge(true);
+                if self.merge.as_ref().and_then(Merge::unstored).is_none() {
+                    self.end_merge(true);
+                }
             }
             _ => {}
         }

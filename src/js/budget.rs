@@ -43,8 +43,10 @@ impl<'de> Deserialize<'de> for BudgetHost {
 }
 
 /// A cache that memory pressure may evict from, unless its database is resident.
-pub fn new_cache(capacity: usize) -> Rc<Cache> {
-    let (cache, mut caches) = (Cache::new(capacity, Sizes::default()), CACHES.take());
+pub fn new_cache(capacity: usize, segment_bytes: Option<u32>) -> Rc<Cache> {
+    let mut sizes = Sizes::default();
+    sizes.segment_bytes = segment_bytes.map_or(sizes.segment_bytes, |bytes| bytes as usize);
+    let (cache, mut caches) = (Cache::new(capacity, sizes), CACHES.take());
     caches.retain(|cache| cache.strong_count() > 0);
     if capacity < usize::MAX {
         caches.push(Rc::downgrade(&cache));

@@ -36,6 +36,8 @@ pub struct EngineOptions {
     memory_limit_bytes: Option<f64>,
     /// The size of the block cache, for a database that is stored.
     cache_bytes: Option<f64>,
+    /// Only tests set it, so that small tables have merges of several steps.
+    segment_bytes: Option<u32>,
     compresses: Option<bool>,
     numbers_by_date: Option<bool>,
     /// The application's option `version`, or -1 if it has none. Absent for a fork or a shard, which never pause their sweeps.
@@ -186,7 +188,9 @@ impl EngineOptions {
             collection_bytes: self.cluster.thresholds.collection_bytes.map(|bytes| bytes as u64),
             heartbeat: (self.cluster.thresholds.heartbeat_ms).map_or(defaults.heartbeat, span_of),
             memory: Rc::clone(memory) as Rc<dyn HostMemory>,
-            cache: self.cache_bytes.map(|bytes| budget::new_cache(bytes as usize)),
+            cache: self
+                .cache_bytes
+                .map(|bytes| budget::new_cache(bytes as usize, self.segment_bytes)),
             compresses: self.compresses == Some(true),
             clock: ClockStart {
                 start: Time::from_ms(self.clock.start_ms),

@@ -4,7 +4,7 @@ use super::engine::Engine;
 use super::to_js;
 use crate::cluster::{Ticket, paging};
 use crate::executor::{Executor, Response};
-use crate::persistence::{Preload, Verification, distinct_segments, stored_parts};
+use crate::persistence::{Preload, StoredPart, Verification, distinct_segments, stored_parts};
 use crate::runs::{Location, Pager, Read, Round, Scope, Unread};
 use js_sys::{Array, Float64Array, Uint8Array};
 use serde::Serialize;
@@ -230,11 +230,18 @@ impl Engine {
     /// The name of the table of each part with known damage, each followed by a space.
     #[wasm_bindgen(js_name = damagedTables)]
     pub fn damaged_tables(&self) -> String {
+        self.tables_of(&StoredPart::has_known_damage)
+    }
+
+    /// The same for the items in which a merge has found a mismatch. Those of an index are left to a verification, which compares it whole.
+    #[wasm_bindgen(js_name = mismatchedTables)]
+    pub fn mismatched_tables(&self) -> String {
+        self.tables_of(&|part| !part.is_index() && part.has_mismatch())
+    }
+
+    fn tables_of(&self, selects: &dyn Fn(&StoredPart) -> bool) -> String {
         let mut names = String::new();
-        for part in stored_parts(&self.database.region)
-            .iter()
-            .filter(|part| part.has_known_damage())
-        {
+        for part in stored_parts(&self.database.region).iter().filter(|part| selects(part)) {
             names.push_str(&part.table);
             names.push(' ');
         }

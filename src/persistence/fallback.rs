@@ -158,8 +158,10 @@ impl Fallback {
     }
 
     /// Moves the stored states to a new checkpoint.
-    pub fn rebase(&mut self, rebase: &Rebase) {
-        self.states.iter_mut().for_each(|(_, state)| state.rebase(rebase));
+    pub fn rebase(&mut self, rebase: &Rebase, journal: &Journal) {
+        self.states
+            .iter_mut()
+            .for_each(|(_, state)| state.rebase(rebase, journal));
         self.built_view().into_iter().for_each(|view| view.live.rebase(rebase));
     }
 

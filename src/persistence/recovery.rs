@@ -285,6 +285,7 @@ impl Replay {
         journal.region = Some(record);
         for (id, mut replayed) in std::mem::take(&mut self.tables) {
             replayed.record_last_batch();
+            replayed.forget_dropped(replayed.builder.table());
             let mut stored = StoredTable::new(Rc::new(replayed.builder.table().clone()));
             stored.rows = replayed.builder.rows();
             if Feature::Backups.is_built()
@@ -500,6 +501,7 @@ impl Replay {
     fn put_table(&mut self, table: Table) -> Result<(), Corrupt> {
         match self.tables.get_mut(&table.id) {
             Some(known) => {
+                known.forget_dropped(&table);
                 let known = known.builder.table_mut();
                 // The loaded rows are keyed and indexed by these.
                 if (&known.schema, &known.local_indexes) != (&table.schema, &table.local_indexes) {
@@ -543,6 +545,18 @@ impl Replay {
 }
 
 impl ReplayedTable {
+    /// Before its definition becomes `next`: see [`Base::forget_dropped`].
+    fn forget_dropped(&self, next: &Table) {
+        let table = self.builder.table();
+        // A new backup lies on the base of its table.
+        if self.backup.is_none()
+            && table.fed_indexes().next().is_some()
+            && let Some(base) = self.builder.rows().base()
+        {
+            base.forget_dropped(table, &Rc::new(next.clone()));
+        }
+    }
+
     fn new(builder: TableBuilder) -> Self {
         ReplayedTable {
             builder,

@@ -96,11 +96,15 @@ impl StoredState {
         self.tables.binary_search_by_key(&table, |state| state.table.id).ok()
     }
 
-    /// Moves its rows to a new checkpoint.
-    pub fn rebase(&mut self, rebase: &Rebase) {
-        self.tables
-            .iter_mut()
-            .for_each(|table| rebase.snapshot(&mut table.rows));
+    /// Moves its rows to a new checkpoint, after those of the journal.
+    pub fn rebase(&mut self, rebase: &Rebase, journal: &Journal) {
+        for state in &mut self.tables {
+            // A checkpoint detaches each backup, so its earlier base has no successor, and would keep obsolete segments stored.
+            match journal.tables.get(&state.table.id).filter(|_| state.backup.is_some()) {
+                Some(stored) => state.rows = stored.rows.clone(),
+                None => rebase.snapshot(&mut state.rows),
+            }
+        }
     }
 
     /// Whether work only reads items that have not changed since this state.

@@ -1,6 +1,8 @@
 //! The stored data of a region: lists it, loads it for a fork, and verifies it.
 
 use crate::cluster::{backup, paging};
+use crate::features::Feature;
+use crate::probe::{Limit, limit};
 use crate::region::Region;
 use crate::rows::{Base, Derivation, Row, TableSnapshot};
 use crate::runs::{Loaded, Log, Segment, Unread, read_all};
@@ -18,6 +20,9 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 const CONCURRENT_SEGMENTS: usize = 4;
 /// A verification lets other work run after so many rows, because cached ones never make it wait.
 const SLICE_ROWS: usize = 1_024;
+
+/// Starts the name of a backup's part.
+const BACKUP: &str = "backup ";
 
 /// One stored tree or log.
 #[derive(Clone, Debug)]
@@ -42,6 +47,20 @@ impl StoredPart {
                 .tree
                 .as_ref()
                 .is_some_and(|(base, _)| base.parts().0.has_retained())
+    }
+
+    /// See [`Runs::has_mismatch`](crate::runs::Runs::has_mismatch).
+    pub fn has_mismatch(&self) -> bool {
+        (self.tree.as_ref()).is_some_and(|(base, _)| base.parts().0.has_mismatch())
+    }
+
+    /// Whether it has the entries of an index.
+    pub fn is_index(&self) -> bool {
+        matches!(self.tree, Some((_, Some(_))))
+    }
+
+    fn is_backup(&self) -> bool {
+        Feature::Backups.is_built() && self.name.starts_with(BACKUP)
     }
 }
 
@@ -89,7 +108,7 @@ pub fn stored_parts(region: &Region) -> Vec<StoredPart> {
     for (backup, rows) in backup::list(cluster) {
         parts.extend(
             rows.base()
-                .map(|base| tree(&backup.table.name, format!("backup {}", backup.name), base, None)),
+                .map(|base| tree(&backup.table.name, format!("{BACKUP}{}", backup.name), base, None)),
         );
     }
     for (stream, chains) in &committed.streams {
@@ -108,9 +127,31 @@ pub fn stored_parts(region: &Region) -> Vec<StoredPart> {
     parts
 }
 
+/// Replaces the backups of each table by one part, with the segments that only backups have. Deleting one of several frees little.
+fn with_pooled_backups(mut parts: Vec<StoredPart>) -> Vec<StoredPart> {
+    let mut backups: Vec<StoredPart> = parts.extract_if(.., |part| part.is_backup()).collect();
+    if !Feature::Backups.is_built() || backups.is_empty() {
+        return parts;
+    }
+    let address = |segment: &Rc<Segment>| Rc::as_ptr(segment).addr();
+    let mut used: Vec<usize> = parts.iter().flat_map(|part| &part.segments).map(address).collect();
+    sort::ascending(&mut used);
+    while let Some(mut pooled) = backups.pop() {
+        let mut own: Vec<StoredPart> = backups.extract_if(.., |part| part.table == pooled.table).collect();
+        if !own.is_empty() {
+            "backups".clone_into(&mut pooled.name);
+        }
+        own.push(pooled.clone());
+        pooled.segments = distinct_segments(own);
+        (pooled.segments).retain(|segment| used.binary_search(&address(segment)).is_err());
+        parts.push(pooled);
+    }
+    parts
+}
+
 /// Names the part that takes the most space, as the continuation of a message. It is empty if there is no segment.
 pub fn largest_holder(region: &Region) -> String {
-    let (parts, mut largest, mut largest_bytes) = (stored_parts(region), None, 0_u64);
+    let (parts, mut largest, mut largest_bytes) = (with_pooled_backups(stored_parts(region)), None, 0_u64);
     // A stream has a part for each partition.
     for group in parts.chunk_by(|a, b| a.table == b.table && a.name == b.name) {
         let mut bytes = 0_u64;
@@ -308,7 +349,7 @@ impl Verification {
             digest: Digest::default(),
         });
         let rows = TableSnapshot::on(Some(base), [PartitionHash(0)]);
-        let mut budget = SLICE_ROWS;
+        let mut budget = limit(Limit::VerifiedRows, SLICE_ROWS);
         let is_paused = rows.scan(rest, true, &mut |row| {
             digest.add(row);
             for (index, expected) in self.expected.iter_mut().filter(|_| derivation.is_none()) {

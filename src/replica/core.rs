@@ -3,12 +3,12 @@
 //! What a replica has *verified* equals the present leader's log. Only that is acknowledged, and only that is applied. The rest of the log
 //! may be an earlier leader's, and may be cut off.
 
-use super::canary::{Canary, is_in};
 use super::id::{Ballot, PartitionId, ReplicaId, Seat, SequenceNumber};
 use super::log::{Change, Entry, Log};
 use super::members::{Member, Members};
 use super::message::Progress;
 use super::state::State;
+use crate::canary::{Canary, is_in};
 use crate::time::{Span, Time};
 use std::rc::Rc;
 

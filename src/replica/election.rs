@@ -13,13 +13,13 @@
 //! Members may disagree about who is counted, because one of them has not heard of a change. Then the one that could lead may not know the
 //! one whose promise it needs. So all of them ask, log replicas too, and whoever answers is sent what it does not know to be committed.
 
-use super::canary::{Canary, is_in};
 use super::core::{Accepted, Grant};
 use super::follower::Follower;
 use super::id::{ActorId, Ballot, ReplicaId, Seat, SequenceNumber};
 use super::leader::Leader;
 use super::log::Entry;
 use super::{Event, Message, Outbox, Progress, Replica, Role};
+use crate::canary::{Canary, is_in};
 use crate::features::Feature;
 use crate::time::{Span, Time};
 use std::rc::Rc;

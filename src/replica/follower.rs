@@ -1,9 +1,9 @@
 //! The follower's part: keeps the log in order, acknowledges entries, and applies those that the leader has committed.
 
-use super::canary::{Canary, is_in};
 use super::core::{Accepted, Core};
 use super::election::Candidacy;
 use super::{ActorId, Early, Entries, Entry, Event, Outbox, Progress, SequenceNumber, ToLeader};
+use crate::canary::{Canary, is_in};
 use std::rc::Rc;
 
 /// What a follower has besides log and state.

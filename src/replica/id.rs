@@ -1,6 +1,6 @@
 //! Identifiers of a region: actors, partitions, requests, transactions, ballots and positions in a log.
 
-use super::canary::{Canary, is_in};
+use crate::canary::{Canary, is_in};
 use std::fmt;
 
 /// Declares a number that identifies something for the life of a region. Numbers are never used twice.

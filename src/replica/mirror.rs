@@ -4,12 +4,12 @@
 //! alone appends, commits and applies. The followers get log and rows of their own before anything can set them apart: these are clones of
 //! tree roots, and cost nothing until one of the replicas changes.
 
-use super::canary::{Canary, is_in};
 use super::follower::Follower;
 use super::log::Log;
 use super::message::{Message, ToLeader};
 use super::state::State;
 use super::{Replica, ReplicaId, Role};
+use crate::canary::{Canary, is_in};
 
 /// Whether a replica has log and rows of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

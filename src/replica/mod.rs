@@ -14,7 +14,6 @@
 //! When the leader is silent, the others elect another ([`Election`]). Logs may then disagree in what was never committed, and the new
 //! leader's log wins.
 
-mod canary;
 mod core;
 mod early;
 mod election;
@@ -37,11 +36,11 @@ mod transaction;
 mod walk;
 mod watch;
 
-pub use crate::rows::Row;
-pub use canary::Canary;
-pub(crate) use canary::is_in;
+pub use crate::canary::Canary;
+pub(crate) use crate::canary::is_in;
 #[cfg(not(target_arch = "wasm32"))]
-pub use canary::put_in;
+pub use crate::canary::put_in;
+pub use crate::rows::Row;
 pub use early::{EARLY_MAX, Early};
 pub use election::{Election, Offered};
 pub use id::{

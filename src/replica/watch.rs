@@ -3,11 +3,11 @@
 //! In a partition in which nothing is wrong, leases and grants have no end. Nobody can be elected then, so no heartbeats are needed. Before a
 //! fault takes effect, all members are told in one step to [watch](Replica::watch): they go on as if heartbeats had always been sent.
 
-use super::canary::{Canary, is_in};
 use super::core::Grant;
 use super::election::Candidacy;
 use super::follower::Follower;
 use super::{ActorId, Ballot, Election, Message, Outbox, Replica, ReplicaId, Role};
+use crate::canary::{Canary, is_in};
 use crate::time::Time;
 
 impl Replica {

@@ -8,11 +8,12 @@
 //! ```
 
 use super::cache::{Lookup, RowCache};
-use super::{Build, BuildProgress, Derivation, Hashes, Row, TableSnapshot};
+use super::{Build, BuildProgress, Derivation, Derived, Hashes, Row, TableSnapshot};
 use crate::fields::{self, Decoder, Encoder, FieldError};
 use crate::job::Backoff;
 use crate::ordered::OrderedMap;
 use crate::runs::{Pager, Runs, Segment, SegmentPool, Sums, Unread};
+use crate::table::{IndexStatus, Table};
 use std::cell::{Cell, LazyCell, RefCell};
 use std::rc::Rc;
 
@@ -84,10 +85,21 @@ impl Base {
 
     /// The same rows under another identity, so that rebasing this base does not affect them.
     pub fn detached(&self) -> Rc<Base> {
-        let (runs, build) = self.parts();
+        self.with_build(self.build())
+    }
+
+    /// The same, with `build` in place of its backfill.
+    pub(super) fn with_build(&self, build: Option<Rc<Build>>) -> Rc<Base> {
+        // A backup or a restored table has the obsolete entries that a running compaction has yet to erase here.
+        let debt = MergeDebt {
+            needs_full_merge: self.debt.get().needs_full_merge,
+            ..MergeDebt::default()
+        };
         Rc::new(Base {
             cuts: self.cuts.clone(),
-            ..Base::new(&self.pager, runs, build)
+            earliest: self.earliest,
+            debt: Cell::new(debt),
+            ..Base::new(&self.pager, self.parts().0, build)
         })
     }
 
@@ -222,6 +234,22 @@ impl Base {
     /// Records the base of a derived tree.
     pub fn set_derived(&self, derivation: &Derivation, base: &Rc<Base>) {
         self.derived.borrow_mut().push((derivation.clone(), Rc::clone(base)));
+    }
+
+    /// Forgets the trees of the GSIs and vector indexes that `table` no longer has, so that a new index with the same definition is backfilled.
+    /// Only the indexes that it had `before` count.
+    pub fn forget_dropped(&self, before: &Table, table: &Rc<Table>) {
+        let is_left = |derivation: &Derivation| match &derivation.tree {
+            Derived::Fed(index) => {
+                before.fed_indexes().any(|old| old.id == index.id())
+                    && (table.fed_indexes()).any(|own| own.id == index.id() && own.status != IndexStatus::Deleting)
+            }
+            Derived::Local(_) | Derived::Expiry(_) => false,
+        };
+        self.derived.borrow_mut().retain(|(known, _)| {
+            !matches!(known.tree, Derived::Fed(_))
+                || Derivation::all(table).any(|own| is_left(&own) && own.is_like(known))
+        });
     }
 
     /// The derived trees that something still reads.

@@ -11,8 +11,10 @@
 //! ```
 
 use super::{Base, Derivation, Row};
+use crate::canary::{Canary, is_in};
 use crate::fields::{self, Decoder, Encoder, FieldError, require};
-use crate::runs::{Entry, Log, Run, RunWriter, Runs, Scan, Segment, SegmentPool, Sums, Unread, Value};
+use crate::probe::{Limit, limit, reached};
+use crate::runs::{Entry, Log, Pager, Run, RunWriter, Runs, Scan, Segment, SegmentPool, Sums, Unread, Value};
 use crate::sort;
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::cell::{Cell, RefCell};
@@ -43,7 +45,7 @@ pub struct Build {
     pub is_background: Cell<bool>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Recipe {
     Index(Derivation),
     /// Undoes the changes after the second.
@@ -108,7 +110,7 @@ impl Buffer {
         });
     }
 
-    fn into_run(self, mut writer: RunWriter) -> Run {
+    fn into_run(self, pager: &Rc<Pager>, has_filters: bool) -> Run {
         let slice = |range: Range<usize>| self.bytes.get(range).unwrap_or_default();
         let entries = self.entries.iter().map(|entry| Entry {
             key: slice(entry.key.clone()),
@@ -129,8 +131,13 @@ impl Buffer {
                 ..versions.last()?.0
             })
         });
-        let mut run: Run = merged.filter_map(|entry| writer.add(&entry)).collect();
+        let (mut writer, mut run, mut sums) = (RunWriter::new(pager, has_filters), Run::default(), Sums::default());
+        for entry in merged.filter(Entry::has_effect) {
+            sums = sums + entry.sums();
+            writer.add(&entry).into_iter().for_each(|segment| run.push(segment));
+        }
         writer.finish().into_iter().for_each(|segment| run.push(segment));
+        pager.check_step(run.sums() == sums, "a backfill writes every entry");
         run
     }
 }
@@ -157,6 +164,18 @@ impl Build {
     pub fn undo(base: &Base, history: Log, second: u64) -> Rc<Base> {
         let build = Build::new(base.detached(), Recipe::Undo(history, second), BuildProgress::default());
         Rc::new(Base::new(&base.pager, Runs::default(), Some(build)))
+    }
+
+    /// The base that it starts from.
+    pub(super) fn source(&self) -> &Base {
+        &self.under
+    }
+
+    /// An independent backfill that continues from its progress, on a copy of that base.
+    pub(super) fn resumed_on(&self, under: Rc<Base>) -> Rc<Build> {
+        let copy = Build::new(under, self.recipe.clone(), self.progress());
+        copy.is_background.set(self.is_background.get());
+        copy
     }
 
     /// The arguments of [`Build::undo`], unless this is the backfill of an index.
@@ -258,6 +277,10 @@ impl Build {
         let buffer_bytes = state.buffer.bytes_max;
         let position = state.progress.position.as_ref().map(OrderedBytes::as_bytes);
         let scan = state.scan.get_or_insert_with(|| match &self.recipe {
+            // Only then are the sums of its input known without a read.
+            Recipe::Index(_) if position.is_none() && under.is_settled() => {
+                under.scan(&KeyRange::all(), true, buffer_bytes / 2).counting()
+            }
             Recipe::Index(_) => under.scan(
                 &position.into_iter().fold(KeyRange::all(), KeyRange::after),
                 true,
@@ -277,7 +300,7 @@ impl Build {
         let mut is_done = false;
         while !is_done
             && state.buffer.input_bytes < input_bytes_max
-            && state.entries < SLICE_ENTRIES
+            && state.entries < limit(Limit::BackfillSlice, SLICE_ENTRIES)
             && state.buffer.bytes.len() < buffer_bytes
         {
             is_done = !self.recipe.convert(scan.next_entry()?, &mut state.buffer)?;
@@ -285,16 +308,23 @@ impl Build {
             state.buffer.input_bytes += scan.last_bytes();
         }
         state.entries = 0;
+        reached("stop: slice of a backfill", || !is_done);
         let is_overdue = state.buffer.input_bytes >= UNSTORED_SEGMENTS * segment_bytes;
         pager.wants_checkpoint.update(|wants| wants || is_overdue);
         if is_done || is_overdue || state.buffer.bytes.len() >= buffer_bytes {
             let is_hashed = !matches!(&self.recipe, Recipe::Index(derivation) if !derivation.is_hashed());
-            let run = std::mem::take(&mut state.buffer).into_run(RunWriter::new(pager, is_hashed));
+            let run = std::mem::take(&mut state.buffer).into_run(pager, is_hashed);
             pager.backlog.update(|bytes| bytes.saturating_add(run.bytes() as usize));
             state.progress.output.push(run);
             state.progress.position = scan.last_key().map(OrderedBytes::new);
+            reached("stop: buffer of a backfill", || !is_done);
+            if is_in(Canary::BackfillSkipsRow) && !is_done {
+                scan.next_entry()?;
+            }
         }
         if is_done {
+            let is_whole = scan.consumed_sums().is_none_or(|read| read == under.sums());
+            pager.check_step(is_whole, "a backfill reads every row");
             state.scan = None;
             state.result = Some(match self.recipe {
                 Recipe::Index(_) => state.progress.output.clone(),

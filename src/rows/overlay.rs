@@ -6,6 +6,7 @@
 use super::{Base, Row};
 use crate::btree::{RowHint, Tree};
 use crate::bytes;
+use crate::probe::{Limit, limit, reached};
 use crate::runs::{Entry, Ranked, Sums, Unread};
 use crate::table::Counts;
 use crate::value::Item;
@@ -413,7 +414,8 @@ impl Rows {
         self.added.weight()
     }
 
-    pub(super) fn overlay_sums(&self) -> Sums {
+    /// The net count and size that it adds to its base.
+    pub fn overlay_sums(&self) -> Sums {
         let sums = |tree: &Tree<Row>| Sums {
             count: tree.len() as i64,
             bytes: tree.weight().cast_signed(),
@@ -575,7 +577,8 @@ impl Stored {
         let runs = self.base.runs().map_err(|cause| interrupted(cause, range, None))?;
         let (mut scan, mut rest) = (runs.scan(&own(range), is_forward, ahead_bytes), None);
         let later = if is_forward { Ordering::Greater } else { Ordering::Less };
-        let (mut added, mut deleted, mut deleted_max, mut is_leading) = (next_added(), 0, DELETED_KEYS, true);
+        let deleted_keys = limit(Limit::DeletedKeys, DELETED_KEYS);
+        let (mut added, mut deleted, mut deleted_max, mut is_leading) = (next_added(), 0, deleted_keys, true);
         loop {
             if deleted == deleted_max {
                 let mut unvisited = scan.last_key().into_iter().fold(range.clone(), start_after);
@@ -584,13 +587,14 @@ impl Stored {
                 (deleted, deleted_max) = (0, deleted_max.saturating_mul(4));
                 match runs.skip_deleted(&span, is_forward, &self.hidden) {
                     Ok(Some((start, skipped))) => {
+                        reached("scan that skips deleted keys", || true);
                         if is_forward {
                             unvisited.from = start;
                         } else {
                             unvisited.to = Some(start);
                         }
                         if skipped >= SKIP_COST_ENTRIES {
-                            deleted_max = DELETED_KEYS;
+                            deleted_max = deleted_keys;
                         }
                         scan = runs.scan(&own(rest.insert(unvisited)), is_forward, ahead_bytes);
                     }

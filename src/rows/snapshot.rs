@@ -2,7 +2,7 @@
 
 use super::overlay::counts;
 use super::{Base, ChangedRow, Hashes, READ_AHEAD_BYTES, Row, Rows};
-use crate::runs::Unread;
+use crate::runs::{Sums, Unread};
 use crate::table::Counts;
 use crate::value::key::{KeyRange, OrderedBytes, PartitionHash, hash_of};
 use std::borrow::Cow;
@@ -106,6 +106,11 @@ impl TableSnapshot {
     /// The number of rows, and their total size as DynamoDB counts it.
     pub fn counts(&self) -> Counts {
         counts(self.partitions().map(Rows::sums).sum())
+    }
+
+    /// The net count and size that it adds to its base.
+    pub fn overlay_sums(&self) -> Sums {
+        self.partitions().map(Rows::overlay_sums).sum()
     }
 
     /// The partition that owns a key.

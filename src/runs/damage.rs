@@ -67,6 +67,7 @@ impl Tier {
 
     /// Removes the keys below `end` from the input `damaged`, and from all older ones.
     fn retain(&mut self, damaged: usize, mut end: OrderedBytes) -> Result<Vec<Tier>, Unread> {
+        self.has_exact_sums = false;
         if std::mem::take(&mut self.lacks_input_sums) {
             self.measure_inputs()?;
         }

@@ -37,6 +37,11 @@ pub struct Sums {
 }
 
 impl Entry<'_> {
+    /// False for a tombstone that replaces nothing, which no run stores.
+    pub fn has_effect(&self) -> bool {
+        self.value.is_some() || self.replaced.is_some()
+    }
+
     /// Its share of the sums.
     pub fn sums(&self) -> Sums {
         let size = self.value.map_or(0, |value| i64::from(value.size));
@@ -58,6 +63,11 @@ impl Sums {
             entries: combine(self.entries, other.entries),
             gross_bytes: combine(self.gross_bytes, other.gross_bytes),
         }
+    }
+
+    /// The net count and size, which no merge changes.
+    pub fn net(self) -> [i64; 2] {
+        [self.count, self.bytes]
     }
 
     /// Appends the four totals.

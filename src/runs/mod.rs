@@ -20,6 +20,7 @@ mod entry;
 mod eras;
 mod filter;
 mod head;
+mod joint;
 mod location;
 mod log;
 mod merge;

@@ -173,6 +173,10 @@ impl Run {
     /// Appends it as a field with this tag.
     pub(super) fn write(&self, tag: u64, out: &mut Encoder) {
         let segments = || self.segments().iter();
+        for (segment, next) in segments().zip(segments().skip(1)) {
+            // No opening would accept the catalog.
+            (segment.pager).check_step(segment.last < next.last, "the segments of a run ascend");
+        }
         if segments().any(|segment| segment.bytes != segment.stored_bytes) {
             out.field(PLAIN_LENGTHS, |out| {
                 segments().for_each(|segment| out.uint(segment.bytes.into()))

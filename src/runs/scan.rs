@@ -32,8 +32,10 @@ pub struct Scan {
     gaps: Option<Vec<Gap>>,
     /// The key ranges after the cursors: see [`defer`].
     deferred: Vec<(Run, KeyRange)>,
-    /// In a merge: the sums of the entries that each run has supplied, newest first.
+    /// If it is [counting](Scan::counting): the sums of the entries that each run has supplied, newest first.
     pub(super) consumed: Vec<Sums>,
+    /// The part of them that newer entries have made obsolete. Its net count and size are zero, unless an entry misstates what it replaces.
+    pub(super) dropped: Sums,
 }
 
 /// The keys of one run that could not be read.
@@ -81,6 +83,7 @@ impl Scan {
             gaps: None,
             deferred: runs,
             consumed: Vec::new(),
+            dropped: Sums::default(),
         };
         scan.open();
         scan
@@ -98,6 +101,23 @@ impl Scan {
             ..Cursor::new(run, age, range)
         });
         (self.unsorted, self.cursors) = (cursors.len(), cursors.map(Box::new).collect());
+    }
+
+    /// Makes it add up the entries that it reads.
+    #[must_use]
+    pub fn counting(mut self) -> Scan {
+        self.consumed = vec![Sums::default(); self.cursors.len()];
+        self
+    }
+
+    /// The sums of those entries; `None` unless it is counting.
+    pub fn consumed_sums(&self) -> Option<Sums> {
+        (!self.consumed.is_empty()).then(|| self.consumed.iter().copied().sum())
+    }
+
+    /// After [`Scan::fill`]: the key of the next entry.
+    pub(super) fn next_key(&self) -> Option<&[u8]> {
+        Some(self.cursors.first()?.key(self.is_forward))
     }
 
     /// Makes a merge end where the next run with bounds starts, and returns that key.
@@ -161,7 +181,7 @@ impl Scan {
     }
 
     /// Moves every cursor to its next entry, and drops those that have none.
-    fn fill(&mut self) -> Result<(), Unread> {
+    pub(super) fn fill(&mut self) -> Result<(), Unread> {
         let unsorted = self.cursors.iter_mut().take(self.unsorted);
         let filled = read_all(unsorted.map(|cursor| cursor.advance(self.is_forward, self.gaps.as_mut())));
         if filled == Err(Unread::Miss) {
@@ -237,14 +257,16 @@ impl Scan {
             .take_while(|other| bytes::equal(other.key(self.is_forward), entry.key))
         {
             if let Some(shadowed) = older.entry(self.is_forward) {
-                entry.replaced = shadowed.replaced;
+                let replaced = std::mem::replace(&mut entry.replaced, shadowed.replaced);
                 if let Some(sums) = self.consumed.get_mut(older.age) {
                     add(sums, &shadowed);
+                    add(&mut self.dropped, &Entry { replaced, ..shadowed });
                 }
             }
             older.is_consumed = true;
             self.unsorted += 1;
         }
+        self.dropped.entries += i64::from(!entry.has_effect());
         Ok(Some(entry))
     }
 

@@ -128,7 +128,11 @@ impl Segment {
     pub(super) fn write(&self, out: &mut Encoder) {
         self.pager
             .ensure(self.location().is_some(), "a catalog lists only stored segments");
-        self.location().unwrap_or_default().write(out);
+        let location = self.location().unwrap_or_default();
+        if let Some(described) = &mut *self.pager.described.borrow_mut() {
+            described.push(location.name);
+        }
+        location.write(out);
         out.uint(self.head_bytes.into());
         out.uint(self.head_checksum.into());
         out.bytes(self.last.as_bytes());

@@ -119,7 +119,7 @@ impl Store {
         }
         assert_eq!(merge.tier_in(runs), Some(tier));
         merge.apply(runs, tier);
-        assert_eq!(merge.tier_in(runs), None);
+        assert_eq!((merge.tier_in(runs), self.pager.violation()), (None, None));
         for tier in runs.tiers.iter().filter(|tier| !tier.lacks_input_sums) {
             let sums = tier.output.sums() + tier.inputs.iter().map(Run::sums).sum::<Sums>();
             assert_eq!((sums.count, sums.bytes), (tier.sums.count, tier.sums.bytes));

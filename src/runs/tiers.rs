@@ -27,6 +27,8 @@ const INPUT_SUMS: u64 = 10;
 pub struct Runs {
     /// Oldest first.
     pub(super) tiers: Rc<Vec<Tier>>,
+    /// The net count and size that the merges of this process have found to be misstated, and have taken out of the sums.
+    pub(super) misstated: [i64; 2],
 }
 
 /// One run, or a merge in progress. Its output has the keys below `position`, and its inputs have the rest.
@@ -39,6 +41,12 @@ pub(super) struct Tier {
     pub sums: Sums,
     /// Set if an earlier release has stored the position without the sums of each input.
     pub lacks_input_sums: bool,
+    /// Whether the sums of its inputs are exact. After damage, and therefore after a restart, they may be estimates.
+    pub has_exact_sums: bool,
+}
+
+fn plus([count, bytes]: [i64; 2], [more_count, more_bytes]: [i64; 2]) -> [i64; 2] {
+    [count.wrapping_add(more_count), bytes.wrapping_add(more_bytes)]
 }
 
 impl Tier {
@@ -49,7 +57,13 @@ impl Tier {
             inputs: Vec::new(),
             position: OrderedBytes::new(&[]),
             lacks_input_sums: false,
+            has_exact_sums: false,
         }
+    }
+
+    /// The sums of the entries that are not merged yet.
+    pub fn input_sums(&self) -> Sums {
+        self.inputs.iter().map(Run::sums).sum()
     }
 
     /// The runs that cover a key, oldest first.
@@ -110,6 +124,26 @@ impl Runs {
         self.tiers.iter().map(|tier| tier.sums).sum()
     }
 
+    /// The net count and size that only a flush may change, also if the stored entries contradict each other.
+    pub fn balance(&self) -> [i64; 2] {
+        plus(self.sums().net(), self.misstated)
+    }
+
+    /// Whether a merge has found entries that misstate what they replace. A write was then lost, or has come from another tree.
+    pub fn has_mismatch(&self) -> bool {
+        self.misstated != [0; 2]
+    }
+
+    /// Records the part of a tier's sums that the output of its complete merge lacks.
+    pub(super) fn note_misstated(&mut self, sums: Sums) {
+        self.misstated = plus(self.misstated, sums.net());
+    }
+
+    /// Whether [`Runs::sums`] are those of all entries in its segments: it has no incomplete merge, and none has passed damage.
+    pub fn is_settled(&self) -> bool {
+        (self.tiers.iter()).all(|tier| tier.inputs.is_empty() && tier.output.bounds.is_none())
+    }
+
     /// The net count and size from `key` on. It reads one block of each run.
     ///
     /// # Errors
@@ -137,6 +171,7 @@ impl Runs {
         let tiers = self.tiers.iter().chain(newer.tiers.iter());
         Runs {
             tiers: Rc::new(tiers.cloned().collect()),
+            misstated: plus(self.misstated, newer.misstated),
         }
     }
 
@@ -238,6 +273,7 @@ impl Runs {
         let inputs: Vec<Run> = tiers.drain(start..).map(|tier| tier.output).collect();
         tiers.push(Tier {
             sums: inputs.iter().map(Run::sums).sum(),
+            has_exact_sums: inputs.iter().all(|run| run.bounds.is_none()),
             inputs,
             ..Tier::new(Run::default())
         });

@@ -18,7 +18,7 @@ const OWN_BLOCK_FACTOR: usize = 2;
 #[derive(Debug)]
 pub struct RunWriter {
     pub(super) pager: Rc<Pager>,
-    has_filters: bool,
+    pub(super) has_filters: bool,
     last: Vec<u8>,
     pub(super) block_bytes: usize,
     compresses: bool,
@@ -90,7 +90,7 @@ impl RunWriter {
 
     /// Appends an entry. Returns a segment if this has completed one.
     pub fn add(&mut self, entry: &Entry<'_>) -> Option<Rc<Segment>> {
-        if entry.value.is_none() && entry.replaced.is_none() {
+        if !entry.has_effect() {
             return None;
         }
         if (entry.value).is_some_and(|value| value.bytes.len() >= OWN_BLOCK_FACTOR * self.block_bytes) {

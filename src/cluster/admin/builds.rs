@@ -5,7 +5,7 @@
 use super::{Admin, Output, Step};
 use crate::cluster::message::{ActorId, ControlMessage};
 use crate::cluster::runtime::Runtime;
-use crate::cluster::runtime::budget::UNBUDGETED_ROWS;
+use crate::cluster::runtime::budget::unbudgeted_rows;
 use crate::job::{Backoff, JobKind, JobStatus};
 use crate::rows::{Build, Derivation, Derived};
 use crate::runs::Unread;
@@ -137,9 +137,9 @@ impl Admin {
         }
         if !builds.is_empty() && !self.building.contains_key(&id) {
             // A large backfill cannot complete within its call, so it would only block the thread.
-            let is_large = (builds.iter()).all(|(_, build)| build.source_rows() > UNBUDGETED_ROWS as i64);
+            let is_large = (builds.iter()).all(|(_, build)| build.source_rows() > unbudgeted_rows() as i64);
             let building = Building {
-                unbudgeted_rows: if is_large { 0 } else { UNBUDGETED_ROWS },
+                unbudgeted_rows: if is_large { 0 } else { unbudgeted_rows() },
                 rows: 0,
                 backoff: Backoff::default(),
                 memory_polls: 0,
@@ -157,7 +157,7 @@ impl Admin {
             return;
         }
         for (tree, build) in builds(&Rc::new(settled.clone()), runtime) {
-            if build.source_rows() <= UNBUDGETED_ROWS as i64 && !build.has_metered_parts() {
+            if build.source_rows() <= unbudgeted_rows() as i64 && !build.has_metered_parts() {
                 continue;
             }
             if stored.status == TableStatus::Creating {

@@ -8,6 +8,7 @@ use crate::cluster::topology::TableOrIndex;
 use crate::features::Feature;
 use crate::metrics::Metric;
 use crate::table::{IndexId, IndexStatus, Table, TableId, settled};
+use std::rc::Rc;
 
 impl Admin {
     /// Brings a changed table to rest. Dropped indexes go; a new one starts to be filled.
@@ -15,6 +16,9 @@ impl Admin {
     pub(super) fn settle(&mut self, updating: &Table, out: &mut Output<'_>) {
         let mut next = settled(updating);
         self.settle_streams(updating.id);
+        if let Some(base) = out.runtime.base(updating.id) {
+            base.forget_dropped(updating, &Rc::new(updating.clone()));
+        }
         for index in updating.fed_indexes() {
             match index.status {
                 IndexStatus::Deleting => self.drop_index(updating.id, index.id, out),

@@ -1,6 +1,7 @@
 //! Backfill: reads, in batches, the rows that existed when a consumer subscribed to a log.
 
-use crate::cluster::runtime::budget::{UNBUDGETED_ROWS, WorkBudget};
+use crate::cluster::runtime::budget::{WorkBudget, unbudgeted_rows};
+use crate::probe::{Limit, limit};
 use crate::rows::{Row, Rows};
 use crate::value::key::OrderedBytes;
 
@@ -23,7 +24,7 @@ impl Backfill {
             rows,
             after: None,
             step: 0,
-            unbudgeted: UNBUDGETED_ROWS,
+            unbudgeted: unbudgeted_rows(),
         }
     }
 
@@ -42,7 +43,11 @@ impl Backfill {
 
     /// The next batch, as each row's stored image and its current one; empty at the end.
     pub fn next_changes(&mut self) -> Vec<(Option<Row>, Option<Row>)> {
-        let changes: Vec<_> = self.rows.overlay(self.after.as_ref()).take(BATCH_ROWS).collect();
+        let changes: Vec<_> = self
+            .rows
+            .overlay(self.after.as_ref())
+            .take(limit(Limit::BackfillBatch, BATCH_ROWS))
+            .collect();
         if let Some(last) = changes.last() {
             self.after = Some(OrderedBytes::new(last.row.key()));
         }

@@ -2,9 +2,9 @@
 //! long and requests run in between.
 
 use crate::cluster::message::{ActorId, ControlMessage, Envelope, Message};
+use crate::probe::{Limit, limit};
 
-/// Rows that a backfill copies regardless of the budget, so that small tables get their index synchronously.
-pub const UNBUDGETED_ROWS: usize = 4_096;
+const UNBUDGETED_ROWS: usize = 4_096;
 /// Rows copied per time step: about 30 ms of work.
 const ROWS_PER_STEP: usize = 2_048;
 /// Rows copied per request.
@@ -16,6 +16,11 @@ const CALLS_PER_SLICE: u8 = 16;
 const CALLS_PER_SWEEP: u8 = 8;
 /// Deleted rows stay in memory until a checkpoint, so sweeps pause when so many bytes of them are in no commit batch.
 pub const SWEPT_BYTES_MAX: usize = 4 << 20;
+
+/// Rows that a backfill copies regardless of the budget, so that small tables get their index synchronously.
+pub fn unbudgeted_rows() -> usize {
+    limit(Limit::UnbudgetedRows, UNBUDGETED_ROWS)
+}
 
 /// Why the cluster was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

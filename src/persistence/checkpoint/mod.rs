@@ -12,8 +12,10 @@ pub(super) use tokens::write_tokens;
 
 use super::journal::{Journal, without_records};
 use super::{Fallback, Inventory, TreeId};
+use crate::canary::{Canary, is_in};
 use crate::checksum::crc32c;
 use crate::cluster::{backup, paging, retained_from, token_of};
+use crate::probe::{Limit, limit, reached};
 use crate::region::Region;
 use crate::rows::{Base, Rebase};
 use crate::runs::{Location, Pager, Segment, SegmentName, Slice, Unread};
@@ -118,6 +120,10 @@ pub struct FlushedTree {
     pub id: TreeId,
     /// The name of its table.
     pub table: String,
+    /// Whether it has the rows of a backup.
+    pub is_backup: bool,
+    /// Whether another tree has one of its segments. The merger finds that out if it matters.
+    pub is_shared: bool,
     /// The name of its index.
     pub index: Option<String>,
     /// See [`RunWriter::new`](crate::runs::RunWriter::new).
@@ -217,7 +223,16 @@ impl Journal {
             .tables
             .values()
             .map(|stored| TableJob::new(stored, cluster, options.mode));
-        let streams = region.executor.committed().streams.into_iter().map(|(stream, chains)| {
+        let committed = region.executor.committed();
+        for (table, rows) in &committed.tables {
+            // The journal is deleted once the root is stored, so the rows to flush must have every change of it.
+            let stored = self.tables.get(&table.id).map(|stored| stored.rows.overlay_sums());
+            pager.check_step(
+                stored == Some(rows.overlay_sums()),
+                "a checkpoint begins at its last batch",
+            );
+        }
+        let streams = committed.streams.into_iter().map(|(stream, chains)| {
             let provisional = chains
                 .iter()
                 .flat_map(|chain| chain.provisional.iter().cloned())
@@ -304,11 +319,11 @@ impl Journal {
         if let Some(shard) = region.shard.get() {
             shard.rebase(&rebase);
         }
-        fallback.rebase(&rebase);
         for (_, stored) in self.tables.iter_mut() {
             rebase.snapshot(&mut stored.rows);
             stored.may_be_checkpointed = false;
         }
+        fallback.rebase(&rebase, self);
         drop(rebase);
         pager.cache.purge();
     }
@@ -409,8 +424,11 @@ impl Checkpoint {
                 None => unstored.push(Rc::clone(segment)),
                 Some(_) => plaintext.extend((!is_stored(segment)).then(|| Rc::clone(segment))),
             });
-            let count = plaintext.len().min(ENCRYPTED_SEGMENTS_MAX - self.encrypted);
+            let count = plaintext
+                .len()
+                .min(limit(Limit::EncryptedSegments, ENCRYPTED_SEGMENTS_MAX) - self.encrypted);
             self.is_unfinished = count < plaintext.len();
+            reached("stop: segments to encrypt", || self.is_unfinished);
             self.encrypted += count;
             unstored.extend(plaintext.drain(..count));
             self.unstored = unstored;
@@ -447,6 +465,7 @@ impl Checkpoint {
     fn write_catalogue(&mut self, inventory: &mut Inventory) -> Result<CheckpointStep, Corrupt> {
         let mut records = std::mem::take(&mut self.records);
         inventory.begin_catalogue();
+        self.pager.described.replace(Some(Vec::new()));
         for table in &mut self.tables {
             table.list(&mut records)?;
         }
@@ -467,7 +486,12 @@ impl Checkpoint {
         self.tokens.list(&mut records);
         let mut listed = Vec::new();
         self.segments(&mut |segment| listed.extend(segment.location().map(|location| location.name)));
+        listed.pop_if(|_| is_in(Canary::CollectListedSegment));
         listed.iter().for_each(|name| inventory.list(*name));
+        crate::sort::ascending(&mut listed);
+        let described = self.pager.described.take().unwrap_or_default();
+        let is_retained = described.iter().all(|name| listed.binary_search(name).is_ok());
+        self.pager.check_step(is_retained, "no segment of a catalog is garbage");
         records.runs(RunsOf::Garbage, |out| {
             inventory.unlisted().for_each(|location| location.write(out))
         });

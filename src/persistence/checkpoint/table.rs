@@ -107,6 +107,8 @@ impl TableJob {
             trees.push(FlushedTree {
                 id: trees::id_of(&self.table, derivation.map(|derivation| &derivation.tree)),
                 table: self.table.name.to_string(),
+                is_backup: self.backup.is_some(),
+                is_shared: false,
                 index: derivation.and_then(Derivation::index_name),
                 has_filters: derivation.is_none_or(Derivation::is_hashed),
                 bytes: job.flushed_bytes(),
@@ -162,7 +164,11 @@ impl TableJob {
         let (image, base) = self.rows.finish();
         for (derivation, job) in self.derived {
             let (entries, successor) = job.finish();
-            base.set_derived(&derivation, &successor);
+            // Its index may have been deleted meanwhile, and a new one must not inherit the tree.
+            let known = image.base().and_then(|old| old.known(&derivation));
+            if known.as_ref().map(Rc::as_ptr) == entries.base().map(Rc::as_ptr) {
+                base.set_derived(&derivation, &successor);
+            }
             rebase.add(entries, successor);
         }
         // An index that was created meanwhile restarts its backfill from the new base.

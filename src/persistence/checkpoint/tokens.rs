@@ -98,6 +98,8 @@ impl TokenJob {
             trees.push(FlushedTree {
                 id: [0; 3],
                 table: Tokens::TABLE.to_owned(),
+                is_backup: false,
+                is_shared: false,
                 index: None,
                 has_filters: true,
                 bytes: job.flushed_bytes(),

@@ -1,9 +1,11 @@
 //! One tree's part in a checkpoint: its overlay becomes a run.
 
 use super::Loss;
+use crate::canary::{Canary, is_in};
 use crate::features::Feature;
-use crate::rows::{Base, BuildProgress, Row, TableSnapshot};
-use crate::runs::{Entry, Run, RunWriter, Scan, Segment, Slice, Unread};
+use crate::probe::reached;
+use crate::rows::{Base, BuildProgress, Row, Rows, TableSnapshot};
+use crate::runs::{Entry, Run, RunWriter, Scan, Segment, Slice, Sums, Unread};
 use crate::store::token::Tokens;
 use crate::table::Table;
 use crate::value::key::{KeyRange, OrderedBytes};
@@ -76,11 +78,17 @@ impl TreeJob {
             return salvages.then(|| self.copy_readable(losses)).transpose();
         };
         let mut segment = None;
-        for change in self.image.overlay(last.take().as_ref()) {
+        let after = last.take();
+        let mut changes = self.image.overlay(after.as_ref());
+        if is_in(Canary::FlushSkipsEntry) && after.is_some() {
+            changes.next();
+        }
+        for change in changes {
             let entry = change.entry();
             slice.add(&entry);
             segment = writer.add(&entry);
             if segment.is_some() || slice.is_over(&self.old.pager) {
+                reached("stop: slice of a flush", || true);
                 *last = Some(OrderedBytes::new(entry.key));
                 break;
             }
@@ -90,7 +98,42 @@ impl TreeJob {
             self.flush = None;
         }
         segment.iter().for_each(|segment| self.run.push(Rc::clone(segment)));
+        if self.flush.is_none() {
+            self.check_flush();
+        }
         Ok(Some(segment))
+    }
+
+    /// Compares the new run with the totals that the overlay's B+trees keep.
+    fn check_flush(&self) {
+        let (sums, added) = (
+            self.run.sums(),
+            self.image.partitions().map(Rows::overlay_bytes).sum::<u64>(),
+        );
+        // The net sums miss an overwrite of the same size. Rows that equal their stored image are not flushed, and only they need a pass.
+        let recount = || {
+            self.image
+                .overlay(None)
+                .map(|change| change.entry().sums())
+                .sum::<Sums>()
+        };
+        let is_whole = sums.net() == self.image.overlay_sums().net()
+            && (sums.gross_bytes == added.cast_signed() || sums == recount());
+        self.old.pager.check_step(is_whole, "a flush writes every change");
+    }
+
+    /// Checks the change from the old base to the sealed one. It compares no totals with rows, because an earlier release may have mixed those.
+    fn check_successor(&mut self) {
+        let new = self.successor().parts().0.balance();
+        // Salvage replaces the old base, and drops rows.
+        if self.image.base().is_some_and(|base| Rc::ptr_eq(base, &self.old)) {
+            let (old, added) = (self.old.parts().0.balance(), self.image.overlay_sums().net());
+            let is_whole =
+                (new.into_iter().zip(old).zip(added)).all(|((new, old), added)| new.wrapping_sub(old) == added);
+            self.old
+                .pager
+                .check_step(is_whole, "a checkpoint changes a tree only by its overlay");
+        }
     }
 
     fn copy_readable(&mut self, losses: &mut Vec<Loss>) -> Result<Option<Rc<Segment>>, Unread> {
@@ -192,6 +235,7 @@ impl TreeJob {
     /// Fixes the progress of merges and of a backfill that the catalog is going to have.
     pub fn seal(&mut self) {
         self.successor().install_merged();
+        self.check_successor();
         self.progress = self.successor().build().map(|build| build.progress());
     }
 

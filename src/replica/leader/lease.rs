@@ -4,7 +4,7 @@
 //! In a partition in which nothing is wrong the lease has no end. Otherwise heartbeats renew it.
 
 use super::Leader;
-use crate::replica::canary::{Canary, is_in};
+use crate::canary::{Canary, is_in};
 use crate::replica::core::Core;
 use crate::replica::{ActorId, Ballot, Election, Outbox, ReplicaId, ToAdmin};
 use crate::time::{Span, Time};

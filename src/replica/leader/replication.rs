@@ -1,8 +1,8 @@
 //! Replication: sends appended entries to the followers until they have them, and commits what a majority has.
 
 use super::Leader;
+use crate::canary::{Canary, is_in};
 use crate::features::Feature;
-use crate::replica::canary::{Canary, is_in};
 use crate::replica::core::Core;
 use crate::replica::log::Change;
 use crate::replica::{

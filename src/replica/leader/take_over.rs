@@ -5,7 +5,7 @@
 
 use super::transaction::Held;
 use super::{Leader, Peer, Source, sources_of};
-use crate::replica::canary::{Canary, is_in};
+use crate::canary::{Canary, is_in};
 use crate::replica::core::Core;
 use crate::replica::log::Change;
 use crate::replica::{ActorId, Ballot, Entries, Outbox};

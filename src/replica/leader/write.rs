@@ -3,8 +3,8 @@
 use super::Leader;
 use super::answer::{Waiting, collection};
 use crate::btree::RowHint;
+use crate::canary::{Canary, is_in};
 use crate::error::Error;
-use crate::replica::canary::{Canary, is_in};
 use crate::replica::core::Core;
 use crate::replica::log::{Change, Entry, RowChange};
 use crate::replica::sessions::Known;

@@ -11,6 +11,7 @@ use super::streams;
 use super::timeline::{Tick, Window, seconds};
 use crate::cluster::SWEEP_STEP;
 use crate::cluster::backup;
+use crate::probe::{Limit, limit};
 use crate::request::Operation;
 use serde_json::{Value, json};
 
@@ -92,7 +93,9 @@ impl<'r, 's> Audit<'r, 's> {
             "a table does not become ACTIVE",
             "{description}"
         );
-        self.run.model.tables[table].is_usable = true;
+        // With a low limit, a restored table counts as large, and stays CREATING until its backfill is complete.
+        let may_be_creating = self.is_reopened && (self.run.node.variation).is_some_and(|own| own.has_low_limits);
+        self.run.model.tables[table].is_usable = !may_be_creating;
         for index in list(&description["GlobalSecondaryIndexes"]) {
             ensure!(
                 index["IndexStatus"] == "ACTIVE",
@@ -100,7 +103,7 @@ impl<'r, 's> Audit<'r, 's> {
                 "{name}: {index}"
             );
         }
-        for index in Index::ALL {
+        for index in Index::with_similar() {
             self.settle(table, Setting::Index(index), u64::from(has_index(description, index)))?;
         }
 
@@ -176,7 +179,7 @@ impl<'r, 's> Audit<'r, 's> {
             ensure!(overdue.is_none(), "an expired item stays", "{name}: {overdue:?}");
         }
 
-        for index in Index::ALL {
+        for index in Index::with_similar() {
             if table.setting(Setting::Index(index)).known() == Some(1) {
                 check_index(&mut self.probe, name, index, &scanned)?;
             }
@@ -227,8 +230,11 @@ impl<'r, 's> Audit<'r, 's> {
         let now = seconds(timeline.now());
         // History that had expired does not return when the clock is set back.
         let retained = seconds(timeline.high_water(Tick::MAX - 1)).max(now) - DAY_SECONDS;
+        // The option enables PITR once a restored table is ACTIVE, which a paced backfill delays.
+        let may_start_later =
+            limit(Limit::UnbudgetedRows, usize::MAX) < usize::MAX && self.run.model.tables[table].is_restored;
         ensure!(
-            window.earliest <= seconds(timeline.high_water(enabled)).max(retained),
+            may_start_later || window.earliest <= seconds(timeline.high_water(enabled)).max(retained),
             "the PITR window is too short",
             "{name}: {window:?}, enabled by tick {enabled}"
         );
@@ -356,7 +362,7 @@ fn read_restored(run: &mut Run<'_>, probe: &mut Probe, name: &str, source: Sourc
     let description = probe.await_active(name)?;
     let scanned = probe.scan(name, None)?;
     let items = Item::parse_all(&scanned)?;
-    for index in Index::ALL.into_iter().filter(|index| has_index(&description, *index)) {
+    for index in Index::with_similar().filter(|index| has_index(&description, *index)) {
         check_index(probe, name, index, &scanned)?;
     }
     match source {
@@ -394,7 +400,7 @@ pub(super) fn adopt_restored(run: &mut Run<'_>, probe: &mut Probe, number: Table
     for (key, item) in items {
         table.item_mut(key).assume(Some(item), created.invoked);
     }
-    for index in Index::ALL {
+    for index in Index::with_similar() {
         let value = u64::from(has_index(&description, index));
         table.setting_mut(Setting::Index(index)).assume(value, created.invoked);
     }

@@ -90,7 +90,10 @@ pub(super) fn create_table(run: &mut Run<'_>) -> Checked {
     let Some((table, name)) = new_table(run, is_provisioned) else {
         return Ok(());
     };
-    let indexes: Vec<Index> = Index::ALL.into_iter().filter(|_| run.dice.one_in(2)).collect();
+    let mut indexes: Vec<Index> = Index::ALL.into_iter().filter(|_| run.dice.one_in(2)).collect();
+    if run.has_similar_indexes() {
+        indexes.extend(Index::SIMILAR.into_iter().filter(|_| run.dice.one_in(3)));
+    }
     let mut body = table_definition(name, &indexes, is_provisioned);
     let mut changes = vec![(Setting::Exists, 1)];
     changes.extend(indexes.iter().map(|index| (Setting::Index(*index), 1)));
@@ -113,12 +116,15 @@ pub(super) fn delete_table(run: &mut Run<'_>) -> Checked {
 }
 
 pub(super) fn toggle_index(run: &mut Run<'_>) -> Checked {
-    let index = run.dice.pick(Index::GLOBAL);
+    let index = match run.has_similar_indexes() && !run.dice.one_in(3) {
+        true => run.dice.pick(Index::SIMILAR),
+        false => run.dice.pick(Index::GLOBAL),
+    };
     let Some((table, name, is_off)) = draw_toggle(run, Setting::Index(index)) else {
         return Ok(());
     };
     let body = match is_off {
-        true => json!({"TableName": name, "AttributeDefinitions": [index.attribute_definition()],
+        true => json!({"TableName": name, "AttributeDefinitions": index.attribute_definitions(),
             "GlobalSecondaryIndexUpdates": [{"Create": index.definition(run.model.tables[table].is_provisioned)}]}),
         false => json!({"TableName": name, "GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": index.name()}}]}),
     };
@@ -245,6 +251,7 @@ pub(super) fn restore(run: &mut Run<'_>) -> Checked {
         return Ok(());
     };
     run.model.tables[table].source = Some(source);
+    run.model.tables[table].is_restored = true;
     body["TargetTableName"] = json!(name);
     change(run, table, &[(Setting::Exists, 1)], operation, &body)
 }

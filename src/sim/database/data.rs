@@ -145,6 +145,22 @@ pub(super) fn transact(run: &mut Run<'_>) -> Checked {
 
 /// Sends one of the latest transactions again with its token, whatever became of it.
 pub(super) fn retry_transaction(run: &mut Run<'_>) -> Checked {
+    retry_one_of(run, 4, RETRY_PERIOD)
+}
+
+/// The time at which the token of the latest transaction that has one was sent.
+pub(super) fn latest_token(run: &Run<'_>) -> Option<Tick> {
+    let (id, transaction) = run
+        .model
+        .transactions
+        .iter()
+        .rfind(|(_, transaction)| transaction.retry.is_some())?;
+    let write = transaction.writes.first()?;
+    Some(run.model.tables[write.table].item(write.key).version(*id)?.invoked)
+}
+
+/// Retries one of the `latest` transactions, unless it was sent longer than `period` ago.
+pub(super) fn retry_one_of(run: &mut Run<'_>, latest: usize, period: Span) -> Checked {
     let is_in_flight = |id: WriteId| {
         run.in_flight.values().any(|(request, _)| match request {
             Request::Data(DataRequest::Write { id: sent, .. } | DataRequest::Retry { id: sent, .. }) => *sent == id,
@@ -156,7 +172,7 @@ pub(super) fn retry_transaction(run: &mut Run<'_>) -> Checked {
         let body = (transaction.retry.as_ref()).filter(|_| has_tables && !is_in_flight(*id))?;
         Some((*id, &transaction.writes, body))
     });
-    let Some((id, writes, body)) = run.dice.choose(retryable.take(4)) else {
+    let Some((id, writes, body)) = run.dice.choose(retryable.take(latest)) else {
         return Ok(());
     };
     let (writes, body) = (writes.clone(), body.clone());
@@ -170,7 +186,11 @@ pub(super) fn retry_transaction(run: &mut Run<'_>) -> Checked {
             }
             send_writes(run, id, writes, Operation::TransactWriteItems, &body)
         }
-        Some(attempt) if run.timeline.age(attempt.invoked) < RETRY_PERIOD => {
+        Some(attempt) if run.timeline.age(attempt.invoked) < period => {
+            (run.coverage).hit_if(
+                run.timeline.age(attempt.invoked) > RETRY_PERIOD,
+                "retry just before its token expires",
+            );
             (run.coverage).hit_if(attempt.invoked < run.opened, "retry of a transaction after a restart");
             let (tick, request) = (run.timeline.tick(), DataRequest::Retry { id, writes });
             run.send(tick, Operation::TransactWriteItems, &body, Request::Data(request))

@@ -29,52 +29,99 @@ pub(in crate::sim) enum Index {
     Local,
     GlobalAll,
     GlobalInclude,
+    /// The definition of `GlobalAll`, under another name.
+    Twin,
+    /// The same with a sort key.
+    Sorted,
+    /// The same as `GlobalAll`, but with only the keys.
+    KeysOnly,
+    /// The same as `GlobalInclude`, but with another attribute.
+    OtherInclude,
 }
 
 impl Index {
     pub const GLOBAL: [Index; 2] = [Index::GlobalAll, Index::GlobalInclude];
     pub const ALL: [Index; 3] = [Index::Local, Index::GlobalAll, Index::GlobalInclude];
 
-    /// The name of the index, and of its key attribute.
+    /// GSIs that differ from one of those in at most one field.
+    pub const SIMILAR: [Index; 4] = [Index::Twin, Index::Sorted, Index::KeysOnly, Index::OtherInclude];
+
+    pub fn with_similar() -> impl Iterator<Item = Index> {
+        Index::ALL.into_iter().chain(Index::SIMILAR)
+    }
+
+    /// The index after which its key attribute is named.
+    fn original(self) -> Index {
+        match self {
+            Index::Local | Index::GlobalAll | Index::GlobalInclude => self,
+            Index::Twin | Index::Sorted | Index::KeysOnly => Index::GlobalAll,
+            Index::OtherInclude => Index::GlobalInclude,
+        }
+    }
+
+    /// The attributes that it projects beside the keys; `None` for all.
+    fn included(self) -> Option<&'static [&'static str]> {
+        match self {
+            Index::GlobalAll | Index::Twin | Index::Sorted => None,
+            Index::Local | Index::GlobalInclude => Some(&["id"]),
+            Index::KeysOnly => Some(&[]),
+            Index::OtherInclude => Some(&["padding"]),
+        }
+    }
+
+    /// The name of the index.
     pub fn name(self) -> &'static str {
         match self {
             Index::Local => "lsi",
             Index::GlobalAll => "gsiAll",
             Index::GlobalInclude => "gsiInclude",
+            Index::Twin => "twin",
+            Index::Sorted => "sorted",
+            Index::KeysOnly => "keysOnly",
+            Index::OtherInclude => "otherInclude",
         }
     }
 
     /// The index key of the item that a write writes.
     pub fn key_of(self, id: WriteId) -> Option<Value> {
-        let value = id % [5, 7, 11][self as usize];
+        let value = id % [5, 7, 11][self.original() as usize];
         (value != 0).then(|| json!({"S": format!("k{value}")}))
     }
 
     /// The index entry of an item.
     pub fn project(self, item: &Value) -> Option<Value> {
-        let key = item.get(self.name())?;
-        Some(match self {
-            Index::GlobalAll => item.clone(),
-            Index::Local | Index::GlobalInclude => {
-                json!({"pk": item["pk"], "sk": item["sk"], "id": item["id"], self.name(): key})
-            }
-        })
+        let key = self.original().name();
+        item.get(key)?;
+        let Some(included) = self.included() else {
+            return Some(item.clone());
+        };
+        let names = ["pk", "sk", key].into_iter().chain(included.iter().copied());
+        Some(names.map(|name| (name, item[name].clone())).collect())
     }
 
     pub fn attribute_definition(self) -> Value {
-        json!({"AttributeName": self.name(), "AttributeType": "S"})
+        json!({"AttributeName": self.original().name(), "AttributeType": "S"})
+    }
+
+    /// Those of all its keys, to add it to a table.
+    pub fn attribute_definitions(self) -> Value {
+        let sort_key = (self == Index::Sorted).then(|| json!({"AttributeName": "sk", "AttributeType": "N"}));
+        [self.attribute_definition()].into_iter().chain(sort_key).collect()
     }
 
     pub fn definition(self, is_provisioned: bool) -> Value {
+        let key = self.original().name();
         let mut definition = json!({
             "IndexName": self.name(),
             "KeySchema": match self {
-                Index::Local => key_schema(&["pk", self.name()]),
-                Index::GlobalAll | Index::GlobalInclude => key_schema(&[self.name()]),
+                Index::Local => key_schema(&["pk", key]),
+                Index::Sorted => key_schema(&[key, "sk"]),
+                Index::GlobalAll | Index::GlobalInclude | Index::Twin | Index::KeysOnly | Index::OtherInclude => key_schema(&[key]),
             },
-            "Projection": match self {
-                Index::GlobalAll => json!({"ProjectionType": "ALL"}),
-                Index::Local | Index::GlobalInclude => json!({"ProjectionType": "INCLUDE", "NonKeyAttributes": ["id"]}),
+            "Projection": match self.included() {
+                None => json!({"ProjectionType": "ALL"}),
+                Some([]) => json!({"ProjectionType": "KEYS_ONLY"}),
+                Some(names) => json!({"ProjectionType": "INCLUDE", "NonKeyAttributes": names}),
             },
         });
         if is_provisioned && self != Index::Local {
@@ -102,7 +149,11 @@ pub(in crate::sim) fn table_definition(name: &str, indexes: &[Index], is_provisi
         json!({"AttributeName": "pk", "AttributeType": "S"}),
         json!({"AttributeName": "sk", "AttributeType": "N"}),
     ];
-    attributes.extend(indexes.iter().map(|index| index.attribute_definition()));
+    for definition in indexes.iter().map(|index| index.attribute_definition()) {
+        if !attributes.contains(&definition) {
+            attributes.push(definition);
+        }
+    }
     let mut table =
         json!({"TableName": name, "KeySchema": key_schema(&["pk", "sk"]), "AttributeDefinitions": attributes});
     if is_provisioned {

@@ -6,9 +6,11 @@
 mod audit;
 mod call_order;
 pub(super) mod client;
+mod contents;
 mod control;
 mod data;
 pub(super) mod dice;
+mod forks;
 pub(super) mod item;
 mod model;
 pub(super) mod node;
@@ -22,9 +24,10 @@ pub(super) mod storage;
 pub(super) mod streams;
 mod subscriptions;
 mod timeline;
+mod variation;
 
 pub use call_order::run_call_order;
-pub use quota::{run_damage, run_quota, run_visits};
+pub use quota::{run_backups, run_damage, run_quota, run_visits};
 pub use regions::run_regions;
 pub use report::{Coverage, Finding, Scenario, Steps};
 pub use run::run;

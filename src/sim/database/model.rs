@@ -63,8 +63,9 @@ pub(super) struct TableModel {
     pub is_usable: bool,
     /// Set until the items of a restored table have been read.
     pub source: Option<Source>,
+    pub is_restored: bool,
     pub items: Vec<Register<Option<Item>>>,
-    settings: [Register<u64>; 8],
+    settings: [Register<u64>; 12],
     /// By the write that enabled the stream.
     pub streams: BTreeMap<WriteId, StreamModel>,
 }
@@ -129,6 +130,7 @@ impl TableModel {
             is_provisioned,
             is_usable: false,
             source: None,
+            is_restored: false,
             items: (0..KEYS).map(|_| Register::new(None)).collect(),
             settings: std::array::from_fn(|_| Register::new(0)),
             streams: BTreeMap::new(),

@@ -1,10 +1,12 @@
 //! The simulated host of a [`Database`]. It performs one action at a time, so that a crash can fall between any two.
 
 use super::client::Probe;
+use super::contents::{self, Contents};
 use super::dice::Dice;
 use super::report::{Checked, Coverage, Finding, ensure, finding};
 use super::storage::Storage;
 use super::timeline::Tick;
+use super::variation::Variation;
 use crate::cluster::paging;
 use crate::database::{
     Action, Database, Event, Failure, Id, Job, Layout, Outcome, Output, Ownership, Patience, RootId, StorageOptions,
@@ -12,8 +14,9 @@ use crate::database::{
 };
 use crate::job::JobKind;
 use crate::persistence::{Journal, Mode, Verification};
+use crate::probe::reached;
 use crate::region::{Region, RegionOptions};
-use crate::runs::{Pager, Unread};
+use crate::runs::{Location, Pager, Unread};
 use crate::store::Corrupt;
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
 use std::rc::Rc;
@@ -31,9 +34,16 @@ pub(in crate::sim) struct Node {
     pub ownership: Ownership,
     /// Whether the reads of merges may hang or fail. The run then depends on its cache.
     pub has_slow_merges: bool,
+    /// With one, each root is audited.
+    pub variation: Option<Variation>,
     epoch: u64,
     process: Process,
 }
+
+/// The check that fails if the engine stops itself.
+pub(super) const VIOLATION: &str = "a storage invariant is violated";
+/// The epoch of all batches in a shared store.
+const SHARED_EPOCH: u64 = 1;
 
 /// What a crash loses.
 #[derive(Default)]
@@ -76,7 +86,7 @@ enum Commit {
 
 impl From<Violation> for Finding {
     fn from(Violation(invariant): Violation) -> Finding {
-        finding!("a storage invariant is violated", "{invariant}")
+        finding!(VIOLATION, "{invariant}")
     }
 }
 
@@ -94,11 +104,11 @@ pub(in crate::sim) fn corrupt(cause: Corrupt) -> Finding {
 
 impl Node {
     pub fn new(options: RegionOptions) -> Self {
-        Node::with_quota(options, None)
+        Node::varied(options, None, None)
     }
 
     /// With a quota, the database decides when it commits, so [`Node::step`] has to drive it.
-    pub fn with_quota(options: RegionOptions, quota: Option<u64>) -> Self {
+    pub fn varied(options: RegionOptions, quota: Option<u64>, variation: Option<Variation>) -> Self {
         let mut node = Node {
             database: Database::new(Region::new(options), Journal::new()),
             storage: Storage::default(),
@@ -107,6 +117,7 @@ impl Node {
             wanted: None,
             ownership: Ownership::Locked,
             has_slow_merges: false,
+            variation,
             epoch: 0,
             process: Process::default(),
         };
@@ -122,7 +133,7 @@ impl Node {
             .iter()
             .for_each(|pager| self.storage.disk.attach(pager, is_local));
         (self.epoch, self.process, self.is_failing) = (self.epoch + 1, Process::default(), false);
-        self.database.attach(StorageOptions {
+        let mut options = StorageOptions {
             ownership: self.ownership,
             epoch: (self.ownership == Ownership::Locked).then_some(self.epoch),
             is_strict: true,
@@ -141,7 +152,66 @@ impl Node {
             buffer_bytes: if is_local { 4 << 20 } else { 0 },
             // Some processes find an overdue checkpoint, and meet backpressure.
             journal_divisor: if self.epoch.is_multiple_of(3) { 32 } else { 1 },
-        });
+        };
+        let limits = self
+            .variation
+            .and_then(|variation| variation.vary(self.epoch, &mut options));
+        self.database.attach(options);
+        if let Some((merged_bytes, deleted_bytes)) = limits {
+            self.database.limit_checkpoints(merged_bytes, deleted_bytes);
+        }
+    }
+
+    /// Whether it is an instance of a shared store.
+    pub fn is_shared(&self) -> bool {
+        self.variation.is_some_and(|variation| variation.is_shared)
+    }
+
+    /// Runs the reads of a job. One of them may return wrong bytes.
+    pub fn with_wrong_read<T>(&mut self, work: impl FnOnce(&mut Node) -> T) -> T {
+        let is_due = self.variation.is_some_and(|variation| variation.has_wrong_reads) && self.process.decide(6) == 0;
+        let intact = is_due.then(|| self.process.decide(3));
+        let (result, has_happened) = self.storage.disk.clone().with_wrong_read(intact, || work(self));
+        reached("read that returns wrong bytes once", || has_happened);
+        result
+    }
+
+    /// The rows that a crash would leave, if roots are audited.
+    fn recovered(&self, storage: &Storage, checks_indexes: bool) -> Checked<Option<Contents>> {
+        let pager = self.pager().filter(|_| self.variation.is_some());
+        (pager.map(|pager| contents::recover(storage, pager.cache.sizes, checks_indexes))).transpose()
+    }
+
+    /// Stores a root. Unless it `commits`, that changes no table, backup or index.
+    fn put_root(&mut self, root: RootId, value: Vec<u8>, commits: bool) -> Checked {
+        let before = if commits {
+            None
+        } else {
+            self.recovered(&self.storage, false)?
+        };
+        self.storage.put_root(root, value);
+        let after = self.recovered(&self.storage, true)?;
+        ensure!(
+            commits || before == after,
+            "a root changes the stored rows",
+            "{before:?} to {after:?}"
+        );
+        Ok(())
+    }
+
+    /// Deletes garbage. The previous checkpoint must still lead to the same rows as the current one.
+    fn delete_segments(&mut self, segments: &[Location]) -> Checked {
+        self.storage.delete_segments(segments);
+        let is_audited = self.variation.is_some() && !segments.is_empty() && self.process.decide(4) == 0;
+        if let Some(spare) = is_audited.then(|| self.storage.without_current_checkpoint()).flatten() {
+            let (current, previous) = (self.recovered(&self.storage, false)?, self.recovered(&spare, false)?);
+            ensure!(
+                current == previous,
+                "the spare checkpoint differs",
+                "{previous:?}, not {current:?}"
+            );
+        }
+        Ok(())
     }
 
     /// A copy of the region that serves reads during an outage. None without an outage, or if a failed write has reached the storage.
@@ -179,7 +249,7 @@ impl Node {
         self.storage.disk.read(self.pager().as_ref(), run).map_err(corrupt)?;
         let problems = verification.problems;
         ensure!(problems.is_empty(), "verification fails", "{problems:?}");
-        Ok(())
+        contents::check_merges(&self.database.region)
     }
 
     pub fn is_writing(&self) -> bool {
@@ -311,8 +381,14 @@ impl Node {
                 Output::Action(id, Action::Load { .. }) => {
                     database.complete(id, Outcome::Done)?;
                     let pager = self.pager().ok_or(Violation("a stored region has a pager"))?;
-                    output = self.storage.disk.clone().round(&pager, || self.next_output())?;
+                    output =
+                        self.with_wrong_read(|node| node.storage.disk.clone().round(&pager, || node.next_output()))?;
                     continue;
+                }
+                Output::Action(id, Action::ReportUnreadable)
+                    if self.variation.is_some_and(|own| own.has_wrong_reads) =>
+                {
+                    database.complete(id, failure())?;
                 }
                 Output::Action(id, Action::Claim) => database.complete(id, Outcome::Claimed(self.epoch))?,
                 Output::Action(id, Action::ListLeftovers { checkpoint, .. }) => {
@@ -370,7 +446,10 @@ impl Node {
         if !self.storage.fits(&self.process.value[..length]) {
             return;
         }
-        let key = (self.epoch, self.database.last_batch());
+        let key = (
+            if self.is_shared() { SHARED_EPOCH } else { self.epoch },
+            self.database.last_batch(),
+        );
         self.storage.put_group(key, &self.process.value[..length]);
         if length == self.process.value.len() {
             self.process.landed = self.process.taken;
@@ -412,6 +491,7 @@ impl Node {
         coverage.hit_if(self.is_failing, "failed checkpoint");
         coverage.hit_if(self.process.batch_action.is_some(), "checkpoint beside a commit");
         let cluster = self.database.region.cluster();
+        let (is_stalled, is_building) = (cluster.is_stalled(), paging::is_building(cluster));
         let mut outcome = Outcome::Done;
         match action {
             // Every other process has a storage whose failed calls take effect.
@@ -438,18 +518,19 @@ impl Node {
                 commits,
                 value,
             } => {
-                self.storage.put_root(RootId { generation, batch }, value);
+                self.put_root(RootId { generation, batch }, value, commits)?;
+                coverage.hit_if(self.is_shared(), "checkpoint in a shared store");
                 if commits {
                     self.process.landed = self.process.taken;
                 }
                 coverage.hit(if commits { "commit by checkpoint" } else { "checkpoint" });
                 coverage.hit_if(self.database.last_batch() > batch, "checkpoint during writes");
                 coverage.hit_if(count > 1, "checkpoint during a merge");
-                coverage.hit_if(cluster.is_stalled(), "checkpoint during a stall");
-                coverage.hit_if(paging::is_building(cluster), "checkpoint during a backfill");
+                coverage.hit_if(is_stalled, "checkpoint during a stall");
+                coverage.hit_if(is_building, "checkpoint during a backfill");
             }
             Action::ListGarbage { retained } => retained.iter().for_each(|retained| self.storage.retain(retained)),
-            Action::DeleteGarbage { segments } => self.storage.delete_segments(&segments),
+            Action::DeleteGarbage { segments } => self.delete_segments(&segments)?,
             other => return Err(finding!("an action has no cause", "{other:?}")),
         }
         self.complete(id, if self.is_failing { failure() } else { outcome })?;

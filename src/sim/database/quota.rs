@@ -2,9 +2,11 @@
 //!
 //! Bursts of writes fill the storage, and a crash can fall between any two storage actions.
 
+mod backups;
 mod damage;
 mod visits;
 
+pub use backups::run_backups;
 pub use damage::run_damage;
 pub use visits::run_visits;
 
@@ -13,8 +15,10 @@ use super::dice::Dice;
 use super::node::Node;
 use super::report::{Checked, Coverage, Scenario, ensure, finding};
 use super::timeline::Timeline;
+use super::variation::{Variation, count_states};
 use crate::database::{Job, Ownership};
 use crate::error::{Error, Unavailable};
+use crate::probe::Probes;
 use crate::region::RegionOptions;
 use crate::request::Operation;
 use crate::runs::{Cache, Sizes};
@@ -45,6 +49,10 @@ struct Run<'s> {
     obsolete: Vec<String>,
     /// The storage actions between two requests of a burst.
     spacing: u64,
+    /// Oldest first.
+    backups: Vec<backups::Backup>,
+    variation: Option<Variation>,
+    probes: Probes,
     coverage: Coverage,
 }
 
@@ -54,6 +62,7 @@ struct Run<'s> {
 /// The first check that fails.
 pub fn run_quota(scenario: &Scenario) -> Checked<Coverage> {
     let mut run = Run::new(scenario);
+    run.node = Node::varied(run.options.clone(), run.node.storage.quota, run.variation);
     let definition = definition(run.dice.one_in(2));
     run.execute(&[(Operation::CreateTable, definition)], None)?;
     for step in &scenario.steps.0 {
@@ -61,9 +70,17 @@ pub fn run_quota(scenario: &Scenario) -> Checked<Coverage> {
         let storage = &run.node.storage;
         scenario.log(|| format!("step {step}: {} free, {} reserved", storage.free(), storage.reserve));
         run.step()?;
+        if let Some(variation) = run.variation.filter(|variation| variation.merges_often) {
+            match variation.dice(3, *step).below(24) {
+                0 | 1 => run.back_up()?,
+                2 if !run.backups.is_empty() => run.delete_backup()?,
+                _ => {}
+            }
+        }
     }
     run.dice = Dice::new(scenario.seed, u32::MAX);
     run.finish()?;
+    run.count_states();
     Ok(run.coverage)
 }
 
@@ -82,9 +99,20 @@ impl<'s> Run<'s> {
             ..RegionOptions::default()
         };
         options.clock.start = timeline.now();
+        // The reserve is calculated for steps of the usual size.
+        let variation = Variation::draw(scenario).map(|variation| Variation {
+            has_low_limits: false,
+            is_shared: false,
+            has_wrong_reads: false,
+            is_host_fixed: true,
+            ..variation
+        });
         Run {
             scenario,
-            node: Node::with_quota(options.clone(), Some(100_000 + dice.below(150_000))),
+            node: Node::varied(options.clone(), Some(100_000 + dice.below(150_000)), None),
+            backups: Vec::new(),
+            variation,
+            probes: Variation::start_probes(variation, sizes.segment_bytes),
             options,
             dice,
             timeline,
@@ -115,6 +143,9 @@ impl<'s> Run<'s> {
 
     /// Both ways out of a full storage work, and what was deleted leaves it.
     fn finish(&mut self) -> Checked {
+        while !self.backups.is_empty() {
+            self.delete_backup()?;
+        }
         while self.accepts_put()? {}
         if self.dice.one_in(2) {
             self.node.storage.quota = self.node.storage.quota.map(|quota| 2 * quota);
@@ -141,6 +172,10 @@ impl<'s> Run<'s> {
         self.node.verify()
     }
 
+    fn count_states(&mut self) {
+        count_states(&self.probes, &mut self.coverage);
+    }
+
     fn check_erasure(&mut self) -> Checked {
         let deletes = self.deletes(2);
         self.write(deletes, None)?;
@@ -156,6 +191,7 @@ impl<'s> Run<'s> {
 
     fn stored_obsolete(&self) -> Option<String> {
         let mut markers: Vec<_> = (self.obsolete.iter())
+            .filter(|payload| !self.backups.iter().any(|backup| backup.has(payload)))
             .map(|payload| &payload.as_bytes()[..MARKER_BYTES])
             .collect();
         markers.sort_unstable();
@@ -205,6 +241,11 @@ impl<'s> Run<'s> {
                 }
                 Err(Error::ServiceUnavailable(Unavailable::Full { .. })) if payload.is_some() => {
                     self.coverage.hit("put rejected by a full storage");
+                }
+                // Deleting an item that a backup has frees nothing.
+                Err(Error::ServiceUnavailable(Unavailable::Full { .. })) if !self.backups.is_empty() => {
+                    self.coverage
+                        .hit("delete rejected by a storage that is full of backups");
                 }
                 Err(error) => return Err(finding!("a write fails in a working storage", "{key}: {error}")),
             }
@@ -291,11 +332,7 @@ impl<'s> Run<'s> {
         self.node.ownership = self.dice.pick([Ownership::Locked, Ownership::Fenced]);
         self.options.clock.start = self.timeline.now();
         self.node.reopen(self.options.clone())?;
-        let string = |value: &Value| value["S"].as_str().unwrap_or_default().to_owned();
-        let items = self.node.probe().scan(TABLE, None)?;
-        let found: BTreeMap<_, _> = (items.iter())
-            .map(|item| (string(&item["pk"]), string(&item["payload"])))
-            .collect();
+        let found = payloads(&self.node.probe().scan(TABLE, None)?);
         for (key, payload) in in_doubt {
             if found.get(&key) == payload.as_ref() {
                 self.apply(key, payload);
@@ -309,6 +346,15 @@ impl<'s> Run<'s> {
         );
         Ok(())
     }
+}
+
+/// The payload of each key.
+fn payloads(items: &[Value]) -> BTreeMap<String, String> {
+    let string = |value: &Value| value["S"].as_str().unwrap_or_default().to_owned();
+    items
+        .iter()
+        .map(|item| (string(&item["pk"]), string(&item["payload"])))
+        .collect()
 }
 
 fn request(key: &str, payload: Option<&str>) -> (Operation, Value) {

@@ -15,6 +15,8 @@ pub struct Scenario {
     pub steps: Steps,
     /// The size of the block cache, with loads that complete at once. `None` lets the seed decide both.
     pub cache_bytes: Option<usize>,
+    /// Leaves out the seed's variation of limits and options. A regression seed then keeps its meaning when that is widened.
+    pub is_plain: bool,
     /// Receives a line for each request, response and fault.
     pub print: Option<fn(&str)>,
 }

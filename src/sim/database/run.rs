@@ -5,16 +5,21 @@ use super::client::{self, REQUEST_TIMEOUT, Response, Sent};
 use super::control::{self, ControlRequest};
 use super::data::{self, DataRequest};
 use super::dice::Dice;
+use super::forks::{self, Held};
 use super::model::Model;
-use super::node::{Node, corrupt};
+use super::node::{Node, VIOLATION, corrupt};
 use super::register::WriteId;
 use super::report::{Checked, Coverage, Scenario, ensure};
 use super::storage::Recovered;
 use super::timeline::{Tick, Timeline, Window};
+use super::variation::{Variation, count_states};
 use super::{outage, subscriptions};
+use crate::canary::put_in;
 use crate::cluster::{Network, Purpose, Random, SWEEP_STEP, Ticket, paging};
 use crate::database::{Job, Ownership};
+use crate::limits::TOKEN_LIFE_MS;
 use crate::persistence::Mode;
+use crate::probe::Probes;
 use crate::region::{ClockStart, RegionOptions};
 use crate::request::Operation;
 use crate::runs::{Cache, Sizes};
@@ -34,8 +39,24 @@ const STEPS_PER_JUMP: usize = 100;
 /// The first check that fails.
 pub fn run(scenario: &Scenario) -> Checked<Coverage> {
     let mut run = Run::new(scenario);
+    let probes = Variation::start_probes(run.node.variation, run.profile.sizes.segment_bytes);
+    let result = play(&mut run, &probes);
+    if result.as_ref().is_err_and(|finding| finding.check == VIOLATION) {
+        // An engine that stops itself must have stored nothing wrong.
+        put_in(None);
+        run.node.crash(&mut run.dice, &mut run.coverage);
+        run.model.crash(run.node.stored);
+        run.opened = run.timeline.tick();
+        run.audit_storage(run.node.stored)?;
+    }
+    count_states(&probes, &mut run.coverage);
+    result.map(|()| run.coverage)
+}
+
+fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
+    let (scenario, variation) = (run.scenario, run.node.variation);
     run.node.has_slow_merges = run.profile.has_slow_loads;
-    control::create_table(&mut run)?;
+    control::create_table(run)?;
     run.drain()?;
     for step in &scenario.steps.0 {
         run.dice = Dice::new(scenario.seed, *step);
@@ -45,17 +66,34 @@ pub fn run(scenario: &Scenario) -> Checked<Coverage> {
         // The consumer runs beside the steps, with random numbers of its own.
         let mut dice = Dice::new(!scenario.seed, *step);
         if dice.one_in(4) {
-            subscriptions::consume(&mut run, &mut dice)?;
+            subscriptions::consume(run, &mut dice)?;
         }
         if dice.one_in(run.profile.checkpoint_interval) {
-            run.node.wanted = Some(if dice.one_in(16) { Job::Compact } else { Job::Checkpoint });
+            let compaction_interval = if variation.is_some_and(|own| own.merges_often) {
+                2
+            } else {
+                16
+            };
+            let compacts = dice.one_in(compaction_interval);
+            run.node.wanted = Some(if compacts { Job::Compact } else { Job::Checkpoint });
+            if compacts && variation.is_some() && dice.one_in(3) {
+                run.node.wanted = Some(Job::Cleanup);
+                run.coverage.hit("cleanup");
+            }
             while !dice.one_in(8) && run.node.step_checkpoint(&mut run.coverage)? {}
+        }
+        // A job that has stopped at a limit has progress to store, or to lose.
+        if count_states(probes, &mut run.coverage) && variation.is_some() {
+            match dice.below(16) {
+                0 => run.restart()?,
+                1..4 => run.request_checkpoint()?,
+                _ => {}
+            }
         }
     }
     run.dice = Dice::new(scenario.seed, u32::MAX);
     run.next_id = WriteId::from(u32::MAX);
-    run.finish()?;
-    Ok(run.coverage)
+    run.finish()
 }
 
 /// The log of a run must not depend on its cache.
@@ -93,6 +131,14 @@ const ACTIONS: [(Action, u64); 21] = [
     (|run| run.settle(), 1),
 ];
 const WRITE_WEIGHT: u64 = 40;
+/// The further steps of a run with a [`Variation`].
+const VARIED_ACTIONS: [(Action, u64); 3] = [
+    (forks::hold, 4),
+    (|run| run.await_token_expiry(), 1),
+    (|run| run.await_retention_end(), 1),
+];
+/// Those of one that merges often.
+const SHARING_ACTIONS: [(Action, u64); 2] = [(control::back_up, 8), (control::restore, 4)];
 
 /// What stays the same during a run.
 pub(super) struct Profile {
@@ -119,6 +165,15 @@ impl Profile {
         let (block_bytes, segment_bytes) = paging.pick([(1, 256), (128, 1_024), (512, 8_192), (8_192, 2 << 20)]);
         let (cache_bytes, has_slow_loads) = (paging.pick([0, 0, 4_000, usize::MAX]), paging.one_in(2));
         let mut actions = dice.vary(&ACTIONS);
+        if let Some(variation) = Variation::draw(scenario) {
+            let mut dice = variation.dice(3, 0);
+            actions.extend(dice.vary(&VARIED_ACTIONS));
+            actions.extend(SHARING_ACTIONS.into_iter().filter(|_| variation.merges_often));
+            // A few kinds of step then outweigh the others.
+            for (_, weight) in actions.iter_mut().filter(|(_, weight)| *weight > 2) {
+                *weight += u64::from(dice.one_in(16)) * dice.below(100);
+            }
+        }
         actions.push((data::write, WRITE_WEIGHT));
         Profile {
             actions,
@@ -181,11 +236,14 @@ pub(super) struct Run<'s> {
     /// The tick of the last reopen.
     pub opened: Tick,
     pub in_flight: BTreeMap<Ticket, (Request, Tick)>,
+    pub held: Vec<Held>,
     next_id: WriteId,
     /// A second damaged disk in one process could lose data legitimately.
     has_damaged_disk: bool,
     /// How many of the next stored groups are followed by a trial recovery.
     trial_recoveries: u64,
+    /// True while only backfills are awaited.
+    is_settling: bool,
 }
 
 impl<'s> Run<'s> {
@@ -198,7 +256,8 @@ impl<'s> Run<'s> {
         Run {
             scenario,
             profile,
-            node: Node::new(options.clone()),
+            node: Node::varied(options.clone(), None, Variation::draw(scenario)),
+            held: Vec::new(),
             options,
             dice,
             timeline,
@@ -209,12 +268,19 @@ impl<'s> Run<'s> {
             next_id: 0,
             has_damaged_disk: false,
             trial_recoveries: 0,
+            is_settling: false,
         }
     }
 
     pub fn new_id(&mut self) -> WriteId {
         self.next_id += 1;
         self.next_id
+    }
+
+    pub fn has_similar_indexes(&self) -> bool {
+        self.node
+            .variation
+            .is_some_and(|variation| variation.has_similar_indexes)
     }
 
     fn log(&self, line: impl FnOnce() -> String) {
@@ -266,7 +332,11 @@ impl<'s> Run<'s> {
 
     /// Completes a stall.
     fn load(&mut self) {
-        let was_stalled = self.node.unstall();
+        // A request would fail, whereas a backfill or a sweep has to read again.
+        let was_stalled = match self.in_flight.is_empty() && self.is_settling {
+            true => self.node.with_wrong_read(Node::unstall),
+            false => self.node.unstall(),
+        };
         self.coverage.hit_if(was_stalled, "stall");
     }
 
@@ -447,6 +517,10 @@ impl<'s> Run<'s> {
     }
 
     fn fail_storage(&mut self) -> Checked {
+        // The host of a shared store replaces its database after a failure.
+        if self.node.is_shared() {
+            return self.restart();
+        }
         if self.dice.one_in(2) {
             // By chance alone, few outages meet a checkpoint.
             self.node.wanted = Some(
@@ -497,8 +571,49 @@ impl<'s> Run<'s> {
         self.pass(wait)
     }
 
+    /// Waits until an event has this age, and then takes a checkpoint, which drops what has expired. Returns false if it is older.
+    fn await_age(&mut self, event: Tick, age: Span) -> Checked<bool> {
+        self.heal()?;
+        self.drain()?;
+        let present = self.timeline.age(event);
+        if present >= age {
+            return Ok(false);
+        }
+        self.pass(Span::from_micros(age.micros() - present.micros()))?;
+        self.node.wanted = Some(Job::Checkpoint);
+        data::write(self)?;
+        self.drain()?;
+        self.flush()?;
+        while self.node.step_checkpoint(&mut self.coverage)? {}
+        Ok(true)
+    }
+
+    /// Retries the latest transaction in the last seconds of its token.
+    fn await_token_expiry(&mut self) -> Checked {
+        let Some(sent) = data::latest_token(self) else {
+            return Ok(());
+        };
+        if self.await_age(sent, Span::from_ms(TOKEN_LIFE_MS - 20_000))? {
+            data::retry_one_of(self, 1, Span::from_ms(TOKEN_LIFE_MS - 15_000))?;
+            self.drain()?;
+        }
+        Ok(())
+    }
+
+    /// Audits the streams and the PITR history in the last minutes in which they have an event.
+    fn await_retention_end(&mut self) -> Checked {
+        let event = self.dice.below(self.timeline.tick() as u64) as Tick;
+        if self.await_age(event, Span::from_ms(24 * HOUR_MS - 3 * MINUTE_MS))? {
+            self.coverage.hit("audit just before the retention period ends");
+            self.settle()?;
+        }
+        Ok(())
+    }
+
     /// Replaces the process: by a crash, by a clean shutdown, or by restoring a snapshot. The options may change.
     fn restart(&mut self) -> Checked {
+        forks::release(self)?;
+
         let is_snapshot = self.dice.one_in(6);
         let tick = self.timeline.tick();
         if !is_snapshot {
@@ -520,6 +635,9 @@ impl<'s> Run<'s> {
         }
         if self.dice.one_in(2) {
             self.options = (self.profile).options(self.scenario.seed, self.timeline.now(), &mut self.dice);
+        }
+        if self.node.variation.is_some() {
+            self.options.compresses = !self.dice.one_in(4);
         }
         self.options.clock.start = self.timeline.now();
         self.node.ownership = self
@@ -591,7 +709,9 @@ impl<'s> Run<'s> {
     fn settle(&mut self) -> Checked {
         self.heal()?;
         self.drain()?;
+        self.is_settling = true;
         self.complete_backfills()?;
+        self.is_settling = false;
         // End just before a TTL sweep, when the deletes of the previous one have reached all indexes and streams.
         let into_sweep = self.timeline.now().micros() % SWEEP_STEP.micros();
         self.pass(Span::from_micros(2 * MINUTE_MS * 1000 - into_sweep - 1_000))?;
@@ -614,6 +734,10 @@ impl<'s> Run<'s> {
         let retention_ms = 25 * HOUR_MS + self.timeline.set_back_seconds() * 1000;
         self.pass(Span::from_ms(retention_ms))?;
         self.node.has_slow_merges = false;
+        self.node
+            .variation
+            .iter_mut()
+            .for_each(|variation| variation.has_wrong_reads = false);
         // One compaction may leave merges to the next. The node requests each with a change.
         for _ in 0..3 {
             self.flush()?;
@@ -624,7 +748,11 @@ impl<'s> Run<'s> {
         }
         self.flush()?;
         while self.node.step_checkpoint(&mut self.coverage)? {}
-        self.node.storage.check_leaks(&self.node.database.journal.inventory)?;
+        let (storage, inventory) = (&self.node.storage, &self.node.database.journal.inventory);
+        if (self.node.variation).is_some_and(|variation| variation.has_low_limits || variation.is_shared) {
+            return storage.check_unknown_segments(inventory);
+        }
+        storage.check_leaks(inventory)?;
         let probe = self.node.probe();
         super::audit::check_storage_size(self, probe)
     }

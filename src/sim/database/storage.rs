@@ -20,18 +20,23 @@ pub(in crate::sim) type ValueKey = (u64, u64);
 /// A root and its value.
 type StoredCheckpoint = (RootId, Vec<u8>);
 
-/// The stored segments, and the offsets of their flipped bits. Clones share them, so that forks can read them.
+/// The stored segments, the offsets of their flipped bits, and the reads until one returns wrong bytes. Clones share them, so that forks can read them.
 #[derive(Clone, Debug, Default)]
 pub(in crate::sim) struct Disk(
     Rc<RefCell<BTreeMap<SegmentName, Vec<u8>>>>,
     Rc<RefCell<Vec<(SegmentName, usize)>>>,
+    Rc<Cell<Option<usize>>>,
 );
 
 impl Disk {
     /// A copy of these segments.
     pub fn subset(&self, locations: impl Iterator<Item = Location>) -> Disk {
         let copy = |location: Location| (location.name, self.0.borrow()[&location.name].clone());
-        Disk(Rc::new(RefCell::new(locations.map(copy).collect())), Rc::default())
+        Disk(
+            Rc::new(RefCell::new(locations.map(copy).collect())),
+            Rc::default(),
+            Rc::default(),
+        )
     }
 
     /// Flips a bit.
@@ -50,6 +55,25 @@ impl Disk {
         }
     }
 
+    /// Runs `work`, in which the read after `intact` others returns a flipped bit. Also returns whether there was one.
+    pub fn with_wrong_read<T>(&self, intact: Option<usize>, work: impl FnOnce() -> T) -> (T, bool) {
+        self.2.set(intact);
+        let result = work();
+        (result, self.2.take().is_none() && intact.is_some())
+    }
+
+    /// Counts a read, and flips a bit of it if that is due.
+    fn disturb(&self, bytes: &mut [u8], name: SegmentName) -> bool {
+        let left = self.2.get();
+        self.2.set(left.and_then(|left| left.checked_sub(1)));
+        let at = (name.number as usize * 97 + name.checkpoint as usize * 31) % bytes.len().max(1);
+        bytes
+            .get_mut(at)
+            .filter(|_| left == Some(0))
+            .map(|byte| *byte ^= 1)
+            .is_some()
+    }
+
     /// Serves every other segment by direct reads, so that requests mix them with rounds.
     pub fn attach(&self, pager: &Pager, is_local: bool) {
         let disk = self.clone();
@@ -58,7 +82,11 @@ impl Disk {
                 let segments = disk.0.borrow();
                 let bytes = segments.get(&location.name).filter(|_| location.name.number % 2 == 1);
                 let bytes = bytes.and_then(|bytes| bytes.get(offset as usize..offset as usize + target.len()));
-                bytes.map(|bytes| target.copy_from_slice(bytes)).is_some()
+                let is_read = bytes.map(|bytes| target.copy_from_slice(bytes)).is_some();
+                if is_read {
+                    disk.disturb(target, location.name);
+                }
+                is_read
             }),
             is_local,
         );
@@ -71,8 +99,10 @@ impl Disk {
             let range = read.range.start as usize..read.range.end as usize;
             let bytes = segments.get(&read.location.name).and_then(|bytes| bytes.get(range));
             let is_damaged = bytes.is_some() && self.1.borrow().iter().any(|(name, _)| *name == read.location.name);
+            let mut bytes = bytes.unwrap_or_default().to_vec();
+            let is_wrong = self.disturb(&mut bytes, read.location.name);
             assert!(
-                round.supply(read, bytes.unwrap_or_default(), false) || is_damaged,
+                round.supply(read, &bytes, false) || is_damaged || is_wrong,
                 "a segment that is read is stored"
             );
         }
@@ -174,6 +204,7 @@ impl Storage {
             disk: Disk(
                 Rc::new(RefCell::clone(&self.disk.0)),
                 Rc::new(RefCell::clone(&self.disk.1)),
+                Rc::default(),
             ),
             quota: self.quota,
             reserve: self.reserve,
@@ -274,6 +305,24 @@ impl Storage {
             "a segment leaks",
             "{stored} bytes are stored, and {known} are known"
         );
+        Ok(())
+    }
+
+    /// The storage as recovery sees it if the current checkpoint is damaged, unless there is no spare. It shares the segments.
+    pub fn without_current_checkpoint(&self) -> Option<Storage> {
+        Some(Storage {
+            journal: self.journal.clone(),
+            disk: self.disk.clone(),
+            current: Some(self.spare.clone()?),
+            ..Storage::default()
+        })
+    }
+
+    /// The same for an owner that defers deletions, and so may also know segments that an earlier one has deleted.
+    pub fn check_unknown_segments(&self, inventory: &Inventory) -> Checked {
+        let (stored, known) = (self.disk.0.borrow(), inventory.names().collect::<Vec<_>>());
+        let unknown = stored.keys().find(|name| !known.contains(name));
+        ensure!(unknown.is_none(), "a segment leaks", "{unknown:?}");
         Ok(())
     }
 

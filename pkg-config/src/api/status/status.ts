@@ -112,6 +112,13 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
       `The table ${table} has a damaged block`,
       'Call db.compact() if db.verify() finds nothing. Otherwise restore the database, or salvage it without a backup',
     );
+  for (const table of new Set(session.use((engine) => engine.mismatchedTables()).match(/\S+/g)))
+    report.add(
+      'warning',
+      'dataDamaged',
+      `The table ${table} may have lost a write, or a backup of it may have a later one`,
+      'Compare it with your own records. All requests work, and this warning ends when the database is loaded again',
+    );
   if (!isCore) checkRestores(report, session);
   checkPausedTtl(report, session, jobs);
   const { readTemplate = async () => source.opened.template ?? [] } = source;

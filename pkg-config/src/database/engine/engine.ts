@@ -131,6 +131,8 @@ export interface Engine {
   storageStats(): unknown;
   /** Names with spaces between them. */
   damagedTables(): string;
+  /** The same for the tables in which a merge has found items that contradict each other. */
+  mismatchedTables(): string;
   /** Read it with `resourcesOf()`. */
   resources(): Float64Array;
   lacksSpace(probes: boolean): boolean;

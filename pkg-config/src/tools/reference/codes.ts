@@ -160,9 +160,9 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
   dataDamaged: {
     severity: 'warning',
     meaning:
-      'A merge, or a read since the database was loaded, has found a damaged block, and requests that need it fail. It is also reported if an upload to the archive finds a damaged checkpoint.',
+      'A merge, or a read since the database was loaded, has found a damaged block, and requests that need it fail. It is also reported if an upload to the archive finds a damaged checkpoint, and if a merge finds that an earlier release has mixed a table with its backup.',
     remedy:
-      'If `db.verify()` finds nothing, call `db.compact()`, and in a shared store also scan the table. Otherwise [restore or salvage](docs/guide/troubleshooting.md#the-data-is-damaged) the database.',
+      'If `db.verify()` finds nothing, call `db.compact()`, and in a shared store also scan the table. Otherwise [restore or salvage](docs/guide/troubleshooting.md#the-data-is-damaged) the database. Compare a mixed table with your own records.',
   },
   streamLag: {
     severity: 'warning',

@@ -18,6 +18,7 @@ use crate::error::Error;
 use crate::features::Feature;
 use crate::job::{Backoff, JobKind, JobStatus};
 use crate::metrics::Metric;
+use crate::probe::{Limit, limit};
 use crate::replica::{Entry, Feed, Reply, Subscribed, ToLeader};
 use crate::request::plan::{Action, OnFailure, Write};
 use crate::rows::Rebase;
@@ -247,7 +248,7 @@ impl Sweeper {
         let base = out.base(self.table.id).filter(|_| is_paced);
         let sums = base.map(|base| base.parts().0.sums()).unwrap_or_default();
         let row_bytes = (sums.bytes / sums.count.max(1)).max(1);
-        ((bytes_max as i64 / row_bytes) as usize).clamp(1, SWEEP_ROWS_MAX)
+        ((bytes_max as i64 / row_bytes) as usize).clamp(1, limit(Limit::SweptRows, SWEEP_ROWS_MAX))
     }
 
     /// What is left of the host's limit, which the partitions of a table share.

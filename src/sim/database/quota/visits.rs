@@ -26,7 +26,7 @@ const USUAL_BYTES: u64 = 24 * SLICE_BYTES;
 pub fn run_visits(scenario: &Scenario) -> Checked<Coverage> {
     let mut run = Run::new(scenario);
     run.options.cache = Some(Cache::new(run.dice.pick([0, usize::MAX]), SIZES));
-    run.node = Node::with_quota(run.options.clone(), Some(1 << 30));
+    run.node = Node::varied(run.options.clone(), Some(1 << 30), None);
     let definition = definition(run.dice.one_in(2));
     run.execute(&[(Operation::CreateTable, definition)], None)?;
     for step in &scenario.steps.0 {
@@ -40,10 +40,16 @@ pub fn run_visits(scenario: &Scenario) -> Checked<Coverage> {
     run.dice = Dice::new(scenario.seed, u32::MAX);
     let deletes = run.deletes(2);
     run.write(deletes, None)?;
+    if run.variation.is_some_and(|variation| variation.merges_often) {
+        run.back_up()?;
+    }
     // A daily cleanup skips large trees, so the erasure must not continue it.
     run.pass(DAY_MS);
     run.visit(true)?;
     run.erase_in_visits(true)?;
+    while !run.backups.is_empty() {
+        run.delete_backup()?;
+    }
     // The items that those visits have deleted need a deadline too.
     run.erase_in_visits(false)?;
     run.node.verify()?;
@@ -67,7 +73,9 @@ impl Run<'_> {
         let later = self.obsolete.split_off(earlier);
         let left = self.stored_obsolete();
         ensure!(left.is_none(), "a cleanup leaves deleted data", "{left:?}");
-        self.obsolete = later;
+        self.obsolete
+            .retain(|payload| self.backups.iter().any(|backup| backup.has(payload)));
+        self.obsolete.extend(later);
         Ok(())
     }
 

@@ -108,6 +108,20 @@ pub enum Canary {
     CollectMergeOutput,
     /// A merge writes a segment between a catalog and its root, where the next owner does not look for it.
     MergeAfterCatalog,
+    /// A merge step is applied to every tree with its inputs and position, whatever that tree's output.
+    MergeIntoOtherOutput,
+    /// A merge step loses the last entry that it has read.
+    MergeLosesEntry,
+    /// A merge step drops an input that has entries left.
+    MergeDropsInput,
+    /// A flush that has yielded skips an entry.
+    FlushSkipsEntry,
+    /// A backfill skips a row after each of its runs.
+    BackfillSkipsRow,
+    /// The last segment of a catalog counts as garbage.
+    CollectListedSegment,
+    /// A fork shares its bases with its origin.
+    ForkSharesBases,
 }
 
 #[cfg(not(target_arch = "wasm32"))]

@@ -1,0 +1,182 @@
+//! A table with many backups, and few writes between them. Erasure must reach the backups without copying the table for each.
+
+use super::{Run, TABLE, Writes, definition, payloads};
+use crate::database::Job;
+use crate::error::{Error, Unavailable};
+use crate::persistence::largest_holder;
+use crate::request::Operation;
+use crate::runs::{Cache, Sizes};
+use crate::sim::database::dice::Dice;
+use crate::sim::database::node::Node;
+use crate::sim::database::report::{Checked, Coverage, Scenario, ensure, finding};
+use serde_json::json;
+use std::collections::BTreeMap;
+
+const BACKUPS: u64 = 7;
+/// The catalog, and the entries in which the backups differ.
+const OVERHEAD_SHARE: u64 = 4;
+
+pub(super) struct Backup {
+    arn: String,
+    items: BTreeMap<String, String>,
+}
+
+impl Backup {
+    pub fn has(&self, payload: &str) -> bool {
+        self.items.values().any(|own| own == payload)
+    }
+}
+
+/// Runs a scenario. Its steps fill the table.
+///
+/// # Errors
+/// The first check that fails.
+pub fn run_backups(scenario: &Scenario) -> Checked<Coverage> {
+    let mut run = Run::new(scenario);
+    let sizes = Sizes {
+        block_bytes: 1_024,
+        segment_bytes: run.dice.pick([8 << 10, 32 << 10]),
+    };
+    run.options.cache = Some(Cache::new(run.dice.pick([0, usize::MAX]), sizes));
+    run.node = Node::varied(run.options.clone(), Some(1 << 30), run.variation);
+    run.execute(&[(Operation::CreateTable, definition(false))], None)?;
+    let overwrites = !run.dice.one_in(3);
+    for step in &scenario.steps.0 {
+        run.dice = Dice::new(scenario.seed, *step);
+        run.put(2, overwrites)?;
+        if run.dice.one_in(24) {
+            run.run_job(Job::Checkpoint, None)?;
+        }
+    }
+    run.dice = Dice::new(scenario.seed, u32::MAX);
+    run.run_job(Job::Checkpoint, None)?;
+    for _ in 0..BACKUPS {
+        run.put(1, overwrites)?;
+        let deletes = run.deletes(overwrites.into());
+        run.write(deletes, None)?;
+        run.back_up()?;
+        match run.dice.below(6) {
+            0 => run.reopen(Writes::new())?,
+            1 => run.run_job(Job::Checkpoint, None)?,
+            _ => {}
+        }
+    }
+    run.run_job(Job::Checkpoint, None)?;
+    run.erase_with_backups()?;
+    run.fill_with_backups()?;
+    run.count_states();
+    Ok(run.coverage)
+}
+
+impl Run<'_> {
+    fn put(&mut self, count: u64, may_overwrite: bool) -> Checked {
+        let mut puts = self.puts(count);
+        puts.retain(|key, _| may_overwrite || !self.items.contains_key(key));
+        self.write(puts, None).map(drop)
+    }
+
+    /// Takes a backup, unless the storage is full.
+    pub(super) fn back_up(&mut self) -> Checked {
+        let body = json!({"TableName": TABLE, "BackupName": "backup"});
+        match self
+            .execute(&[(Operation::CreateBackup, body)], None)?
+            .into_iter()
+            .flatten()
+            .next()
+        {
+            Some(Ok(response)) => self.backups.push(Backup {
+                arn: response["BackupDetails"]["BackupArn"]
+                    .as_str()
+                    .unwrap_or_default()
+                    .to_owned(),
+                items: self.items.clone(),
+            }),
+            Some(Err(Error::ServiceUnavailable(Unavailable::Full { .. }))) => {}
+            other => return Err(finding!("a backup fails in a working storage", "{other:?}")),
+        }
+        Ok(())
+    }
+
+    /// Checks the items of the oldest backup, and deletes it. That works in a full storage too.
+    pub(super) fn delete_backup(&mut self) -> Checked {
+        let Backup { arn, items } = self.backups.remove(0);
+        let mut probe = self.node.probe();
+        probe.ok(
+            Operation::RestoreTableFromBackup,
+            &json!({"BackupArn": arn, "TargetTableName": "Restored"}),
+        )?;
+        probe.await_active("Restored")?;
+        ensure!(
+            payloads(&probe.scan("Restored", None)?) == items,
+            "a backup changes",
+            "{arn}"
+        );
+        drop(probe);
+        self.coverage
+            .hit_if(self.node.is_full(), "backup deleted in a full storage");
+        let responses = self.execute(&[(Operation::DeleteBackup, json!({"BackupArn": arn}))], None)?;
+        let is_deleted = responses.iter().flatten().all(Result::is_ok);
+        ensure!(is_deleted, "a backup cannot be deleted", "{responses:?}");
+        Ok(())
+    }
+
+    /// A compaction or a month of cleanups at most doubles the storage, and leaves only the items that the table or a backup has.
+    fn erase_with_backups(&mut self) -> Checked {
+        let before = self.node.database.journal.inventory.listed_bytes();
+        self.node.storage.quota = Some(self.node.storage.bytes() as u64 + self.node.storage.reserve + 3 * before);
+        let (compacts, interrupts) = (self.dice.one_in(2), self.dice.one_in(2));
+        for round in 0..40 {
+            let crash_after = (interrupts && round < 30 && self.dice.one_in(2)).then(|| self.dice.below(40));
+            match compacts {
+                true => self.run_job(Job::Compact, crash_after)?,
+                false => self.pass_day(crash_after)?,
+            }
+            // Without a lock, no cleanup is due before the first commit.
+            self.run_job(Job::Commit, None)?;
+            ensure!(
+                !self.node.is_full(),
+                "merges of backups fill the storage",
+                "round {round}"
+            );
+        }
+        let after = self.node.database.journal.inventory.listed_bytes();
+        ensure!(
+            after <= 2 * before + before / OVERHEAD_SHARE,
+            "a compaction copies a table for each backup",
+            "{before} bytes have become {after}"
+        );
+        self.coverage
+            .hit_if(after <= before, "compaction that copies no backup");
+        let left = self.stored_obsolete();
+        ensure!(
+            left.is_none(),
+            "a backup keeps an item that was deleted before it",
+            "{left:?}"
+        );
+        self.coverage
+            .hit_if(!self.obsolete.is_empty(), "item erased from a backup");
+        self.node.verify()
+    }
+
+    /// Once the table is empty, a full storage names the backups. Deleting them frees it.
+    fn fill_with_backups(&mut self) -> Checked {
+        while !self.items.is_empty() {
+            let deletes = self.deletes(32);
+            self.write(deletes, None)?;
+        }
+        (0..8).try_for_each(|_| self.run_job(Job::Compact, None))?;
+        self.node.storage.quota = Some(self.node.storage.bytes() as u64 + self.node.storage.reserve + 20_000);
+        while self.accepts_put()? {}
+        let holder = largest_holder(&self.node.database.region);
+        ensure!(
+            holder.contains("the backups of"),
+            "a full storage does not name its backups",
+            "{holder}"
+        );
+        while !self.backups.is_empty() {
+            self.delete_backup()?;
+        }
+        ensure!(self.accepts_put()?, "writes do not resume", "without backups");
+        self.check_erasure()
+    }
+}
