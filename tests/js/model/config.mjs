@@ -58,6 +58,8 @@ export const PERIODIC_FEATURES = {
   keyLists: (seed) => seed % 9 > 4,
   uncompressed: (seed) => seed % 10 === 2,
   smallSlices: (seed) => seed % 6 === 4,
+  // Only fresh seeds, and those that main.mjs adds. The others were chosen for the situations that they reach.
+  smallSegments: (seed) => seed >= 100_000 && seed % 13 < 5,
   layoutMigrations: (seed) => seed % 4 === 3,
   chained: (seed) => seed % 3 === 2,
   networkKills: (seed) => seed % 11 > 7,

@@ -10,6 +10,8 @@ import { checkCoverage, checkSeeds, isDefaultRun, isQuick, mainSeeds, name, runM
 
 const { MODEL_BUILD } = process.env;
 const DAMAGE_SEEDS = scaled(2, 4);
+const SMALL_SEGMENT_SEEDS = scaled(6, 20);
+const SMALL_SEGMENTS = ['smallSegments', 'checkpoints', 'manyItems', 'compactions', 'backups', 'restores'];
 
 const canaryFile = new URL(`canaries/${name}.mjs`, import.meta.url);
 const { default: canaries = {}, common } = existsSync(canaryFile) ? await import(canaryFile) : {};
@@ -37,6 +39,8 @@ async function checkWorkloads() {
     checkCoverage('damage seeds', await checkSeeds(seeds(DAMAGE_SEEDS), { with: ['damage'] }, 'damage seeds'), [
       'damaged blocks',
     ]);
+  if (!isQuick && !selection.with && !selection.without && Deployment.optInFeatures.includes('damage'))
+    await checkSeeds(seeds(SMALL_SEGMENT_SEEDS), { with: SMALL_SEGMENTS }, 'small segment seeds');
   if (isQuick || selection.without?.includes('callOrder') || Deployment.callOrderSeeds === 0) return;
   const features = { ...selection, with: [...new Set(selection.with).add('callOrder')] };
   const coverage = await checkSeeds(seeds(Deployment.callOrderSeeds), features, 'call order seeds');

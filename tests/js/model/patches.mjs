@@ -19,6 +19,8 @@ import { installHooks } from './patch-hooks.mjs';
 export const switches = {
   canary: undefined,
   journalDivisor: 1,
+  /** The size of new segments, if it is not the usual one. */
+  segmentBytes: undefined,
   alwaysBlocks: false,
   readFaults: undefined,
   writeFaults: undefined,
@@ -43,6 +45,12 @@ const JOURNAL_LIMITS = [
     replace: 'journalDivisor: Math.min(modelSwitches.journalDivisor, 32), $&',
   },
 ];
+
+const SEGMENT_SIZE = {
+  file: 'database/options/options.js',
+  find: 'cacheBytes: cacheBytes ?? usual,',
+  replace: '$& segmentBytes: modelSwitches.segmentBytes,',
+};
 
 const READ_FAULTS = [
   { file: 'database/storage/read-deadline.js', find: 'start()', replace: 'modelSwitches.read(key, start, this.isCheck)' },
@@ -123,6 +131,7 @@ export function installPatches(canaries, checkout, hasSlices) {
   if (!checkout)
     for (const patch of [
       ...JOURNAL_LIMITS,
+      SEGMENT_SIZE,
       ...READ_FAULTS,
       ...WRITE_FAULTS,
       NEXT_TURN,

@@ -72,6 +72,7 @@ export async function runSeed(Deployment, seed, { forced, canary, linesMax }) {
     readFaults: undefined,
     writeFaults: undefined,
     journalDivisor: world.config.journalDivisor,
+    segmentBytes: world.has.smallSegments ? 32 * 1024 : undefined,
   });
   const restore = intercept(world);
   let isDone = false;
