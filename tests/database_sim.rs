@@ -287,6 +287,19 @@ fn a_resumed_replica_loads_the_rows_of_its_queued_requests() {
 }
 
 #[test]
+fn a_probe_that_uses_up_the_direct_reads_leaves_its_rows_in_the_cache() {
+    let steps = "3-4,6,21,24,76,80,82-83,86-88,90,92,137,144".parse().unwrap();
+    assert_eq!(
+        run(&Scenario {
+            steps,
+            ..scenario(500_208)
+        })
+        .err(),
+        None
+    );
+}
+
+#[test]
 fn a_stream_loses_no_record_while_the_clock_catches_up_with_its_shard() {
     check_steps(7_523, "20-23,26");
 }

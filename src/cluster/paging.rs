@@ -239,7 +239,12 @@ fn probe(cluster: &Cluster, envelope: &Envelope) -> Result<(), Unread> {
 }
 
 fn deliver_or_stall(cluster: &mut Cluster, envelope: Envelope) {
-    if probe(cluster, &envelope).is_ok() {
+    // The delivery cannot stall, and the probe may use up the direct reads. A concurrent cluster has loaded and pinned its writes.
+    let serial = pager(cluster).filter(|_| !is_concurrent(cluster));
+    serial.inspect(|pager| pager.is_probing.set(true));
+    let probed = probe(cluster, &envelope);
+    serial.inspect(|pager| pager.is_probing.set(false));
+    if probed.is_ok() {
         return cluster.deliver(envelope);
     }
     if !is_concurrent(cluster) {
