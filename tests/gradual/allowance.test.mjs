@@ -104,7 +104,9 @@ test('old completes the paused backfill of a spent isolate, while both write', o
     assert.deepEqual([await count(db, { IndexName: 'Added' }), await db.verify()], [ITEMS + 1, []]);
 });
 
-test('one opening of new completes the small cleanup that old has begun', options, async (t) => {
+test('one opening of new completes the small cleanup that old has begun', {
+  skip: options.skip || (OLD_HAS.smallCleanupsAtOpening && 'not applicable: that release completes it too'),
+}, async (t) => {
   const store = new MixedStore();
   await store.fill(t, 3, 1);
   const text = textOf(0).slice(100, 130);

@@ -23,6 +23,7 @@ export const OLD_HAS = {
   orderedLoads: isReleasedSince('5ca65636'),
   releasedClaims: isReleasedSince('5ca65636'),
   calendarHosts: isReleasedSince('5ca65636'),
+  smallCleanupsAtOpening: isReleasedSince('15e5b95a'),
   // A defect: a Worker's cleanups miss their deadline, so their bytes are written in other weeks. Only the total is comparable.
   deferredWorkerCleanups: releasedCommit === '5ca65636',
   // A defect: without a lock, such a cleanup fences the owner.
