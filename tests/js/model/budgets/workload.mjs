@@ -56,8 +56,9 @@ export class Budgets {
   constructor(world) {
     const { config, has, random, seed } = world;
     this.world = world;
-    has.transientErrors = has.quotas = false;
+    has.transientErrors = has.quotas = has.smallSegments = false;
     switches.journalDivisor = 1;
+    switches.segmentBytes = undefined;
     const isSustained = seed % 9 === 4 && !has.onlyCleanup && !has.onlyBulkWrites;
     this.#indexed = isSustained ? ['a', 'b', 'd', 'e', 'f'] : ['a', 'b'].slice(0, random.pick([0, 1, 2, 2]));
     this.config = Object.assign(config, {
