@@ -144,7 +144,9 @@ export class World {
     if (instance === undefined) return;
     if (turn.isLast || turn.enablesTtl) await this.#enableRestoredTtl(instance, reference, (name) => release.tables[name]?.ttl);
     const tables = await this.#writeAndCheck(turn, instance, reference, this.#drawWrites(release, reference));
-    if (turn.isLast) checkDefinitions(tables, release.tables);
+    // A late copy may be upgraded only now. If that replaces a TTL attribute, the new one is enabled an hour later.
+    const isLateCopy = turn.name === 'copy' && turn.attempts.length > 0;
+    if (turn.isLast && !isLateCopy) checkDefinitions(tables, release.tables);
   }
 
   async #repair(turn, reference) {
