@@ -709,15 +709,21 @@ impl<'s> Run<'s> {
     fn settle(&mut self) -> Checked {
         self.heal()?;
         self.drain()?;
-        self.is_settling = true;
-        self.complete_backfills()?;
-        self.is_settling = false;
-        // End just before a TTL sweep, when the deletes of the previous one have reached all indexes and streams.
-        let into_sweep = self.timeline.now().micros() % SWEEP_STEP.micros();
-        self.pass(Span::from_micros(2 * MINUTE_MS * 1000 - into_sweep - 1_000))?;
-        // A paced backfill copies one slice in each call.
-        while self.node.database.region.cluster().has_postponed() {
-            self.pass(SWEEP_STEP)?;
+        loop {
+            self.is_settling = true;
+            self.complete_backfills()?;
+            self.is_settling = false;
+            // End just before a TTL sweep, when the deletes of the previous one have reached all indexes and streams.
+            let into_sweep = self.timeline.now().micros() % SWEEP_STEP.micros();
+            self.pass(Span::from_micros(2 * MINUTE_MS * 1000 - into_sweep - 1_000))?;
+            // A paced backfill copies one slice in each call.
+            while self.node.database.region.cluster().has_postponed() {
+                self.pass(SWEEP_STEP)?;
+            }
+            // With transient states, the backfill of a new index begins only during that jump.
+            if !paging::is_building(self.node.database.region.cluster()) {
+                break;
+            }
         }
         self.log(|| "audit".to_owned());
         self.node.verify()?;
