@@ -85,7 +85,7 @@ pub(super) fn read_table(disk: &Disk, table: &Rc<Table>, rows: &TableSnapshot) -
     Ok(found)
 }
 
-/// What a crash would leave now. It reads every block of every segment that the root lists. With `checks_indexes`, see [`read_table`].
+/// The contents that recovery would find now. It reads every block of every segment that the root lists. With `checks_indexes`, see [`read_table`].
 pub(super) fn recover(storage: &Storage, sizes: Sizes, checks_indexes: bool) -> Checked<Contents> {
     unrecorded(|| {
         let options = RegionOptions {

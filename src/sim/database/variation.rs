@@ -23,7 +23,7 @@ const LIMITS: [(Limit, [usize; 2]); 12] = [
     (Limit::DirectBytes, [1, 600]),
 ];
 
-/// What stays the same in all processes of a run.
+/// The choices that all processes of a run share.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::sim) struct Variation {
     /// Of its own random numbers.

@@ -91,7 +91,7 @@ export class Attributes {
     return [...this.#labels.values(), ...others];
   }
 
-  /** What a name in a query stands for. */
+  /** Resolves a name in a query to its attribute. */
   get(name: string): Attribute | undefined {
     return this.#labels.get(name) ?? this.#all.get(name);
   }
