@@ -146,7 +146,8 @@ export class World {
     const tables = await this.#writeAndCheck(turn, instance, reference, this.#drawWrites(release, reference));
     // A late copy may be upgraded only now. If that replaces a TTL attribute, the new one is enabled an hour later.
     const isLateCopy = turn.name === 'copy' && turn.attempts.length > 0;
-    if (turn.isLast && !isLateCopy) checkDefinitions(tables, release.tables);
+    const dueOf = ([name, table]) => [name, isLateCopy && !tables[name]?.ttl ? { ...table, ttl: tables[name]?.ttl } : table];
+    if (turn.isLast) checkDefinitions(tables, Object.fromEntries(Object.entries(release.tables).map(dueOf)));
   }
 
   async #repair(turn, reference) {
