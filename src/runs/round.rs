@@ -153,7 +153,9 @@ impl Round {
             self.pager.count_read(&read.range);
         }
         let install = |segment: Rc<Segment>| segment.supply(read, bytes, &mut self.pinned.borrow_mut());
-        let damaged = read.segment.upgrade().map(install).unwrap_or_default();
+        // Encryption moves a segment, and may delete the old value during a read. The next attempt then misses at the new location.
+        let segment = (read.segment.upgrade()).filter(|segment| segment.location() == Some(read.location));
+        let damaged = segment.map(install).unwrap_or_default();
         let is_intact = damaged.is_empty();
         let failed = damaged.into_iter().map(|range| Read {
             range,

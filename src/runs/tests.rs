@@ -253,6 +253,28 @@ fn a_step_fits_only_the_trees_that_share_its_output() {
 }
 
 #[test]
+fn a_read_follows_a_segment_that_has_moved_meanwhile() {
+    let mut store = Store::new(0);
+    let (mut runs, mut model) = (Runs::default(), Model::new());
+    store.write(&mut runs, &mut model, [(b"key".to_vec(), Some(vec![1; 40]))].into());
+    let runs = store.reopen(&runs);
+    let get = || runs.get(b"key", || false, |value| value.bytes.to_vec());
+    assert_eq!(get(), Err(Unread::Miss));
+    let round = Round::begin(&store.pager);
+
+    let segment = runs.segments().next().unwrap();
+    let mut location = segment.location().unwrap();
+    let value = store.segments.remove(&location.name).unwrap();
+    location.name.number += 1;
+    store.segments.insert(location.name, value);
+    segment.mark_stored(location);
+
+    assert!(round.supply(&round.reads[0], &[], false));
+    let _attempt = round.enter();
+    assert_eq!(store.read(get), Ok(Some(vec![1; 40])));
+}
+
+#[test]
 fn a_search_in_place_finds_exactly_the_values_of_a_block() {
     for seed in 0..seeds() {
         let random = &mut Rand32::new(seed);
