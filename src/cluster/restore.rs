@@ -186,6 +186,13 @@ impl Cluster {
         drain_restore(self);
     }
 
+    /// Completes the work that a paced cluster has postponed during a restore.
+    pub fn complete_restore(&mut self) {
+        while self.has_postponed() && !self.is_stalled() {
+            without_splits(self, |cluster| cluster.step(cluster.now()));
+        }
+    }
+
     /// An empty table with new ids, for [`Cluster::make_filled`].
     pub fn begin_filled(&mut self, spec: TableSpec) -> TableBuilder {
         let table = self.with_admin(|admin, out| admin.filled_table(spec, out));
@@ -199,12 +206,17 @@ impl Cluster {
     }
 }
 
-/// Delivers the due messages. Splitting stored rows reads blocks, so it is left until the cluster is complete: a restore must not stall.
+/// Delivers the due messages.
 pub(super) fn drain_restore(cluster: &mut Cluster) {
+    without_splits(cluster, |cluster| cluster.drain(cluster.now()));
+}
+
+/// Splitting stored rows reads blocks, so it is left until the cluster is complete: a restore must not stall.
+fn without_splits(cluster: &mut Cluster, work: fn(&mut Cluster)) {
     let split_bytes = cluster.split_bytes;
     if cluster.runtime.paging.is_some() {
         cluster.split_bytes = u64::MAX;
     }
-    cluster.drain(cluster.now());
+    work(cluster);
     cluster.split_bytes = split_bytes;
 }

@@ -115,9 +115,7 @@ impl Restore {
         self.region.set_callers_clock(CallersClock::default());
         let cluster = &mut self.region.executor.cluster;
         if self.network != Network::default() {
-            while cluster.has_postponed() {
-                cluster.step(cluster.now());
-            }
+            cluster.complete_restore();
             cluster.set_network(self.network);
         }
         match self.error {
