@@ -65,8 +65,9 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, number: TableNumber, i
         };
         for (sequence, (change, _)) in &stream.delivered {
             let found = contents.records.get(sequence).map(|record| record.change);
+            // If the request had an unknown outcome, records may be much older than `enabled`.
             ensure!(
-                found.map_or(!is_retained(&run.timeline, enabled), |found| found == *change),
+                found.map_or(!is_retained(&run.timeline, switch.invoked), |found| found == *change),
                 "a stream record changes or disappears",
                 "{}: {sequence} was {change:?} and is {found:?}",
                 stream.arn
