@@ -1,0 +1,43 @@
+// A process that finds an incomplete backfill, and gets no write.
+
+import assert from 'node:assert/strict';
+import { before, test } from 'node:test';
+import { ID_TABLE, until } from '../../support/storage.mjs';
+import { Store } from '../shared/store.mjs';
+import { ADD_INDEX, clientOf, fill, keysIn, LAYOUTS, TableName, withDatabase } from '../support/layouts.mjs';
+
+/** Their index is larger than what a backfill keeps in memory. */
+const ITEMS = 8_000;
+const { Create: index } = ADD_INDEX.GlobalSecondaryIndexUpdates[0];
+const indexOf = async (db) => (await db.describeTable({ TableName })).Table.GlobalSecondaryIndexes[0];
+
+let interrupted;
+before(async () => {
+  const store = new Store();
+  await fill({ storage: LAYOUTS.fenced(store) }, ITEMS, 0);
+  await withDatabase({ storage: LAYOUTS.fenced(store) }, async (db) => {
+    await db.updateTable(ADD_INDEX);
+    interrupted = new Map(store.values);
+  });
+});
+
+test('without a lock, an opening completes the backfill that its template waits for', async () => {
+  const storage = LAYOUTS.fenced(new Store(new Map(interrupted)));
+  await withDatabase({ storage, template: { ...ID_TABLE, GlobalSecondaryIndexes: [index] } }, async (db) => {
+    assert.equal((await indexOf(db)).IndexStatus, 'ACTIVE');
+  });
+});
+
+test('without a lock, an index becomes ACTIVE in a process that only reads, and the next one claims no epoch', async () => {
+  const store = new Store(new Map(interrupted));
+  await withDatabase({ storage: LAYOUTS.fenced(store) }, async (db) => {
+    assert.equal((await indexOf(db)).IndexStatus, 'CREATING');
+    await until(async () => (await indexOf(db)).IndexStatus === 'ACTIVE');
+    assert.equal((await indexOf(db)).ItemCount, ITEMS);
+  });
+  const claims = keysIn(store, 'term');
+  await withDatabase({ storage: LAYOUTS.fenced(store) }, async (db) => {
+    assert.equal((await clientOf(db).scan({ TableName, IndexName: index.IndexName, Limit: 5 })).Count, 5);
+  });
+  assert.deepEqual(keysIn(store, 'term'), claims);
+});
