@@ -208,6 +208,11 @@ impl Maintenance {
         running.checkpoint.seal();
         running.awaits_merges = false;
         (running.ending.merged, running.ending.is_unfinished) = self.merger.note_install();
+        // The reserve covers a flush, or one segment of a merge.
+        if running.ending.reclaims || self.space.is_reclaiming() {
+            let has_room = running.goal.is_forced() && running.ending.merged == 0;
+            running.checkpoint.limit_encryption(has_room.into());
+        }
         // Otherwise a read that hangs would be tried for good.
         if running.ending.reclaims && running.goal.is_forced() {
             running.ending.is_unfinished &= running.ending.merged > 0;

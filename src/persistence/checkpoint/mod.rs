@@ -154,7 +154,8 @@ pub struct Checkpoint {
     unstored: Vec<Rc<Segment>>,
     /// The segment that the host is writing.
     writing: Option<(Rc<Segment>, Location)>,
-    encrypted: usize,
+    /// The plaintext segments that it may still encrypt.
+    encryptable: usize,
     catalogue: Option<(Location, u32)>,
     is_unfinished: bool,
     /// The catalog and the segments that it lists, once it is written.
@@ -275,7 +276,7 @@ impl Journal {
             fresh: VecDeque::new(),
             unstored: Vec::new(),
             writing: None,
-            encrypted: 0,
+            encryptable: limit(Limit::EncryptedSegments, ENCRYPTED_SEGMENTS_MAX),
             catalogue: None,
             is_unfinished: false,
             listed: Vec::new(),
@@ -373,6 +374,11 @@ impl Checkpoint {
         self.is_sealed = true;
     }
 
+    /// Leaves the plaintext beyond so many segments to later checkpoints.
+    pub fn limit_encryption(&mut self, segments: usize) {
+        self.encryptable = self.encryptable.min(segments);
+    }
+
     /// Whether it loads blocks only to merge the small segments at the ends of logs.
     pub fn is_load_optional(&self) -> bool {
         !self.is_sealed && self.options.mode != Mode::Salvage
@@ -424,12 +430,10 @@ impl Checkpoint {
                 None => unstored.push(Rc::clone(segment)),
                 Some(_) => plaintext.extend((!is_stored(segment)).then(|| Rc::clone(segment))),
             });
-            let count = plaintext
-                .len()
-                .min(limit(Limit::EncryptedSegments, ENCRYPTED_SEGMENTS_MAX) - self.encrypted);
+            let count = plaintext.len().min(self.encryptable);
             self.is_unfinished = count < plaintext.len();
             reached("stop: segments to encrypt", || self.is_unfinished);
-            self.encrypted += count;
+            self.encryptable -= count;
             unstored.extend(plaintext.drain(..count));
             self.unstored = unstored;
         }

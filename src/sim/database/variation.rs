@@ -94,8 +94,6 @@ impl Variation {
         options.is_interactive = dice.one_in(3);
         options.part_bytes = dice.pick([0, 0, 100]);
         if self.is_host_fixed {
-            // The reserve does not cover encrypting the stored segments.
-            options.is_encrypted = self.dice(2, 0).one_in(3);
             return None;
         }
         options.is_strict = !dice.one_in(5);

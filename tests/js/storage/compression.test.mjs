@@ -198,6 +198,18 @@ for (const [name, settings] of Object.entries({
   });
 }
 
+test('a full storage is encrypted in place', async (t) => {
+  const storage = new QuotaStorage(6 * MB);
+  const plain = await openOn(t, storage);
+  await plain.create(TableName);
+  const end = await plain.fill(TableName, 0, 20_000, { text: MARKER });
+  await plain.db.close();
+  assert.ok(storage.contains(MARKER));
+
+  const { db, ids } = await openOn(t, storage, { encryptionKey });
+  assert.deepEqual([storage.contains(MARKER), await ids(TableName), await db.verify()], [false, range(end), []]);
+});
+
 test('the compressed fixture opens whole', async (t) => {
   t.mock.method(Date, 'now', () => WRITTEN_AT + 600_000);
   const itemsAfter = (minutes) => [
