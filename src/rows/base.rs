@@ -105,8 +105,9 @@ impl Base {
 
     /// The base of the next checkpoint: `runs` and `build` have the rows of `image`, which lies on this base.
     pub fn successor(&self, runs: Runs, build: Option<Rc<Build>>, image: &TableSnapshot, earliest: u64) -> Rc<Base> {
-        // If the checkpoint fails for lack of space, this base stays current, and the next reclamation must not repeat its work.
+        // If the checkpoint fails, this base stays current. A compaction then has to continue here, and a reclamation must not repeat its work.
         let kept = MergeDebt {
+            needs_full_merge: self.debt.get().needs_full_merge,
             has_reread_damage: self.debt.get().has_reread_damage,
             ..MergeDebt::default()
         };

@@ -47,6 +47,8 @@ pub(super) struct Running {
     /// True from the end of its flush until it is sealed: see [`Maintenance::defers_root`].
     pub awaits_merges: bool,
     pub goal: Goal,
+    /// Whether a compaction was unfinished when it began.
+    pub continues_compaction: bool,
     pub ending: Ending,
     /// Set once everything else is stored.
     pub root: Option<(RootId, Vec<u8>)>,
@@ -83,8 +85,10 @@ impl Maintenance {
 
     /// Drops the running checkpoint, and with it the merges that it has taken over.
     pub(super) fn abandon(&mut self) {
-        if self.running.take().is_some() {
+        if let Some(running) = self.running.take() {
             self.may_have_orphans = true;
+            // If it has begun a compaction, only its own bases know which trees that has to merge.
+            self.merger.is_compaction_unfinished &= running.continues_compaction;
             self.merger.cancel();
         }
     }
@@ -141,6 +145,7 @@ impl Maintenance {
             is_admitted: false,
             awaits_merges: false,
             goal,
+            continues_compaction: self.merger.is_compaction_unfinished,
             ending,
             root: None,
             failures: 0,
