@@ -134,7 +134,7 @@ fn one_region_matches_the_model() {
         "fork during a backfill",
         "fork or snapshot read after a checkpoint",
         "import",
-        "joint merge with private entries",
+        "joint merge with side runs",
         "merge of a segment that another tree is merging",
         "merges of the same inputs at one position, with two outputs",
         "merges of the same inputs at two positions",
@@ -199,9 +199,11 @@ fn a_quota_stops_only_growth() {
 fn backups_share_their_segments_through_erasure() {
     let hard_states = [
         "backup deleted in a full storage",
+        "compaction that a commit interrupts",
         "compaction that copies no backup",
         "item erased from a backup",
         "joint merge of three trees",
+        "joint merge with a shared side run",
     ];
     check_seeds(run_backups, scaled(12, 40), &hard_states);
 }

@@ -534,16 +534,16 @@ impl Merger {
                 }
             };
             // Nothing reads a backup, so it starts a merge only to erase data.
-            if !is_forced && (tree.is_backup || follows) && runs.merge_progress().1 == 0 {
-                return;
-            }
+            let tier = match !is_forced && (tree.is_backup || follows) {
+                true => runs.oldest_merge(),
+                false => runs.plan_merge(is_forced, self.segment_bytes / CLASS_SHARE),
+            };
             // An unreadable block must not delay the merges of newer runs.
             let is_due =
                 |tier: &usize| self.goal.is_forced() || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
-            let tier = runs
-                .plan_merge(is_forced, self.segment_bytes / CLASS_SHARE)
-                .filter(is_due);
-            let merge = tier.and_then(|tier| Merge::new(runs, tier, &base.pager, tree.has_filters));
+            let mut merge =
+                (tier.filter(is_due)).and_then(|tier| Merge::new(runs, tier, &base.pager, tree.has_filters));
+            merge.iter_mut().for_each(|merge| merge.is_backup = tree.is_backup);
             planned = merge.map(|merge| (merge, PATIENCE_MS_PER_RUN * runs.runs().count() as u64));
         });
         if planned.is_none() && !follows {
@@ -562,7 +562,8 @@ impl Merger {
         if has_succeeded {
             // Every third run needs a merge, so a flush to many trees allows more of them. A cut counts no input.
             let share = self.least_input() * SHARED_MERGES_MAX / (SHARED_MERGES_MAX + self.flushed_trees / 2);
-            let least = share.max(u64::from(self.is_limit_fixed) * merge.output_bytes().0);
+            let least =
+                (share * (1 + merge.side_segments())).max(u64::from(self.is_limit_fixed) * merge.output_bytes().0);
             self.input_left = self.input_left.saturating_sub(merge.input_bytes().max(least));
         }
         let least = self.segment_bytes.div_ceil(CLASS_SHARE);

@@ -1,43 +1,71 @@
-//! Merges trees that share most of their runs, such as a table and its backups, in one pass. Separate merges would copy the data for each.
+//! Merges trees that share runs, such as a table and its backups, in one pass. Separate merges would copy the data for each.
 //!
-//! The entries on which all trees agree go to one segment, which they share. The other entries of a tree go to a *private* run directly above
-//! its merge. No key is in both, so no tree is left with an obsolete entry, and each can still continue alone.
+//! The entries on which all trees agree go to one segment, which they share. The [others](super::versions) go to *side runs* directly above
+//! each tree's merge. No key is in two of them, so no tree is left with an obsolete entry, and each can still continue alone.
 
-use super::merge::Merge;
+use super::merge::{ENTRY_COST_BYTES, Merge};
 use super::tiers::Tier;
-use super::{Entry, Run, RunWriter, Runs, Slice, Unread, read_all};
+use super::versions::{Trees, Versions};
+use super::{Entry, Run, RunWriter, Runs, Slice, Sums, Unread, read_all};
 use crate::probe::{Limit, limit, reached};
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
 
-/// Each tree has a scan and a writer in memory.
-const TREES_MAX: usize = 32;
-/// At most this share of a tree's input may be missing from the other, because each tree gets its own copy of what differs.
-const UNSHARED_SHARE: u64 = 3;
+/// Each tree has a scan in memory.
+const TREES_MAX: usize = Trees::BITS as usize;
 /// Each scan reads this share of a segment ahead.
 const AHEAD_SHARE: usize = 4;
+/// Comparing an entry with that of another tree takes this share of the time for copying it.
+const COMPARISON_SHARE: u64 = 4;
+
+/// The state of a step that several trees take together.
+#[derive(Debug, Default)]
+pub(super) struct Joint {
+    /// The step of each tree. The writer of the joint step has the entries on which they all agree.
+    pub members: Vec<Merge>,
+    /// The other entries, until the step ends.
+    versions: Versions,
+    /// Afterwards: the side runs of all trees, each once.
+    pub side_runs: Vec<Run>,
+}
+
+impl Joint {
+    /// See [`Merge::input_bytes`]. A block that several trees share is read once.
+    pub fn input_bytes(&self) -> u64 {
+        let entries = |member: &Merge| member.scan.consumed.iter().copied().sum::<Sums>().entries;
+        let compared = self.members.iter().skip(1).map(entries).sum::<i64>().cast_unsigned();
+        let largest = self.members.iter().map(Merge::input_bytes).max().unwrap_or(0);
+        largest + compared * ENTRY_COST_BYTES as u64 / COMPARISON_SHARE + self.versions.bytes() as u64
+    }
+}
 
 impl Tier {
-    /// The size of the input that `other` has too.
-    fn shared_bytes(&self, other: &Tier) -> u64 {
+    /// Whether `other` has one of its inputs too.
+    fn shares_input(&self, other: &Tier) -> bool {
         // Merges drop segments from the start of a run.
         let last = |run: &Run| run.segments().last().map(Rc::as_ptr);
-        let is_shared = |run: &&Run| other.inputs.iter().any(|own| last(own) == last(run));
-        self.inputs.iter().filter(is_shared).map(Run::bytes).sum()
+        (self.inputs.iter()).any(|run| other.inputs.iter().any(|own| last(own) == last(run)))
     }
 
-    /// Adds a private run to the tier above its merge, if all keys of that tier precede the merge's `position`.
-    pub(super) fn append(&mut self, run: &Run, position: &OrderedBytes) -> bool {
-        let fits = self.inputs.is_empty()
+    /// Whether it is one run whose keys all precede `position`.
+    fn ends_before(&self, position: &OrderedBytes) -> bool {
+        self.inputs.is_empty()
             && self.output.bounds.is_none()
-            && self.output.segments().last().is_some_and(|last| last.last < *position);
-        if fits {
-            run.segments()
-                .iter()
-                .for_each(|segment| self.output.push(Rc::clone(segment)));
-            self.sums = self.output.sums();
+            && self.output.segments().last().is_some_and(|last| last.last < *position)
+    }
+}
+
+/// Adds the side runs of a step that began at `position` to the tiers above its merge, which start at `first`. As far as possible they
+/// extend those of earlier steps, so that the number of runs does not grow with the steps.
+pub(super) fn add_side_runs(tiers: &mut Vec<Tier>, first: usize, runs: &[Run], position: &OrderedBytes) {
+    for (at, run) in (first..).zip(runs) {
+        match tiers.get_mut(at).filter(|tier| tier.ends_before(position)) {
+            Some(tier) => {
+                (run.segments().iter()).for_each(|segment| tier.output.push(Rc::clone(segment)));
+                tier.sums = tier.output.sums();
+            }
+            None => tiers.insert(at, Tier::new(run.clone())),
         }
-        fits
     }
 }
 
@@ -47,33 +75,31 @@ impl Merge {
         self.tier.position.as_bytes().is_empty()
     }
 
-    /// Before it runs: advances the step of another tree with this one, if both are at one position in similar inputs.
+    /// Before it runs: advances the step of another tree with this one, if both are at one position and share an input.
     pub fn join(&mut self, other: Merge) {
-        let shared = self.tier.shared_bytes(&other.tier);
-        let largest = self.remaining_bytes().max(other.remaining_bytes());
-        // The shared runs shrink faster than the others, so only the start of a merge compares them.
-        let is_similar = shared > 0 && (!self.is_at_start() || largest - shared <= largest / UNSHARED_SHARE);
+        let is_shared = self.steps().iter().any(|step| step.tier.shares_input(&other.tier));
         let has_bounds = (self.tier.inputs.iter().chain(&other.tier.inputs)).any(|run| run.bounds.is_some());
         let is_known = self.steps().iter().any(|step| step.is_step_of(&other.tier));
         let is_full = self.steps().len() >= limit(Limit::JointTrees, TREES_MAX);
-        if self.tier.position != other.tier.position || !is_similar || has_bounds || is_known || is_full {
+        if self.tier.position != other.tier.position || !is_shared || has_bounds || is_known || is_full {
             return;
         }
-        if self.members.is_empty() {
-            let own = Merge::of(&self.tier, &self.writer.pager, self.writer.has_filters);
-            self.members.push(own);
+        if self.joint.members.is_empty() {
+            let mut own = Merge::of(&self.tier, &self.writer.pager, self.writer.has_filters);
+            own.is_backup = self.is_backup;
+            self.joint.members.push(own);
         }
-        self.members.push(other);
+        self.joint.members.push(other);
     }
 
     /// Whether these runs have another merge of one of its inputs.
     pub fn overlaps(&self, runs: &Runs) -> bool {
-        (runs.tiers.iter()).any(|tier| self.tier.shared_bytes(tier) > 0 && !self.is_step_of(tier))
+        (runs.tiers.iter()).any(|tier| self.tier.shares_input(tier) && !self.is_step_of(tier))
     }
 
     /// The step of each tree.
     pub fn steps(&self) -> &[Merge] {
-        match self.members.as_slice() {
+        match self.joint.members.as_slice() {
             [] => std::slice::from_ref(self),
             members => members,
         }
@@ -83,7 +109,7 @@ impl Merge {
     #[cold]
     pub(super) fn leave_members(&mut self) {
         reached("joint merge that meets damage", || true);
-        self.members.clear();
+        self.joint = Joint::default();
         self.writer = RunWriter::new(&self.writer.pager, self.writer.has_filters);
         self.budget_bytes = Merge::step_bytes(&self.writer.pager);
         self.keep_compression(false);
@@ -93,12 +119,12 @@ impl Merge {
     #[cold]
     pub(super) fn copy_jointly(&mut self, slice: &mut Slice) -> Result<bool, Unread> {
         let pager = Rc::clone(&self.writer.pager);
-        for member in &mut self.members {
+        for member in &mut self.joint.members {
             member.scan.ahead_bytes = pager.cache.sizes.segment_bytes / AHEAD_SHARE;
         }
         while self.budget_bytes > 0 && !slice.is_over(&pager) {
-            read_all(self.members.iter_mut().map(|member| member.scan.fill()))?;
-            let keys = self.members.iter().filter_map(|member| member.scan.next_key());
+            read_all(self.joint.members.iter_mut().map(|member| member.scan.fill()))?;
+            let keys = self.joint.members.iter().filter_map(|member| member.scan.next_key());
             let key = keys.min().map(OrderedBytes::new);
             match &key {
                 Some(key) => self.copy_key(key.as_bytes(), slice)?,
@@ -114,23 +140,19 @@ impl Merge {
     /// Copies each tree's entry for the lowest key that any of them has left.
     fn copy_key(&mut self, key: &[u8], slice: &mut Slice) -> Result<(), Unread> {
         let mut entries = Vec::new();
-        for member in &mut self.members {
+        for member in &mut self.joint.members {
             let has_key = member.scan.next_key() == Some(key);
             let entry = if has_key { member.scan.next_entry()? } else { None };
             entry.iter().for_each(|entry| slice.add(entry));
-            entries.push((entry.filter(Entry::has_effect), &mut member.writer, &mut member.private));
+            entries.push(entry.filter(Entry::has_effect));
         }
-        let first = entries.first().and_then(|(entry, ..)| *entry);
+        let first = entries.first().copied().flatten();
         let mut cost = key.len() + first.and_then(|entry| entry.replaced).unwrap_or(0) as usize;
-        if entries.iter().all(|(entry, ..)| *entry == first) {
+        if entries.iter().all(|entry| *entry == first) {
             self.output = first.and_then(|entry| self.writer.add(&entry));
         } else {
-            for (entry, writer, private) in entries {
-                let Some(entry) = entry else { continue };
-                writer.add(&entry).into_iter().for_each(|segment| private.push(segment));
-                // The private output of all trees together takes at most the memory of a segment.
-                cost += Merge::STEP_SEGMENTS * (key.len() + entry.value.map_or(0, |value| value.bytes.len()));
-            }
+            // The versions take at most the memory of a segment.
+            cost += Merge::STEP_SEGMENTS * self.joint.versions.add(&entries);
         }
         self.budget_bytes = self.budget_bytes.saturating_sub(cost);
         Ok(())
@@ -140,13 +162,22 @@ impl Merge {
     fn finish_jointly(&mut self, last: Option<&OrderedBytes>) {
         self.output = self.output.take().or_else(|| self.writer.finish());
         self.budget_bytes = 0;
-        for member in &mut self.members {
-            (member.writer.finish().into_iter()).for_each(|segment| member.private.push(segment));
+        let members = &mut self.joint.members;
+        let tables = (members.iter().rev()).fold(0, |tables, member| tables << 1 | Trees::from(!member.is_backup));
+        let shared_bytes = self.output.as_ref().map_or(0, |segment| segment.bytes as usize);
+        let runs = self.joint.versions.write(&self.writer, tables, shared_bytes);
+        for (at, member) in members.iter_mut().enumerate() {
+            let own = runs.iter().filter(|(trees, _)| trees >> at & 1 == 1);
+            member.side_runs = own.map(|(_, run)| run.clone()).collect();
             member.output.clone_from(&self.output);
             member.is_last = true;
             member.limit = last.map(|last| KeyRange::all().after(last.as_bytes()).from);
-            reached("joint merge with private entries", || !member.private.is_empty());
         }
-        reached("joint merge of three trees", || self.members.len() > 2);
+        reached("joint merge with side runs", || !runs.is_empty());
+        reached("joint merge with a shared side run", || {
+            runs.iter().any(|(trees, _)| trees.count_ones() > 1)
+        });
+        reached("joint merge of three trees", || members.len() > 2);
+        self.joint.side_runs = runs.into_iter().map(|(_, run)| run).collect();
     }
 }

@@ -36,6 +36,7 @@ mod skip;
 #[cfg(not(target_arch = "wasm32"))]
 mod tests;
 mod tiers;
+mod versions;
 mod writer;
 
 pub use cache::{Cache, CachedRow, Sizes, Usage};

@@ -280,6 +280,11 @@ impl Runs {
         Some(start)
     }
 
+    /// The oldest tier with an incomplete merge, which is the largest.
+    pub fn oldest_merge(&self) -> Option<usize> {
+        self.tiers.iter().position(|tier| !tier.inputs.is_empty())
+    }
+
     /// The bytes that its incomplete merges have written, and those of their remaining inputs.
     pub fn merge_progress(&self) -> (u64, u64) {
         let merging = self.tiers.iter().filter(|tier| !tier.inputs.is_empty());

@@ -71,6 +71,14 @@ impl RunWriter {
         }
     }
 
+    /// A new writer that compresses if this one does.
+    pub(super) fn for_another_run(&self) -> Self {
+        RunWriter {
+            compresses: self.compresses,
+            ..RunWriter::new(&self.pager, self.has_filters)
+        }
+    }
+
     /// Compresses the output if that replaces compressed `input`, because the storage may have no room to expand it. An encrypted
     /// database does so only as long as space is scarce.
     pub fn keep_compression(&mut self, input: &[Rc<Segment>], is_space_scarce: bool) {

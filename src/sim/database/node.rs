@@ -66,6 +66,9 @@ struct Process {
     /// Whether a write may have stopped waiting for the reserve.
     is_unblocked: bool,
     is_full: bool,
+    has_claimed: bool,
+    /// Whether the last checkpoint of a compaction has completed it.
+    is_compacted: bool,
 }
 
 impl Process {
@@ -265,6 +268,16 @@ impl Node {
         self.process.is_full
     }
 
+    /// Whether this process has claimed a writer epoch.
+    pub fn has_claimed(&self) -> bool {
+        self.process.has_claimed
+    }
+
+    /// Whether a compaction has been completed since the last call.
+    pub fn take_compacted(&mut self) -> bool {
+        std::mem::take(&mut self.process.is_compacted)
+    }
+
     /// Continues the writes that wait, begins what is due, and performs one action. Returns false if nothing was left to do.
     pub fn step(&mut self, coverage: &mut Coverage) -> Checked<bool> {
         if std::mem::take(&mut self.process.is_unblocked) {
@@ -390,7 +403,10 @@ impl Node {
                 {
                     database.complete(id, failure())?;
                 }
-                Output::Action(id, Action::Claim) => database.complete(id, Outcome::Claimed(self.epoch))?,
+                Output::Action(id, Action::Claim) => {
+                    process.has_claimed = true;
+                    database.complete(id, Outcome::Claimed(self.epoch))?;
+                }
                 Output::Action(id, Action::ListLeftovers { checkpoint, .. }) => {
                     database.complete(id, Outcome::Leftovers(self.storage.leftovers(checkpoint)))?;
                 }
@@ -426,7 +442,10 @@ impl Node {
                 Output::Event(Event::Outage { .. }) => process.commit = Commit::Failed,
                 Output::Event(Event::Space { is_full }) => process.is_full = is_full,
                 Output::Event(Event::Unblocked) => process.is_unblocked = true,
-                Output::Event(Event::Rejected { .. } | Event::Checkpointed { .. } | Event::CheckpointFailed) => {}
+                Output::Event(Event::Checkpointed { job, is_unfinished }) => {
+                    process.is_compacted |= job.is_some() && !is_unfinished;
+                }
+                Output::Event(Event::Rejected { .. } | Event::CheckpointFailed) => {}
             }
             output = self.next_output()?;
         }

@@ -66,6 +66,22 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
       assert.equal(await count(db, { TableName: 'Restored' }), ITEMS - 3);
     });
   });
+
+  test(`${layout}: backups share the items that only some of them have`, async () => {
+    const store = new Store();
+    await withDatabase({ storage: adapterOf(store), template: ID_TABLE }, async (db) => {
+      const arns = await backUp(db, (at) => Promise.all(range(20).map((id) => put(db, 20 * at + id, 1))));
+      await db.compact();
+      const versionBytes = (ITEMS + 6 * 20) * textOf(0).length;
+      assert.ok(segmentBytes(store) < 1.5 * versionBytes, `${versionBytes} bytes take ${segmentBytes(store)}`);
+      assert.deepEqual(await db.verify(), []);
+
+      await db.restoreTableFromBackup({ BackupArn: arns[3], TargetTableName: 'Restored' });
+      const restored = async (id) => (await clientOf(db).get({ TableName: 'Restored', Key: { id } })).Item.text;
+      const expected = range(ITEMS).map((id) => textOf(id, id < 80 ? 1 : 0));
+      assert.deepEqual(await Promise.all(range(ITEMS).map(restored)), expected);
+    });
+  });
 }
 
 test('a full storage names the backups that hold its space', async () => {

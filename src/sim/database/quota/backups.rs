@@ -1,9 +1,9 @@
-//! A table with many backups, and few writes between them. Erasure must reach the backups without copying the table for each.
+//! A table with many backups. Erasure must reach the backups without copying the table for each.
 
 use super::{Run, TABLE, Writes, definition, payloads};
 use crate::database::Job;
 use crate::error::{Error, Unavailable};
-use crate::persistence::largest_holder;
+use crate::persistence::{Mode, largest_holder};
 use crate::request::Operation;
 use crate::runs::{Cache, Sizes};
 use crate::sim::database::dice::Dice;
@@ -13,8 +13,9 @@ use serde_json::json;
 use std::collections::BTreeMap;
 
 const BACKUPS: u64 = 7;
-/// The catalog, and the entries in which the backups differ.
+/// The catalog, the heads of small segments, and the entries that a merge copies for several trees.
 const OVERHEAD_SHARE: u64 = 4;
+const ROUNDS_MAX: u64 = 200;
 
 pub(super) struct Backup {
     arn: String,
@@ -50,17 +51,28 @@ pub fn run_backups(scenario: &Scenario) -> Checked<Coverage> {
     }
     run.dice = Dice::new(scenario.seed, u32::MAX);
     run.run_job(Job::Checkpoint, None)?;
-    for _ in 0..BACKUPS {
-        run.put(1, overwrites)?;
-        let deletes = run.deletes(overwrites.into());
+    // The table changes little, steadily, or much between two of the backups.
+    let (steady, burst, burst_at) = (
+        run.dice.pick([1, 1, 12]),
+        run.dice.pick([0, 80]),
+        run.dice.below(BACKUPS + 1),
+    );
+    for at in 0..=BACKUPS {
+        let count = steady + u64::from(at == burst_at) * burst;
+        run.put(count, overwrites)?;
+        let deletes = run.deletes(u64::from(overwrites) * count.div_ceil(2));
         run.write(deletes, None)?;
-        run.back_up()?;
+        if at < BACKUPS {
+            run.back_up()?;
+        }
         match run.dice.below(6) {
             0 => run.reopen(Writes::new())?,
             1 => run.run_job(Job::Checkpoint, None)?,
             _ => {}
         }
     }
+    // Without a lock, a process takes no checkpoint before its first commit.
+    run.run_job(Job::Commit, None)?;
     run.run_job(Job::Checkpoint, None)?;
     run.erase_with_backups()?;
     run.fill_with_backups()?;
@@ -125,6 +137,9 @@ impl Run<'_> {
         let before = self.node.database.journal.inventory.listed_bytes();
         self.node.storage.quota = Some(self.node.storage.bytes() as u64 + self.node.storage.reserve + 3 * before);
         let (compacts, interrupts) = (self.dice.one_in(2), self.dice.one_in(2));
+        if compacts && self.dice.one_in(2) {
+            self.compact_beside_rewrite()?;
+        }
         for round in 0..40 {
             let crash_after = (interrupts && round < 30 && self.dice.one_in(2)).then(|| self.dice.below(40));
             match compacts {
@@ -156,6 +171,28 @@ impl Run<'_> {
         self.coverage
             .hit_if(!self.obsolete.is_empty(), "item erased from a backup");
         self.node.verify()
+    }
+
+    /// A commit by checkpoint abandons the checkpoint of a compaction. That must still erase everything before it ends.
+    fn compact_beside_rewrite(&mut self) -> Checked {
+        self.node.take_compacted();
+        self.node.database.limit_checkpoints(20_000, 1 << 30);
+        self.node.database.request(Job::Compact)?;
+        let mut is_running = true;
+        for _ in 0..1 + self.dice.below(16) {
+            is_running &= self.node.step(&mut self.coverage)?;
+        }
+        (self.coverage).hit_if(is_running, "compaction that a commit interrupts");
+        self.run_job(Job::Rewrite(Mode::Routine), None)?;
+        for _ in 0..ROUNDS_MAX {
+            if self.node.take_compacted() {
+                let left = self.stored_obsolete();
+                ensure!(left.is_none(), "a compaction leaves a deleted item", "{left:?}");
+                return Ok(());
+            }
+            self.run_job(Job::Compact, None)?;
+        }
+        Err(finding!("a compaction does not end", "{ROUNDS_MAX} checkpoints"))
     }
 
     /// Once the table is empty, a full storage names the backups. Deleting them frees it.
