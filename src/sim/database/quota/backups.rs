@@ -188,7 +188,8 @@ impl Run<'_> {
             if self.node.take_compacted() {
                 let left = self.stored_obsolete();
                 ensure!(left.is_none(), "a compaction leaves a deleted item", "{left:?}");
-                return Ok(());
+                // Later steps take one checkpoint a day, which is too few with the limit.
+                return self.reopen(Writes::new());
             }
             self.run_job(Job::Compact, None)?;
         }
