@@ -125,9 +125,9 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, recovered: &Subscripti
             }
             records.retain(|number| Some(*number) > handled);
             let delivered = read(probe, iterator)?;
-            // Records that had expired at the registration can return when the clock is set back.
+            // Records that had expired at the registration can return when the clock is set back. Handling one moves no position back.
             let was_old = expected.is_some_and(|progress| expiry_ms <= progress.registered_ms);
-            if was_old && handled.is_none() && run.timeline.set_back_seconds() > 0 && records.ends_with(&delivered) {
+            if was_old && run.timeline.set_back_seconds() > 0 && records.ends_with(&delivered) {
                 continue;
             }
             ensure!(
