@@ -203,6 +203,7 @@ fn backups_share_their_segments_through_erasure() {
         "compaction that copies no backup",
         "item erased from a backup",
         "joint merge of three trees",
+        "joint merge that reaches the position of another",
         "joint merge with a shared side run",
     ];
     check_seeds(run_backups, scaled(12, 40), &hard_states);

@@ -23,6 +23,8 @@ const COMPARISON_SHARE: u64 = 4;
 pub(super) struct Joint {
     /// The step of each tree. The writer of the joint step has the entries on which they all agree.
     pub members: Vec<Merge>,
+    /// The position at which further trees are waiting to join.
+    end: Option<OrderedBytes>,
     /// The other entries, until the step ends.
     versions: Versions,
     /// Afterwards: the side runs of all trees, each once.
@@ -75,21 +77,42 @@ impl Merge {
         self.tier.position.as_bytes().is_empty()
     }
 
-    /// Before it runs: advances the step of another tree with this one, if both are at one position and share an input.
-    pub fn join(&mut self, other: Merge) {
-        let is_shared = self.steps().iter().any(|step| step.tier.shares_input(&other.tier));
+    /// The first key that its merge has not copied.
+    pub fn position(&self) -> &OrderedBytes {
+        &self.tier.position
+    }
+
+    /// Whether the merge of another tree can join this one, once both are at one position: they share an input, and have met no damage.
+    pub fn is_related(&self, other: &Merge) -> bool {
         let has_bounds = (self.tier.inputs.iter().chain(&other.tier.inputs)).any(|run| run.bounds.is_some());
+        !has_bounds && self.steps().iter().any(|step| step.tier.shares_input(&other.tier))
+    }
+
+    /// Before it runs: advances the step of a related merge with this one, if that is at the same position.
+    pub fn join(&mut self, other: Merge) {
         let is_known = self.steps().iter().any(|step| step.is_step_of(&other.tier));
         let is_full = self.steps().len() >= limit(Limit::JointTrees, TREES_MAX);
-        if self.tier.position != other.tier.position || !is_shared || has_bounds || is_known || is_full {
-            return;
+        if self.position() == other.position() && self.is_related(&other) && !is_known && !is_full {
+            self.make_joint();
+            self.joint.members.push(other);
         }
+    }
+
+    /// Before it runs: makes it end no later than the position of a related merge that is ahead.
+    pub fn stop_at(&mut self, other: &Merge) {
+        let is_nearest = self.joint.end.as_ref().is_none_or(|end| other.position() < end);
+        if self.position() < other.position() && is_nearest && self.is_related(other) {
+            self.make_joint();
+            self.joint.end = Some(other.position().clone());
+        }
+    }
+
+    fn make_joint(&mut self) {
         if self.joint.members.is_empty() {
             let mut own = Merge::of(&self.tier, &self.writer.pager, self.writer.has_filters);
             own.is_backup = self.is_backup;
             self.joint.members.push(own);
         }
-        self.joint.members.push(other);
     }
 
     /// Whether these runs have another merge of one of its inputs.
@@ -126,12 +149,18 @@ impl Merge {
             read_all(self.joint.members.iter_mut().map(|member| member.scan.fill()))?;
             let keys = self.joint.members.iter().filter_map(|member| member.scan.next_key());
             let key = keys.min().map(OrderedBytes::new);
-            match &key {
-                Some(key) => self.copy_key(key.as_bytes(), slice)?,
-                None => self.budget_bytes = 0,
+            let Some(key) = key else {
+                self.finish_jointly(None);
+                break;
+            };
+            if let Some(end) = self.joint.end.take_if(|end| *end <= key) {
+                reached("joint merge that reaches the position of another", || true);
+                self.finish_jointly(Some(end));
+                break;
             }
+            self.copy_key(key.as_bytes(), slice)?;
             if self.output.is_some() || self.budget_bytes == 0 {
-                self.finish_jointly(key.as_ref());
+                self.finish_jointly(Some(KeyRange::all().after(key.as_bytes()).from));
             }
         }
         Ok(self.budget_bytes == 0)
@@ -158,8 +187,8 @@ impl Merge {
         Ok(())
     }
 
-    /// Ends the step of every tree after `last`, or else at the end of its inputs.
-    fn finish_jointly(&mut self, last: Option<&OrderedBytes>) {
+    /// Ends the step of every tree at this position, or else at the end of its inputs.
+    fn finish_jointly(&mut self, position: Option<OrderedBytes>) {
         self.output = self.output.take().or_else(|| self.writer.finish());
         self.budget_bytes = 0;
         let members = &mut self.joint.members;
@@ -171,7 +200,7 @@ impl Merge {
             member.side_runs = own.map(|(_, run)| run.clone()).collect();
             member.output.clone_from(&self.output);
             member.is_last = true;
-            member.limit = last.map(|last| KeyRange::all().after(last.as_bytes()).from);
+            member.limit.clone_from(&position);
         }
         reached("joint merge with side runs", || !runs.is_empty());
         reached("joint merge with a shared side run", || {

@@ -3,6 +3,7 @@
 use super::{Run, TABLE, Writes, definition, payloads};
 use crate::database::Job;
 use crate::error::{Error, Unavailable};
+use crate::job::JobKind;
 use crate::persistence::{Mode, largest_holder};
 use crate::request::Operation;
 use crate::runs::{Cache, Sizes};
@@ -57,6 +58,7 @@ pub fn run_backups(scenario: &Scenario) -> Checked<Coverage> {
         run.dice.pick([0, 80]),
         run.dice.below(BACKUPS + 1),
     );
+    let inherits = overwrites && run.dice.one_in(2);
     for at in 0..=BACKUPS {
         let count = steady + u64::from(at == burst_at) * burst;
         run.put(count, overwrites)?;
@@ -66,6 +68,7 @@ pub fn run_backups(scenario: &Scenario) -> Checked<Coverage> {
             run.back_up()?;
         }
         match run.dice.below(6) {
+            _ if inherits => run.merge_partly()?,
             0 => run.reopen(Writes::new())?,
             1 => run.run_job(Job::Checkpoint, None)?,
             _ => {}
@@ -85,6 +88,20 @@ impl Run<'_> {
         let mut puts = self.puts(count);
         puts.retain(|key, _| may_overwrite || !self.items.contains_key(key));
         self.write(puts, None).map(drop)
+    }
+
+    /// Leaves the table in the middle of a merge, which the next backup inherits.
+    fn merge_partly(&mut self) -> Checked {
+        self.node.database.limit_checkpoints(5_000, 1 << 30);
+        for _ in 0..40 {
+            let deletes = self.deletes(1);
+            self.write(deletes, None)?;
+            self.run_job(Job::Checkpoint, None)?;
+            if self.node.database.jobs().iter().any(|job| job.kind == JobKind::Merge) {
+                break;
+            }
+        }
+        self.reopen(Writes::new())
     }
 
     /// Takes a backup, unless the storage is full.

@@ -3,6 +3,8 @@
 //! Each flush adds debt to its tree, and merges work it off. So writes drive them, and they need no timer. Debt that is left at the
 //! next flush throttles the writers.
 
+mod sharing;
+
 use super::outbox::Outbox;
 use super::protocol::{Action, Id, Violation};
 use super::space::STEP_SEGMENTS;
@@ -12,7 +14,7 @@ use crate::persistence::{CheckpointOptions, FlushedTree, Inventory, TreeId};
 use crate::probe::reached;
 use crate::rows::MergeDebt;
 use crate::runs::{Location, Merge, Run, Segment, Slice, Unread};
-use std::rc::Rc;
+use sharing::find_shared;
 
 /// The debt for each byte that is flushed. It exceeds the write amplification, so merges keep up with any load.
 const DEBT_PER_BYTE: u64 = 16;
@@ -136,23 +138,6 @@ fn needs_full_merge(tree: &FlushedTree) -> bool {
     tree.base.upgrade().is_some_and(|base| base.debt.get().needs_full_merge)
 }
 
-/// Sets [`FlushedTree::is_shared`]. Only backups and restored tables share segments.
-fn find_shared(trees: &mut [FlushedTree]) {
-    let addresses = |tree: &FlushedTree| -> Vec<usize> {
-        let runs = tree.base.upgrade().map(|base| base.parts().0).unwrap_or_default();
-        let mut addresses: Vec<usize> = runs.segments().map(|segment| Rc::as_ptr(segment).addr()).collect();
-        crate::sort::ascending(&mut addresses);
-        addresses.dedup();
-        addresses
-    };
-    let mut all: Vec<usize> = trees.iter().flat_map(addresses).collect();
-    crate::sort::ascending(&mut all);
-    let is_repeated = |own: &usize| all.get(all.partition_point(|other| other < own) + 1) == Some(own);
-    for tree in trees {
-        tree.is_shared = addresses(tree).iter().any(is_repeated);
-    }
-}
-
 impl Merger {
     /// Continues on the trees of a new checkpoint. `batch_bytes` is the length of its last batch.
     pub fn add_flush(
@@ -258,34 +243,6 @@ impl Merger {
             debt.needs_full_merge = !merged.contains(&tree.id);
             base.debt.set(debt);
         }
-    }
-
-    /// Merging a segment that a backup, a restored table or a backfill also uses takes space instead of freeing it. Returns whether
-    /// it has skipped a tree with obsolete entries.
-    fn skip_shared_trees(&self) -> bool {
-        let bases = || self.trees.iter().filter_map(|tree| tree.base.upgrade());
-        let mut names = Vec::new();
-        for base in bases() {
-            base.segments(&mut |segment| names.extend(segment.location().map(|location| location.name)));
-        }
-        crate::sort::ascending(&mut names);
-        let mut has_skipped = false;
-        for base in bases() {
-            let runs = base.parts().0;
-            let mut gain = runs.sums().gross_bytes.saturating_sub(runs.sums().bytes);
-            for (location, bytes) in runs
-                .segments()
-                .filter_map(|segment| Some((segment.location()?, segment.bytes)))
-            {
-                let second = names.get(names.partition_point(|name| *name < location.name) + 1);
-                gain = gain.saturating_sub(i64::from(second == Some(&location.name)) * i64::from(bytes));
-            }
-            if gain < 0 {
-                base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
-                has_skipped |= runs.is_obsolete(i64::MAX);
-            }
-        }
-        has_skipped
     }
 
     /// Records that a catalog has the progress so far. Returns its size, and whether merges are left.
@@ -438,36 +395,21 @@ impl Merger {
             let Some(tree) = self.trees.get(self.turn) else {
                 continue;
             };
-            if let Some((mut merge, patience_ms)) = self.plan_tree(tree, false) {
-                // The small steps of a full storage cut their inputs, which each tree does alone.
-                if Feature::Backups.is_built() && tree.is_shared && self.room.is_none() {
-                    merge = self.with_shared_trees(merge);
-                }
-                (self.merge, self.patience_ms) = (Some(merge), patience_ms);
+            let Some((merge, patience_ms)) = self.plan_tree(tree, false) else {
+                continue;
+            };
+            // The small steps of a full storage cut their inputs, which each tree does alone.
+            self.merge = match Feature::Backups.is_built() && tree.is_shared && self.room.is_none() {
+                true => self.with_shared_trees(tree, merge),
+                false => Some(merge),
+            };
+            self.patience_ms = patience_ms;
+            if self.merge.is_some() {
                 return true;
             }
+            self.is_cut_short = true;
         }
         false
-    }
-
-    /// Lets the trees that share the inputs of a step [join](Merge::join) it. A tree that falls behind would need a copy of its own, so they
-    /// do that without debt too.
-    #[cold]
-    fn with_shared_trees(&self, mut merge: Merge) -> Merge {
-        let shared = || self.trees.iter().filter(|tree| tree.is_shared);
-        // A tree that is still in an earlier merge has to end it, before it can start with the others.
-        if self.goal.is_forced() && merge.is_at_start() {
-            let earlier = |tree: &FlushedTree| self.plan_tree(tree, true).filter(|_| needs_full_merge(tree));
-            let has_debt = |tree: &&FlushedTree| tree.base.upgrade().is_some_and(|base| base.debt.get().bytes > 0);
-            merge = shared()
-                .filter(has_debt)
-                .find_map(earlier)
-                .map_or(merge, |(earlier, _)| earlier);
-        }
-        for (other, _) in shared().filter_map(|tree| self.plan_tree(tree, true)) {
-            merge.join(other);
-        }
-        merge
     }
 
     /// Adapts the planned step to the limit. Returns false if it has to wait for the next checkpoint.
@@ -507,7 +449,9 @@ impl Merger {
         // The output of a backfill, which comes second, is still growing.
         let mut may_force = self.goal.is_forced();
         base.edit_merged(&mut |runs| {
-            if debt.bytes == 0 && !follows || planned.is_some() {
+            // Nothing reads a backup, so it merges only to erase data, or to keep sharing the runs of its table.
+            let leads = debt.bytes > 0 && (!tree.is_backup || self.goal.is_forced());
+            if !leads && !follows || planned.is_some() {
                 return;
             }
             let is_forced = std::mem::take(&mut may_force) && {
@@ -533,7 +477,6 @@ impl Merger {
                     _ => is_first && runs.is_obsolete(i64::MAX),
                 }
             };
-            // Nothing reads a backup, so it starts a merge only to erase data.
             let tier = match !is_forced && (tree.is_backup || follows) {
                 true => runs.oldest_merge(),
                 false => runs.plan_merge(is_forced, self.segment_bytes / CLASS_SHARE),
@@ -624,7 +567,7 @@ impl Merger {
 
     /// Adds the incomplete merges, as one job for each tree.
     pub fn jobs(&self, jobs: &mut Vec<JobStatus>) {
-        for tree in &self.trees {
+        for tree in (self.trees.iter()).filter(|tree| !tree.is_backup || self.goal.is_forced()) {
             let Some(base) = tree.base.upgrade() else { continue };
             let (mut done, mut total, mut failures) = (0, 0, base.debt.get().backoff.failures);
             base.edit_merged(&mut |runs| {

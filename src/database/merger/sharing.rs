@@ -1,0 +1,100 @@
+//! Plans the merges of trees that share segments, so that they keep sharing their data.
+
+use super::{Merger, needs_full_merge};
+use crate::persistence::FlushedTree;
+use crate::rows::MergeDebt;
+use crate::runs::Merge;
+use std::rc::Rc;
+
+/// Sets [`FlushedTree::is_shared`]. Only backups and restored tables share segments.
+pub(super) fn find_shared(trees: &mut [FlushedTree]) {
+    let addresses = |tree: &FlushedTree| -> Vec<usize> {
+        let runs = tree.base.upgrade().map(|base| base.parts().0).unwrap_or_default();
+        let mut addresses: Vec<usize> = runs.segments().map(|segment| Rc::as_ptr(segment).addr()).collect();
+        crate::sort::ascending(&mut addresses);
+        addresses.dedup();
+        addresses
+    };
+    let mut all: Vec<usize> = trees.iter().flat_map(addresses).collect();
+    crate::sort::ascending(&mut all);
+    let is_repeated = |own: &usize| all.get(all.partition_point(|other| other < own) + 1) == Some(own);
+    for tree in trees {
+        tree.is_shared = addresses(tree).iter().any(is_repeated);
+    }
+}
+
+fn debt_of(tree: &FlushedTree) -> MergeDebt {
+    tree.base.upgrade().map(|base| base.debt.get()).unwrap_or_default()
+}
+
+impl Merger {
+    /// Lets other trees [join](Merge::join) the step of `tree`. One that falls behind would need a copy of its own, so they do that without
+    /// debt too. Returns `None` if the tree has to wait for another one, which continues in the next checkpoint.
+    #[cold]
+    pub(super) fn with_shared_trees(&self, tree: &FlushedTree, own: Merge) -> Option<Merge> {
+        let shared = self.trees.iter().filter(|tree| tree.is_shared);
+        let mut steps = vec![(tree, own)];
+        steps.extend(shared.filter_map(|tree| Some((tree, self.plan_tree(tree, true)?.0))));
+        let first = if self.goal.is_forced() { first_of(&steps)? } else { 0 };
+        let (leader, mut merge) = steps.swap_remove(first);
+        if debt_of(leader).bytes == 0 {
+            return None;
+        }
+        for (tree, other) in steps {
+            if self.goal.is_forced() && is_peer(tree, leader) {
+                merge.stop_at(&other);
+            }
+            merge.join(other);
+        }
+        Some(merge)
+    }
+
+    /// Merging a segment that a backup, a restored table or a backfill also uses takes space instead of freeing it. Returns whether
+    /// it has skipped a tree with obsolete entries.
+    pub(super) fn skip_shared_trees(&self) -> bool {
+        let bases = || self.trees.iter().filter_map(|tree| tree.base.upgrade());
+        let mut names = Vec::new();
+        for base in bases() {
+            base.segments(&mut |segment| names.extend(segment.location().map(|location| location.name)));
+        }
+        crate::sort::ascending(&mut names);
+        let mut has_skipped = false;
+        for base in bases() {
+            let runs = base.parts().0;
+            let mut gain = runs.sums().gross_bytes.saturating_sub(runs.sums().bytes);
+            for (location, bytes) in runs
+                .segments()
+                .filter_map(|segment| Some((segment.location()?, segment.bytes)))
+            {
+                let second = names.get(names.partition_point(|name| *name < location.name) + 1);
+                gain = gain.saturating_sub(i64::from(second == Some(&location.name)) * i64::from(bytes));
+            }
+            if gain < 0 {
+                base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
+                has_skipped |= runs.is_obsolete(i64::MAX);
+            }
+        }
+        has_skipped
+    }
+}
+
+/// Whether `tree` is in the same phase of a compaction as `other`, and worth waiting for.
+fn is_peer(tree: &FlushedTree, other: &FlushedTree) -> bool {
+    needs_full_merge(tree) == needs_full_merge(other) && debt_of(tree).backoff.failures == 0
+}
+
+/// The step that has to precede `steps[0]` in a compaction, or else that one.
+fn first_of(steps: &[(&FlushedTree, Merge)]) -> Option<usize> {
+    // A tree that is still in an earlier merge has to end it, before it can start with the others.
+    let is_earlier = |tree: &FlushedTree| needs_full_merge(tree) && debt_of(tree).backoff.failures == 0;
+    let starts = steps.first()?.1.is_at_start();
+    let mut first = (steps.iter().position(|(tree, _)| starts && is_earlier(tree))).unwrap_or(0);
+    // A backup inherits the merge of its table, which then moves on. The merge that is furthest behind catches up, and the others join it.
+    for (at, (tree, merge)) in steps.iter().enumerate() {
+        let (leader, leading) = steps.get(first)?;
+        if is_peer(tree, leader) && merge.position() < leading.position() && leading.is_related(merge) {
+            first = at;
+        }
+    }
+    Some(first)
+}
