@@ -135,6 +135,8 @@ fn one_region_matches_the_model() {
         "fork or snapshot read after a checkpoint",
         "import",
         "joint merge with side runs",
+        "late batch of a fenced owner",
+        "late root of a fenced owner",
         "merge of a segment that another tree is merging",
         "merges of the same inputs at one position, with two outputs",
         "merges of the same inputs at two positions",

@@ -1,5 +1,7 @@
 //! The simulated host of a [`Database`]. It performs one action at a time, so that a crash can fall between any two.
 
+mod late;
+
 use super::client::Probe;
 use super::contents::{self, Contents};
 use super::dice::Dice;
@@ -19,6 +21,7 @@ use crate::region::{Region, RegionOptions};
 use crate::runs::{Location, Pager, Unread};
 use crate::store::Corrupt;
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
+use late::LateWrites;
 use std::rc::Rc;
 
 pub(in crate::sim) struct Node {
@@ -38,6 +41,7 @@ pub(in crate::sim) struct Node {
     pub variation: Option<Variation>,
     epoch: u64,
     process: Process,
+    late: LateWrites,
 }
 
 /// The check that fails if the engine stops itself.
@@ -123,6 +127,7 @@ impl Node {
             variation,
             epoch: 0,
             process: Process::default(),
+            late: LateWrites::default(),
         };
         node.storage.quota = quota;
         node.attach(0);
@@ -193,6 +198,7 @@ impl Node {
             self.recovered(&self.storage, false)?
         };
         self.storage.put_root(root, value);
+        self.late.root = None;
         let after = self.recovered(&self.storage, true)?;
         ensure!(
             commits || before == after,
@@ -205,6 +211,7 @@ impl Node {
     /// Deletes garbage. The previous checkpoint must still lead to the same rows as the current one.
     fn delete_segments(&mut self, segments: &[Location]) -> Checked {
         self.storage.delete_segments(segments);
+        self.check_late_root()?;
         let is_audited = self.variation.is_some() && !segments.is_empty() && self.process.decide(4) == 0;
         if let Some(spare) = is_audited.then(|| self.storage.without_current_checkpoint()).flatten() {
             let (current, previous) = (self.recovered(&self.storage, false)?, self.recovered(&spare, false)?);
@@ -472,6 +479,7 @@ impl Node {
         self.storage.put_group(key, &self.process.value[..length]);
         if length == self.process.value.len() {
             self.process.landed = self.process.taken;
+            self.deliver_late_batch();
         }
     }
 
@@ -561,17 +569,21 @@ impl Node {
         if self.process.batch_action.is_some() {
             self.interrupt_batch(dice, coverage);
         }
+        self.delay_writes();
         let process = std::mem::take(&mut self.process);
         self.stored = process.landed.unwrap_or(self.stored);
         coverage.hit_if(!process.background.is_empty(), "crash during a checkpoint");
         let is_merging = self.database.jobs().iter().any(|job| job.kind == JobKind::Merge);
         coverage.hit_if(is_merging, "crash during a merge");
         if dice.one_in(8) && self.storage.lose_current_checkpoint() {
+            self.late.root = None;
             coverage.hit("recovery from the spare checkpoint");
         }
     }
 
     pub fn reopen(&mut self, options: RegionOptions) -> Checked {
+        self.late.root.take_if(|_| self.ownership != Ownership::Fenced);
+        self.check_late_root()?;
         let recovered = self.storage.recover(options).map_err(corrupt)?;
         self.database = Database::new(recovered.region, recovered.journal);
         self.attach(recovered.last_group);
@@ -597,6 +609,7 @@ impl Node {
         reader.finish().map_err(corrupt)?;
         let region = restore.finish().map_err(|_| corrupt(Corrupt::Undecodable))?;
         (self.database, self.storage) = (Database::new(region, Journal::new()), Storage::default());
+        self.late = LateWrites::default();
         self.attach(0);
         self.commit(Job::Rewrite(Mode::Routine), tick, coverage)?;
         while self.write_checkpoint(coverage)? {}

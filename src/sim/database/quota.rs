@@ -104,6 +104,7 @@ impl<'s> Run<'s> {
             has_low_limits: false,
             is_shared: false,
             has_wrong_reads: false,
+            has_late_writes: false,
             is_host_fixed: true,
             ..variation
         });

@@ -614,6 +614,15 @@ impl<'s> Run<'s> {
     fn restart(&mut self) -> Checked {
         forks::release(self)?;
 
+        // By chance alone, few crashes meet a root or a batch.
+        let delays_root = self.node.has_late_writes() && self.dice.one_in(3);
+        if delays_root {
+            self.node.approach_root(&mut self.coverage)?;
+        }
+        if self.node.has_late_writes() && self.dice.one_in(2) {
+            data::write(self)?;
+            self.node.begin_commit(self.timeline.tick(), &mut self.coverage)?;
+        }
         let is_snapshot = self.dice.one_in(6);
         let tick = self.timeline.tick();
         if !is_snapshot {
@@ -643,6 +652,9 @@ impl<'s> Run<'s> {
         self.node.ownership = self
             .dice
             .pick([Ownership::Locked, Ownership::Locked, Ownership::Fenced]);
+        if delays_root {
+            self.node.ownership = Ownership::Fenced;
+        }
         if is_snapshot {
             (self.node).restore_snapshot(self.options.clone(), tick, &mut self.coverage)?;
             self.coverage.hit("snapshot restored");

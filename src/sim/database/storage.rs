@@ -18,7 +18,7 @@ use std::rc::Rc;
 pub(in crate::sim) type ValueKey = (u64, u64);
 
 /// A root and its value.
-type StoredCheckpoint = (RootId, Vec<u8>);
+pub(super) type StoredCheckpoint = (RootId, Vec<u8>);
 
 /// The stored segments, the offsets of their flipped bits, and the reads until one returns wrong bytes. Clones share them, so that forks can read them.
 #[derive(Clone, Debug, Default)]
@@ -310,12 +310,17 @@ impl Storage {
 
     /// The storage as recovery sees it if the current checkpoint is damaged, unless there is no spare. It shares the segments.
     pub fn without_current_checkpoint(&self) -> Option<Storage> {
-        Some(Storage {
+        Some(self.with_checkpoint(self.spare.clone()?))
+    }
+
+    /// The same journal and segments under another root.
+    pub(super) fn with_checkpoint(&self, current: StoredCheckpoint) -> Storage {
+        Storage {
             journal: self.journal.clone(),
             disk: self.disk.clone(),
-            current: Some(self.spare.clone()?),
+            current: Some(current),
             ..Storage::default()
-        })
+        }
     }
 
     /// The same for an owner that defers deletions, and so may also know segments that an earlier one has deleted.

@@ -38,6 +38,8 @@ pub(in crate::sim) struct Variation {
     pub has_wrong_reads: bool,
     /// Whether tables have indexes whose definitions differ in at most one field.
     pub has_similar_indexes: bool,
+    /// Whether a batch or a root of a crashed process may arrive after the next one has started.
+    pub has_late_writes: bool,
     /// Whether the simulator chooses the ownership and the limits of checkpoints itself, and has a quota.
     pub is_host_fixed: bool,
 }
@@ -56,6 +58,7 @@ impl Variation {
             // Reads depend on the cache. A failure ends the instance of a shared store.
             has_wrong_reads: dice.one_in(3) && scenario.cache_bytes.is_none() && !is_shared,
             has_similar_indexes: dice.one_in(2),
+            has_late_writes: dice.one_in(2) && !is_shared,
             is_host_fixed: false,
         };
         (!is_plain && !scenario.is_plain).then_some(variation)
