@@ -123,6 +123,7 @@ fn one_region_matches_the_model() {
         "child shards after a restart",
         "cleanup",
         "clock set back",
+        "collection beside an archive",
         "commit by checkpoint",
         "commit that waits for a checkpoint",
         "crash during a checkpoint",

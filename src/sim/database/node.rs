@@ -1,5 +1,6 @@
 //! The simulated host of a [`Database`]. It performs one action at a time, so that a crash can fall between any two.
 
+mod archive;
 mod late;
 
 use super::client::Probe;
@@ -546,6 +547,7 @@ impl Node {
                 value,
             } => {
                 self.put_root(RootId { generation, batch }, value, commits)?;
+                self.move_hold();
                 coverage.hit_if(self.is_shared(), "checkpoint in a shared store");
                 if commits {
                     self.process.landed = self.process.taken;
@@ -557,7 +559,7 @@ impl Node {
                 coverage.hit_if(is_building, "checkpoint during a backfill");
             }
             Action::ListGarbage { retained } => retained.iter().for_each(|retained| self.storage.retain(retained)),
-            Action::DeleteGarbage { segments } => self.delete_segments(&segments)?,
+            Action::DeleteGarbage { segments } => outcome = self.delete_unpinned(segments)?,
             other => return Err(finding!("an action has no cause", "{other:?}")),
         }
         self.complete(id, if self.is_failing { failure() } else { outcome })?;

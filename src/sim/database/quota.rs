@@ -105,6 +105,7 @@ impl<'s> Run<'s> {
             is_shared: false,
             has_wrong_reads: false,
             has_late_writes: false,
+            has_outside_readers: false,
             is_host_fixed: true,
             ..variation
         });

@@ -763,10 +763,9 @@ impl<'s> Run<'s> {
         let retention_ms = 25 * HOUR_MS + self.timeline.set_back_seconds() * 1000;
         self.pass(Span::from_ms(retention_ms))?;
         self.node.has_slow_merges = false;
-        self.node
-            .variation
-            .iter_mut()
-            .for_each(|variation| variation.has_wrong_reads = false);
+        if let Some(variation) = &mut self.node.variation {
+            (variation.has_wrong_reads, variation.has_outside_readers) = (false, false);
+        }
         // One compaction may leave merges to the next. The node requests each with a change.
         for _ in 0..3 {
             self.flush()?;

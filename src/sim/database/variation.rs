@@ -40,6 +40,8 @@ pub(in crate::sim) struct Variation {
     pub has_similar_indexes: bool,
     /// Whether a batch or a root of a crashed process may arrive after the next one has started.
     pub has_late_writes: bool,
+    /// Whether an archive or another process may keep garbage from being deleted.
+    pub has_outside_readers: bool,
     /// Whether the simulator chooses the ownership and the limits of checkpoints itself, and has a quota.
     pub is_host_fixed: bool,
 }
@@ -59,6 +61,7 @@ impl Variation {
             has_wrong_reads: dice.one_in(3) && scenario.cache_bytes.is_none() && !is_shared,
             has_similar_indexes: dice.one_in(2),
             has_late_writes: dice.one_in(2) && !is_shared,
+            has_outside_readers: dice.one_in(3) && !is_shared,
             is_host_fixed: false,
         };
         (!is_plain && !scenario.is_plain).then_some(variation)
