@@ -114,6 +114,7 @@ fn one_region_matches_the_model() {
         "audit just before the retention period ends",
         "auto scaling configured",
         "backup restored after a restart",
+        "cached response after a restart",
         "checkpoint beside a commit",
         "checkpoint during a backfill",
         "checkpoint during a merge",

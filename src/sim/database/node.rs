@@ -2,6 +2,7 @@
 
 mod archive;
 mod late;
+mod responses;
 
 use super::client::Probe;
 use super::contents::{self, Contents};
@@ -43,6 +44,8 @@ pub(in crate::sim) struct Node {
     epoch: u64,
     process: Process,
     late: LateWrites,
+    /// The numbers of the cached responses.
+    responses: Vec<u64>,
 }
 
 /// The check that fails if the engine stops itself.
@@ -129,6 +132,7 @@ impl Node {
             epoch: 0,
             process: Process::default(),
             late: LateWrites::default(),
+            responses: Vec::new(),
         };
         node.storage.quota = quota;
         node.attach(0);
@@ -334,6 +338,7 @@ impl Node {
     /// Begins a commit, after the checkpoint actions that it has to wait for.
     fn commit(&mut self, job: Job, tick: Tick, coverage: &mut Coverage) -> Checked {
         (self.process.now, self.process.commit) = (tick, Commit::Running);
+        self.cache_response();
         self.database.request(job)?;
         let batch = self.database.last_batch();
         loop {
@@ -587,6 +592,7 @@ impl Node {
         self.late.root.take_if(|_| self.ownership != Ownership::Fenced);
         self.check_late_root()?;
         let recovered = self.storage.recover(options).map_err(corrupt)?;
+        self.check_responses(&recovered.journal, recovered.last_group)?;
         self.database = Database::new(recovered.region, recovered.journal);
         self.attach(recovered.last_group);
         Ok(())
@@ -611,7 +617,7 @@ impl Node {
         reader.finish().map_err(corrupt)?;
         let region = restore.finish().map_err(|_| corrupt(Corrupt::Undecodable))?;
         (self.database, self.storage) = (Database::new(region, Journal::new()), Storage::default());
-        self.late = LateWrites::default();
+        (self.late, self.responses) = (LateWrites::default(), Vec::new());
         self.attach(0);
         self.commit(Job::Rewrite(Mode::Routine), tick, coverage)?;
         while self.write_checkpoint(coverage)? {}

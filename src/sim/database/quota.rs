@@ -106,6 +106,7 @@ impl<'s> Run<'s> {
             has_wrong_reads: false,
             has_late_writes: false,
             has_outside_readers: false,
+            has_remote_clients: false,
             is_host_fixed: true,
             ..variation
         });

@@ -42,6 +42,8 @@ pub(in crate::sim) struct Variation {
     pub has_late_writes: bool,
     /// Whether an archive or another process may keep garbage from being deleted.
     pub has_outside_readers: bool,
+    /// Whether commits store responses for the retries of remote clients.
+    pub has_remote_clients: bool,
     /// Whether the simulator chooses the ownership and the limits of checkpoints itself, and has a quota.
     pub is_host_fixed: bool,
 }
@@ -62,6 +64,7 @@ impl Variation {
             has_similar_indexes: dice.one_in(2),
             has_late_writes: dice.one_in(2) && !is_shared,
             has_outside_readers: dice.one_in(3) && !is_shared,
+            has_remote_clients: dice.one_in(3),
             is_host_fixed: false,
         };
         (!is_plain && !scenario.is_plain).then_some(variation)
