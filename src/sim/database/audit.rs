@@ -13,9 +13,12 @@ use crate::cluster::SWEEP_STEP;
 use crate::cluster::backup;
 use crate::probe::{Limit, limit};
 use crate::request::Operation;
+use crate::time::Span;
 use serde_json::{Value, json};
 
 const DAY_SECONDS: u64 = 86_400;
+/// An import is certain to be listed for so long.
+const IMPORT_RETENTION: Span = Span::from_ms(89 * DAY_SECONDS * 1000);
 /// An item is deleted within this time after it has expired, if the cluster is healthy.
 const EXPIRY_DELAY_SECONDS: u64 = 60;
 
@@ -63,6 +66,7 @@ impl<'r, 's> Audit<'r, 's> {
             self.check_items(*table)?;
         }
         self.check_transactions()?;
+        self.check_imports()?;
         for table in 0..self.run.model.tables.len() {
             streams::check(self.run, &mut self.probe, table, self.is_reopened)?;
         }
@@ -201,6 +205,22 @@ impl<'r, 's> Audit<'r, 's> {
                 "a transaction is partly applied",
                 "{:?}: {versions:?}",
                 transaction.writes
+            );
+        }
+        Ok(())
+    }
+
+    /// An import that has completed keeps its result.
+    fn check_imports(&self) -> Checked {
+        let catalog = self.probe.region.cluster().latest_catalog();
+        for (tick, id, counts) in &self.run.model.imports {
+            let job = catalog.transfer(*id);
+            let ending = job.and_then(|job| job.ending(None));
+            ensure!(
+                ending.is_some_and(|ending| ending.failure.is_none() && ending.counts == *counts)
+                    || self.run.timeline.age(*tick) > IMPORT_RETENTION,
+                "the result of an import is lost",
+                "{job:?}"
             );
         }
         Ok(())

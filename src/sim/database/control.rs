@@ -269,6 +269,10 @@ pub(super) fn import(run: &mut Run<'_>) -> Checked {
 
 /// Does the host's part of an import.
 fn complete_import(run: &mut Run<'_>, id: WriteId, table: TableNumber) -> Checked {
+    if run.node.variation.is_some() && run.dice.one_in(2) {
+        // The start and the end of the job are then in different batches.
+        run.node.begin_commit(run.timeline.tick(), &mut run.coverage)?;
+    }
     let (tick, now) = (run.timeline.tick(), run.timeline.now());
     let (region, table) = (&mut run.node.database.region, &mut run.model.tables[table]);
     let job = jobs::start_next(region.cluster_mut());
@@ -290,6 +294,7 @@ fn complete_import(run: &mut Run<'_>, id: WriteId, table: TableNumber) -> Checke
         counts: lines.counts(),
         ..Ending::default()
     };
+    run.model.imports.push((tick, job, ending.counts));
     lines.finish(region, now, job, ending);
     table.setting_mut(Setting::Exists).assume(1, tick);
     table.setting_mut(Setting::Index(Index::GlobalAll)).assume(1, tick);

@@ -5,6 +5,7 @@ use super::register::{Register, Version, WriteId};
 use super::report::{Checked, ensure};
 use super::subscriptions::SubscriptionModel;
 use super::timeline::{Tick, Timeline, Window, seconds};
+use crate::table::{TransferCounts, TransferId};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -118,6 +119,8 @@ pub(super) struct Model {
     pub backups: Vec<BackupModel>,
     pub transactions: BTreeMap<WriteId, Transaction>,
     pub subscriptions: SubscriptionModel,
+    /// The completed imports, each with the tick of its end.
+    pub imports: Vec<(Tick, TransferId, TransferCounts)>,
 }
 
 /// A sweep that has begun may complete so long after TTL was disabled.
@@ -255,11 +258,13 @@ impl Model {
             backup.exists.crash(stored);
         }
         self.subscriptions.crash(stored);
+        self.imports.retain(|(tick, ..)| *tick <= stored);
     }
 
-    /// A snapshot has no backups, no PITR history, no tokens and no subscriptions.
+    /// A snapshot has no backups, no PITR history, no tokens, no subscriptions and no imports.
     pub fn restore_snapshot(&mut self, tick: Tick) {
         self.subscriptions = SubscriptionModel::default();
+        self.imports.clear();
         for table in &mut self.tables {
             table.setting_mut(Setting::Pitr).assume(0, tick);
         }
