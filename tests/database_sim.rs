@@ -136,6 +136,7 @@ fn one_region_matches_the_model() {
         "fork during a backfill",
         "fork or snapshot read after a checkpoint",
         "import",
+        "iterator at an expired record",
         "joint merge with side runs",
         "late batch of a fenced owner",
         "late root of a fenced owner",

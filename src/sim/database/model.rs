@@ -76,6 +76,8 @@ pub(super) struct StreamModel {
     pub arn: String,
     /// The records that were read, by sequence number, with the tick of the first read.
     pub delivered: BTreeMap<u128, (Change, Tick)>,
+    /// The shard of each of them, and its sequence number as the API gives it.
+    pub places: BTreeMap<u128, (String, String)>,
 }
 
 /// The content of a stream record.

@@ -4,7 +4,7 @@ use super::client::{Probe, list, take_list};
 use super::item::{Item, Key, parse_key};
 use super::model::{Change, Setting, StreamModel, TableModel, TableNumber};
 use super::register::Version;
-use super::report::{Checked, ensure, finding};
+use super::report::{Checked, Coverage, ensure, finding};
 use super::run::Run;
 use super::timeline::{Tick, Timeline, seconds};
 use crate::cluster::RETENTION;
@@ -73,13 +73,34 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, number: TableNumber, i
                 stream.arn
             );
         }
+        check_trimmed(stream, &contents, probe, &mut run.coverage)?;
         for (sequence, record) in &contents.records {
+            let place = (record.shard.clone(), record.number.clone());
+            stream.places.insert(*sequence, place);
             stream.delivered.entry(*sequence).or_insert((record.change, tick));
             run.coverage.hit_if(record.change.is_expiry, "expiry in a stream");
         }
         let has_children = contents.parents.values().any(Option::is_some);
         run.coverage
             .hit_if(has_children && is_reopened, "child shards after a restart");
+    }
+    Ok(())
+}
+
+/// A consumer that resumes at an expired record must be rejected. Otherwise it would skip records without noticing.
+fn check_trimmed(stream: &StreamModel, contents: &Contents, probe: &mut Probe, coverage: &mut Coverage) -> Checked {
+    let expired = (stream.delivered.keys()).filter(|sequence| !contents.records.contains_key(sequence));
+    let places = expired.filter_map(|sequence| stream.places.get(sequence));
+    let newest: BTreeMap<_, _> = places.map(|(shard, number)| (shard, number)).collect();
+    for (shard, number) in newest
+        .into_iter()
+        .filter(|(shard, _)| contents.parents.contains_key(*shard))
+    {
+        let request = json!({"StreamArn": stream.arn, "ShardId": shard, "ShardIteratorType": "AT_SEQUENCE_NUMBER",
+            "SequenceNumber": number});
+        let response = probe.call(Operation::GetShardIterator, &request)?;
+        ensure!(response.is_err(), "an iterator skips expired records", "{request}");
+        coverage.hit("iterator at an expired record");
     }
     Ok(())
 }
@@ -161,6 +182,8 @@ fn is_delete(version: &Version<Option<Item>>) -> bool {
 struct Record {
     change: Change,
     shard: String,
+    /// Its sequence number, with any leading zeros.
+    number: String,
     /// When it was created.
     second: u64,
 }
@@ -247,10 +270,19 @@ impl Contents {
             new: Item::parse_optional(body.get("NewImage"))?,
             is_expiry: record.get("userIdentity").is_some(),
         };
-        let sequence = body["SequenceNumber"].as_str().and_then(|number| number.parse().ok());
+        let number = body["SequenceNumber"].as_str().unwrap_or_default().to_owned();
+        let sequence = number.parse().ok();
         let (shard, second) = (shard.to_owned(), body["ApproximateCreationDateTime"].as_u64());
         let second = second.ok_or_else(|| finding!("a stream record has no time", "{record}"))?;
-        let earlier = (self.records).insert(sequence.unwrap_or(0), Record { change, shard, second });
+        let earlier = (self.records).insert(
+            sequence.unwrap_or(0),
+            Record {
+                change,
+                shard,
+                number,
+                second,
+            },
+        );
         ensure!(
             earlier.is_none(),
             "two stream records have one sequence number",
