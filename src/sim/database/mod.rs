@@ -20,6 +20,7 @@ mod regions;
 mod register;
 pub(super) mod report;
 mod run;
+mod salvage;
 pub(super) mod storage;
 pub(super) mod streams;
 mod subscriptions;

@@ -17,7 +17,7 @@ use crate::database::{
     Violation,
 };
 use crate::job::JobKind;
-use crate::persistence::{Journal, Mode, Verification};
+use crate::persistence::{Journal, Loss, Mode, Verification};
 use crate::probe::reached;
 use crate::region::{Region, RegionOptions};
 use crate::runs::{Location, Pager, Unread};
@@ -596,6 +596,23 @@ impl Node {
         self.database = Database::new(recovered.region, recovered.journal);
         self.attach(recovered.last_group);
         Ok(())
+    }
+
+    /// A process without a variation, on a copy of the storage.
+    pub fn copy(&self, options: RegionOptions) -> Checked<Node> {
+        let mut copy = Node::new(options.clone());
+        (copy.storage, copy.epoch) = (self.storage.copy(), self.epoch);
+        copy.reopen(options)?;
+        Ok(copy)
+    }
+
+    /// Replaces the stored data by what is readable. [`Node::reopen`] has to follow.
+    pub fn salvage(&mut self) -> Checked<Vec<Loss>> {
+        let mut coverage = Coverage::default();
+        self.commit(Job::Rewrite(Mode::Salvage), 0, &mut coverage)?;
+        while self.write_checkpoint(&mut coverage)? {}
+        ensure!(!self.is_writing(), "a commit hangs", "in a salvage");
+        Ok(self.database.losses().to_vec())
     }
 
     /// Replaces the database by a snapshot of it, restored into an empty storage.

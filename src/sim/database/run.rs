@@ -13,7 +13,7 @@ use super::report::{Checked, Coverage, Scenario, ensure};
 use super::storage::Recovered;
 use super::timeline::{Tick, Timeline, Window};
 use super::variation::{Variation, count_states};
-use super::{outage, subscriptions};
+use super::{outage, salvage, subscriptions};
 use crate::canary::put_in;
 use crate::cluster::{Network, Purpose, Random, SWEEP_STEP, Ticket, paging};
 use crate::database::{Job, Ownership};
@@ -32,6 +32,7 @@ use std::collections::BTreeMap;
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const STEPS_PER_JUMP: usize = 100;
+const STEPS_PER_SALVAGE: u64 = 120;
 
 /// Runs a scenario against one region.
 ///
@@ -81,6 +82,11 @@ fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
                 run.coverage.hit("cleanup");
             }
             while !dice.one_in(8) && run.node.step_checkpoint(&mut run.coverage)? {}
+        }
+        if let Some(mut dice) = variation.map(|variation| variation.dice(4, *step))
+            && dice.one_in(STEPS_PER_SALVAGE)
+        {
+            salvage::check(run, &mut dice)?;
         }
         // A job that has stopped at a limit has progress to store, or to lose.
         if count_states(probes, &mut run.coverage) && variation.is_some() {
@@ -695,6 +701,10 @@ impl<'s> Run<'s> {
 
     /// Opens a copy of the storage, without latency.
     pub fn recover(&self) -> Checked<Recovered> {
+        self.node.storage.recover(self.recovery_options()).map_err(corrupt)
+    }
+
+    pub fn recovery_options(&self) -> RegionOptions {
         let mut options = RegionOptions {
             network: Network::default(),
             is_paced: false,
@@ -702,7 +712,7 @@ impl<'s> Run<'s> {
             ..self.options.clone()
         };
         options.clock.start = self.timeline.now();
-        self.node.storage.recover(options).map_err(corrupt)
+        options
     }
 
     /// A paced backfill waits for checkpoints to store its output, and a jump in time takes none.

@@ -147,7 +147,7 @@ fn is_trimmed(probe: &mut Probe, iterator: &str) -> Checked<bool> {
 }
 
 /// The shards of a table's streams, each with its `TRIM_HORIZON` iterator.
-fn shards(executor: &crate::executor::Executor, table: &str) -> Vec<(ShardId, String)> {
+pub(super) fn shards(executor: &crate::executor::Executor, table: &str) -> Vec<(ShardId, String)> {
     let streams = list_streams(executor)
         .into_iter()
         .filter(|stream| stream.table == table);
@@ -158,7 +158,7 @@ fn shards(executor: &crate::executor::Executor, table: &str) -> Vec<(ShardId, St
 }
 
 /// The sequence numbers from an iterator on; none if the shard has been trimmed.
-fn read(probe: &mut Probe, iterator: &str) -> Checked<Vec<RecordNumber>> {
+pub(super) fn read(probe: &mut Probe, iterator: &str) -> Checked<Vec<RecordNumber>> {
     let mut numbers = Vec::new();
     let mut request = json!({"ShardIterator": iterator});
     while let Ok(mut page) = probe.call(Operation::GetRecords, &request)? {
