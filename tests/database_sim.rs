@@ -147,6 +147,7 @@ fn one_region_matches_the_model() {
         "read that returns wrong bytes once",
         "recovery from the spare checkpoint",
         "restart with requests in flight",
+        "restore after the last table is deleted",
         "retry just before its token expires",
         "retry of a transaction after a restart",
         "retry of a transaction that was not applied",

@@ -178,7 +178,7 @@ pub(super) fn set_auto_scaling(run: &mut Run<'_>) -> Checked {
     change(run, table, &changes, Operation::UpdateTableReplicaAutoScaling, &body)
 }
 
-fn existing_backups(run: &Run<'_>) -> Vec<(usize, String)> {
+pub(super) fn existing_backups(run: &Run<'_>) -> Vec<(usize, String)> {
     let backups = run.model.backups.iter().enumerate();
     let existing = backups.filter(|(_, backup)| backup.exists.known() == Some(1));
     (existing.filter_map(|(at, backup)| Some((at, backup.arn.clone()?)))).collect()
@@ -186,6 +186,11 @@ fn existing_backups(run: &Run<'_>) -> Vec<(usize, String)> {
 
 /// Creates a backup, or deletes one if there are enough.
 pub(super) fn back_up(run: &mut Run<'_>) -> Checked {
+    back_up_one_of(run, run.model.existing().collect())
+}
+
+/// The same, with a backup of one of these tables.
+pub(super) fn back_up_one_of(run: &mut Run<'_>, tables: Vec<TableNumber>) -> Checked {
     let (id, tick) = (run.new_id(), run.timeline.tick());
     let existing = existing_backups(run);
     let (backup, value, operation, body) = if existing.len() >= BACKUPS_MAX {
@@ -194,7 +199,7 @@ pub(super) fn back_up(run: &mut Run<'_>) -> Checked {
         };
         (backup, 0, Operation::DeleteBackup, json!({"BackupArn": arn}))
     } else {
-        let Some(table) = run.dice.choose(run.model.existing()) else {
+        let Some(table) = run.dice.choose(tables) else {
             return Ok(());
         };
         let name = format!("backup-{id}");

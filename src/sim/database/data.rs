@@ -12,6 +12,7 @@ use crate::limits::TOKEN_LIFE_MS;
 use crate::request::Operation;
 use crate::time::Span;
 use serde_json::{Value, json};
+use std::ops::Range;
 
 /// A retry is sent only while its token is certain to be valid when it arrives.
 const RETRY_PERIOD: Span = Span::from_ms(TOKEN_LIFE_MS - 120_000);
@@ -95,6 +96,21 @@ pub(super) fn write(run: &mut Run<'_>) -> Checked {
 pub(super) fn batch_write(run: &mut Run<'_>) -> Checked {
     let id = run.new_id();
     let writes = draw_writes(run, id, 10);
+    send_batch(run, id, writes)
+}
+
+/// Puts small items. No write may be in flight.
+pub(super) fn put_all(run: &mut Run<'_>, table: TableNumber, keys: Range<Key>) -> Checked {
+    let id = run.new_id();
+    let value = Some(Item {
+        id,
+        expires: None,
+        padding: 0,
+    });
+    send_batch(run, id, keys.map(|key| ItemWrite { table, key, value }).collect())
+}
+
+fn send_batch(run: &mut Run<'_>, id: WriteId, writes: Vec<ItemWrite>) -> Checked {
     if writes.is_empty() {
         return Ok(());
     }
