@@ -7,7 +7,7 @@ mod workload;
 
 use super::client::REQUEST_TIMEOUT;
 use super::dice::Dice;
-use super::node::Node;
+use super::node::{Node, corrupt};
 use super::report::{Checked, Coverage, Scenario, ensure};
 use super::timeline::Timeline;
 use crate::cluster::{Network, Purpose, Random};
@@ -61,6 +61,10 @@ const ACTIONS: [(Action, u64); 13] = [
     (|run| run.converge().and_then(|()| workload::remove_replica(run)), 1),
 ];
 const WRITE_WEIGHT: u64 = 40;
+const SIZES: Sizes = Sizes {
+    block_bytes: 128,
+    segment_bytes: 1_024,
+};
 
 struct Run<'s> {
     scenario: &'s Scenario,
@@ -113,13 +117,7 @@ impl<'s> Run<'s> {
 
     fn options(&mut self, region: usize) -> RegionOptions {
         RegionOptions {
-            cache: Some(Cache::new(
-                usize::MAX,
-                Sizes {
-                    block_bytes: 128,
-                    segment_bytes: 1_024,
-                },
-            )),
+            cache: Some(Cache::new(usize::MAX, SIZES)),
             origin: Origin::new(NAMES[region], "000000000000"),
             seed: self.scenario.seed + region as u64,
             network: self.network,
@@ -293,10 +291,17 @@ impl<'s> Run<'s> {
         self.coverage.hit_if(omitted.is_some(), "reopen without one region");
         self.log(|| format!("crash, reopen without {omitted:?}, {:?}", self.network));
         for region in 0..count {
-            let options = self.options(region);
+            let mut options = self.options(region);
             let member = &mut self.host.members[region];
             member.is_open = omitted != Some(region);
             if member.is_open {
+                // A database that is opened with a global table must be resident, whatever its cache.
+                if !self.scenario.is_plain && self.scenario.seed.is_multiple_of(2) {
+                    let stored = member.node.storage.recover(options.clone()).map_err(corrupt)?.journal;
+                    if stored.stored_rows().any(|(table, _)| table.global.is_some()) {
+                        options.cache = Some(Cache::new(0, SIZES));
+                    }
+                }
                 member.node.reopen(options)?;
             }
         }
