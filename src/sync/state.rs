@@ -34,7 +34,7 @@ impl SyncState {
     }
 
     /// Applies changes of the form `(slot:decimal line '\n')*`. No line starts with a digit.
-    pub(super) fn apply(&mut self, changes: &[u8]) {
+    pub(crate) fn apply(&mut self, changes: &[u8]) {
         for mut line in changes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
             let mut slot = 0;
             while let [digit @ b'0'..=b'9', rest @ ..] = line {

@@ -592,7 +592,7 @@ impl Node {
         self.late.root.take_if(|_| self.ownership != Ownership::Fenced);
         self.check_late_root()?;
         let recovered = self.storage.recover(options).map_err(corrupt)?;
-        self.check_responses(&recovered.journal, recovered.last_group)?;
+        self.check_responses(&recovered)?;
         self.database = Database::new(recovered.region, recovered.journal);
         self.attach(recovered.last_group);
         Ok(())

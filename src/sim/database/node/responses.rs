@@ -1,15 +1,15 @@
-//! The deduplication cache must keep each response from the next batch on. Otherwise a retry would execute a write twice.
+//! State that the host stores beside the rows: cached responses, and the outbox of offline sync. Each entry must last from the next batch on.
 
 use super::Node;
-use crate::persistence::Journal;
 use crate::probe::reached;
 use crate::sim::database::report::{Checked, ensure};
+use crate::sim::database::storage::Recovered;
 use crate::store::answer::{KeptAnswer, Outcome, Sender};
 
 const CLIENT: Sender = Sender(1);
 
 impl Node {
-    /// Before a commit: may cache a response, whose number is that of the next batch.
+    /// Before a commit: may add an entry to both, with the number of the next batch.
     pub(super) fn cache_response(&mut self) {
         let has_clients = self.variation.is_some_and(|variation| variation.has_remote_clients);
         if has_clients && self.process.decide(8) == 0 {
@@ -21,23 +21,30 @@ impl Node {
                 outcome: Outcome::Done(number.to_le_bytes().to_vec()),
             };
             self.database.journal.dedup.insert(response, None);
+            (self.database.region.sync.state.get_mut()).apply(format!("{number}write{number}").as_bytes());
             self.responses.push(number);
         }
     }
 
-    /// After a recovery up to this batch.
-    pub(super) fn check_responses(&mut self, journal: &Journal, batch: u64) -> Checked {
-        self.responses.retain(|number| *number <= batch);
+    pub(super) fn check_responses(&mut self, recovered: &Recovered) -> Checked {
+        self.responses.retain(|number| *number <= recovered.last_group);
+        let outbox = String::from_utf8_lossy(&recovered.region.sync.state.borrow().text()).into_owned();
         for number in &self.responses {
             reached("cached response after a restart", || true);
             let (found, expected) = (
-                journal.dedup.get(CLIENT, *number),
+                recovered.journal.dedup.get(CLIENT, *number),
                 Outcome::Done(number.to_le_bytes().to_vec()),
             );
             ensure!(
                 found == Some(&expected),
                 "a cached response is lost",
                 "{number}: {found:?}"
+            );
+            let line = outbox.lines().nth(*number as usize);
+            ensure!(
+                line == Some(&format!("write{number}")),
+                "a line of the outbox is lost",
+                "{number}: {line:?}"
             );
         }
         Ok(())
