@@ -21,6 +21,8 @@ const DAY_SECONDS: u64 = 86_400;
 const IMPORT_RETENTION: Span = Span::from_ms(89 * DAY_SECONDS * 1000);
 /// An item is deleted within this time after it has expired, if the cluster is healthy.
 const EXPIRY_DELAY_SECONDS: u64 = 60;
+/// With transient states, a restored or imported table is ACTIVE within this time.
+const CREATING_SECONDS_MAX: u64 = 30;
 
 pub(super) struct Audit<'r, 's> {
     run: &'r mut Run<'s>,
@@ -251,10 +253,12 @@ impl<'r, 's> Audit<'r, 's> {
         // History that had expired does not return when the clock is set back.
         let retained = seconds(timeline.high_water(Tick::MAX - 1)).max(now) - DAY_SECONDS;
         // The option enables PITR once a restored table is ACTIVE, which a paced backfill delays.
-        let may_start_later =
-            limit(Limit::UnbudgetedRows, usize::MAX) < usize::MAX && self.run.model.tables[table].is_restored;
+        let model = &self.run.model.tables[table];
+        let may_start_later = limit(Limit::UnbudgetedRows, usize::MAX) < usize::MAX && model.is_restored;
+        // So do transient states, also for an imported table.
+        let delay = u64::from(model.is_restored || model.is_imported) * CREATING_SECONDS_MAX;
         ensure!(
-            may_start_later || window.earliest <= seconds(timeline.high_water(enabled)).max(retained),
+            may_start_later || window.earliest <= (seconds(timeline.high_water(enabled)) + delay).max(retained),
             "the PITR window is too short",
             "{name}: {window:?}, enabled by tick {enabled}"
         );

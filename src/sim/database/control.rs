@@ -306,6 +306,7 @@ fn complete_import(run: &mut Run<'_>, id: WriteId, table: TableNumber) -> Checke
     if run.options.history_days.is_some() {
         table.setting_mut(Setting::Pitr).invoke(id, 1, tick);
     }
+    table.is_imported = true;
     run.coverage.hit("import");
     Ok(())
 }

@@ -65,6 +65,7 @@ pub(super) struct TableModel {
     /// Set until the items of a restored table have been read.
     pub source: Option<Source>,
     pub is_restored: bool,
+    pub is_imported: bool,
     pub items: Vec<Register<Option<Item>>>,
     settings: [Register<u64>; 12],
     /// By the write that enabled the stream.
@@ -136,6 +137,7 @@ impl TableModel {
             is_usable: false,
             source: None,
             is_restored: false,
+            is_imported: false,
             items: (0..KEYS).map(|_| Register::new(None)).collect(),
             settings: std::array::from_fn(|_| Register::new(0)),
             streams: BTreeMap::new(),
