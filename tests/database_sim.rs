@@ -137,6 +137,7 @@ fn one_region_matches_the_model() {
         "fork or snapshot read after a checkpoint",
         "import",
         "iterator at an expired record",
+        "joint merge that reaches the position of another",
         "joint merge with side runs",
         "late batch of a fenced owner",
         "late root of a fenced owner",
@@ -212,7 +213,6 @@ fn backups_share_their_segments_through_erasure() {
         "compaction that copies no backup",
         "item erased from a backup",
         "joint merge of three trees",
-        "joint merge that reaches the position of another",
         "joint merge with a shared side run",
     ];
     check_seeds(run_backups, scaled(12, 40), &hard_states);

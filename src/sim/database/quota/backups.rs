@@ -154,7 +154,7 @@ impl Run<'_> {
         let before = self.node.database.journal.inventory.listed_bytes();
         self.node.storage.quota = Some(self.node.storage.bytes() as u64 + self.node.storage.reserve + 3 * before);
         let (compacts, interrupts) = (self.dice.one_in(2), self.dice.one_in(2));
-        if compacts && self.dice.one_in(2) {
+        if compacts {
             self.compact_beside_rewrite()?;
         }
         for round in 0..40 {
