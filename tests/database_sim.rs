@@ -212,6 +212,7 @@ fn backups_share_their_segments_through_erasure() {
         "compaction that a commit interrupts",
         "compaction that copies no backup",
         "item erased from a backup",
+        "joint merge of a tree that needs none",
         "joint merge of three trees",
         "joint merge with a shared side run",
     ];

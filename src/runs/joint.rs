@@ -4,7 +4,7 @@
 //! each tree's merge. No key is in two of them, so no tree is left with an obsolete entry, and each can still continue alone.
 
 use super::merge::{ENTRY_COST_BYTES, Merge};
-use super::tiers::Tier;
+use super::tiers::{FANOUT, Tier};
 use super::versions::{Trees, Versions};
 use super::{Entry, Run, RunWriter, Runs, Slice, Sums, Unread, read_all};
 use crate::probe::{Limit, limit, reached};
@@ -44,9 +44,13 @@ impl Joint {
 impl Tier {
     /// Whether `other` has one of its inputs too.
     fn shares_input(&self, other: &Tier) -> bool {
+        other.inputs.iter().any(|run| self.has_input(run))
+    }
+
+    fn has_input(&self, run: &Run) -> bool {
         // Merges drop segments from the start of a run.
         let last = |run: &Run| run.segments().last().map(Rc::as_ptr);
-        (self.inputs.iter()).any(|run| other.inputs.iter().any(|own| last(own) == last(run)))
+        self.inputs.iter().any(|own| last(own) == last(run))
     }
 
     /// Whether it is one run whose keys all precede `position`.
@@ -88,13 +92,34 @@ impl Merge {
         !has_bounds && self.steps().iter().any(|step| step.tier.shares_input(&other.tier))
     }
 
-    /// Before it runs: advances the step of a related merge with this one, if that is at the same position.
-    pub fn join(&mut self, other: Merge) {
-        let is_known = self.steps().iter().any(|step| step.is_step_of(&other.tier));
-        let is_full = self.steps().len() >= limit(Limit::JointTrees, TREES_MAX);
-        if self.position() == other.position() && self.is_related(&other) && !is_known && !is_full {
+    /// Before it runs: advances the step of a related merge with this one, if that is at the same position. Returns whether it does.
+    pub fn join(&mut self, other: Merge) -> bool {
+        if self.steps().iter().any(|step| step.is_step_of(&other.tier)) {
+            return true;
+        }
+        let has_room = self.steps().len() < limit(Limit::JointTrees, TREES_MAX);
+        let joins = self.position() == other.position() && self.is_related(&other) && has_room;
+        if joins {
             self.make_joint();
             self.joint.members.push(other);
+        }
+        joins
+    }
+
+    /// Before it runs: starts a merge in a tree that needs none, if this one replaces its oldest run. The tree would otherwise keep that
+    /// run as a second copy. One with many runs is left alone, because its side runs would keep multiplying the segments in the catalog.
+    pub fn include(&mut self, runs: &mut Runs, is_backup: bool) {
+        let is_replaced = |oldest: &Tier| self.steps().iter().any(|step| step.tier.has_input(&oldest.output));
+        if !runs.is_settled() || runs.tiers.len() > FANOUT || !runs.tiers.first().is_some_and(is_replaced) {
+            return;
+        }
+        let mut started = runs.clone();
+        started.start_merge(0);
+        let mut other = Merge::new(&started, 0, &self.writer.pager, self.writer.has_filters);
+        other.iter_mut().for_each(|other| other.is_backup = is_backup);
+        if other.is_some_and(|other| self.join(other)) {
+            reached("joint merge of a tree that needs none", || true);
+            *runs = started;
         }
     }
 

@@ -268,7 +268,11 @@ impl Runs {
         } else {
             self.full_class(idle, unit_bytes)
         };
-        let Some(start) = start else { return merging };
+        start.inspect(|start| self.start_merge(*start)).or(merging)
+    }
+
+    /// Starts a merge of the tiers from `start` on. None of them may be in a merge already.
+    pub(super) fn start_merge(&mut self, start: usize) {
         let tiers = Rc::make_mut(&mut self.tiers);
         let inputs: Vec<Run> = tiers.drain(start..).map(|tier| tier.output).collect();
         tiers.push(Tier {
@@ -277,7 +281,6 @@ impl Runs {
             inputs,
             ..Tier::new(Run::default())
         });
-        Some(start)
     }
 
     /// The oldest tier with an incomplete merge, which is the largest.

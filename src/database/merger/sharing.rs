@@ -32,9 +32,9 @@ impl Merger {
     /// debt too. Returns `None` if the tree has to wait for another one, which continues in the next checkpoint.
     #[cold]
     pub(super) fn with_shared_trees(&self, tree: &FlushedTree, own: Merge) -> Option<Merge> {
-        let shared = self.trees.iter().filter(|tree| tree.is_shared);
+        let shared = || self.trees.iter().filter(|tree| tree.is_shared);
         let mut steps = vec![(tree, own)];
-        steps.extend(shared.filter_map(|tree| Some((tree, self.plan_tree(tree, true)?.0))));
+        steps.extend(shared().filter_map(|tree| Some((tree, self.plan_tree(tree, true)?.0))));
         let first = if self.goal.is_forced() { first_of(&steps)? } else { 0 };
         let (leader, mut merge) = steps.swap_remove(first);
         if debt_of(leader).bytes == 0 {
@@ -45,6 +45,16 @@ impl Merger {
                 merge.stop_at(&other);
             }
             merge.join(other);
+        }
+        // Beside commits, a backup would soon fall behind.
+        for tree in shared().filter(|_| self.goal.is_forced()) {
+            if let Some(base) = tree
+                .base
+                .upgrade()
+                .filter(|base| merge.is_at_start() && base.build().is_none())
+            {
+                base.edit_merged(&mut |runs| merge.include(runs, tree.is_backup));
+            }
         }
         Some(merge)
     }
