@@ -453,6 +453,7 @@ pub(super) fn check_storage_size(run: &mut Run<'_>, mut probe: Probe) -> Checked
         let expiring = items.filter(|item| item.expires.is_some());
         live += expiring.map(|item| 2 * (item.padding + 200)).sum::<usize>();
     }
+    live += run.node.response_bytes();
     let stored = run.node.storage.bytes();
     ensure!(
         stored <= 2 * live,

@@ -44,8 +44,8 @@ pub(in crate::sim) struct Node {
     epoch: u64,
     process: Process,
     late: LateWrites,
-    /// The numbers of the cached responses.
-    responses: Vec<u64>,
+    /// The numbers of the cached responses, and whether each has a line in the outbox.
+    responses: Vec<(u64, bool)>,
 }
 
 /// The check that fails if the engine stops itself.
