@@ -7,7 +7,7 @@ use super::data::{self, DataRequest};
 use super::dice::Dice;
 use super::forks::{self, Held};
 use super::item::KEYS;
-use super::model::{Model, TABLE_NAMES};
+use super::model::{Model, TABLE_NAMES, TableNumber};
 use super::node::{Node, VIOLATION, corrupt};
 use super::register::WriteId;
 use super::report::{Checked, Coverage, Scenario, ensure};
@@ -320,8 +320,8 @@ impl<'s> Run<'s> {
             && limit(Limit::MergeStep, usize::MAX) == 1
             && self.profile.sizes.segment_bytes > 1_024;
         match dice.below(300) {
-            0 => Some(|run| run.restore_alone()),
-            1..5 if merges_in_turns => Some(|run| run.compact_beside_backup()),
+            0..2 => Some(|run| run.restore_alone()),
+            2..6 if merges_in_turns => Some(|run| run.compact_beside_backup()),
             _ => None,
         }
     }
@@ -333,6 +333,17 @@ impl<'s> Run<'s> {
         self.node.database.request(job)?;
         self.flush()?;
         while self.node.step_checkpoint(&mut self.coverage)? {}
+        Ok(())
+    }
+
+    /// The first request may delete a backup instead.
+    fn back_up(&mut self, table: TableNumber) -> Checked {
+        for _ in 0..2 {
+            if self.model.backups.last().is_none_or(|last| last.table != table) {
+                control::back_up_one_of(self, vec![table])?;
+                self.drain()?;
+            }
+        }
         Ok(())
     }
 
@@ -354,13 +365,7 @@ impl<'s> Run<'s> {
             data::put_all(self, table, keys)?;
             self.complete_job(Job::Checkpoint)?;
         }
-        // The first request may delete a backup instead.
-        for _ in 0..2 {
-            if self.model.backups.last().is_none_or(|last| last.table != table) {
-                control::back_up_one_of(self, vec![table])?;
-                self.drain()?;
-            }
-        }
+        self.back_up(table)?;
         data::put_all(self, table, second..second + 1)?;
         self.complete_job(Job::Compact)
     }
@@ -377,9 +382,18 @@ impl<'s> Run<'s> {
         }
         self.flush()?;
         for _ in 0..2 {
-            control::restore(self)?;
+            if self.model.existing().next().is_none() {
+                control::restore(self)?;
+                self.drain()?;
+            }
         }
-        self.drain()?;
+        // Without latency, one commit has all of that.
+        let restored = self.model.existing().last();
+        if let Some(table) = restored.filter(|_| !self.dice.one_in(3)) {
+            self.back_up(table)?;
+            control::delete_table(self)?;
+            self.drain()?;
+        }
         self.flush()?;
         self.coverage.hit("restore after the last table is deleted");
         self.try_recovery()
