@@ -146,6 +146,7 @@ fn one_region_matches_the_model() {
         "merges of the same inputs at two positions",
         "read during a storage outage",
         "read that returns wrong bytes once",
+        "records of a closed stream dropped",
         "recovery from the spare checkpoint",
         "restart with requests in flight",
         "restore after the last table is deleted",

@@ -14,13 +14,13 @@ use super::report::{Checked, Coverage, Scenario, ensure};
 use super::storage::Recovered;
 use super::timeline::{Tick, Timeline, Window};
 use super::variation::{Variation, count_states};
-use super::{outage, salvage, subscriptions};
+use super::{outage, salvage, streams, subscriptions};
 use crate::canary::put_in;
 use crate::cluster::{Network, Purpose, Random, SWEEP_STEP, Ticket, paging};
 use crate::database::{Job, Ownership};
 use crate::limits::TOKEN_LIFE_MS;
 use crate::persistence::Mode;
-use crate::probe::{Limit, Probes, limit};
+use crate::probe::{Limit, Probes, limit, unrecorded};
 use crate::region::{ClockStart, RegionOptions};
 use crate::request::Operation;
 use crate::runs::{Cache, Sizes};
@@ -33,7 +33,8 @@ use std::collections::BTreeMap;
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const STEPS_PER_JUMP: usize = 100;
-const STEPS_PER_SALVAGE: u64 = 120;
+/// Each check that works on a copy of the storage follows one in so many steps.
+const STEPS_PER_COPY: u64 = 150;
 
 /// Runs a scenario against one region.
 ///
@@ -87,10 +88,12 @@ fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
             }
             while !dice.one_in(8) && run.node.step_checkpoint(&mut run.coverage)? {}
         }
-        if let Some(mut dice) = variation.map(|variation| variation.dice(4, *step))
-            && dice.one_in(STEPS_PER_SALVAGE)
-        {
-            salvage::check(run, &mut dice)?;
+        if let Some(mut dice) = variation.map(|variation| variation.dice(4, *step)) {
+            match dice.below(STEPS_PER_COPY) {
+                0 => salvage::check(run, &mut dice)?,
+                1 => unrecorded(|| streams::check_drop(run, &mut dice))?,
+                _ => {}
+            }
         }
         // A job that has stopped at a limit has progress to store, or to lose.
         if count_states(probes, &mut run.coverage) && variation.is_some() {

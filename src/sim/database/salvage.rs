@@ -8,16 +8,15 @@ use super::model::TABLE_NAMES;
 use super::node::{Node, corrupt};
 use super::report::{Checked, Coverage, ensure};
 use super::run::Run;
-use super::subscriptions;
+use super::subscriptions::records;
 use crate::cluster::paging;
 use crate::persistence::{Loss, StoredPart, stored_parts};
 use crate::probe::unrecorded;
 use crate::region::RegionOptions;
 use crate::rows::Row;
 use crate::store::token::{StoredToken, Tokens};
-use crate::table::{RecordNumber, Table};
+use crate::table::Table;
 use serde_json::Value;
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 pub(super) fn check(run: &mut Run<'_>, dice: &mut Dice) -> Checked {
@@ -106,15 +105,6 @@ fn check_rows(intact: &Node, salvaged: &Node, losses: &[Loss], coverage: &mut Co
         );
     }
     Ok(())
-}
-
-fn records(probe: &mut Probe, table: &str) -> Checked<BTreeSet<(String, RecordNumber)>> {
-    let mut records = BTreeSet::new();
-    for (shard, oldest) in subscriptions::shards(&probe.region.executor, table) {
-        let numbers = subscriptions::read(probe, &oldest)?;
-        records.extend(numbers.into_iter().map(|number| (shard.to_string(), number)));
-    }
-    Ok(records)
 }
 
 fn items_at(probe: &Probe, table: &str, second: u64) -> Checked<Option<Vec<Value>>> {

@@ -1,14 +1,19 @@
 //! Checks the streams of a table: each acknowledged write appears exactly once, in order per item, and a record never changes.
 
 use super::client::{Probe, list, take_list};
+use super::dice::Dice;
 use super::item::{Item, Key, parse_key};
-use super::model::{Change, Setting, StreamModel, TableModel, TableNumber};
+use super::model::{Change, Setting, StreamModel, TABLE_NAMES, TableModel, TableNumber};
+use super::node::Node;
 use super::register::Version;
 use super::report::{Checked, Coverage, ensure, finding};
 use super::run::Run;
+use super::subscriptions;
 use super::timeline::{Tick, Timeline, seconds};
 use crate::cluster::RETENTION;
+use crate::database::Job;
 use crate::error::Error;
+use crate::region::RegionOptions;
 use crate::request::Operation;
 use crate::time::Span;
 use serde_json::{Value, json};
@@ -84,6 +89,49 @@ pub(super) fn check(run: &mut Run<'_>, probe: &mut Probe, number: TableNumber, i
         run.coverage
             .hit_if(has_children && is_reopened, "child shards after a restart");
     }
+    Ok(())
+}
+
+/// Drops the records of closed streams in a copy of the database. None may return after a crash, and no other may be lost.
+pub(super) fn check_drop(run: &mut Run<'_>, dice: &mut Dice) -> Checked {
+    let streams = run.node.database.region.catalog().streams();
+    // Records that have expired can return when the clock is set back.
+    if streams.iter().all(|stream| stream.status.is_recording()) || run.timeline.set_back_seconds() > 0 {
+        return Ok(());
+    }
+    let options = RegionOptions {
+        pauses_sweeps: true,
+        ..run.recovery_options()
+    };
+    let read = |node: &Node| -> Checked<Vec<_>> {
+        let mut probe = node.probe();
+        TABLE_NAMES
+            .iter()
+            .map(|table| subscriptions::records(&mut probe, table))
+            .collect()
+    };
+    let (mut copy, mut coverage) = (run.node.copy(options.clone())?, Coverage::default());
+    copy.unstall();
+    if dice.one_in(2) {
+        // This checkpoint still has the records.
+        copy.database.request(Job::Checkpoint)?;
+        copy.flush(0, dice, &mut coverage)?;
+    }
+    let before = read(&copy)?;
+    copy.database.region.executor.drop_closed_streams();
+    copy.flush(0, dice, &mut coverage)?;
+    while !dice.one_in(16) && copy.step_checkpoint(&mut coverage)? {}
+    let expected = read(&copy)?;
+    run.coverage
+        .hit_if(expected != before, "records of a closed stream dropped");
+    copy.reopen(options)?;
+    copy.unstall();
+    let found = read(&copy)?;
+    ensure!(
+        found == expected,
+        "a crash changes the records after a drop",
+        "{found:?}, not {expected:?}"
+    );
     Ok(())
 }
 

@@ -13,7 +13,7 @@ use crate::persistence::{SubscriptionKey, Subscriptions};
 use crate::request::Operation;
 use crate::table::{RecordNumber, ShardId};
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// By table. A table has at most one subscription.
 type Positions = BTreeMap<&'static str, Progress>;
@@ -172,4 +172,14 @@ pub(super) fn read(probe: &mut Probe, iterator: &str) -> Checked<Vec<RecordNumbe
         }
     }
     Ok(numbers)
+}
+
+/// The records of all streams of a table, by shard.
+pub(super) fn records(probe: &mut Probe, table: &str) -> Checked<BTreeSet<(String, RecordNumber)>> {
+    let mut records = BTreeSet::new();
+    for (shard, oldest) in shards(&probe.region.executor, table) {
+        let numbers = read(probe, &oldest)?;
+        records.extend(numbers.into_iter().map(|number| (shard.to_string(), number)));
+    }
+    Ok(records)
 }
