@@ -89,8 +89,10 @@ fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
             while !dice.one_in(8) && run.node.step_checkpoint(&mut run.coverage)? {}
         }
         if let Some(mut dice) = variation.map(|variation| variation.dice(4, *step)) {
+            let has_history = !run.node.database.region.catalog().recoveries().is_empty();
             match dice.below(STEPS_PER_COPY) {
                 0 => salvage::check(run, &mut dice)?,
+                2..5 if has_history && run.timeline.set_back_seconds() > 0 => salvage::check(run, &mut dice)?,
                 1 => unrecorded(|| streams::check_drop(run, &mut dice))?,
                 _ => {}
             }

@@ -51,9 +51,10 @@ pub(super) fn check(run: &mut Run<'_>, dice: &mut Dice) -> Checked {
         let mut intact = run.node.copy(options)?;
         intact.unstall();
         check_rows(&intact, &salvaged, &losses, &mut run.coverage)?;
-        // Each opening may move the times of a history that is ahead of the clock.
+        check_history(run, &intact, &salvaged, &losses)?;
+        // Records and tokens that have expired can return when the clock is set back.
         if run.timeline.set_back_seconds() == 0 {
-            check_logs(&intact, &salvaged, &losses, &mut run.coverage)?;
+            check_records(&intact, &salvaged, &losses, &mut run.coverage)?;
             check_tokens(run, &intact, &salvaged, &losses)?;
         }
         Ok(())
@@ -65,8 +66,8 @@ fn flip_bit(node: &Node, dice: &mut Dice) {
     let mut parts = stored_parts(&node.database.region);
     parts.retain(|part| !part.segments.is_empty());
     let weight = |part: &StoredPart| match (part.table.as_str(), part.name.as_str()) {
-        (Tokens::TABLE, _) => 16,
-        (_, "PITR history" | "items") => 4,
+        (Tokens::TABLE, _) | (_, "PITR history") => 24,
+        (_, "stream" | "items") => 4,
         _ => 1,
     };
     let weighted: Vec<_> = parts.iter().map(|part| (part, weight(part))).collect();
@@ -112,7 +113,7 @@ fn items_at(probe: &Probe, table: &str, second: u64) -> Checked<Option<Vec<Value
     view.map(|view| probe.sibling(view).scan(table, None)).transpose()
 }
 
-fn check_logs(intact: &Node, salvaged: &Node, losses: &[Loss], coverage: &mut Coverage) -> Checked {
+fn check_records(intact: &Node, salvaged: &Node, losses: &[Loss], coverage: &mut Coverage) -> Checked {
     let (mut before, mut after) = (intact.probe(), salvaged.probe());
     for name in TABLE_NAMES {
         let (expected, found) = (records(&mut before, name)?, records(&mut after, name)?);
@@ -123,18 +124,38 @@ fn check_logs(intact: &Node, salvaged: &Node, losses: &[Loss], coverage: &mut Co
             "salvage changes stream records that it does not report",
             "{name}: {found:?}, not {expected:?}"
         );
+    }
+    Ok(())
+}
 
+fn check_history(run: &mut Run<'_>, intact: &Node, salvaged: &Node, losses: &[Loss]) -> Checked {
+    let (mut before, mut after) = (intact.probe(), salvaged.probe());
+    let is_monotonic = run.timeline.set_back_seconds() == 0;
+    for name in TABLE_NAMES {
         let (Some(whole), Some(left)) = (pitr_window(&mut before, name)?, pitr_window(&mut after, name)?) else {
             continue;
         };
         let is_damaged = (losses.iter()).any(|loss| matches!(loss, Loss::History(table, _) if table == name));
-        coverage.hit_if(is_damaged, "salvage that loses PITR history");
+        run.coverage.hit_if(is_damaged, "salvage that loses PITR history");
+        let check = "salvage changes PITR history that it does not report";
         ensure!(
-            (is_damaged || left.earliest == whole.earliest)
-                && (has_lost_items(losses, name)
-                    || items_at(&after, name, left.earliest)? == items_at(&before, name, left.earliest)?),
-            "salvage changes PITR history that it does not report",
-            "{name}: {left:?} of {whole:?}, with {losses:?}"
+            is_damaged || !is_monotonic || left.earliest == whole.earliest,
+            check,
+            "{name}: {left:?} of {whole:?}"
+        );
+        // A second that the clock has repeated may stand for another occurrence afterwards.
+        let ticks = run.timeline.end_of_second(left.earliest);
+        if has_lost_items(losses, name) || ticks.start != ticks.end {
+            continue;
+        }
+        let (found, expected) = (
+            items_at(&after, name, left.earliest)?,
+            items_at(&before, name, left.earliest)?,
+        );
+        ensure!(
+            found == expected || !is_monotonic && (found.is_none() || expected.is_none()),
+            check,
+            "{name} at {left:?}, with {losses:?}: {found:?}, not {expected:?}"
         );
     }
     Ok(())
