@@ -157,6 +157,7 @@ fn one_region_matches_the_model() {
         "salvage that loses items",
         "salvage that loses stream records",
         "scan that skips deleted keys",
+        "segment stored during a restore",
         "snapshot restored",
         "split",
         "stop: buffer of a backfill",

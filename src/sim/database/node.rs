@@ -20,7 +20,7 @@ use crate::job::JobKind;
 use crate::persistence::{Journal, Loss, Mode, Verification};
 use crate::probe::reached;
 use crate::region::{Region, RegionOptions};
-use crate::runs::{Location, Pager, Unread};
+use crate::runs::{Location, Pager, SegmentName, Unread};
 use crate::store::Corrupt;
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
 use late::LateWrites;
@@ -632,8 +632,28 @@ impl Node {
         let mut reader = SnapshotReader::new();
         reader.feed(&snapshot, &mut restore).map_err(corrupt)?;
         reader.finish().map_err(corrupt)?;
+        let (mut journal, mut storage) = (Journal::new(), Storage::default());
+        if let Some(spill) = restore.spill.as_mut().filter(|_| self.variation.is_some()) {
+            // As in the package, these are stored before any owner lists the leftovers.
+            for (number, segment) in (0..).zip(spill.segments.drain(..)) {
+                let checkpoint = journal.inventory.next_checkpoint();
+                let location = Location {
+                    name: SegmentName {
+                        checkpoint,
+                        epoch: 0,
+                        number,
+                    },
+                    bytes: segment.stored_bytes,
+                    ..Location::default()
+                };
+                storage.put_segment(location, segment.to_bytes().map_err(|_| corrupt(Corrupt::Unreadable))?);
+                journal.inventory.add(location, Some(&segment), false);
+                segment.mark_stored(location);
+                coverage.hit("segment stored during a restore");
+            }
+        }
         let region = restore.finish().map_err(|_| corrupt(Corrupt::Undecodable))?;
-        (self.database, self.storage) = (Database::new(region, Journal::new()), Storage::default());
+        (self.database, self.storage) = (Database::new(region, journal), storage);
         (self.late, self.responses) = (LateWrites::default(), Vec::new());
         self.attach(0);
         self.commit(Job::Rewrite(Mode::Routine), tick, coverage)?;
