@@ -10,6 +10,7 @@ use crate::rows::{Derivation, Row, Rows, TableSnapshot};
 use crate::runs::{Cache, Reader, Sizes, Unread};
 use crate::store::Corrupt;
 use crate::table::{Table, TableId};
+use crate::time::Time;
 use crate::value::key::KeyRange;
 use std::ops::ControlFlow;
 use std::rc::Rc;
@@ -86,7 +87,8 @@ pub(super) fn read_table(disk: &Disk, table: &Rc<Table>, rows: &TableSnapshot) -
 }
 
 /// The contents that recovery would find now. It reads every block of every segment that the root lists. With `checks_indexes`, see [`read_table`].
-pub(super) fn recover(storage: &Storage, sizes: Sizes, checks_indexes: bool) -> Checked<Contents> {
+/// A clock that continues from the stored time must not resume before `since`.
+pub(super) fn recover(storage: &Storage, sizes: Sizes, checks_indexes: bool, since: Time) -> Checked<Contents> {
     unrecorded(|| {
         let options = RegionOptions {
             cache: Some(Cache::new(usize::MAX, sizes)),
@@ -95,6 +97,12 @@ pub(super) fn recover(storage: &Storage, sizes: Sizes, checks_indexes: bool) -> 
             ..RegionOptions::default()
         };
         let recovered = storage.recover(options).map_err(corrupt)?;
+        let resumed = recovered.region.date();
+        ensure!(
+            resumed >= since,
+            "the stored time is too early",
+            "{resumed:?}, before {since:?}"
+        );
         let read = |(table, rows): (&Rc<Table>, &TableSnapshot)| match checks_indexes {
             true => Ok((table.id, read_table(&storage.disk, table, rows)?)),
             false => Ok((table.id, read_tree(&storage.disk, rows)?)),

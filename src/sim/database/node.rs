@@ -23,6 +23,7 @@ use crate::region::{Region, RegionOptions};
 use crate::runs::{Location, Pager, SegmentName, Unread};
 use crate::store::Corrupt;
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
+use crate::time::Time;
 use late::LateWrites;
 use std::rc::Rc;
 
@@ -56,6 +57,10 @@ const SHARED_EPOCH: u64 = 1;
 /// What a crash loses.
 #[derive(Default)]
 struct Process {
+    /// The date of its opening.
+    opened: Time,
+    /// The last root that it has stored.
+    root: Option<RootId>,
     /// The tick of the last call that may have taken changes.
     now: Tick,
     /// The tick of the last batch, if this process has taken one.
@@ -146,6 +151,7 @@ impl Node {
             .iter()
             .for_each(|pager| self.storage.disk.attach(pager, is_local));
         (self.epoch, self.process, self.is_failing) = (self.epoch + 1, Process::default(), false);
+        self.process.opened = self.database.region.date();
         let mut options = StorageOptions {
             ownership: self.ownership,
             epoch: (self.ownership == Ownership::Locked).then_some(self.epoch),
@@ -191,8 +197,15 @@ impl Node {
 
     /// The rows that a crash would leave, if roots are audited.
     fn recovered(&self, storage: &Storage, checks_indexes: bool) -> Checked<Option<Contents>> {
+        // A root of this process is not older than its opening.
+        let has_own_root = storage.root().is_some() && storage.root() == self.process.root;
+        let since = if has_own_root {
+            self.process.opened
+        } else {
+            Time::default()
+        };
         let pager = self.pager().filter(|_| self.variation.is_some());
-        (pager.map(|pager| contents::recover(storage, pager.cache.sizes, checks_indexes))).transpose()
+        (pager.map(|pager| contents::recover(storage, pager.cache.sizes, checks_indexes, since))).transpose()
     }
 
     /// Stores a root. Unless it `commits`, that changes no table, backup or index.
@@ -203,6 +216,7 @@ impl Node {
             self.recovered(&self.storage, false)?
         };
         self.storage.put_root(root, value);
+        self.process.root = Some(root);
         self.late.root = None;
         let after = self.recovered(&self.storage, true)?;
         ensure!(
