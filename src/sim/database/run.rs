@@ -92,7 +92,7 @@ fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
             let has_history = !run.node.database.region.catalog().recoveries().is_empty();
             match dice.below(STEPS_PER_COPY) {
                 0 => salvage::check(run, &mut dice)?,
-                2..5 if has_history && run.timeline.set_back_seconds() > 0 => salvage::check(run, &mut dice)?,
+                2..4 if has_history => salvage::check(run, &mut dice)?,
                 1 => unrecorded(|| streams::check_drop(run, &mut dice))?,
                 _ => {}
             }

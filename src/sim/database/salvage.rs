@@ -9,6 +9,7 @@ use super::node::{Node, corrupt};
 use super::report::{Checked, Coverage, ensure};
 use super::run::Run;
 use super::subscriptions::records;
+use super::timeline::seconds;
 use crate::cluster::paging;
 use crate::persistence::{Loss, StoredPart, stored_parts};
 use crate::probe::unrecorded;
@@ -16,6 +17,7 @@ use crate::region::RegionOptions;
 use crate::rows::Row;
 use crate::store::token::{StoredToken, Tokens};
 use crate::table::Table;
+use crate::time::{Span, Time};
 use serde_json::Value;
 use std::rc::Rc;
 
@@ -23,10 +25,17 @@ pub(super) fn check(run: &mut Run<'_>, dice: &mut Dice) -> Checked {
     if run.node.storage.root().is_none() {
         return Ok(());
     }
-    let options = RegionOptions {
+    let mut options = RegionOptions {
         pauses_sweeps: true,
         ..run.recovery_options()
     };
+    let starts_era = run.timeline.set_back_seconds() == 0 && dice.one_in(2);
+    if starts_era {
+        // The whole PITR history then belongs to an earlier era.
+        options.clock.skew_max = Some(Span::ZERO);
+        options.clock.start = Time::from_micros(options.clock.start.micros() - 2_000_000 - dice.below(8_000_000));
+    }
+    let is_monotonic = run.timeline.set_back_seconds() == 0 && !starts_era;
     let paced = RegionOptions {
         is_paced: true,
         ..options.clone()
@@ -51,9 +60,9 @@ pub(super) fn check(run: &mut Run<'_>, dice: &mut Dice) -> Checked {
         let mut intact = run.node.copy(options)?;
         intact.unstall();
         check_rows(&intact, &salvaged, &losses, &mut run.coverage)?;
-        check_history(run, &intact, &salvaged, &losses)?;
+        check_history(run, &intact, &salvaged, &losses, is_monotonic)?;
         // Records and tokens that have expired can return when the clock is set back.
-        if run.timeline.set_back_seconds() == 0 {
+        if is_monotonic {
             check_records(&intact, &salvaged, &losses, &mut run.coverage)?;
             check_tokens(run, &intact, &salvaged, &losses)?;
         }
@@ -128,9 +137,8 @@ fn check_records(intact: &Node, salvaged: &Node, losses: &[Loss], coverage: &mut
     Ok(())
 }
 
-fn check_history(run: &mut Run<'_>, intact: &Node, salvaged: &Node, losses: &[Loss]) -> Checked {
+fn check_history(run: &mut Run<'_>, intact: &Node, salvaged: &Node, losses: &[Loss], is_monotonic: bool) -> Checked {
     let (mut before, mut after) = (intact.probe(), salvaged.probe());
-    let is_monotonic = run.timeline.set_back_seconds() == 0;
     for name in TABLE_NAMES {
         let (Some(whole), Some(left)) = (pitr_window(&mut before, name)?, pitr_window(&mut after, name)?) else {
             continue;
@@ -145,7 +153,8 @@ fn check_history(run: &mut Run<'_>, intact: &Node, salvaged: &Node, losses: &[Lo
         );
         // A second that the clock has repeated may stand for another occurrence afterwards.
         let ticks = run.timeline.end_of_second(left.earliest);
-        if has_lost_items(losses, name) || ticks.start != ticks.end {
+        let is_repeated = ticks.start != ticks.end || !is_monotonic && left.earliest >= seconds(after.region.date());
+        if has_lost_items(losses, name) || is_repeated {
             continue;
         }
         let (found, expected) = (
