@@ -99,7 +99,7 @@ pub(super) fn recover(storage: &Storage, sizes: Sizes, checks_indexes: bool, sin
         let recovered = storage.recover(options).map_err(corrupt)?;
         let resumed = recovered.region.date();
         ensure!(
-            resumed >= since,
+            resumed.whole_ms() >= since.whole_ms(),
             "the stored time is too early",
             "{resumed:?}, before {since:?}"
         );
