@@ -118,8 +118,11 @@ fn check_rows(intact: &Node, salvaged: &Node, losses: &[Loss], coverage: &mut Co
 }
 
 fn items_at(probe: &Probe, table: &str, second: u64) -> Checked<Option<Vec<Value>>> {
-    let view = probe.region.at(second);
-    view.map(|view| probe.sibling(view).scan(table, None)).transpose()
+    let Some(mut view) = probe.region.at(second).map(|view| probe.sibling(view)) else {
+        return Ok(None);
+    };
+    // A view has only the tables whose history covers its second.
+    view.describe(table)?.map(|_| view.scan(table, None)).transpose()
 }
 
 fn check_records(intact: &Node, salvaged: &Node, losses: &[Loss], coverage: &mut Coverage) -> Checked {
