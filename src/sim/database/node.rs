@@ -647,7 +647,9 @@ impl Node {
         reader.feed(&snapshot, &mut restore).map_err(corrupt)?;
         reader.finish().map_err(corrupt)?;
         let (mut journal, mut storage) = (Journal::new(), Storage::default());
-        if let Some(spill) = restore.spill.as_mut().filter(|_| self.variation.is_some()) {
+        // The commit may then read them, and a wrong read would fail it.
+        let stores_early = self.variation.is_some_and(|variation| !variation.has_wrong_reads);
+        if let Some(spill) = restore.spill.as_mut().filter(|_| stores_early) {
             // As in the package, these are stored before any owner lists the leftovers.
             for (number, segment) in (0..).zip(spill.segments.drain(..)) {
                 let checkpoint = journal.inventory.next_checkpoint();
