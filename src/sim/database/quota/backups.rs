@@ -196,7 +196,7 @@ impl Run<'_> {
         self.node.database.limit_checkpoints(20_000, 1 << 30);
         self.node.database.request(Job::Compact)?;
         let mut is_running = true;
-        for _ in 0..1 + self.dice.below(16) {
+        for _ in 0..1 + self.dice.below(6) {
             is_running &= self.node.step(&mut self.coverage)?;
         }
         (self.coverage).hit_if(is_running, "compaction that a commit interrupts");
