@@ -140,7 +140,26 @@ impl TreeJob {
         let Some((table, copy)) = &mut self.salvage else {
             return Ok(None);
         };
-        let mut runs = self.old.runs()?;
+        let name = || {
+            table
+                .as_ref()
+                .map_or(Tokens::TABLE, |table| table.name.as_str())
+                .to_owned()
+        };
+        let mut runs = match (self.old.runs(), self.old.build()) {
+            // A restore from damaged PITR history cannot tell which rows to undo, so only the later writes remain.
+            (Err(Unread::Failed), Some(build)) if build.has_memory() => {
+                let (missing, unreadable) = (build.source_rows(), build.source_rows());
+                losses.push(Loss::Items {
+                    table: name(),
+                    missing,
+                    unreadable,
+                });
+                self.old = Base::of(&self.old.pager, self.old.parts().0);
+                return Ok(None);
+            }
+            (runs, _) => runs?,
+        };
         runs.push(self.run.clone());
         let pager = &self.old.pager;
         let SalvageProgress {
@@ -170,12 +189,6 @@ impl TreeJob {
             }
             *current = Some(runs.scan(&range, true, pager.buffer_bytes() / 2).skipping_damage());
         }
-        let name = || {
-            table
-                .as_ref()
-                .map_or(Tokens::TABLE, |table| table.name.as_str())
-                .to_owned()
-        };
         while let Some(scan) = current
             && let Some(entry) = scan.next_entry()?
         {

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { isFullScale } from '../../support/scale.mjs';
+import { ID_TABLE } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import {
   ADD_INDEX,
@@ -14,6 +15,7 @@ import {
   LAYOUTS,
   put,
   range,
+  TableName,
   textOf,
   VARIANTS,
   withDatabase,
@@ -90,4 +92,38 @@ test('a salvage that cannot succeed leaves the target empty', async () => {
   corrupt(store, keysIn(store, 'manifest')[0]);
   await assert.rejects(salvage(), { reason: 'damaged' });
   assert.equal(target.values.size, 0);
+});
+
+test('a table whose restore needs damaged PITR history is reported as lost, and the others are copied', async (t) => {
+  const [store, items, now] = [new Store(), range(5_000), Date.now];
+  let aheadMs = 0;
+  t.mock.method(Date, 'now', () => now() + aheadMs);
+  const options = { storage: LAYOUTS.locked(store), cacheBytes: 0 };
+  const putAll = (db, text) => Promise.all(items.map((id) => put(db, id, { text: `${text}${id}` })));
+  const RestoreDateTime = await withDatabase({ ...options, template: ID_TABLE, compression: false }, async (db) => {
+    await db.updateContinuousBackups({ TableName, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } });
+    await putAll(db, 'replaced');
+    const time = new Date(Date.now() + 5_000);
+    aheadMs += 10_000;
+    await putAll(db, 'current');
+    aheadMs += 400_000;
+    await db.compact();
+    return time;
+  });
+  corrupt(
+    store,
+    keysIn(store, 'segment').find((key) => Buffer.from(store.values.get(key)).includes('replaced')),
+  );
+  await withDatabase(options, (db) =>
+    db.restoreTableToPointInTime({ SourceTableName: TableName, TargetTableName: 'Restored', RestoreDateTime }),
+  );
+
+  const copy = { storage: new MemoryStorage() };
+  const { losses } = await Snowglobe.salvage(options, copy);
+  const lostItems = losses.filter(({ kind }) => kind === 'items').map(({ table, missing }) => [table, missing]);
+  assert.deepEqual(lostItems, [['Restored', items.length]]);
+  await withDatabase(copy, async (db) => {
+    await db.deleteTable({ TableName: 'Restored' });
+    assert.deepEqual([await ids(db), await db.verify()], [items, []]);
+  });
 });
