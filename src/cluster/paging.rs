@@ -574,8 +574,3 @@ pub fn pause_backfills(cluster: &mut Cluster, is_paused: bool) {
 pub fn is_building(cluster: &Cluster) -> bool {
     cluster.admin.is_building()
 }
-
-/// Whether a table or an index is CREATING until one of them is complete.
-pub fn is_backfill_awaited(cluster: &Cluster) -> bool {
-    cluster.admin.is_backfill_awaited()
-}

@@ -272,8 +272,8 @@ impl Writer {
                 self.maintenance.space.probe();
                 self.step_budgets(contents)?;
             }
-            // A process that has only read must not take the database over, unless it continues the creation of a table or an index.
-            Job::Checkpoint if self.epoch.is_none() && !paging::is_backfill_awaited(contents.region.cluster()) => {}
+            // A process that has only read must not take the database over for it.
+            Job::Checkpoint if self.epoch.is_none() => {}
             Job::Checkpoint => self.maintenance.request_checkpoint(),
             Job::Trim => self.maintenance.request_trim(contents.region, &mut self.out),
             Job::Close => self.maintenance.close(contents.region),

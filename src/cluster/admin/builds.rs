@@ -65,15 +65,6 @@ impl Admin {
         !self.building.is_empty()
     }
 
-    /// Whether a table or an index is CREATING until a backfill is complete.
-    pub(in crate::cluster) fn is_backfill_awaited(&self) -> bool {
-        let is_creating = |table: &Rc<Table>| {
-            table.status == TableStatus::Creating
-                || (table.fed_indexes()).any(|index| matches!(index.status, IndexStatus::Creating { .. }))
-        };
-        self.building.keys().any(|id| self.table(*id).is_some_and(is_creating))
-    }
-
     /// The status of each incomplete backfill, in rows.
     pub(in crate::cluster) fn backfills(&self, runtime: &Runtime) -> Vec<JobStatus> {
         let mut jobs = Vec::new();

@@ -814,16 +814,12 @@ impl<'s> Run<'s> {
     /// A paced backfill waits for checkpoints to store its output, and a jump in time takes none.
     fn complete_backfills(&mut self) -> Checked {
         let deadline = self.timeline.now() + Span::from_ms(10 * MINUTE_MS);
-        // Without a lock, a backfill for which nothing is CREATING waits for the first write of the process.
+        // Without a lock, a large backfill waits for the first write of the process.
         let is_unclaimed = self.node.ownership == Ownership::Fenced && !self.node.has_claimed();
         let mut write_at = is_unclaimed.then(|| self.timeline.now() + Span::from_ms(MINUTE_MS));
         while paging::is_building(self.node.database.region.cluster()) {
             ensure!(self.timeline.now() < deadline, "a backfill hangs", "at {deadline:?}");
-            let is_awaited = paging::is_backfill_awaited(self.node.database.region.cluster());
-            if write_at
-                .take_if(|at| self.timeline.now() >= *at && !is_awaited)
-                .is_some()
-            {
+            if write_at.take_if(|at| self.timeline.now() >= *at).is_some() {
                 control::touch(self)?;
                 self.drain()?;
             }

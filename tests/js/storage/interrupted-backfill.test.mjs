@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
-import { ADD_INDEX, clientOf, fill, keysIn, LAYOUTS, TableName, withDatabase } from '../support/layouts.mjs';
+import { ADD_INDEX, fill, keysIn, LAYOUTS, put, TableName, withDatabase } from '../support/layouts.mjs';
 
 /** Their index is larger than what a backfill keeps in memory. */
-const ITEMS = 8_000;
+const ITEMS = 9_000;
 const { Create: index } = ADD_INDEX.GlobalSecondaryIndexUpdates[0];
 const indexOf = async (db) => (await db.describeTable({ TableName })).Table.GlobalSecondaryIndexes[0];
 
@@ -28,16 +28,14 @@ test('without a lock, an opening completes the backfill that its template waits 
   });
 });
 
-test('without a lock, an index becomes ACTIVE in a process that only reads, and the next one claims no epoch', async () => {
+test('without a lock, a reader claims no epoch for a backfill, which continues with the first write', async () => {
   const store = new Store(new Map(interrupted));
-  await withDatabase({ storage: LAYOUTS.fenced(store) }, async (db) => {
-    assert.equal((await indexOf(db)).IndexStatus, 'CREATING');
-    await until(async () => (await indexOf(db)).IndexStatus === 'ACTIVE');
-    assert.equal((await indexOf(db)).ItemCount, ITEMS);
-  });
   const claims = keysIn(store, 'term');
   await withDatabase({ storage: LAYOUTS.fenced(store) }, async (db) => {
-    assert.equal((await clientOf(db).scan({ TableName, IndexName: index.IndexName, Limit: 5 })).Count, 5);
+    await until(async () => (await db.storageStats()).jobs[0].done > ITEMS / 2);
+    assert.deepEqual([(await indexOf(db)).IndexStatus, keysIn(store, 'term')], ['CREATING', claims]);
+    await put(db, ITEMS);
+    await until(async () => (await indexOf(db)).IndexStatus === 'ACTIVE');
+    assert.equal((await indexOf(db)).ItemCount, ITEMS + 1);
   });
-  assert.deepEqual(keysIn(store, 'term'), claims);
 });

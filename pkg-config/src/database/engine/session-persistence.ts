@@ -49,6 +49,8 @@ export interface SessionPersistence {
   whenReserved(): Promise<unknown> | undefined;
   /** Starts to delete obsolete data, if that was due at the engine's last call. */
   cleanUp(): void;
+  /** Without a lock, a backfill cannot store its output before the first write. This makes that write, if one is in progress. */
+  claimForBackfill(): void;
   /**
    * A promise that the response must await, if any. It rejects if the response must not be sent. See `Session.lastOrder`.
    * `isOnlyRequest`: it was executed within its call and no other is in flight, so its commit may run before this returns.

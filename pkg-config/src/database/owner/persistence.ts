@@ -461,6 +461,11 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.#cleanup.check();
   }
 
+  claimForBackfill(): void {
+    const mayBeReader = !this.mayWriteUnasked && this.#savedAt === undefined;
+    if (mayBeReader && this.#driver.use((engine) => engine.isBackfilling())) void this.#request('commit');
+  }
+
   /** Stores what is not stored yet, completes a checkpoint that is in progress, and releases the storage, also if that fails. */
   close(): Promise<void> {
     const writes = this.#writes;

@@ -76,6 +76,8 @@ export class ReadOnlyPersistence implements SessionPersistence {
   touch(): void {}
   wake(): void {}
   cleanUp(): void {}
+
+  claimForBackfill(): void {}
   whenReserved(): undefined {}
   probeSpace(): undefined {}
   hasFreeSpace(): undefined {}
