@@ -190,7 +190,9 @@ async function begin(world) {
 
 async function watch(world) {
   // A full store is merged in small pieces, by thousands of calls in sequence, and writes wait for that. With stalls, each takes about 0.4 seconds.
-  const timeoutMs = (world.has.quotas && world.has.stalls ? 3 : 1) * TIMEOUT_MS;
+  // With small segments, the compaction of a shared store takes hundreds of checkpoints.
+  const { stalls, quotas, smallSegments } = world.has;
+  const timeoutMs = (stalls && smallSegments ? 20 : stalls && quotas ? 3 : 1) * TIMEOUT_MS;
   while (!world.isStopped) {
     // A run may last for a year.
     await host.sleep(Math.max(60_000, host.elapsed / 100));
