@@ -266,6 +266,7 @@ impl Maintenance {
                     bytes: self.space.merge_room,
                     first_checkpoint: u64::from(!self.space.skips_cuts) * self.space.first_checkpoint,
                 });
+                self.merger.has_been_full = self.space.first_checkpoint > 0;
                 (self.merger).add_flush(
                     trees,
                     running.goal,

@@ -92,6 +92,8 @@ pub(super) struct Merger {
     goal: Goal,
     /// Set while space is reclaimed.
     pub room: Option<Room>,
+    /// Whether this process has found the storage full.
+    pub has_been_full: bool,
     /// Whether the next forced flush continues a compaction.
     pub is_compaction_unfinished: bool,
     /// The [`Merger::unmerged_trees`] of the database that it continues from.
@@ -182,6 +184,8 @@ impl Merger {
                     COMPACTED_SEGMENTS * self.segment_bytes
                 }
                 Goal::Routine => debt.bytes,
+                // No reclamation merges it, so each step has to free its input before the next one writes.
+                Goal::Obsolete(_) | Goal::Compact if tree.is_shared && self.has_been_full && self.room.is_none() => 1,
                 Goal::Obsolete(_) => (CLEANED_SEGMENTS * self.segment_bytes).max(plain_bytes / CLASS_SHARE),
                 Goal::Compact => COMPACTED_SEGMENTS * self.segment_bytes,
             };

@@ -208,8 +208,9 @@ export class EncryptedStorage implements StorageAdapter {
     try {
       await rewrite();
     } catch (error) {
-      // Some data may be encrypted by now, so a damaged block must not keep the database from opening with the key.
-      if ((error as StorageError).reason !== 'damaged') throw error;
+      // Some data may be encrypted by now, so neither a damaged block nor a lack of space may keep the database from opening with the key.
+      const { reason } = error as StorageError;
+      if (reason !== 'damaged' && reason !== 'full') throw error;
       return console.warn(`snowglobe: the database "${this.#database}" is only partly encrypted: ${(error as Error).message}`);
     }
     this.#isWhole = true;
