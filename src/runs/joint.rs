@@ -6,17 +6,33 @@
 use super::merge::{ENTRY_COST_BYTES, Merge};
 use super::tiers::{FANOUT, Tier};
 use super::versions::{Trees, Versions};
-use super::{Entry, Run, RunWriter, Runs, Slice, Sums, Unread, read_all};
+use super::{Entry, Pager, Run, RunWriter, Runs, Slice, Sums, Unread, read_all};
 use crate::probe::{Limit, limit, reached};
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
 
-/// Each tree has a scan in memory.
-const TREES_MAX: usize = Trees::BITS as usize;
+/// A tree with more segments in its newer runs does not join a merge that it does not need.
+const INCLUDED_SEGMENTS_MAX: usize = 64;
 /// Each scan reads this share of a segment ahead.
 const AHEAD_SHARE: usize = 4;
 /// Comparing an entry with that of another tree takes this share of the time for copying it.
 const COMPARISON_SHARE: u64 = 4;
+
+/// A step writes a segment for each tree and for each shared side run.
+struct Limits {
+    trees: usize,
+    shared_runs: usize,
+}
+
+fn limits(pager: &Pager) -> Limits {
+    // A Worker may have only 50 subrequests for a whole checkpoint.
+    let (trees, shared_runs) = match pager.is_short_lived.get() {
+        true => (16, 12),
+        false => (Trees::BITS as usize, 64),
+    };
+    let trees = limit(Limit::JointTrees, trees);
+    Limits { trees, shared_runs }
+}
 
 /// The state of a step that several trees take together.
 #[derive(Debug, Default)]
@@ -97,7 +113,7 @@ impl Merge {
         if self.steps().iter().any(|step| step.is_step_of(&other.tier)) {
             return true;
         }
-        let has_room = self.steps().len() < limit(Limit::JointTrees, TREES_MAX);
+        let has_room = self.steps().len() < limits(&self.writer.pager).trees;
         let joins = self.position() == other.position() && self.is_related(&other) && has_room;
         if joins {
             self.make_joint();
@@ -107,16 +123,17 @@ impl Merge {
     }
 
     /// Before it runs: starts a merge in a tree that needs none, if this one replaces its oldest run. The tree would otherwise keep that
-    /// run as a second copy. One with many runs is left alone, because its side runs would keep multiplying the segments in the catalog.
-    pub fn include(&mut self, runs: &mut Runs, is_backup: bool) {
+    /// run as a second copy. One with many side runs and segments is left alone, because the catalog would keep growing.
+    pub fn include(&mut self, runs: &mut Runs) {
         let is_replaced = |oldest: &Tier| self.steps().iter().any(|step| step.tier.has_input(&oldest.output));
-        if !runs.is_settled() || runs.tiers.len() > FANOUT || !runs.tiers.first().is_some_and(is_replaced) {
+        let is_small =
+            runs.tiers.len() <= FANOUT || runs.runs().skip(1).flat_map(Run::segments).count() <= INCLUDED_SEGMENTS_MAX;
+        if !runs.is_settled() || !is_small || !runs.tiers.first().is_some_and(is_replaced) {
             return;
         }
         let mut started = runs.clone();
         started.start_merge(0);
-        let mut other = Merge::new(&started, 0, &self.writer.pager, self.writer.has_filters);
-        other.iter_mut().for_each(|other| other.is_backup = is_backup);
+        let other = Merge::new(&started, 0, &self.writer.pager, self.writer.has_filters);
         if other.is_some_and(|other| self.join(other)) {
             reached("joint merge of a tree that needs none", || true);
             *runs = started;
@@ -134,8 +151,7 @@ impl Merge {
 
     fn make_joint(&mut self) {
         if self.joint.members.is_empty() {
-            let mut own = Merge::of(&self.tier, &self.writer.pager, self.writer.has_filters);
-            own.is_backup = self.is_backup;
+            let own = Merge::of(&self.tier, &self.writer.pager, self.writer.has_filters);
             self.joint.members.push(own);
         }
     }
@@ -217,9 +233,8 @@ impl Merge {
         self.output = self.output.take().or_else(|| self.writer.finish());
         self.budget_bytes = 0;
         let members = &mut self.joint.members;
-        let tables = (members.iter().rev()).fold(0, |tables, member| tables << 1 | Trees::from(!member.is_backup));
         let shared_bytes = self.output.as_ref().map_or(0, |segment| segment.bytes as usize);
-        let runs = self.joint.versions.write(&self.writer, tables, shared_bytes);
+        let runs = (self.joint.versions).write(&self.writer, shared_bytes, limits(&self.writer.pager).shared_runs);
         for (at, member) in members.iter_mut().enumerate() {
             let own = runs.iter().filter(|(trees, _)| trees >> at & 1 == 1);
             member.side_runs = own.map(|(_, run)| run.clone()).collect();

@@ -12,8 +12,6 @@ pub(super) type Trees = u32;
 
 /// The copies may add this share to the output of a step.
 const COPIED_SHARE: usize = 8;
-/// Bounds the segments of a step. The versions of a table and seven successive backups form 27 sets of two or more trees.
-const SHARED_RUNS_MAX: usize = 64;
 
 /// In key order.
 #[derive(Debug, Default)]
@@ -75,19 +73,13 @@ impl Versions {
     }
 
     /// Writes them like `writer`, and returns each run with the trees that get it. The step has `shared_bytes` of other output.
-    /// Requests read the `tables`, so each of those gets at most one shared run besides its own.
-    pub fn write(&mut self, writer: &RunWriter, tables: Trees, shared_bytes: usize) -> Vec<(Trees, Run)> {
-        let sets = self.sets();
+    pub fn write(&mut self, writer: &RunWriter, shared_bytes: usize, shared_runs_max: usize) -> Vec<(Trees, Run)> {
+        let (sets, mut runs) = (self.sets(), Vec::new());
         let mut copied: usize = sets.iter().map(|(_, bytes)| bytes).sum();
-        let (mut runs, mut excluded) = (Vec::new(), 0);
-        for (set, bytes) in sets {
-            if copied <= (shared_bytes + self.bytes) / COPIED_SHARE || runs.len() == SHARED_RUNS_MAX {
-                break;
-            }
-            let trees = set & !excluded;
-            if trees.count_ones() > 1 {
-                runs.push((trees, self.take(writer, trees, &|own| own == set)));
-                (copied, excluded) = (copied - bytes, excluded | trees & tables);
+        for (set, bytes) in sets.into_iter().take(shared_runs_max) {
+            if copied > (shared_bytes + self.bytes) / COPIED_SHARE {
+                runs.push((set, self.take(writer, set, &|own| own == set)));
+                copied -= bytes;
             }
         }
         for tree in (0..Trees::BITS).map(|at| 1 << at) {

@@ -481,16 +481,16 @@ impl Merger {
                     _ => is_first && runs.is_obsolete(i64::MAX),
                 }
             };
-            let tier = match !is_forced && (tree.is_backup || follows) {
+            // Merging its side runs would copy them, so a compaction leaves that to tables that are being written.
+            let is_idle = tree.is_shared && tree.bytes == 0 && self.goal.is_forced();
+            let tier = match !is_forced && (tree.is_backup || follows || is_idle) {
                 true => runs.oldest_merge(),
                 false => runs.plan_merge(is_forced, self.segment_bytes / CLASS_SHARE),
             };
             // An unreadable block must not delay the merges of newer runs.
             let is_due =
                 |tier: &usize| self.goal.is_forced() || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
-            let mut merge =
-                (tier.filter(is_due)).and_then(|tier| Merge::new(runs, tier, &base.pager, tree.has_filters));
-            merge.iter_mut().for_each(|merge| merge.is_backup = tree.is_backup);
+            let merge = (tier.filter(is_due)).and_then(|tier| Merge::new(runs, tier, &base.pager, tree.has_filters));
             planned = merge.map(|merge| (merge, PATIENCE_MS_PER_RUN * runs.runs().count() as u64));
         });
         if planned.is_none() && !follows {

@@ -53,7 +53,7 @@ impl Merger {
                 .upgrade()
                 .filter(|base| merge.is_at_start() && base.build().is_none())
             {
-                base.edit_merged(&mut |runs| merge.include(runs, tree.is_backup));
+                base.edit_merged(&mut |runs| merge.include(runs));
             }
         }
         Some(merge)

@@ -6,7 +6,7 @@ import { Snowglobe } from 'snowglobe';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
-import { ADD_INDEX, clientOf, LAYOUTS, range, TableName, withDatabase } from '../support/layouts.mjs';
+import { ADD_INDEX, clientOf, encryptionKey, LAYOUTS, range, TableName, withDatabase } from '../support/layouts.mjs';
 
 const ITEMS = 500;
 const textOf = (id, version = 0) => incompressibleString(10_000, id + ITEMS * 2 * version);
@@ -84,6 +84,83 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
     });
   });
 }
+
+test('restored tables share the items that only some of them have', async () => {
+  const store = new Store();
+  await withDatabase({ storage: LAYOUTS.locked(store), template: ID_TABLE }, async (db) => {
+    let BackupArn;
+    for (const [first, length] of [
+      [0, 10],
+      [10, 40],
+      [50, 40],
+    ]) {
+      await Promise.all(range(length).map((at) => put(db, first + at)));
+      await db.compact();
+      ({ BackupArn } = (await db.createBackup({ TableName, BackupName: `backup-${first}` })).BackupDetails);
+    }
+    for (const at of range(8)) {
+      await db.restoreTableFromBackup({ BackupArn, TargetTableName: `Copy${at}` });
+      await clientOf(db).put({ TableName: `Copy${at}`, Item: { id: 100 + at } });
+    }
+    await db.compact();
+    const before = segmentBytes(store);
+    await clientOf(db).delete({ TableName, Key: { id: 1 } });
+    await db.compact();
+    assert.ok(segmentBytes(store) < 1.2 * before, `${before} bytes have become ${segmentBytes(store)}`);
+    assert.deepEqual([await count(db), await count(db, { TableName: 'Copy7' })], [89, 91]);
+  });
+});
+
+for (const [title, options] of Object.entries({ 'a compaction': {}, 'encryption in place': { encryptionKey } })) {
+  test(`${title} erases an item from a backup with less free space than the table takes`, async () => {
+    const store = new Store();
+    await withDatabase({ storage: LAYOUTS.locked(store), template: ID_TABLE }, async (db) => {
+      await backUp(db, (at) => clientOf(db).delete({ TableName, Key: { id: at } }));
+    });
+    store.quota = store.bytes + 3_000_000;
+    await withDatabase({ storage: LAYOUTS.locked(store), ...options }, async (db) => {
+      await db.compact();
+      assert.ok(!Buffer.concat([...store.values.values()]).includes(textOf(0).slice(100, 140)));
+      assert.deepEqual([await count(db), await db.verify()], [ITEMS - 7, []]);
+    });
+  });
+}
+
+test('a database opens with its key although a full storage keeps it from compacting its backups', async () => {
+  const store = new Store();
+  let arns;
+  await withDatabase({ storage: LAYOUTS.locked(store), template: ID_TABLE }, async (db) => {
+    arns = await backUp(db, (at) => clientOf(db).delete({ TableName, Key: { id: at } }));
+  });
+  store.quota = store.bytes + 10_000;
+  await withDatabase({ storage: LAYOUTS.locked(store), encryptionKey }, async (db) => {
+    for (const BackupArn of arns) await db.deleteBackup({ BackupArn });
+    await db.compact();
+    assert.equal(await count(db), ITEMS - 7);
+  });
+});
+
+test('a checkpoint of a shared store writes a bounded number of segments for many backups', async () => {
+  const store = new Store();
+  await withDatabase({ storage: LAYOUTS.shared(store), template: ID_TABLE }, async (db) => {
+    await Promise.all(range(100).map((id) => put(db, id)));
+    await db.compact();
+    for (const at of range(31)) {
+      await clientOf(db).put({ TableName, Item: { id: at % 3, text: textOf(at, 1).slice(0, 2_000) } });
+      await put(db, 100 + at);
+      await db.createBackup({ TableName, BackupName: `backup-${at}` });
+    }
+    const earlier = new Set(store.keys('segment'));
+    await db.compact();
+    const segments = new Map();
+    for (const key of store.keys('segment').filter((key) => !earlier.has(key))) {
+      const [, checkpoint, name] = /segment\/(\w+)-(\w+-\w+)/.exec(key);
+      segments.set(checkpoint, (segments.get(checkpoint) ?? new Set()).add(name));
+    }
+    const largest = Math.max(...[...segments.values()].map(({ size }) => size));
+    assert.ok(largest > 10 && largest <= 45, `${largest} segments`);
+  });
+});
 
 test('a full storage names the backups that hold its space', async () => {
   const store = new Store();
