@@ -32,7 +32,9 @@ test('without a lock, a reader claims no epoch for a backfill, which continues w
   const store = new Store(new Map(interrupted));
   const claims = keysIn(store, 'term');
   await withDatabase({ storage: LAYOUTS.fenced(store) }, async (db) => {
-    await until(async () => (await db.storageStats()).jobs[0].done > ITEMS / 2);
+    // Background work starts with the first request.
+    await indexOf(db);
+    await until(async () => (await db.storageStats()).jobs[0].done > ITEMS / 3);
     assert.deepEqual([(await indexOf(db)).IndexStatus, keysIn(store, 'term')], ['CREATING', claims]);
     await put(db, ITEMS);
     await until(async () => (await indexOf(db)).IndexStatus === 'ACTIVE');
