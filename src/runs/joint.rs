@@ -128,7 +128,9 @@ impl Merge {
         let is_replaced = |oldest: &Tier| self.steps().iter().any(|step| step.tier.has_input(&oldest.output));
         let is_small =
             runs.tiers.len() <= FANOUT || runs.runs().skip(1).flat_map(Run::segments).count() <= INCLUDED_SEGMENTS_MAX;
-        if !runs.is_settled() || !is_small || !runs.tiers.first().is_some_and(is_replaced) {
+        // A table that only merges its side runs would get new ones, and repeat that.
+        let erases = (self.steps().iter()).any(|step| step.tier.sums.entries > step.tier.sums.count);
+        if !erases || !runs.is_settled() || !is_small || !runs.tiers.first().is_some_and(is_replaced) {
             return;
         }
         let mut started = runs.clone();

@@ -85,6 +85,23 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
   });
 }
 
+test('a compaction merges a small table with its backups only once', async () => {
+  const storage = LAYOUTS.locked(new Store());
+  await withDatabase({ storage, template: ID_TABLE }, async (db) => {
+    const putSmall = (id, version) => clientOf(db).put({ TableName, Item: { id, text: textOf(id, version).slice(0, 1_000) } });
+    await Promise.all(range(20).map((id) => putSmall(id, 0)));
+    await db.compact();
+    for (const at of range(7)) {
+      await Promise.all([putSmall(at, 1), putSmall(10 + at, 1)]);
+      await db.createBackup({ TableName, BackupName: `backup-${at}` });
+    }
+    await putSmall(19, 1);
+    storage.calls.length = 0;
+    await db.compact();
+    assert.ok(storage.calls.length < 200, `${storage.calls.length} calls`);
+  });
+});
+
 test('restored tables share the items that only some of them have', async () => {
   const store = new Store();
   await withDatabase({ storage: LAYOUTS.locked(store), template: ID_TABLE }, async (db) => {
