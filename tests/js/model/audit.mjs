@@ -9,6 +9,7 @@ import { Client, INDEX, PLAINTEXT } from './requests.mjs';
 
 /** Long enough for an election, a backfill, a split and a TTL sweep. */
 const CATCH_UP_MS = 15_000;
+const RESTORE_POLLS = 200;
 /** The last five minutes cannot be restored. */
 const RESTORABLE_AFTER_MS = 301_000;
 
@@ -247,6 +248,12 @@ async function auditArchive(world, instance, table, { items, ms, backup }) {
     const TargetTableName = `Restored-${world.label()}`;
     await instance.must(`restore ${what}`, () => db[method]({ ...input, TargetTableName }));
     await host.sleep(CATCH_UP_MS);
+    // With small segments, its backfills take many checkpoints.
+    for (let polls = 0; world.has.smallSegments && polls < RESTORE_POLLS; polls += 1) {
+      const { Table } = await instance.must('describe it', () => db.describeTable({ TableName: TargetTableName }));
+      if (Table.TableStatus === 'ACTIVE') break;
+      await host.sleep(CATCH_UP_MS);
+    }
     sameItems(
       world,
       `the restore of ${what}`,

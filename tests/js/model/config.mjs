@@ -77,7 +77,11 @@ const CALL_ORDER = { latency: false, regions: false, observers: false };
  */
 export const SCENARIOS = {
   // History retains deleted items. The others write at an opening, or in a handler that retries until it succeeds.
-  quotas: { seeds: [3, 6, 11, 14], excludes: ['history', 'upgrades', 'singleOwner', 'writingHandler', 'regions'] },
+  // The reserve covers the rounding of a file system only for segments of the real size.
+  quotas: {
+    seeds: [3, 6, 11, 14],
+    excludes: ['history', 'upgrades', 'singleOwner', 'writingHandler', 'regions', 'smallSegments'],
+  },
   // The secrets must be visible in the storage.
   longSleeps: { seeds: [7, 12], excludes: ['history', 'encryption', 'encryptionKey'] },
   bursts: { seeds: [5], excludes: ['history'] },

@@ -50,7 +50,16 @@ function sourceOf(world) {
   return { storage, name: 'db', region: world.config.regions[0], ...(world.keys[0] && { encryptionKey: world.keys }) };
 }
 
-const scanOrders = async (db) => (await db.documentClient().scan({ TableName: 'Orders', ConsistentRead: true })).Items;
+async function scanOrders(db) {
+  const items = [];
+  let ExclusiveStartKey;
+  do {
+    const page = await db.documentClient().scan({ TableName: 'Orders', ConsistentRead: true, ExclusiveStartKey });
+    items.push(...page.Items);
+    ExclusiveStartKey = page.LastEvaluatedKey;
+  } while (ExclusiveStartKey !== undefined);
+  return items;
+}
 
 /** A read-only database has every write that preceded its opening, and keeps that state or fails with `taken`. */
 async function readBesideWriter(world) {
