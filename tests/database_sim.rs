@@ -244,6 +244,11 @@ fn short_visits_complete_a_cleanup() {
 }
 
 #[test]
+fn a_backup_does_not_prolong_a_cleanup_beside_deletions() {
+    assert_eq!(run_visits(&scenario(4_200_057)).err(), None);
+}
+
+#[test]
 fn the_state_for_outages_keeps_no_segment_that_a_backup_has_replaced() {
     let steps = "16".parse().unwrap();
     assert_eq!(

@@ -15,6 +15,7 @@ use crate::probe::reached;
 use crate::rows::MergeDebt;
 use crate::runs::{Location, Merge, Run, Segment, Slice, Unread};
 use sharing::find_shared;
+use std::cell::Cell;
 
 /// The debt for each byte that is flushed. It exceeds the write amplification, so merges keep up with any load.
 const DEBT_PER_BYTE: u64 = 16;
@@ -112,6 +113,8 @@ pub(super) struct Merger {
     input_left: u64,
     /// Whether a tree has worked off its debt while a merge was due.
     is_cut_short: bool,
+    /// Whether the goal has started a merge of all runs since the last flush.
+    has_forced: Cell<bool>,
     /// The result of [`Merger::skip_shared_trees`] for the last flush.
     has_skipped: bool,
     /// Counts the flushes. It is the clock of the backoff.
@@ -196,6 +199,7 @@ impl Merger {
         });
         (self.trees, self.has_debt, self.goal, self.is_cut_short) = (trees, true, goal, goal == Goal::Deferred);
         self.has_skipped = self.room.is_some() && self.skip_shared_trees();
+        self.has_forced.set(false);
         self.flushes += 1;
         self.tracks_progress = false;
         let has_slack = inventory.listed_bytes() < plain_bytes / 4 * 3 && batch_bytes < buffer_bytes / 2;
@@ -481,6 +485,7 @@ impl Merger {
                     _ => is_first && runs.is_obsolete(i64::MAX),
                 }
             };
+            self.has_forced.update(|has_forced| has_forced || is_forced);
             // Merging its side runs would copy them, so a compaction leaves that to tables that are being written.
             let is_idle = tree.is_shared && tree.bytes == 0 && self.goal.is_forced();
             let tier = match !is_forced && (tree.is_backup || follows || is_idle) {

@@ -46,8 +46,8 @@ impl Merger {
             }
             merge.join(other);
         }
-        // Beside commits, a backup would soon fall behind.
-        for tree in shared().filter(|_| self.goal.is_forced()) {
+        // Under steady writes, a table's further merges must not take longer because of its backups, or a cleanup would never end.
+        for tree in shared().filter(|_| self.has_forced.get()) {
             if let Some(base) = tree
                 .base
                 .upgrade()
