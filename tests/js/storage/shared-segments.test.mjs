@@ -143,8 +143,9 @@ for (const [title, options] of Object.entries({ 'a compaction': {}, 'encryption 
   });
 }
 
-test('a database opens with its key although a full storage keeps it from compacting its backups', async () => {
-  const store = new Store();
+test('a database opens with its key although a full storage keeps it from compacting its backups', async (t) => {
+  const [store, warn] = [new Store(), t.mock.method(console, 'warn', () => {})];
+  const warnings = () => warn.mock.calls.filter((call) => /only partly encrypted/.test(call.arguments[0])).length;
   let arns;
   await withDatabase({ storage: LAYOUTS.locked(store), template: ID_TABLE }, async (db) => {
     arns = await backUp(db, (at) => clientOf(db).delete({ TableName, Key: { id: at } }));
@@ -152,9 +153,13 @@ test('a database opens with its key although a full storage keeps it from compac
   store.quota = store.bytes + 10_000;
   await withDatabase({ storage: LAYOUTS.locked(store), encryptionKey }, async (db) => {
     for (const BackupArn of arns) await db.deleteBackup({ BackupArn });
-    await db.compact();
-    assert.equal(await count(db), ITEMS - 7);
+    assert.equal(warnings(), 1);
   });
+  await withDatabase({ storage: LAYOUTS.locked(store), encryptionKey }, async (db) => {
+    await db.compact();
+    assert.deepEqual([await count(db), warnings()], [ITEMS - 7, 1]);
+  });
+  assert.ok(!Buffer.concat([...store.values.values()]).includes(textOf(100).slice(100, 140)));
 });
 
 test('a checkpoint of a shared store writes a bounded number of segments for many backups', async () => {
