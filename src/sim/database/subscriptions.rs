@@ -70,8 +70,9 @@ pub(super) fn consume(run: &mut Run<'_>, dice: &mut Dice) -> Checked {
         let committed = shards(&run.node.database.region.executor, table);
         if let Some((shard, oldest)) = dice.choose(committed)
             && let Some(handled) = dice.choose(read(&mut probe, &oldest)?)
-            // The copy may have completed writes that are still in flight here.
+            // The fork may have completed writes that are still in flight here, or transactions whose callers have timed out.
             && run.in_flight.is_empty()
+            && run.node.database.region.cluster().coordinator().pending() == 0
         {
             subscriptions.advance(&key(table), shard, handled, &run.node.database.region.executor);
             own.insert(shard, own.get(&shard).map_or(handled, |before| handled.max(*before)));
