@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 /// A map whose keys arrive and leave in roughly ascending order, such as the tickets of requests. An entry moves only those between it and
 /// the nearer end, so it may be large.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct OrderedQueue<K, V>(VecDeque<(K, V)>);
 
 impl<K, V> Default for OrderedQueue<K, V> {

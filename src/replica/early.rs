@@ -1,40 +1,46 @@
-//! Keeps things that arrive before their turn, up to a limit. A receiver that needs strict order asks for the missing one once
-//! for each gap, not once for each message after it.
+//! Buffers messages that arrive out of order. A receiver that needs strict order requests the missing one once for each gap, not
+//! once for each message after it.
+//!
+//! Nothing is dropped, because a lossless network has no retransmission timers. The sender retains all that is unacknowledged, so its
+//! limit bounds the buffer too.
 
-use crate::ordered::OrderedMap;
+use crate::ordered::OrderedQueue;
 
 /// Things that wait for the one before them; `K` names the place at which each is next.
 #[derive(Clone, Debug)]
 pub struct Early<K, V> {
-    waiting: OrderedMap<K, V>,
+    waiting: OrderedQueue<K, V>,
 }
-
-/// Most things kept for one gap. What does not fit is dropped and sent again later, as if the network had lost it.
-pub const EARLY_MAX: usize = 1024;
 
 impl<K: Ord + Copy, V> Early<K, V> {
     /// Nothing is early.
-    pub const fn new() -> Self {
+    pub fn new() -> Self {
         Early {
-            waiting: OrderedMap::new(),
+            waiting: OrderedQueue::default(),
         }
     }
     /// Keeps what is next at `place`. True if this shows a gap that was not known: the sender should be asked to fill it.
     pub fn keep(&mut self, place: K, thing: V) -> bool {
-        let is_new = self.waiting.is_empty();
-        if self.waiting.len() < EARLY_MAX {
-            self.waiting.insert(place, thing);
+        let is_new = self.is_empty();
+        match self.waiting.get_mut(&place) {
+            Some(earlier) => *earlier = thing,
+            None => self.waiting.insert(place, thing),
         }
         is_new
     }
     /// What is next at `place`, if it came early. Things for earlier places came twice and are forgotten.
     pub fn take(&mut self, place: K) -> Option<V> {
-        self.waiting.retain(|early, _| *early >= place);
-        self.waiting.remove(&place)
+        loop {
+            let first = *self.waiting.keys().next().filter(|first| **first <= place)?;
+            let thing = self.waiting.remove(&first);
+            if first == place {
+                return thing;
+            }
+        }
     }
     /// True while a gap is known.
     pub fn is_empty(&self) -> bool {
-        self.waiting.is_empty()
+        self.waiting.keys().len() == 0
     }
 }
 
@@ -58,15 +64,5 @@ mod tests {
         assert_eq!(early.take(3), Some('c'), "what is behind the place is forgotten");
         assert_eq!(early.take(4), Some('d'));
         assert!(early.is_empty());
-    }
-
-    #[test]
-    fn what_does_not_fit_is_dropped() {
-        let mut early = Early::new();
-        for place in 0..=EARLY_MAX {
-            early.keep(place, ());
-        }
-        assert_eq!(early.take(EARLY_MAX - 1), Some(()));
-        assert_eq!(early.take(EARLY_MAX), None);
     }
 }

@@ -41,7 +41,7 @@ pub(crate) use crate::canary::is_in;
 #[cfg(not(target_arch = "wasm32"))]
 pub use crate::canary::put_in;
 pub use crate::rows::Row;
-pub use early::{EARLY_MAX, Early};
+pub use early::Early;
 pub use election::{Election, Offered};
 pub use id::{
     ActorId, Ballot, Origin, Part, PartitionId, PropagatorId, ReplicaId, RequestId, Seat, SequenceNumber, ShardChainId,

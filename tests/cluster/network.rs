@@ -164,3 +164,36 @@ fn the_description_shows_three_replicas_in_three_zones() {
     assert_eq!(json["partitions"][0]["replicas"][0]["role"], "leader");
     assert!(json["partitions"][0].get("index").is_none());
 }
+
+/// Starts far more writes than one message holds, lets `meanwhile` change the network, and expects all of them in the table and its GSI.
+fn check_burst(network: Network, meanwhile: fn(&mut Door)) {
+    const WRITES: u32 = 4000;
+    let mut door = Door::on(network);
+    door.ok(Operation::CreateTable, INDEXED_TABLE);
+    door.settle();
+    for number in 0..WRITES {
+        door.begin(Operation::PutItem, &put_body(number, "red"));
+    }
+    meanwhile(&mut door);
+    door.settle();
+    let completions = std::iter::from_fn(|| door.region.next_completion());
+    assert_eq!(
+        completions.filter(|(_, result)| result.is_ok()).count(),
+        WRITES as usize
+    );
+    assert_eq!(door.scan_count(None), u64::from(WRITES));
+    assert_eq!(door.scan_count(Some("global")), u64::from(WRITES));
+}
+
+#[test]
+fn a_burst_of_writes_completes_on_a_network_that_only_reorders() {
+    check_burst(network([1.0, 20.0], 0.0, 1.0), |_| {});
+}
+
+#[test]
+fn a_burst_of_writes_completes_after_the_network_stops_losing_messages() {
+    check_burst(network([1.0, 20.0], 0.5, 0.0), |door| {
+        door.advance_ms(1000);
+        door.region.set_network([0.0, 0.0], 0.0, 0.0).unwrap();
+    });
+}

@@ -304,6 +304,26 @@ impl Leader {
         }
         if behind {
             self.arm(out);
+            if !self.ticking {
+                self.send_backlog(core, out);
+            }
+        }
+    }
+
+    /// Sends the entries that did not fit into the last retransmission. The network has become lossless, so no further tick comes.
+    #[cold]
+    fn send_backlog(&self, core: &Core, out: &mut impl Outbox) {
+        let peers = self.followers.iter();
+        for peer in peers.filter(|peer| peer.is_known && !self.needs_state(core, peer)) {
+            let firsts = (peer.appended.next().0..=core.log.last().0).step_by(ENTRIES_PER_MESSAGE_MAX);
+            for first in firsts.skip(1).map(SequenceNumber) {
+                let append = Message::Append {
+                    ballot: core.promised,
+                    entries: Entries::from(core.log.slice(first, core.log.last(), ENTRIES_PER_MESSAGE_MAX)),
+                    progress: self.progress(core),
+                };
+                out.tell(ActorId::Replica(peer.replica), append);
+            }
         }
     }
 }
