@@ -225,12 +225,14 @@ impl LiveQueries {
     fn refresh(&mut self, executor: &mut Executor) {
         let has_caught_up = std::mem::take(&mut self.has_caught_up);
         let version = executor.cluster.image_version();
+        // With simulated latency, a catalog reaches the router after it has changed the version.
+        let catalog = executor.catalog().version();
         if std::mem::replace(&mut self.version, version) == version
+            && self.catalog == catalog
             && !self.sources.iter().any(|watched| watched.is_behind)
         {
             return;
         }
-        let catalog = executor.catalog().version();
         if std::mem::replace(&mut self.catalog, catalog) != catalog {
             self.sources.iter_mut().for_each(|watched| watched.is_behind = true);
             self.replan(executor);

@@ -186,6 +186,16 @@ describe('live queries', () => {
     assert.deepEqual(results, [0, 1]);
   });
 
+  test('it ends when its table is deleted, also with simulated latency', async (t) => {
+    const db = await open(t, { clock: 'virtual', cluster: { network: { latencyMs: [10, 10] } } });
+    const errors = [];
+    db.documentClient().live(HOME, Function.prototype, (error) => errors.push(error.name));
+    const deleted = db.deleteTable({ TableName: 'Tasks' });
+    for (let ms = 0; ms < 100; ms += 5) await Promise.all([db.cluster.advance(5), turn()]);
+    await deleted;
+    assert.deepEqual(errors, ['ResourceNotFoundException']);
+  });
+
   test('it follows a database behind a port', async (t) => {
     const db = await open(t);
     const { port1, port2 } = new MessageChannel();
