@@ -1,6 +1,6 @@
 //! The journal: whatever a region does, its groups and checkpoints make the same region again.
 
-use super::door::{Door, get_body, network, put_body};
+use super::door::{Door, INDEXED_TABLE, get_body, network, put_body};
 use super::storage::snapshot;
 use oorandom::Rand64;
 use serde_json::json;
@@ -737,4 +737,32 @@ fn a_table_whose_key_has_changed_is_refused() {
     assert_eq!(replay.batch(&groups[0]), Ok(()));
     assert_eq!(replay.batch(&groups[0]), Ok(()));
     assert_eq!(replay.batch(&groups[1]), Err(Corrupt::Undecodable));
+}
+
+#[test]
+fn a_recovery_that_completes_a_backfill_splits_no_stored_rows() {
+    let paced = || RegionOptions {
+        is_paced: true,
+        ..RegionOptions::default()
+    };
+    let mut owner = Owner::new(paced());
+    owner.door.ok(Operation::CreateTable, INDEXED_TABLE);
+    // The index of the journal's rows is too large for one call.
+    for number in 0..8_000 {
+        owner.door.put(number, &number.to_string());
+        if number == 100 {
+            owner.save();
+            owner.checkpoint(|_| {});
+        }
+    }
+    owner.save();
+    let reopened = owner.reopen(RegionOptions {
+        network: network([1.0, 1.0], 0.0, 0.0),
+        split_bytes: Some(10_000),
+        ..paced()
+    });
+    let region = &reopened.door.region;
+    assert!(!region.cluster().has_postponed() && !region.cluster().is_stalled());
+    // A split reads blocks, which the host cannot load before the database is open.
+    assert_eq!(region.describe().partitions.len(), 2);
 }
