@@ -91,6 +91,11 @@ export class SharedDeployment extends Deployment {
     this.store.travelMs = (...trip) => this.#travelMs(...trip);
   }
 
+  /** The adapter of a single owner has no lock. */
+  get lacksLock() {
+    return this.hasSingleOwner;
+  }
+
   /** Returns a host of compute.mjs. */
   newHost() {
     throw new TypeError(`${this.constructor.name} must implement newHost()`);
