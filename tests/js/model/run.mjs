@@ -3,6 +3,7 @@
 import { Administrator } from './administrator.mjs';
 import { audit } from './audit.mjs';
 import { Damage } from './damage.mjs';
+import { beginDigest, endDigest } from './digest.mjs';
 import { host } from './host.mjs';
 import { HotRows } from './hot-rows.mjs';
 import { checkLastingFault } from './lasting-faults.mjs';
@@ -60,10 +61,11 @@ function rejectFreedRegisters(prototype) {
   };
 }
 
-/** Returns `{ failure, config, trace, coverage }`. `failure` is undefined if all checks held. */
+/** Returns `{ failure, config, trace, coverage, digest }`. `failure` is undefined if all checks held. */
 export async function runSeed(Deployment, seed, { forced, canary, linesMax }) {
   host.reset(seed);
   switches.digests.clear();
+  beginDigest();
   const world = new World(Deployment, seed, forced);
   current = world;
   host.use(world.deployment.scheduler);
@@ -87,12 +89,13 @@ export async function runSeed(Deployment, seed, { forced, canary, linesMax }) {
     .catch((error) => world.report(`a timer threw: ${error.message}`, error));
   const { failure, config, coverage } = world;
   const trace = world.trace.slice(0, failure?.traced);
+  const digest = endDigest(trace);
   // Lets the databases close, so that their memory is free for the next seed.
   world.stop();
   await host.until(host.sleep(10_000)).catch(() => {});
   await world.deployment.stop();
   restore();
-  return { failure, config, trace, coverage };
+  return { failure, config, trace, coverage, digest };
 }
 
 async function play(world) {

@@ -79,7 +79,8 @@ export async function checkSeeds(all, features, title) {
   const traces = new Map();
   const total = {};
   for (const seed of all) {
-    const { failure, trace, coverage } = await run(seed, features);
+    const { failure, trace, coverage, digest } = await run(seed, features);
+    if (digest !== undefined) console.log(`${name}: seed ${seed} has the digest ${digest}`);
     if (failure) failSeed(seed, failure.message, features);
     else if (traces.size < REPEATED_SEEDS && all.length > QUICK_SEEDS) traces.set(seed, trace);
     for (const [situation, count] of Object.entries(coverage)) total[situation] = (total[situation] ?? 0) + count;

@@ -1,5 +1,6 @@
 // A simulated store with conditional writes, and the network to it. services.mjs gives it the interfaces of R2, S3 and Deno KV.
 
+import { addToDigest } from '../../model/digest.mjs';
 import { host } from '../../model/host.mjs';
 import { currentContext } from './compute.mjs';
 
@@ -43,6 +44,7 @@ export class ObjectStore {
 
   /** Without a value, it deletes the key. */
   set(key, value) {
+    addToDigest([host.elapsed, key, value === undefined], value);
     if (value === undefined) this.values.delete(key);
     else {
       this.values.set(key, value);
@@ -85,6 +87,7 @@ export class ObjectStore {
   }
 
   async #send(connection, call, apply, fail) {
+    addToDigest([host.elapsed, connection.name, call.method, call.key]);
     const fate = connection.isDead ? 'lost' : this.faultOf(call, connection);
     await host.sleep(this.travelMs(call, connection, 'request'));
     if (fate === 'late') this.#track(this.lateArrival().then(apply));
