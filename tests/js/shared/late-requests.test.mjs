@@ -223,6 +223,20 @@ simulate('a database without writes stays encrypted after a late delete', async 
   for (const key of [undefined, KEYS[1]]) await assert.rejects(write(2, key), { reason: 'key' });
 });
 
+simulate('an opening survives a hung repair of the data key, and reports the outage', async ({ store, options, use, ids }) => {
+  await use(KEYS[0], (db) => put(db, 1).then(() => db.changeKey(KEYS[1])));
+  store.set(DATA_KEY);
+  store.travelMs = ({ key, isWrite }, _, leg) => (isWrite && key === DATA_KEY && leg === 'request' ? 3_000 : 1);
+  const db = await Snowglobe.open(options({ encryptionKey: KEYS[1], readTimeoutMs: 1_000 }));
+  const states = [];
+  db.on('storage', ({ state }) => states.push(state));
+  await assert.rejects(put(db, 2), { name: 'ServiceUnavailable' });
+  await store.settle();
+  await put(db, 3);
+  await db.close();
+  assert.deepEqual([states.at(-1), await ids(KEYS[1])], ['saved', [1, 3]]);
+});
+
 simulate('a late marker and a late claim spare the data key', async ({ options, write, delay, remove, ids }) => {
   const arrivals = [await delay('db/term/', () => write(1)), await delay(DELETION, remove)];
   const db = await Snowglobe.open(options({ encryptionKey: KEYS[0] }));
