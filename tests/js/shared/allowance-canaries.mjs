@@ -26,6 +26,16 @@ const CANARIES = {
     '&& (CANARY || !store.allowance.isSuspended)',
   ),
   'the slices under a total': canary('sweeps', '!this.#allowance.hasCpuTotal', '(CANARY || $&)'),
+  'the deferral': canary('allowance', 'defersCheckpoint(engine) {', '$& if (CANARY) return false;'),
+  'the lag that ends a deferral': figure('mergeLag < DEFERRAL_LAG', 'true'),
+  'the log that ends a deferral': figure('logLoad === 0', 'true'),
+  'the debt that prevents a deferral': {
+    patches: [
+      figure('!Number.isNaN(engine.cleanupDue())', 'false'),
+      canary('committer', 'Number.isNaN(engine.cleanupDue())', 'CANARY || $&'),
+    ],
+  },
+  'the checkpoint after a wrong deferral': canary('committer', 'if (isOverdue)', 'if (isOverdue && !CANARY)'),
   'the paced steps': figure('this.#fullSteps <= PACED_STEPS', 'false'),
   'the end of the paced steps': canary('allowance', 'this.#fullSteps += 1;', 'if (!CANARY) $&'),
   'the small steps': canary('allowance', 'allowsSmallStep(bytes) {', '$& if (CANARY) return false;'),

@@ -1,7 +1,9 @@
 // The account of all background work of an instance, in steps. "Steps" in docs/internals/shared-storage.md has what each host allows.
 import { elapsedMs } from '../../base/host-timers.js';
+import type { StoredEngine } from '../engine/stored-format.js';
 import { CLEANUP_PAUSE_MS } from '../jobs/kinds.js';
 import type { Settings } from '../options/options.js';
+import { loadOf } from './merge-pace.js';
 
 const HOUR_MS = 3_600_000;
 const STEP_BYTES = 4 * 2 ** 20;
@@ -14,6 +16,8 @@ const WORKER = { steps: 12, coldMs: 10_000 };
 const PACED_STEPS = 8;
 /** The awaited steps of a cleanup follow each other until they have written this much. */
 const SMALL_CLEANUP_BYTES = 2 ** 20;
+/** At this lag of merges, no checkpoint is deferred. Otherwise sustained writes would add runs without a bound. */
+const DEFERRAL_LAG = 3;
 
 /** A large cleanup is due earlier by the time that it takes on Supabase, up to `leadMs`: see src/database/debt.rs. It then has 12 hours. */
 const LARGE_CLEANUP = { leadMs: 8 * HOUR_MS, durationMs: 11 * HOUR_MS };
@@ -97,6 +101,13 @@ export class Allowance {
   /** Whether a response that has waited for steps of a cleanup, which have written `bytes`, also waits for the next. */
   allowsSmallStep(bytes: number): boolean {
     return this.#allowsSmallSteps && this.#spent < 1 && bytes < SMALL_CLEANUP_BYTES;
+  }
+
+  /** Whether the next commit starts no checkpoint at the log's limit. With data to erase, that work would fall to the cleanup, and delay it. */
+  defersCheckpoint(engine: StoredEngine): boolean {
+    if (!this.#isSpent || !Number.isNaN(engine.cleanupDue())) return false;
+    const { logLoad, mergeLag } = loadOf(engine);
+    return logLoad === 0 && mergeLag < DEFERRAL_LAG;
   }
 
   /** The time until background work may start. A cleanup passes its `steps`, because it must end within its day at any size. */
