@@ -36,6 +36,11 @@ const CANARIES = {
     ],
   },
   'the checkpoint after a wrong deferral': canary('committer', 'if (isOverdue)', 'if (isOverdue && !CANARY)'),
+  'the priority of a cleanup': canary(
+    'upkeep',
+    'get #dueInMs() {',
+    '$& if (CANARY && this.host.isHealthy() && this.store.allowance.hasCpuTotal && this.host.loaded().engine.isBackfilling()) return NEVER;',
+  ),
   'the paced steps': figure('this.#fullSteps <= PACED_STEPS', 'false'),
   'the end of the paced steps': canary('allowance', 'this.#fullSteps += 1;', 'if (!CANARY) $&'),
   'the small steps': canary('allowance', 'allowsSmallStep(bytes) {', '$& if (CANARY) return false;'),
