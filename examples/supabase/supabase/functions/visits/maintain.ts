@@ -1,8 +1,11 @@
-// Work that can exceed a function's CPU limit. Run it on your own machine, also before you deploy a new index or an upgrade.
+// Work that can exceed a function's CPU limit. Run it on your own machine before you deploy a changed template, and daily if requests are rare.
 import { db, sql } from './database.ts';
 
 try {
-  // The first call opens the database, which applies the template and waits for its backfills.
+  // The first call applies the template and waits for its indexes, but not for the backfill that enables TTL.
+  const isBackfilling = async () =>
+    (await db.storageStats()).jobs?.some((job) => job.kind === 'backfill' && job.state !== 'failed');
+  while (await isBackfilling()) await new Promise((resolve) => setTimeout(resolve, 1000));
   await db.compact();
   console.log((await db.status()).state);
 } finally {
