@@ -45,15 +45,20 @@ export async function coldGet({ supervisor, plan }, count = COLD_GETS) {
 /** Returns the peaks of each tenth of the writes, and the share of them that was acknowledged. */
 export async function overwrite({ supervisor, observer, plan }) {
   const total = countOf(plan.dataSet, plan.overwriteMb);
-  const periods = [];
+  const [periods, slow] = [[], []];
   let [sent, acknowledged, failures, samples] = [0, 0, 0, []];
   let index = 0;
   for (const inputs of overwriteBatches(plan)) {
-    const { isOk, runs = 0, cpuMs } = await supervisor.request({ call: 'put', inputs, isSlow: isSlowAt(index++) });
+    const put = { call: 'put', inputs };
+    // As a handler that stores the answer of a language model.
+    const request = isSlowAt(index) ? { ...get(plan, index), isSlow: true, last: put } : put;
+    index += 1;
+    const { isOk, waited, runs = 0, cpuMs } = await supervisor.request(request);
     samples.push({ runs, cpuMs, logBytes: await observer.logBytes() });
     sent += inputs.length;
-    if (isOk) acknowledged += inputs.length;
-    else failures += 1;
+    if (!isOk) failures += 1;
+    else if (waited) slow.push(waited.then(({ killedBy, error }) => (killedBy || error ? 0 : inputs.length)));
+    else acknowledged += inputs.length;
     if (sent * PERIODS < total * (periods.length + 1) && failures < FAILURES_MAX) continue;
     const peak = (field) => Math.max(...samples.map((sample) => sample[field]));
     periods.push({ logBytes: peak('logBytes'), runs: peak('runs') });
@@ -68,6 +73,7 @@ export async function overwrite({ supervisor, observer, plan }) {
     samples = [];
     if (failures === FAILURES_MAX) break;
   }
+  for (const count of await Promise.all(slow)) acknowledged += count;
   await supervisor.drain();
   return { periods, share: acknowledged / total };
 }

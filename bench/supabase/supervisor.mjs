@@ -32,7 +32,9 @@ class Isolate {
   #onMessage;
   /** Set during the calls of a request. */
   #deadline;
-  /** The slow requests that have made their calls, and have not responded yet. */
+  /** The calls of one request run at a time, so that its CPU time is its own. */
+  #calls = Promise.resolve();
+  /** The slow requests that are waiting. */
   #waiting = 0;
   #isReleased = false;
   /** Undefined while it sends statements. */
@@ -94,8 +96,14 @@ class Isolate {
     else if (this.#isReleased && !isInFlight) this.stop('idle');
   }
 
-  /** Resolves after the request's calls. With `waitMs`, it stays in flight until `waited` resolves with the reason of a kill, if any. */
-  async request(request, waitMs) {
+  /** Resolves after the request's calls. With `waitMs`, it stays in flight until `waited` resolves with the outcome of its `last` calls. */
+  request(request, waitMs, last) {
+    this.#calls = this.#calls.then(() => this.#call(request, waitMs, last));
+    return this.#calls;
+  }
+
+  async #call(request, waitMs, last) {
+    if (this.ending) return { killedBy: this.ending, cpuMs: 0 };
     const before = this.cpuMs;
     this.#deadline = performance.now() + REQUEST_TIMEOUT_MS;
     this.#child.stdin.write(`${JSON.stringify(request)}\n`);
@@ -103,18 +111,19 @@ class Isolate {
     // The hard limit may have passed since the last poll.
     this.applyLimits();
     const killedBy = this.ending;
-    const waited = waitMs > 0 && !killedBy && !response.error ? this.#wait(waitMs) : undefined;
+    const waited = waitMs > 0 && !killedBy && !response.error ? this.#wait(waitMs, last) : undefined;
     this.#deadline = undefined;
     this.applyLimits();
     return { ...response, killedBy, waited, cpuMs: this.cpuMs - before };
   }
 
-  async #wait(ms) {
+  async #wait(ms, last) {
     this.#waiting += 1;
     await Promise.race([sleep(ms, undefined, { ref: false }), this.closed]);
     this.applyLimits();
+    const outcome = last ? await this.request(last, 0) : { killedBy: this.ending, cpuMs: 0 };
     this.#waiting -= 1;
-    return this.ending;
+    return outcome;
   }
 
   /** Ends it as soon as no request is in flight. */
@@ -179,8 +188,8 @@ export class Supervisor {
     this.#settings.shiftMs += Math.max(0, Math.round(dateMs - this.now()));
   }
 
-  /** Resolves after the request's calls. If it `isSlow`, it then waits beside the later requests. */
-  async request({ isSlow = false, ...request }) {
+  /** Resolves after the request's calls. If it `isSlow`, it then waits beside the later requests, and makes its `last` calls. */
+  async request({ isSlow = false, last, ...request }) {
     const { totals, problems } = this;
     this.#isolate?.applyLimits();
     if (this.#isolate?.isRetired) this.drop();
@@ -190,25 +199,25 @@ export class Supervisor {
       await this.#isolate.start(this.#project, this.#settings);
     }
     const isolate = this.#isolate;
-    const { waited, ...response } = await isolate.request(request, isSlow ? this.#waitMs : 0);
+    const { waited, ...response } = await isolate.request(request, isSlow ? this.#waitMs : 0, last);
     totals.requests += 1;
     totals.slow += Number(isSlow);
-    totals.requestMs = Math.max(totals.requestMs, response.cpuMs);
     const name = `${isSlow ? 'slow ' : ''}request ${totals.requests} (${request.call})`;
-    const end = (killedBy) => {
+    const end = ({ killedBy, error, cpuMs }) => {
+      totals.requestMs = Math.max(totals.requestMs, response.cpuMs + (waited ? cpuMs : 0));
       if (isSlow) totals.slowMs = Math.max(totals.slowMs, isolate.cpuMs);
-      if (killedBy) this.log(`${name} killed${waited ? ' while it waited' : ''}: ${killedBy}`);
-      else if (response.error) this.log(`${name} failed: ${response.error}`);
-      if (killedBy || response.error) totals[killedBy ? 'killed' : 'failed'] += 1;
+      if (killedBy) this.log(`${name} killed${waited ? ' after its first calls' : ''}: ${killedBy}`);
+      else if (error) this.log(`${name} failed: ${error}`);
+      if (killedBy || error) totals[killedBy ? 'killed' : 'failed'] += 1;
       if (killedBy && isSlow) totals.killedSlow += 1;
     };
     if (waited) this.#endings.push(waited.then(end));
-    else end(response.killedBy);
+    else end(response);
     for (const { code, message } of response.problems ?? []) {
       if (!problems.has(code)) this.log(`status(): ${code}: ${message}`);
       problems.set(code, (problems.get(code) ?? 0) + 1);
     }
-    return { ...response, isOk: !response.killedBy && !response.error };
+    return { ...response, waited, isOk: !response.killedBy && !response.error };
   }
 
   /** Lets the isolate work in the background until it reaches a limit or is idle, drops it, and returns its state. */
