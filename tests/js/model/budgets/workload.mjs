@@ -13,9 +13,12 @@ const BUDGET_BYTES = 12 * MB;
 /** Of the table and its indexes. Rewriting them takes more than two budgets. */
 const DATA_BYTES = 14 * MB;
 const REQUESTS = 80;
+const KINDS = ['put', 'put', 'put', 'put', 'put', 'expire', 'delete', 'get'];
 /** Every tenth request waits so long after its calls, as for a language model. Its isolate is not dropped meanwhile. */
 const SLOW_MS = 30_000;
 const TTL_SECONDS = 5;
+/** Under sparse traffic, each request has a new isolate, which then idles for longer than TTL's interval. */
+const SPARSE = { gapHours: [6, 23], idleMs: 10_000, writes: 16, gets: 16 };
 /** The log includes the slots of the previous checkpoint, and their copies. Segments are a multiple of the data. */
 const BOUNDS = { 'MB of log': 10, 'MB of reserve': 20, 'runs per tree': 20, 'copies of the data': 3 };
 const BULK_BOUNDS = { 'runs per tree': 20, 'copies of the data': 5.5 };
@@ -27,6 +30,7 @@ export const BUDGET_COVERAGE = [
   'backfills',
   'daily cleanups',
   'overdue cleanups',
+  'sparse traffic',
   'warnings of outrun merges',
 ];
 
@@ -60,6 +64,7 @@ export class Budgets {
     switches.journalDivisor = 1;
     switches.segmentBytes = undefined;
     const isSustained = seed % 9 === 4 && !has.onlyCleanup && !has.onlyBulkWrites;
+    const isSparse = seed % 9 === 5 && !has.onlyCleanup && !has.onlyBulkWrites;
     this.#indexed = isSustained ? ['a', 'b', 'd', 'e', 'f'] : ['a', 'b'].slice(0, random.pick([0, 1, 2, 2]));
     this.config = Object.assign(config, {
       service: config.service === 'chained' ? 'chained' : 'custom',
@@ -72,7 +77,8 @@ export class Budgets {
       isOverdue: seed % 4 >= 2,
       isBulk: has.onlyBulkWrites || seed % 9 === 8,
       isSustained,
-      hasBackfill: seed % 3 === 0,
+      hasBackfill: isSparse ? seed % 4 < 2 : seed % 3 === 0,
+      sparseGapHours: isSparse ? random.pick(SPARSE.gapHours) : undefined,
     });
     this.#items = new Items(world, Math.floor(DATA_BYTES / ITEM_BYTES / (this.#trees + Number(config.hasBackfill))));
   }
@@ -88,10 +94,12 @@ export class Budgets {
     if (world.has.onlyCleanup) return this.#checkErasure();
     if (config.isSustained) return this.#writeConcurrently();
     if (config.killsAnywhere) this.#killsLeft = Number.POSITIVE_INFINITY;
-    await this.#serveClients(REQUESTS / 2);
+    const isSparse = config.sparseGapHours !== undefined;
+    const serve = () => (isSparse ? this.#visitSparsely(SPARSE.writes / 2, KINDS) : this.#serveClients(REQUESTS / 2));
+    await serve();
     if (config.hasBackfill) await this.#addIndex();
-    await this.#serveClients(REQUESTS / 2);
-    await this.#awaitBackgroundWork();
+    await serve();
+    if (!isSparse) await this.#awaitBackgroundWork();
     await this.#checkErasure();
     world.log(`peaks: ${JSON.stringify(this.#peaks)}`);
   }
@@ -230,7 +238,7 @@ export class Budgets {
     const client = async () => {
       while (left-- > 0) {
         const isSlow = ++this.#sent % 10 === 0;
-        const kind = random.pick(['put', 'put', 'put', 'put', 'put', 'expire', 'delete', 'get']);
+        const kind = random.pick(KINDS);
         const response = this.#sendRandom(kind, random.pick([1, 4, 8]), isSlow);
         // Further requests reach its isolate meanwhile.
         if (isSlow) slow.push(response.catch((error) => this.world.report(error.message)));
@@ -290,21 +298,38 @@ export class Budgets {
     }
   }
 
+  async #visitSparsely(count, kinds) {
+    const { random } = this.world;
+    for (let visit = 0; visit < count; visit += 1) {
+      await this.stop();
+      host.moveClock(this.config.sparseGapHours * HOUR_MS);
+      await this.#sendRandom(random.pick(kinds), random.pick([1, 4, 8]), ++this.#sent % 10 === 0);
+      await host.sleep(SPARSE.idleMs);
+    }
+    await this.stop();
+  }
+
   async #checkErasure() {
     const [{ world, config }, items] = [this, this.#items];
     await this.#deleteShare();
     await this.stop();
     const before = items.storedLabels();
-    if (config.isOverdue) {
+    if (config.sparseGapHours !== undefined) {
+      // Cleanups may have starved the backfill and TTL until now. All three must end once the writes have.
+      this.#killsLeft = 0;
+      await this.#visitSparsely(SPARSE.gets, ['get']);
+      world.count('sparse traffic');
+    } else if (config.isOverdue) {
       await this.#visit(1, 24 * HOUR_MS);
       await this.#visit(16, 1_000);
+      world.count('overdue cleanups');
     } else {
       // Each may delay the cleanup by an hour.
       this.#killsLeft = config.killsAnywhere ? 2 : 0;
       await this.#visit(3, 5 * HOUR_MS);
       await this.#visit(17, HOUR_MS / 2);
+      world.count('daily cleanups');
     }
-    world.count(config.isOverdue ? 'overdue cleanups' : 'daily cleanups');
     // The audit's instance has no budget, and would complete the cleanup.
     const after = items.storedLabels();
     world.log('audit');
