@@ -12,6 +12,7 @@ import { load } from '../support/compiled.mjs';
 import { encryptionKey, put, temporaryDirectory } from '../support/layouts.mjs';
 import { DAY_MS, down, never, Site, Snowglobe } from './shipping-support.mjs';
 
+const { Backlog } = await load('database/archive/backlog.js');
 const { HELD_BYTES_MAX } = await load('database/archive/shipper.js');
 
 const IN_GAP = { name: 'InvalidRestoreTimeException' };
@@ -335,6 +336,24 @@ test('after encryption is enabled, no upload has plaintext, and a new key reache
   await assert.rejects(site.restored({}, { encryptionKey }), { reason: 'key' });
   await (await site.reopen({ encryptionKey: [third, second] })).db.close();
   assert.equal(await site.restored({}, { encryptionKey: third }), site.count);
+});
+
+test('a gap includes the commits of the previous owner, although the opening writes', async (t) => {
+  const { site } = await withFirstUpload(t);
+  await site.reopen();
+  site.bucket.before = never;
+  const missing = await site.write();
+  await site.crash();
+  site.now += 60_000;
+  // As if the opening had a batch to commit before the encryption drops the journal.
+  const { heldFrom } = Backlog.prototype;
+  t.mock.method(Backlog.prototype, 'heldFrom', function (retained) {
+    this.beforeWrite();
+    return heldFrom.call(this, retained);
+  });
+  await site.open({ encryptionKey });
+  await assertRestorable(site, [], { encryptionKey });
+  await assert.rejects(site.restored(missing, { encryptionKey }), IN_GAP);
 });
 
 for (const kind of ['log', 'base'])

@@ -98,7 +98,8 @@ export class Backlog {
   beforeWrite(): void {
     if (this.state.since !== undefined) return;
     this.state.since = Date.now();
-    this.state.firstTime = this.primary.now;
+    // An opening can write while commits of an earlier owner, which has not stored their time, are still unshipped.
+    if (this.isEmpty) this.state.firstTime = this.primary.now;
   }
 
   onBatches({ last, value }: Batches): void {
