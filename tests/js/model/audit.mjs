@@ -180,7 +180,7 @@ function auditItems(world, table, region, { items, start }, startMs) {
   }
 }
 
-function auditStreams(world, table, region, { items, streams }, description) {
+function auditStreams(world, table, region, { start, items, streams }, description) {
   const current = new Map(items.map(({ id, label }) => [id, label]));
   for (const { arn, isEnabled, changes } of streams) {
     const last = new Map();
@@ -199,7 +199,9 @@ function auditStreams(world, table, region, { items, streams }, description) {
   for (const [arn, records] of table.records) {
     if (arn.split(':')[3] !== region) continue;
     const numbers = new Set(streams.find((stream) => stream.arn === arn)?.changes.map(({ number }) => number));
-    for (const [number, { summary }] of records) world.check(numbers.has(number), `${arn} has lost the record ${summary}`);
+    // A subscriber may have seen a deletion by TTL since the stream was read.
+    for (const [number, { summary, at }] of records)
+      world.check(at > start || numbers.has(number), `${arn} has lost the record ${summary}`);
   }
   const versions = [...table.items.values()].flatMap((register) => register.versions);
   for (const { arn, from, until } of table.streamWindows.filter((window) => window.region === region)) {

@@ -101,5 +101,7 @@ export async function reportFailure(world, instance, error) {
   if (instance.opening) await instance.opening;
   // Like a request, it fails if the storage cannot read a block.
   if (instance.isDisturbed && error.name === 'InternalServerError' && error.cause?.reason !== 'damaged') return;
+  // A burst can leave no memory for its result.
+  if (world.has.bursts && /^Not enough memory/.test(error.message)) return;
   if (instance.isAlive && !instance.needsReopening) world.report(`a live query failed: ${error.message}`, error);
 }

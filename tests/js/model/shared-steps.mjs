@@ -162,7 +162,9 @@ async function failCleanup(world) {
 async function restore(world, instance) {
   const db = databaseOf(world, instance);
   const name = `Copy-${world.label()}`;
-  const send = (method, input) => instance.request(`${method} ${name}`, () => db[method](input), ['BackupInUseException']);
+  // Steady writes of other instances can overtake each attempt at that root.
+  const rejections = ['BackupInUseException', 'ThrottlingException'];
+  const send = (method, input) => instance.request(`${method} ${name}`, () => db[method](input), rejections);
   const { value } = await send('createBackup', { TableName: 'Orders', BackupName: name });
   if (value === undefined) return;
   const { BackupArn } = value.BackupDetails;

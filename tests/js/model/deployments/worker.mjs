@@ -25,8 +25,8 @@ export default class Worker extends SharedDeployment {
   }
 
   newHost() {
-    // The free plan's 50 calls to S3 do not cover scans, compactions and retries.
-    return new Isolate({ isFreePlan: this.world.config.service === 'r2' });
+    // The free plan's 50 calls to S3 do not cover scans, compactions and retries, nor its 1,000 calls to R2 small segments.
+    return new Isolate({ isFreePlan: this.world.config.service === 'r2' && !this.world.has.smallSegments });
   }
 
   cancellation() {
