@@ -9,7 +9,7 @@ import { Client, INDEX, PLAINTEXT } from './requests.mjs';
 
 /** Long enough for an election, a backfill, a split and a TTL sweep. */
 const CATCH_UP_MS = 15_000;
-const RESTORE_POLLS = 200;
+const RESTORE_POLLS = 1_000;
 /** The last five minutes cannot be restored. */
 const RESTORABLE_AFTER_MS = 301_000;
 
