@@ -58,3 +58,49 @@ export const CHAINED_STORE_CASES = {
     assert.deepEqual(await read(LINK), { listed: [HEAD], values: undefined });
   },
 };
+
+const LIMITS = { seats: 1, waitMs: 60_000, idleMs: 60_000 };
+const enter = ({ queue }, limits, prefix = 'db/head/') => queue.enter(LINK, slot(9), prefix, { ...LIMITS, ...limits });
+const append = (store, number, turn) =>
+  store.createIf(slot(number), bytes(number), { after: LINK, keys: [], turn }, 'db/head/');
+
+/** Each takes a function that connects another writer to an empty store. */
+export const WRITER_QUEUE_CASES = {
+  async 'a turn excludes only the slots that yield, and ends with its slot or with leave()'(connect) {
+    const [holder, other] = [connect(), connect()];
+    await fill(holder);
+    assert.deepEqual(await enter(holder), { ...(await other.readAfter(LINK, slot(9), 'db/head/')), hasWaited: false });
+    assert.deepEqual([await append(other, 6, 'yields'), await append(other, 6, 'ends')], [undefined, [HEAD]]);
+    assert.deepEqual([holder.queue.hasTurn, await holder.get(slot(6))], [true, bytes(6)]);
+    assert.deepEqual([await append(holder, 6, 'ends'), holder.queue.hasTurn], [undefined, false]);
+    assert.deepEqual(await append(other, 7, 'yields'), [HEAD]);
+    await enter(holder);
+    await holder.put(SEGMENT, bytes(2));
+    holder.queue.leave();
+    await enter(other);
+    assert.deepEqual([await append(other, 8, 'ends'), await holder.get(SEGMENT)], [[HEAD], bytes(2)]);
+  },
+
+  async 'a waiter needs a seat, and reads the slot of the previous holder'(connect) {
+    const [holder, other, ...rivals] = Array.from({ length: 4 }, connect);
+    await fill(holder);
+    await enter(holder);
+    const entries = rivals.map((rival) => enter(rival));
+    assert.equal(await Promise.race(entries), undefined);
+    assert.equal((await enter(other, {}, 'other/head/')).hasWaited, false);
+    await append(holder, 6, 'ends');
+    const { hasWaited, values } = (await Promise.all(entries)).find(Boolean);
+    assert.deepEqual([hasWaited, values.get(slot(6))], [true, bytes(6)]);
+    for (const { queue } of [other, ...rivals]) queue.leave();
+  },
+
+  async 'a wait times out, and so does a silent holder, whose slot then competes'(connect) {
+    const [holder, other] = [connect(), connect()];
+    await fill(holder);
+    await enter(holder);
+    await assert.rejects(enter(other, { waitMs: 20 }));
+    await enter(holder, { idleMs: 50 });
+    await enter(other);
+    assert.deepEqual([await append(holder, 6, 'ends'), await append(other, 6, 'ends')], [[HEAD], undefined]);
+  },
+};

@@ -59,7 +59,7 @@ async function launch([command, ...args], options, url, signal) {
 }
 
 /** `fsync` matters only to benchmarks, because a crash of the server keeps the page cache. */
-export async function startPostgres({ fsync = false } = {}) {
+export async function startPostgres({ fsync = false, poolSize = 4 } = {}) {
   // Neither server runs as root.
   const folder = await mkdtemp(join(publicTmpdir(), 'snowglobe-postgres-'));
   let { root } = programs;
@@ -98,7 +98,7 @@ auth_type = plain
 auth_file = users
 admin_users = postgres
 pool_mode = transaction
-default_pool_size = 4
+default_pool_size = ${poolSize}
 server_round_robin = 1
 server_login_retry = 0.1
 `,

@@ -60,6 +60,7 @@ export class SharedDeployment extends Deployment {
   /** The host and the connection of each instance. */
   #machines = new Map();
   #quotaBytes = Number.POSITIVE_INFINITY;
+  #connections = 0;
   #outages = new Set();
   #creation;
   #isCreating = false;
@@ -119,6 +120,8 @@ export class SharedDeployment extends Deployment {
   #faultOf({ method, key, isWrite }, connection) {
     const { world } = this;
     const what = `${method} ${key}`;
+    if (method === 'enter') world.count('entries into the queue');
+    if (method === 'enter' && this.isRequestScoped) world.report('a Worker request has taken a lock');
     if (!this.#isCreating) world.noteStorageCall(what);
     // A single owner requires that a failed write does not arrive later.
     const fates = connection.isShared ? FATES : FATES.filter((fate) => fate !== 'late');
@@ -168,7 +171,9 @@ export class SharedDeployment extends Deployment {
   connect(name, isShared = true, overrides = {}) {
     const config = { ...this.world.config, ...overrides };
     const connection = Object.assign(this.store.connect(), { name, isShared, failed: new Set() });
-    const storage = ADAPTERS[isShared ? config.service : 'custom'](connection, { ...config, isShared });
+    // Earlier releases and single connections do not queue.
+    const hasQueue = this.world.seed % 4 !== 1 || ++this.#connections % 2 === 0;
+    const storage = ADAPTERS[isShared ? config.service : 'custom'](connection, { ...config, isShared, hasQueue });
     if (this.world.has.quotas) this.#enforceQuota(storage);
     return { connection, storage, open: (options) => snowglobe.Snowglobe.open({ ...options, storage }) };
   }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CHAINED_STORE_CASES } from '../../support/chained-store-cases.mjs';
+import { CHAINED_STORE_CASES, WRITER_QUEUE_CASES } from '../../support/chained-store-cases.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { generator } from '../support/random.mjs';
@@ -50,6 +50,9 @@ for (const [name, adapterOf] of Object.entries(ADAPTERS)) {
 
 for (const [name, run] of Object.entries(CHAINED_STORE_CASES))
   simulate(`the chained store: ${name}`, (store) => run(chainedAdapter(store.connect(), {}, () => {})));
+
+for (const [name, run] of Object.entries(WRITER_QUEUE_CASES))
+  simulate(`the chained store: ${name}`, (store) => run(() => chainedAdapter(store.connect(), {}, () => {})));
 
 simulate('a listing continues after truncated pages, even empty ones', async (store, t) => {
   const keys = ['a', 'b', 'c', 'd', 'e'];

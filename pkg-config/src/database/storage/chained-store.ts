@@ -15,22 +15,51 @@ export interface Condition {
   readonly keys: readonly string[];
   /** If set, no other {@link ChainedStore.server} accepts the write. */
   readonly server?: string | undefined;
+  /**
+   * For a slot in a store with a queue. It `ends` this writer's turn, if there is one. If it `yields`, it fails during that of another.
+   * A retry never yields, because the lock may be that of its own first transmission, which can still commit.
+   */
+  readonly turn?: 'ends' | 'yields' | undefined;
+}
+
+/** The result of {@link ChainedStore.readAfter}. */
+export interface Successors {
+  readonly listed: string[];
+  readonly values: Map<string, Uint8Array> | undefined;
+}
+
+export interface QueueLimits {
+  /** A writer waits only if it gets one of so many seats. */
+  readonly seats: number;
+  readonly waitMs: number;
+  /** The store ends the turn if its holder is silent for so long. */
+  readonly idleMs: number;
+}
+
+export interface Admission {
+  readonly hasWaited: boolean;
+}
+
+/** Gives the writers of a database turns, in the order of their arrival. A turn excludes only the writes that yield. */
+export interface WriterQueue {
+  readonly hasTurn: boolean;
+  /** Waits for a turn, and then reads like {@link ChainedStore.readAfter}. Returns undefined if no seat is free. It does not retry. */
+  enter(after: Link, last: string, prefix: string, limits: QueueLimits): Promise<(Successors & Admission) | undefined>;
+  /** Ends the turn, or the wait for it. */
+  leave(): void;
 }
 
 /** Each call sees one state of the store, and `listed` has the keys of `prefix` in that state. */
 export interface ChainedStore extends SharedStorage {
   /** Identifies the primary server of the latest listing. A failover or a restart changes it for good. */
   readonly server: string;
+  readonly queue: WriterQueue | undefined;
   /** `after` cannot be deleted before the key is created. Returns the listing, or undefined if it has created nothing. */
   createIf(key: string, value: Uint8Array, condition: Condition, prefix: string): Promise<string[] | undefined>;
   /** Does nothing if the condition fails. */
   batchIf(operations: readonly StorageOperation[], condition: Condition): Promise<void>;
   /** The values of the keys after `after` and up to `last` that have its length. There are none unless `after` is stored. */
-  readAfter(
-    after: Link,
-    last: string,
-    prefix: string,
-  ): Promise<{ listed: string[]; values: Map<string, Uint8Array> | undefined }>;
+  readAfter(after: Link, last: string, prefix: string): Promise<Successors>;
   /** Ends the error `emptied` for this database, once the store exists again. It never creates the store. */
   acceptReplacement(): void;
 }

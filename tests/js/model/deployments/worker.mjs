@@ -18,6 +18,7 @@ export default class Worker extends SharedDeployment {
   /** docs/preview/shared-stores.md has this limit. */
   awaitedCalls = ['fork', 'snapshot'];
   worksOnlyInRequests = true;
+  isRequestScoped = true;
 
   constructor(world) {
     // Waiting requests poll, which makes long stalls expensive.

@@ -3,6 +3,7 @@
 import { addToDigest } from '../../model/digest.mjs';
 import { host } from '../../model/host.mjs';
 import { currentContext } from './compute.mjs';
+import { Locks } from './writer-queue.mjs';
 
 /** A failed call is lost, has taken effect, or takes effect later. */
 export const FATES = ['lost', 'applied', 'late'];
@@ -12,6 +13,8 @@ export class ObjectStore {
   values = new Map();
   /** Identifies the primary server of a chained store. A failover increments it. */
   server = 1;
+  /** Those of a chained store's queue. */
+  locks = new Locks();
   /** When each key was last written. */
   writtenAt = new Map();
   /** Returns the fate of a call that is to fail. */
@@ -92,6 +95,8 @@ export class ObjectStore {
     await host.sleep(this.travelMs(call, connection, 'request'));
     if (fate === 'late') this.#track(this.lateArrival().then(apply));
     const result = fate === undefined || fate === 'applied' ? apply() : undefined;
+    // It waits for a lock.
+    if (result instanceof Promise) await result;
     await host.sleep(this.travelMs(call, connection, 'response'));
     return fate === undefined && !connection.isDead ? result : fail(fate);
   }

@@ -2,6 +2,7 @@
 
 import { gzipSync } from 'node:zlib';
 import { host } from '../../model/host.mjs';
+import { WriterQueue } from './writer-queue.mjs';
 
 function raise(message) {
   throw new Error(message);
@@ -183,12 +184,17 @@ export function customAdapter({ store, call }, { isShared = true, maxValueBytes,
 }
 
 /** A store with the calls of PostgreSQL's adapter, each of which is atomic. `register` adds it to the package's `chainedStores`. */
-export function chainedAdapter({ store, call }, { maxValueBytes }, register) {
+export function chainedAdapter({ store, call: transmit }, { maxValueBytes, hasQueue = true }, register) {
   const { values } = store;
+  function call(what, apply, onFault) {
+    const session = what.isWrite ? undefined : queue?.held;
+    return transmit(what, () => store.locks.touch(session) ?? apply(), onFault);
+  }
   const fail = (fate) => Promise.reject(Object.assign(new Error(`the call was ${fate}`), { name: 'DiskError' }));
   async function send(method, key, isWrite, apply) {
-    const [server, result] = await call({ service: 'chained', method, key, isWrite }, () => [store.server, apply()], fail);
-    if (method !== 'batch') adapter.server = Math.max(adapter.server, server);
+    const withServer = (result) => (result instanceof Promise ? result.then(withServer) : [store.server, result]);
+    const [server, result] = await call({ service: 'chained', method, key, isWrite }, () => withServer(apply()), fail);
+    if (!['batch', 'leave'].includes(method)) adapter.server = Math.max(adapter.server, server);
     return result;
   }
   const isStored = ({ key, start }) =>
@@ -201,11 +207,22 @@ export function chainedAdapter({ store, call }, { maxValueBytes }, register) {
   };
   const createIf = (key, value, condition, prefix) => {
     const copy = new Uint8Array(value);
-    return send('create', key, true, () => {
+    const [session, yields] = [condition.turn === 'ends' ? queue?.take() : undefined, condition.turn === 'yields'];
+    const create = () => {
       const listed = store.keys(prefix);
-      return !values.has(key) && holds(condition) && store.commit([[key, copy]]) ? listed : undefined;
-    });
+      const isAllowed = !values.has(key) && holds(condition) && (!yields || store.locks.isFree(queue.lockOf(prefix)));
+      const isCreated = isAllowed && store.commit([[key, copy]]);
+      store.locks.end(session);
+      return isCreated ? listed : undefined;
+    };
+    return send('create', key, true, create);
   };
+  const read = (after, last, prefix) => {
+    const keys = store.keys(last.slice(0, -12)).filter((key) => key > after.key && key <= last && key.length === last.length);
+    const found = new Map(keys.map((key) => [key, values.get(key).slice()]));
+    return { listed: store.keys(prefix), values: isStored(after) ? found : undefined };
+  };
+  const queue = hasQueue ? new WriterQueue(store, send, read) : undefined;
   const adapter = {
     ...customAdapter({ store, call }, { maxValueBytes, supportsGetRange: true }),
     server: store.server,
@@ -215,14 +232,8 @@ export function chainedAdapter({ store, call }, { maxValueBytes }, register) {
     create: async (key, value) => (await createIf(key, value, {}, key)) !== undefined,
     batchIf,
     createIf,
-    readAfter: (after, last, prefix) =>
-      send('read', after.key, false, () => {
-        const keys = store
-          .keys(last.slice(0, -12))
-          .filter((key) => key > after.key && key <= last && key.length === last.length);
-        const found = new Map(keys.map((key) => [key, values.get(key).slice()]));
-        return { listed: store.keys(prefix), values: isStored(after) ? found : undefined };
-      }),
+    queue,
+    readAfter: (after, ...rest) => send('read', after.key, false, () => read(after, ...rest)),
     acceptReplacement() {},
   };
   register(adapter);

@@ -1,0 +1,234 @@
+// Writers that compete on a chained store with a queue. Time is virtual, so the waits are exact.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ID_TABLE } from '../../support/storage.mjs';
+import { host } from '../model/host.mjs';
+import { load } from '../support/compiled.mjs';
+import { preload } from '../support/preload.mjs';
+import { generator } from '../support/random.mjs';
+import { ObjectStore } from './hosts/object-store.mjs';
+import { chainedAdapter } from './hosts/services.mjs';
+
+host.installImmediates();
+const entry = await load('entries/node.js');
+const { chainedStores } = await load('database/storage/chained-store.js');
+await preload(entry);
+
+const TRIP_MS = 4;
+const { TableName } = ID_TABLE;
+const LOCK = '1 snowglobe/head/';
+const sum = (values) => values.reduce((total, value) => total + value, 0);
+
+async function timed(call) {
+  const start = host.elapsed;
+  await call();
+  return host.elapsed - start;
+}
+
+function simulate(name, run) {
+  const store = new ObjectStore(generator(Number(process.env.FIRST_SEED ?? 1)));
+  store.travelMs = (call, connection, leg) => connection.delayOf?.(call, leg) ?? connection.tripMs / 2;
+  store.faultOf = (call, connection) => connection.calls.push(call.method) && connection.fateOf?.(call);
+  const all = [];
+  async function open({ tripMs = TRIP_MS, hasQueue, ...options } = {}) {
+    const connection = Object.assign(store.connect(), { tripMs, calls: [] });
+    const storage = chainedAdapter(connection, { hasQueue }, (adapter) => chainedStores.set(adapter, async () => adapter));
+    const db = await entry.Snowglobe.open({ template: ID_TABLE, ...options, storage });
+    const [doc, waitsMs] = [db.documentClient({ params: { TableName } }), []];
+    const update = { Key: { id: 0 }, UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 } };
+    const write = async () => waitsMs.push(await timed(() => doc.update(update)));
+    connection.calls = [];
+    all.push({ connection, db, doc, write, waitsMs });
+    return all.at(-1);
+  }
+  async function instances(count, options) {
+    const opened = [];
+    while (opened.length < count) opened.push(await open(options));
+    return opened;
+  }
+  async function checked() {
+    await run({ store, open, instances });
+    const { Item } = await all[0].doc.get({ Key: { id: 0 }, ConsistentRead: true });
+    assert.equal(Item.n, sum(all.map(({ waitsMs }) => waitsMs.length)), 'each write is applied once');
+  }
+  test(name, () => host.until(checked().finally(() => Promise.all(all.map(({ db }) => db.close())))));
+}
+
+async function writeFor(ms, writers, pauseMs = 0) {
+  const end = host.elapsed + ms;
+  const loop = async ({ write }) => {
+    while (host.elapsed < end) await write().then(() => pauseMs && host.sleep(pauseMs));
+  };
+  await Promise.all(writers.map(loop));
+}
+
+const waitsOf = (writers) => writers.flatMap(({ waitsMs }) => waitsMs).sort((a, b) => a - b);
+const callsOf = (writers, method) =>
+  sum(writers.map(({ connection }) => connection.calls.filter((own) => own === method).length));
+const atMost = (value, limit) => assert.ok(value <= limit, `${value} exceeds ${limit}`);
+
+for (const [count, callsMax] of [
+  [4, 2.5],
+  [16, 3.3],
+]) {
+  simulate(`${count} writers lose few commits, and none is starved`, async ({ instances }) => {
+    const writers = await instances(count);
+    await writeFor(1_500, writers);
+    const waits = waitsOf(writers);
+    atMost(callsOf(writers, 'create') / waits.length, 1.1);
+    atMost(sum(writers.map(({ connection }) => connection.calls.length)) / waits.length, callsMax);
+    atMost(waits[Math.ceil(waits.length * 0.99) - 1], (4 * sum(waits)) / waits.length);
+    atMost(1_500 / waits.length, 1.2 * TRIP_MS);
+  });
+}
+
+simulate('a lone writer, and instances that write in turn, stop taking turns', async ({ instances }) => {
+  const writers = await instances(2);
+  await writeFor(100, writers);
+  const inTurn = async () => {
+    for (let at = 0; at < 40; at += 1) await writers[at % 2].write().then(() => host.sleep(20));
+  };
+  await inTurn();
+  const entries = callsOf(writers, 'enter');
+  await inTurn();
+  await writeFor(200, writers.slice(1));
+  assert.deepEqual([entries > 0, callsOf(writers, 'enter'), writers[1].waitsMs.at(-1)], [true, entries, TRIP_MS]);
+});
+
+for (const reads of [false, true]) {
+  const name = `a distant writer needs at most four round trips beside 45 writes a second${reads ? ', and reads' : ''}`;
+  simulate(name, async ({ open, instances }) => {
+    const [near, far] = [await instances(3), await open({ tripMs: 150 })];
+    const readers = near.map(({ doc }) => ({ write: () => doc.get({ Key: { id: 1 }, ConsistentRead: true }) }));
+    await Promise.all([writeFor(6_000, near, 45), writeFor(6_000, [far], 500), reads && writeFor(6_000, readers, 70)]);
+    atMost(sum(far.waitsMs) / far.waitsMs.length, 4 * 150);
+    atMost(waitsOf(near).at(-1), 750);
+  });
+}
+
+/** Holds up the response that begins the instance's next turn. */
+function freeze({ connection }, ms) {
+  connection.delayOf = ({ method }, leg) => {
+    if (method !== 'enter' || leg !== 'response') return undefined;
+    connection.delayOf = undefined;
+    return ms;
+  };
+}
+
+simulate('a frozen holder delays the others by less than a second', async ({ instances }) => {
+  const [frozen, ...others] = await instances(4);
+  freeze(frozen, 20_000);
+  await writeFor(1_000, [frozen, ...others]);
+  assert.ok(waitsOf(others).at(-1) > 700);
+  atMost(waitsOf(others).at(-1), 1_000);
+});
+
+simulate('a lock that is never released delays a write by about a second', async ({ store, instances }) => {
+  const writers = await instances(3);
+  await store.locks.acquire({}, LOCK, { idleMs: 60_000 });
+  await writeFor(1_500, writers, 20);
+  assert.ok(waitsOf(writers).at(-1) > 1_000);
+  atMost(waitsOf(writers).at(-1), 1_100);
+});
+
+simulate('reads do not wait for the turn of an earlier write, unless they see it', async ({ instances }) => {
+  const [own, frozen] = await instances(2);
+  await writeFor(100, [own, frozen]);
+  await Promise.all([own.write(), frozen.write()]);
+  const get = (id, ConsistentRead) => own.doc.get({ Key: { id }, ConsistentRead });
+  freeze(frozen, 700);
+  const writes = [frozen.write(), host.sleep(20).then(own.write)];
+  await host.sleep(50);
+  const seen = get(0, true);
+  for (const isConsistent of [false, true, true, false]) atMost(await timed(() => get(1, isConsistent)), 2 * TRIP_MS);
+  assert.ok((await timed(() => seen)) > 600);
+  await Promise.all(writes);
+  assert.equal((await seen).Item.n, waitsOf([own, frozen]).length);
+});
+
+simulate('a consistent read does not wait for the turn of a later write', async ({ store, instances }) => {
+  const [own, other] = await instances(2);
+  await writeFor(100, [own, other]);
+  await store.locks.acquire({}, LOCK, { idleMs: 700 });
+  const get = () => timed(() => own.doc.get({ Key: { id: 1 }, ConsistentRead: true }));
+  const [first, write] = [get(), own.write()];
+  await host.sleep(1);
+  for (const ms of await Promise.all([first, get()])) atMost(ms, 6 * TRIP_MS);
+  await write;
+  assert.ok(own.waitsMs.at(-1) > 600);
+});
+
+simulate('writes that are rejected leave the queue', async ({ instances }) => {
+  const writers = await instances(4);
+  await writeFor(100, writers);
+  const put = { Item: { id: 0 }, ConditionExpression: 'attribute_not_exists(id)' };
+  const pollers = writers.map(({ doc }) => ({ write: () => assert.rejects(doc.put(put)) }));
+  const entries = callsOf(writers, 'enter');
+  await writeFor(200, pollers);
+  atMost(callsOf(writers, 'enter') - entries, writers.length);
+});
+
+simulate('an upgrade completes beside steady writers', async ({ open, instances }) => {
+  const writers = await instances(4);
+  const [ms] = await Promise.all([timed(() => open({ version: 2, upgrade() {} })), writeFor(1_500, writers)]);
+  atMost(ms, 750);
+});
+
+simulate('a write that waits for its turn through a failover executes again', async ({ store, instances }) => {
+  const [own, frozen] = await instances(2);
+  await writeFor(100, [own, frozen]);
+  const holder = {};
+  await store.locks.acquire(holder, LOCK, { idleMs: 60_000 });
+  const write = own.write();
+  // The read makes the write execute before its turn.
+  await own.doc.get({ Key: { id: 1 }, ConsistentRead: true });
+  await host.sleep(50);
+  const { session } = own.db;
+  store.server += 1;
+  store.locks.end(holder);
+  await write;
+  assert.notEqual(own.db.session, session);
+});
+
+simulate('a write that is rejected ends its turn', async ({ instances }) => {
+  const [first, second] = await instances(2);
+  await writeFor(100, [first, second]);
+  const put = first.doc.put({ Item: { id: 0 }, ConditionExpression: 'attribute_not_exists(id)' });
+  await Promise.all([assert.rejects(put, { name: 'ConditionalCheckFailedException' }), second.write()]);
+  atMost(await timed(second.write), 3 * TRIP_MS);
+  atMost(second.waitsMs.at(-2), 4 * TRIP_MS);
+});
+
+simulate('writers without a queue are not starved by those in it, or starve them', async ({ instances }) => {
+  const writers = [...(await instances(3)), ...(await instances(2, { hasQueue: false }))];
+  await writeFor(2_000, writers);
+  atMost(waitsOf(writers).at(-1), 1_500);
+});
+
+simulate('where the queue fails, writers compete, and try it less and less often', async ({ instances }) => {
+  const writers = await instances(3);
+  for (const { connection } of writers) connection.fateOf = ({ method }) => (method === 'enter' ? 'lost' : undefined);
+  await writeFor(8_000, writers, 60);
+  assert.ok(callsOf(writers, 'enter') > 0);
+  atMost(callsOf(writers, 'enter'), 4 * writers.length);
+});
+
+simulate(
+  'a write is applied once if its first transmission arrives late, during the turn of another',
+  async ({ store, open }) => {
+    const writer = await open();
+    const { connection } = writer;
+    // It arrives at each point between the failure and the end of the write.
+    for (let ms = 1; ms <= 100; ms += 3) {
+      await writer.write();
+      const holder = {};
+      await store.locks.acquire(holder, LOCK, { idleMs: 60_000 });
+      store.lateArrival = () => host.sleep(ms).then(() => store.locks.end(holder));
+      const fates = ['late'];
+      connection.fateOf = ({ method }) => (method === 'create' ? fates.pop() : undefined);
+      await writer.write();
+      await store.settle();
+    }
+  },
+);
