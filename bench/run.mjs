@@ -168,7 +168,7 @@ if (sections.has('full-shard')) await (await import('./full-shard.mjs')).measure
 if (sections.has('http')) await overHttp();
 
 async function postgres() {
-  const { measurePostgres } = await import('./postgres.mjs');
+  const { measurePostgres } = await import('./postgres/section.mjs');
   await measurePostgres({
     rounds: positiveOption(options, 'rounds') ?? (options.quick ? 1 : 7),
     parts: options.subjects?.split(','),

@@ -146,8 +146,12 @@ export const TABLES = {
   ],
   'Front Worker': 'Front Worker',
   'Shared stores': [
-    ...['1 × 1', '1 × 32', '4 × 1', '4 × 32'].map((load) => upserts(`Writes per second, ${load}`)),
-    ...['4 × 1', '4 × 32'].map((load) => upserts(`Wait of a write, ${load}, 99th percentile`, `99th percentile, ${load}`)),
+    ...['1 × 1', '1 × 32', '4 × 1', '4 × 32', '16 × 1'].map((load) => upserts(`Writes per second, ${load}`)),
+    ...['4 × 1', '4 × 32', '16 × 1'].map((load) =>
+      upserts(`Wait of a write, ${load}, 99th percentile`, `99th percentile, ${load}`),
+    ),
+    upserts('Round trips for a write, 16 × 1', 'Round trips, 16 × 1'),
+    alone('PostgreSQL, a distant writer', 'Wait of a write, 150 ms away, beside other writers', 'Mean wait', 'snowglobe/kv'),
     ...inTurn('Wait'),
     ...inTurn('CPU time'),
     denoKv('on Deno KV')('On Deno KV: get', 'get'),
