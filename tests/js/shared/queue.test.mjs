@@ -217,16 +217,16 @@ simulate('where the queue fails, writers compete, and try it less and less often
 simulate(
   'a write is applied once if its first transmission arrives late, during the turn of another',
   async ({ store, open }) => {
-    const writer = await open();
-    const { connection } = writer;
     // It arrives at each point between the failure and the end of the write.
     for (let ms = 1; ms <= 100; ms += 3) {
-      await writer.write();
+      // A new instance has seen no contention, so its slot yields.
+      const writer = await open();
+      const { connection } = writer;
       const holder = {};
       await store.locks.acquire(holder, LOCK, { idleMs: 60_000 });
       store.lateArrival = () => host.sleep(ms).then(() => store.locks.end(holder));
       const fates = ['late'];
-      connection.fateOf = ({ method }) => (method === 'create' ? fates.pop() : undefined);
+      connection.fateOf = ({ method }) => (method === 'create' ? fates.pop() : method === 'enter' ? 'lost' : undefined);
       await writer.write();
       await store.settle();
     }
