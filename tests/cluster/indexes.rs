@@ -1,6 +1,7 @@
 //! Indexes that come and go on a table in use.
 
 use super::door::{ADD_INDEX, Door, INDEXED_TABLE, TABLE, network, put_body};
+use serde_json::json;
 use snowglobe::cluster::Network;
 use snowglobe::region::RegionOptions;
 use snowglobe::request::Operation;
@@ -204,6 +205,75 @@ fn an_index_on_a_large_table_is_filled_in_slices_and_a_small_one_at_once() {
     };
     assert_eq!(count(&mut door, "green"), Some(10));
     assert_eq!(count(&mut door, "red"), Some(u64::from(COUNT) - 10));
+}
+
+/// Writes 25 items that have no key of the index.
+fn put_unindexed(door: &mut Door, first: u32) {
+    let put = |number: u32| json!({"PutRequest": {"Item": {"pk": {"S": number.to_string()}, "sk": {"N": "0"}}}});
+    let puts: Vec<_> = (first..first + 25).map(put).collect();
+    let body = json!({"RequestItems": {"Things": puts}});
+    door.ok(Operation::BatchWriteItem, &body.to_string());
+}
+
+/// The backfill of its sparse index needs many more calls, and writes nothing.
+fn backfilling_region() -> Door {
+    let mut door = Door::new(RegionOptions {
+        is_paced: true,
+        ..RegionOptions::default()
+    });
+    door.ok(Operation::CreateTable, TABLE);
+    for first in (0..20_000).step_by(25) {
+        put_unindexed(&mut door, first);
+    }
+    door.ok(Operation::UpdateTable, ADD_INDEX);
+    door
+}
+
+fn check_next_write_is_indexed(door: &mut Door) {
+    assert!(door.region.cluster().has_postponed(), "the backfill is incomplete");
+    door.settle();
+    door.put(1, "red");
+    door.settle();
+    assert_eq!(door.scan_count(Some("by-colour")), 1);
+}
+
+#[test]
+fn a_sparse_index_is_updated_after_writes_have_filled_the_send_window_during_its_backfill() {
+    let mut door = backfilling_region();
+    for first in (0..1_100).step_by(25) {
+        put_unindexed(&mut door, first);
+    }
+    check_next_write_is_indexed(&mut door);
+}
+
+#[test]
+fn a_sparse_index_is_updated_after_a_split_during_its_backfill() {
+    let mut door = backfilling_region();
+    let partition = door.region.describe().partitions[0].id;
+    door.region.cluster_mut().split(partition).unwrap();
+    door.put(1, "red");
+    check_next_write_is_indexed(&mut door);
+}
+
+#[test]
+fn a_new_index_is_updated_after_a_split_that_overtakes_the_start_of_its_backfill() {
+    for seed in 0..200 {
+        let mut door = Door::new(RegionOptions {
+            seed,
+            network: network([1.0, 20.0], 0.0, 0.5),
+            ..RegionOptions::default()
+        });
+        door.ok(Operation::CreateTable, TABLE);
+        put_unindexed(&mut door, 0);
+        let partition = door.region.describe().partitions[0].id;
+        door.begin(Operation::UpdateTable, ADD_INDEX);
+        door.advance_ms(seed % 40);
+        door.region.cluster_mut().split(partition).unwrap();
+        door.settle();
+        door.put(1, "red");
+        door.settle();
+        assert_eq!(door.scan_count(Some("by-colour")), 1, "SEED {seed}");
+    }
 }
 
 #[test]

@@ -122,7 +122,7 @@ impl Running {
             Message::Control(ControlMessage::Tick) => self.on_tick(id, out),
             Message::Control(ControlMessage::GoOn) => {
                 self.is_postponed = false;
-                self.advance(id, out);
+                self.advance_and_report(id, self.committed(), out);
             }
             other => other.unexpected(),
         }
@@ -140,7 +140,7 @@ impl Running {
         let indexed = std::mem::take(&mut self.indexed).part(&rows.hashes());
         let changes = rows.base().map(|base| rows.rebased(&indexed, base));
         self.backfill = Some(Backfill::new(changes.unwrap_or(rows)));
-        self.advance(id, out);
+        self.advance_and_report(id, position, out);
     }
 
     /// Replaces the channel to a split index partition with two.
@@ -208,6 +208,11 @@ impl Running {
         if let Some(missing) = missing {
             channel.retransmit(id, missing, out);
         }
+        self.advance_and_report(id, before, out);
+    }
+
+    /// No acknowledgement follows entries that leave the index unchanged. The leader's send window and a split still wait for them.
+    fn advance_and_report(&mut self, id: ActorId, before: SequenceNumber, out: &mut Runtime) {
         self.advance(id, out);
         if self.committed() > before {
             self.report(id, None, out);
