@@ -841,9 +841,9 @@ impl<'s> Run<'s> {
             // End just before a TTL sweep, when the deletes of the previous one have reached all indexes and streams.
             let into_sweep = self.timeline.now().micros() % SWEEP_STEP.micros();
             self.pass(Span::from_micros(2 * MINUTE_MS * 1000 - into_sweep - 1_000))?;
-            // A paced backfill copies one slice in each call.
+            // A paced backfill copies one slice in each call. With transient states, its index is ACTIVE ten seconds after the last.
             while self.node.database.region.cluster().has_postponed() {
-                self.pass(SWEEP_STEP)?;
+                self.pass(Span::from_micros(3 * SWEEP_STEP.micros()))?;
             }
             // With transient states, the backfill of a new index begins only during that jump.
             if !paging::is_building(self.node.database.region.cluster()) {

@@ -215,7 +215,9 @@ fn check_item(table: &TableModel, key: Key, records: &[&Record], recording: Reco
         );
     }
 
-    if let Some(last) = records.last().filter(|_| recording.ended.is_none()) {
+    // A record can return without its successors, if those were in another shard.
+    let last = records.last().filter(|last| !may_have_returned(last, timeline));
+    if let Some(last) = last.filter(|_| recording.ended.is_none()) {
         let is_current = table.item(key).known() == Some(last.change.new);
         ensure!(is_current, "a stream lacks a write", "the last one: {}", context());
     }
