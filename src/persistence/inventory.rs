@@ -174,6 +174,17 @@ impl Inventory {
         self.oldest = self.current;
     }
 
+    /// Returns the segments that abandoned checkpoints have encrypted to their plaintext, so that the copies become garbage.
+    pub fn revert_encryption(&self) {
+        for known in self.entries.values().filter(|known| known.listed >= Some(self.current)) {
+            if let Some(segment) = known.segment.upgrade().filter(|_| !known.location.is_encrypted)
+                && segment.location().is_some_and(|location| location.is_encrypted)
+            {
+                segment.mark_stored(known.location);
+            }
+        }
+    }
+
     /// The length of the largest value that the current root lists.
     pub fn largest_bytes(&self) -> u64 {
         let listed = self.entries.values().filter(|known| known.listed >= Some(self.current));

@@ -111,6 +111,10 @@ impl Maintenance {
         purpose: Purpose,
     ) -> Result<(), Violation> {
         ensure(self.step.is_none(), "checkpoints do not overlap")?;
+        if self.space.phase == Phase::Flushing {
+            // The copies may have taken the space that the flush needs.
+            contents.journal.inventory.revert_encryption();
+        }
         let options = self.checkpoint_options(mode);
         let checkpoint = contents.journal.begin_checkpoint(contents.region, options);
         let ending = Ending {
