@@ -294,6 +294,19 @@ fn a_batch_in_flight_does_not_take_the_released_reserve() {
     assert_eq!(run_quota(&Scenario { steps, ..plain(313) }).err(), None);
 }
 
+#[test]
+fn an_interrupted_encryption_does_not_keep_the_released_reserve() {
+    let steps = "1-70".parse().unwrap();
+    assert_eq!(
+        run_quota(&Scenario {
+            steps,
+            ..scenario(8_700_150)
+        })
+        .err(),
+        None
+    );
+}
+
 fn check_steps(seed: u64, steps: &str) {
     let steps = steps.parse().unwrap();
     assert_eq!(run(&Scenario { steps, ..plain(seed) }).err(), None, "seed {seed}");

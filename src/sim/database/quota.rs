@@ -49,6 +49,8 @@ struct Run<'s> {
     obsolete: Vec<String>,
     /// The storage actions between two requests of a burst.
     spacing: u64,
+    /// The factor of the payloads and the quota.
+    scale: u64,
     /// Oldest first.
     backups: Vec<backups::Backup>,
     variation: Option<Variation>,
@@ -61,7 +63,7 @@ struct Run<'s> {
 /// # Errors
 /// The first check that fails.
 pub fn run_quota(scenario: &Scenario) -> Checked<Coverage> {
-    let mut run = Run::new(scenario);
+    let mut run = Run::near_quota(scenario);
     run.node = Node::varied(run.options.clone(), run.node.storage.quota, run.variation);
     let definition = definition(run.dice.one_in(2));
     run.execute(&[(Operation::CreateTable, definition)], None)?;
@@ -86,11 +88,24 @@ pub fn run_quota(scenario: &Scenario) -> Checked<Coverage> {
 
 impl<'s> Run<'s> {
     fn new(scenario: &'s Scenario) -> Self {
-        let (mut dice, timeline) = (Dice::new(scenario.seed, 0), Timeline::new());
-        let sizes = Sizes {
-            block_bytes: dice.pick([1_024, 4_096]),
-            segment_bytes: dice.pick([32 << 10, 128 << 10]),
-        };
+        let mut dice = Dice::new(scenario.seed, 0);
+        Run::with_sizes(scenario, draw_sizes(&mut dice), 1, dice)
+    }
+
+    /// A merge cannot cut its inputs below a block, and the reserve assumes that this is a small part of a segment. So large blocks come
+    /// with the shipped size of segments.
+    fn near_quota(scenario: &'s Scenario) -> Self {
+        let mut dice = Dice::new(scenario.seed, 0);
+        match draw_sizes(&mut dice) {
+            sizes if scenario.is_plain || sizes.block_bytes < Sizes::default().block_bytes => {
+                Run::with_sizes(scenario, sizes, 1, dice)
+            }
+            _ => Run::with_sizes(scenario, Sizes::default(), dice.pick([2, 4, 8]), dice),
+        }
+    }
+
+    fn with_sizes(scenario: &'s Scenario, sizes: Sizes, scale: u64, mut dice: Dice) -> Self {
+        let timeline = Timeline::new();
         let mut options = RegionOptions {
             seed: scenario.seed,
             partitions: dice.pick([1, 3]),
@@ -112,7 +127,7 @@ impl<'s> Run<'s> {
         });
         Run {
             scenario,
-            node: Node::varied(options.clone(), Some(100_000 + dice.below(150_000)), None),
+            node: Node::varied(options.clone(), Some(scale * (100_000 + dice.below(150_000))), None),
             backups: Vec::new(),
             variation,
             probes: Variation::start_probes(variation, sizes.segment_bytes),
@@ -122,6 +137,7 @@ impl<'s> Run<'s> {
             items: BTreeMap::new(),
             obsolete: Vec::new(),
             spacing: 0,
+            scale,
             coverage: Coverage::default(),
         }
     }
@@ -156,8 +172,9 @@ impl<'s> Run<'s> {
             ensure!(!self.node.is_full(), "a probe misses new space", "twice the quota");
             self.coverage.hit("quota raised");
         } else {
-            let half = self.items.len() / 2;
-            while self.items.len() > half {
+            // With the shipped sizes, a merge may put all items into one segment, and the reserve then covers a copy of them.
+            let kept = self.items.len() / if self.scale > 1 { 4 } else { 2 };
+            while self.items.len() > kept {
                 let deletes = self.deletes(8);
                 self.write(deletes, None)?;
             }
@@ -211,10 +228,10 @@ impl<'s> Run<'s> {
     }
 
     fn puts(&mut self, count: u64) -> Writes {
-        let dice = &mut self.dice;
+        let (dice, scale) = (&mut self.dice, self.scale);
         let put = |_| {
             // Random letters survive compression, so that they can be searched for.
-            let length = MARKER_BYTES as u64 + dice.below(1_500);
+            let length = MARKER_BYTES as u64 + dice.below(scale * 1_500);
             let payload = (0..length).map(|_| char::from(b'a' + dice.below(26) as u8)).collect();
             (dice.below(KEYS).to_string(), Some(payload))
         };
@@ -348,6 +365,13 @@ impl<'s> Run<'s> {
             "{wrong:?}"
         );
         Ok(())
+    }
+}
+
+fn draw_sizes(dice: &mut Dice) -> Sizes {
+    Sizes {
+        block_bytes: dice.pick([1_024, 4_096]),
+        segment_bytes: dice.pick([32 << 10, 128 << 10]),
     }
 }
 

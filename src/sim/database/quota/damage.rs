@@ -21,7 +21,7 @@ struct DamagedRun<'s> {
 /// # Errors
 /// The first check that fails.
 pub fn run_damage(scenario: &Scenario) -> Checked<Coverage> {
-    let mut run = Run::new(scenario);
+    let mut run = Run::near_quota(scenario);
     let definition = definition(run.dice.one_in(3));
     run.execute(&[(Operation::CreateTable, definition)], None)?;
     let first_flip = 20 + run.dice.below(60);
