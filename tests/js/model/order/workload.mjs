@@ -14,6 +14,8 @@ const ABORTS_MAX = 3;
 const READ_TIMEOUT_MS = 1_000;
 const RIVAL = { ...SIDE, TableName: 'Rival' };
 
+const isBatchWrite = ({ isWrite, name }) => isWrite && name.startsWith('batch');
+
 export class CallOrder {
   #world;
   #Snowglobe;
@@ -88,8 +90,7 @@ export class CallOrder {
     const failures = ending === 'crash' ? 0 : pick([0, 0, 0.03, 0.03, 0.2, 0.2, 1]);
     const plan = { delayMs, failures, hangs: pick([0, 0, 0.05]) };
     // A batch may fail in part, and only its response says which writes were applied.
-    if (failures + plan.hangs > 0)
-      for (const call of calls) if (call.isWrite && call.name.startsWith('batch')) call.abortMs = undefined;
+    if (failures + plan.hangs > 0) for (const call of calls.filter(isBatchWrite)) call.abortMs = undefined;
     // close() may cancel these.
     const outlivesClose = ({ name }) => !['snapshot', 'fork', 'compact'].includes(name);
     return { plan, calls: ending === 'close' ? [...calls.filter(outlivesClose), CLOSE] : calls };
@@ -107,7 +108,7 @@ export class CallOrder {
         const target = await targetOf(db, this.#Snowglobe);
         switches.readFaults = faults;
         if (ending === 'crash') this.#armCrash(burst, calls.length);
-        world.spawn(() => this.#compete(burst, plan.delayMs));
+        world.spawn(() => this.#compete(burst, plan));
         await burst.send(target, calls);
       }),
     );
@@ -140,7 +141,7 @@ export class CallOrder {
   }
 
   /** The other instance writes to a table of its own. A tab may then end, which causes a failover if it is the leader. */
-  async #compete(burst, delayMs) {
+  async #compete(burst, { delayMs, failures, hangs }) {
     const world = this.#world;
     const rival = world.instances.find((one) => one !== this.#instance);
     for (let sk = 0; sk < 4 && rival?.isAlive; sk += 1) {
@@ -149,6 +150,8 @@ export class CallOrder {
       rival.isDisturbed = true;
       await rival.request('put', () => rival.doc(world.config.regions[0]).put(input));
       if (!(world.has.webLocks && rival.isAlive && world.chance(0.3))) continue;
+      // As after an abort, nothing would say which part of the batch has failed.
+      if (failures + hangs > 0 && burst.history.some((call) => call.state === 'pending' && isBatchWrite(call))) continue;
       if (world.chance(0.5)) await world.close(rival);
       else world.crash(rival);
       burst.noteFailover();
