@@ -1,4 +1,5 @@
 // Copies of a session's database: forks, views of the past and snapshots. None of them shows a change that is not stored.
+// A write that is still in the simulated network is no change yet, and a fork executes it itself.
 
 import { joined } from '../base/bytes.js';
 import type { Clock } from '../base/clock.js';

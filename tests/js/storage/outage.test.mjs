@@ -124,6 +124,8 @@ for (const [setting, options] of [
       await until(async () => (await readers.at()) === 1);
       const fail = stall();
       const written = assert.rejects(put(2), NOT_STORED);
+      // The write must have left the simulated network, or a fork would execute it too.
+      if (options.cluster) await idle();
       const waiting = assertAll(readers, 1);
       await idle();
       fail();
@@ -180,6 +182,18 @@ function fastClock() {
   const start = Date.now();
   return () => start + (Date.now() - start) * 20;
 }
+
+test('a fork executes a write that is in the simulated network, even if its origin then fails to store it', async (t) => {
+  const { db, doc, put, fail } = await opened(t, { cluster: { network: { latencyMs: [10, 10] } } });
+  fail();
+  const written = assert.rejects(put(2), NOT_STORED);
+  const fork = await db.fork();
+  t.after(() => fork.close());
+  await written;
+  const read = async (client) => (await client.get({ TableName, Key, ConsistentRead: true })).Item.v;
+  await until(async () => (await read(fork.documentClient())) === 2);
+  assert.equal(await read(doc), 1);
+});
 
 test('a condition failure that has seen an unstored item does not return it', async (t) => {
   const { doc, put, stall } = await opened(t);
