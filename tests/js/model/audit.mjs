@@ -159,9 +159,12 @@ async function readContents(world, instance, table, region, description) {
     if (items.some(({ expires }) => expires !== undefined) && difference(await scanTable(), items) !== undefined) continue;
     const expected = items.filter(({ category }) => category !== undefined);
     if (indexed !== undefined) sameItems(world, `the index of ${TableName} in ${region}`, indexed, expected);
-    for (const observer of world.instances.flatMap(({ observers }) => observers)) {
-      if (observer.table === table && observer.region === region) await observer.audit(contents);
-    }
+    const observers = world.instances
+      .flatMap((one) => one.observers)
+      .filter((one) => one.table === table && one.region === region);
+    // The audits below take time, in which TTL may delete some of these items.
+    for (const observer of observers) observer.compare?.(items);
+    for (const observer of observers) await observer.audit?.(contents);
     if (world.has.onStream) auditHandled(world, table, streams);
     return contents;
   }

@@ -52,7 +52,7 @@ class LiveScan {
     });
   }
 
-  async audit({ items }) {
+  compare(items) {
     sameItems(this.#world, `a live query of ${this.table.name} in ${this.region}`, this.#items ?? [], items);
   }
 }
