@@ -114,16 +114,44 @@ impl<F: File> Store<F> {
         self.fitting(|store, fit| store.try_batch(operations, fit))
     }
 
-    /// Runs a write, and repeats it with a tight fit if the file cannot grow.
+    /// Runs a write. If the file cannot grow, repeats it with a tight fit, and then with the spare capacity of other values.
     fn fitting(
         &mut self,
         write: impl Fn(&mut Self, Fit) -> Result<(), Error<F::Error>>,
     ) -> Result<(), Error<F::Error>> {
-        self.is_full = false;
-        match write(self, Fit::Roomy) {
-            Err(_) if self.is_full => write(self, Fit::Tight),
-            result => result,
+        let mut fit = Fit::Roomy;
+        loop {
+            self.is_full = false;
+            let result = write(self, fit);
+            if !self.is_full || fit == Fit::Tight && !self.free_spare_capacity()? {
+                return result;
+            }
+            fit = Fit::Tight;
         }
+    }
+
+    /// Returns whether any value had some. Otherwise an append could keep the space that a deletion has freed for other writes.
+    fn free_spare_capacity(&mut self) -> Result<bool, Error<F::Error>> {
+        // Those blocks hold no data, so a new log may use them even before the commit.
+        let (mut space, mut trimmed) = (self.space.clone(), Vec::new());
+        for (key, blob) in self.directory.entries("") {
+            let mut blob = blob.clone();
+            let spare = blob.split_off_spare();
+            if !spare.extents.is_empty() {
+                space.release(&spare);
+                trimmed.push((key.clone(), blob));
+            }
+        }
+        if trimmed.is_empty() {
+            return Ok(false);
+        }
+        let writes = trimmed.iter().map(|(key, blob)| Write {
+            key,
+            value: Some(blob.clone()),
+            bytes: &[],
+            is_append: true,
+        });
+        self.commit(space, &writes.collect::<Vec<_>>()).map(|()| true)
     }
 
     fn try_batch(&mut self, operations: &[Operation<'_>], fit: Fit) -> Result<(), Error<F::Error>> {

@@ -37,6 +37,20 @@ impl Blob {
         self.extents.iter().map(|extent| extent.end).max().unwrap_or(0)
     }
 
+    /// Removes the blocks that it does not use, and returns them.
+    pub fn split_off_spare(&mut self) -> Blob {
+        let (mut used, mut spare) = (self.len.div_ceil(BLOCK_BYTES), Blob::default());
+        self.extents.retain_mut(|extent| {
+            let kept = used.min(extent.end - extent.start);
+            if extent.start + kept < extent.end {
+                spare.extents.push(extent.start + kept..extent.end);
+            }
+            (extent.end, used) = (extent.start + kept, used - kept);
+            kept > 0
+        });
+        spare
+    }
+
     /// Maps `len` bytes at `position` to file offsets, each with its part of the `len` bytes. They must be within the capacity.
     fn locate(&self, position: u32, len: usize) -> Vec<(u64, Range<usize>)> {
         let (mut parts, mut skip, mut done) = (Vec::new(), u64::from(position), 0);

@@ -292,6 +292,34 @@ fn a_file_that_cannot_grow_reuses_every_freed_block() {
     assert!(contents(&Store::open(&disk).unwrap())["value"] == value);
 }
 
+#[test]
+fn a_file_that_cannot_grow_takes_back_the_room_for_appends() {
+    let block = BLOCK_BYTES as usize;
+    for seed in 0..8 {
+        let (disk, key, is_log_full) = (Disk::new(seed, Vec::new()), &"j".repeat(1_000), seed % 2 == 1);
+        let mut store = Store::open(&disk).unwrap();
+        store.append(key, &bytes(100 * block, 1)).unwrap();
+        store.append(key, b"x").unwrap();
+        put(&mut store, "last", b"x");
+        assert_eq!(store.directory.get(key).unwrap().capacity(), bytes_of(200));
+        while is_log_full && store.log.blob.capacity() - u64::from(store.log.blob.len) > store.directory.bytes() + 500 {
+            store.append("last", b"").unwrap();
+        }
+
+        let (before, log, segment) = (contents(&store), store.log.blob.clone(), bytes(60 * block, 3));
+        let mut after = before.clone();
+        after.insert("segment".to_owned(), segment.clone());
+        disk.borrow_mut().quota = bytes_of(store.space.end());
+        disk.borrow_mut().images = Some(Vec::new());
+        put(&mut store, "segment", &segment);
+        check_images(&disk, &[before, after.clone()], "spare capacity");
+        assert_eq!(store.log.blob.extents != log.extents, is_log_full);
+        assert_eq!(store.append("other", &segment), Err(Error::File(Fault::Quota)));
+        assert_no_leak(&store);
+        assert!(contents(&Store::open(&disk).unwrap()) == after);
+    }
+}
+
 /// A store with several records, and the file offset of the last one.
 fn sample() -> (Store<Vec<u8>>, usize) {
     let mut store = Store::open(Vec::new()).unwrap();
