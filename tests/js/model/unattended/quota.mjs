@@ -41,7 +41,11 @@ export class Quota {
     const world = this.#world;
     const { deployment, random } = world;
     deployment.prepareQuota();
-    await world.compression.withIncompressibleItems(async () => this.#add(await recover(world), INITIAL_BYTES));
+    // A lost connection fails the next write, and a database that stays small has no reserve.
+    await world.compression.withIncompressibleItems(async () => {
+      const add = async () => this.#add(await recover(world), INITIAL_BYTES);
+      world.check((await add()) || (await add()), 'writes fail before the quota');
+    });
     await world.flush(world.pickInstance());
     if (world.chance(0.3)) await world.closeAll();
     await host.sleep(PAUSE_MS);
