@@ -653,6 +653,22 @@ describe('on OPFS', () => {
     assert.deepEqual(events, [null]);
   });
 
+  test('a leader acknowledges no write to a file that was cleared while it was frozen in a check', async () => {
+    for (let steps = 0; steps < 6; steps += 1) {
+      const { browser, pages } = await openAll(1, 1, OPFS);
+      const [leader] = pages;
+      await browser.pass(100);
+      leader.add('before').catch(() => {});
+      for (let step = 0; step < steps; step += 1) await browser.step();
+      leader.tab.freeze();
+      await browser.pass(50);
+      browser.files.clearSiteData();
+      await browser.pass(50);
+      leader.tab.thaw();
+      await assert.rejects(browser.until(leader.add('after')), Error, `after ${steps} steps`);
+    }
+  });
+
   test('a deletion is committed before any handler runs', async () => {
     const { browser, pages } = await openAll(1, 2, OPFS);
     for (const { db } of pages) db.on('versionchange', () => pages.map(({ tab }) => tab.kill()));

@@ -45,7 +45,10 @@ export class OpfsWatch implements SiteData {
 
   whenIntact(): Promise<void> | undefined {
     const verdict = () => (this.isEmptied ? failed(emptiedError(this.database)) : undefined);
-    return elapsedMs() - this.#checkedAt < LEASE_MS ? verdict() : this.#check().then(verdict);
+    const calledAt = elapsedMs();
+    const isCovered = () => calledAt - this.#checkedAt < LEASE_MS;
+    // A check in progress is out of date if this worker was frozen during it.
+    return isCovered() ? verdict() : this.#check().then(() => (isCovered() ? verdict() : this.#check().then(verdict)));
   }
 
   /** Ends with a last check. */
