@@ -201,10 +201,17 @@ function auditStreams(world, table, region, { start, items, streams }, descripti
   }
   for (const [arn, records] of table.records) {
     if (arn.split(':')[3] !== region) continue;
-    const numbers = new Set(streams.find((stream) => stream.arn === arn)?.changes.map(({ number }) => number));
+    const changes = streams.find((stream) => stream.arn === arn)?.changes ?? [];
+    const numbers = new Set(changes.map(({ number }) => number));
+    // An opening beside the owner takes the provisional numbers of a transaction in flight as final.
+    const isRenumbered = ({ id, before, after }) =>
+      world.has.latency &&
+      world.config.hasLock === false &&
+      table.transactions.flat().some((version) => version.id === id && version.label === after) &&
+      changes.some((other) => other.id === id && other.before === before && other.after === after);
     // A subscriber may have seen a deletion by TTL since the stream was read.
-    for (const [number, { summary, at }] of records)
-      world.check(at > start || numbers.has(number), `${arn} has lost the record ${summary}`);
+    for (const [number, { summary, change, at }] of records)
+      world.check(at > start || numbers.has(number) || isRenumbered(change), `${arn} has lost the record ${summary}`);
   }
   const versions = [...table.items.values()].flatMap((register) => register.versions);
   for (const { arn, from, until } of table.streamWindows.filter((window) => window.region === region)) {

@@ -125,7 +125,7 @@ export class TableModel {
     const summary = `${eventName} ${change.id} ${change.before} to ${change.after} (${eventID})`;
     if (!this.records.has(arn)) this.records.set(arn, new Map());
     const known = this.records.get(arn).get(SequenceNumber);
-    if (known === undefined) this.records.get(arn).set(SequenceNumber, { summary, at: tick() });
+    if (known === undefined) this.records.get(arn).set(SequenceNumber, { summary, change, at: tick() });
     else this.#world.check(known.summary === summary, `${source} of ${arn}: record ${known.summary} became ${summary}`);
     this.observe(source, region, NewImage && plain(NewImage));
     return change;
