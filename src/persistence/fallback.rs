@@ -6,6 +6,7 @@
 use super::Journal;
 use super::stored_state::StoredState;
 use crate::cluster::Ticket;
+use crate::cluster::paging;
 use crate::error::{Error, Unavailable};
 use crate::executor::{CallResult, Completed, Request, RequestMeter, Response};
 use crate::global;
@@ -162,7 +163,11 @@ impl Fallback {
         self.states
             .iter_mut()
             .for_each(|(_, state)| state.rebase(rebase, journal));
-        self.built_view().into_iter().for_each(|view| view.live.rebase(rebase));
+        // An outage can outlast a root, and the view's live queries compare their rows with its own.
+        if let Some(view) = self.built_view() {
+            paging::rebase(view.cluster_mut(), rebase);
+            view.live.rebase(rebase);
+        }
     }
 
     /// The read-only regions, which may have reads that are waiting for stored rows.

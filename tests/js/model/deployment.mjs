@@ -23,6 +23,8 @@ export class Deployment {
   static seeds = scaled(10, 20);
   /** Seeds that also run, because they have found a bug. */
   static regressionSeeds = [];
+  /** The same with small segments. */
+  static smallSegmentRegressionSeeds = [];
   /** The number of seeds for the call order workload. It is 0 if the deployment does not promise call order. */
   static callOrderSeeds = scaled(1, 2);
   /** The situations that those seeds must reach, by the names given to `world.count()`. */

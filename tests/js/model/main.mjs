@@ -41,6 +41,8 @@ async function checkWorkloads() {
     ]);
   if (!isQuick && !selection.with && !selection.without && Deployment.optInFeatures.includes('damage'))
     await checkSeeds(seeds(SMALL_SEGMENT_SEEDS), { with: SMALL_SEGMENTS }, 'small segment seeds');
+  if (!isQuick && isDefaultRun && Deployment.smallSegmentRegressionSeeds.length > 0)
+    await checkSeeds(Deployment.smallSegmentRegressionSeeds, { with: SMALL_SEGMENTS }, 'small segment regression seeds');
   if (isQuick || selection.without?.includes('callOrder') || Deployment.callOrderSeeds === 0) return;
   const features = { ...selection, with: [...new Set(selection.with).add('callOrder')] };
   const coverage = await checkSeeds(seeds(Deployment.callOrderSeeds), features, 'call order seeds');

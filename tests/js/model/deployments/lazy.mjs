@@ -9,6 +9,8 @@ export default class Lazy extends DiskDeployment {
   static capabilities = DiskDeployment.capabilities.filter((name) => name !== 'regions' && name !== 'cluster');
   static features = { ...super.features, queues: 0.8 };
   static scenarioCoverage = ['queued requests'];
+  /** In 3800449, a root is stored during an outage, while a new live query waits for blocks. */
+  static smallSegmentRegressionSeeds = [3800449];
 
   #latest;
 
