@@ -2,6 +2,7 @@
 
 mod archive;
 mod late;
+mod live;
 mod responses;
 
 use super::client::Probe;
@@ -25,6 +26,7 @@ use crate::store::Corrupt;
 use crate::store::snapshot::{SnapshotReader, SnapshotWriter};
 use crate::time::Time;
 use late::LateWrites;
+use live::LiveScans;
 use std::rc::Rc;
 
 pub(in crate::sim) struct Node {
@@ -82,6 +84,7 @@ struct Process {
     has_claimed: bool,
     /// Whether the last checkpoint of a compaction has completed it.
     is_compacted: bool,
+    live: LiveScans,
 }
 
 impl Process {
@@ -476,7 +479,7 @@ impl Node {
             }
             output = self.next_output()?;
         }
-        Ok(())
+        self.poll_live_scans()
     }
 
     fn next_output(&mut self) -> Checked<Option<Output>> {
@@ -567,6 +570,7 @@ impl Node {
             } => {
                 self.put_root(RootId { generation, batch }, value, commits)?;
                 self.move_hold();
+                self.note_root_for_live_scans();
                 coverage.hit_if(self.is_shared(), "checkpoint in a shared store");
                 if commits {
                     self.process.landed = self.process.taken;

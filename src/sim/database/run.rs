@@ -94,6 +94,7 @@ fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
                 0 => salvage::check(run, &mut dice)?,
                 2..4 if has_history => salvage::check(run, &mut dice)?,
                 1 => unrecorded(|| streams::check_drop(run, &mut dice))?,
+                4..40 => run.node.close_live_scans()?,
                 _ => {}
             }
         }
@@ -327,8 +328,21 @@ impl<'s> Run<'s> {
         match dice.below(300) {
             0..2 => Some(|run| run.restore_alone()),
             2..6 if merges_in_turns => Some(|run| run.compact_beside_backup()),
+            6..8 if !self.node.is_shared() => Some(|run| run.retry_root_beside_live_scans()),
             _ => None,
         }
+    }
+
+    /// An outage that outlasts a root, while the live queries of its read-only view wait for blocks.
+    fn retry_root_beside_live_scans(&mut self) -> Checked {
+        self.complete_job(Job::Checkpoint)?;
+        data::write(self)?;
+        self.drain()?;
+        self.flush()?;
+        self.node.fail_root(self.timeline.tick(), &mut self.coverage)?;
+        self.open_live_scans(7, 1)?;
+        self.flush()?;
+        self.node.close_live_scans()
     }
 
     /// Completes the requests in flight, and then a checkpoint of this kind.
@@ -633,6 +647,7 @@ impl<'s> Run<'s> {
             self.drive_storage()?;
             while !self.dice.one_in(3) && self.node.step_checkpoint(&mut self.coverage)? {}
         }
+        self.open_live_scans(6, 4)?;
         self.log(|| "the storage fails".to_owned());
         self.node.is_failing = true;
         self.node.step_checkpoint(&mut self.coverage)?;
@@ -642,10 +657,23 @@ impl<'s> Run<'s> {
             self.pass(pause)?;
         }
         outage::check(self)?;
+        self.open_live_scans(7, 1)?;
         if self.dice.one_in(3) {
             return self.restart();
         }
         self.node.is_failing = false;
+        Ok(())
+    }
+
+    /// At one in so many calls. They wait for blocks, so the run then depends on its cache.
+    fn open_live_scans(&mut self, purpose: u64, times: u64) -> Checked {
+        let Some(variation) = self.node.variation.filter(|_| self.scenario.cache_bytes.is_none()) else {
+            return Ok(());
+        };
+        let mut dice = variation.dice(purpose, self.next_id as u32);
+        if dice.one_in(times) {
+            self.node.open_live_scans(&mut dice)?;
+        }
         Ok(())
     }
 
