@@ -669,6 +669,37 @@ describe('on OPFS', () => {
     }
   });
 
+  test('a leader that resumes waits for the announcement that its cleared file exists again', async () => {
+    const { browser, pages } = await openAll(1, 1, OPFS);
+    const [former] = pages;
+    await browser.until(former.add('n'));
+    await browser.pass(100);
+    former.tab.freeze();
+    browser.files.clearSiteData();
+    const { later } = browser;
+    // The messages for it arrive after its check of the path.
+    const delayed = [];
+    browser.later = (lane, ...event) =>
+      lane.tab === former.tab && lane.postMessage ? delayed.push([lane, ...event]) : later.call(browser, lane, ...event);
+    const next = Object.assign(browser.tab('next'), { lockPrefix: 'next ' });
+    await browser.until(open(next, { ...OPFS, template: TABLE }));
+    next.kill();
+    await browser.pass(2_000);
+    former.tab.thaw();
+    const rejected = assert.rejects(former.add('n'));
+    await browser.pass(30);
+    for (const event of delayed) later.call(browser, ...event);
+    await browser.until(rejected);
+  });
+
+  test('a leader that was not frozen responds after an idle time without that wait', async () => {
+    const { browser, pages } = await openAll(1, 1, OPFS);
+    await browser.pass(10_500);
+    const start = browser.now;
+    const ms = await browser.until(pages[0].add('n').then(() => browser.now - start));
+    assert.ok(ms < 30, `${ms} ms`);
+  });
+
   test('a deletion is committed before any handler runs', async () => {
     const { browser, pages } = await openAll(1, 2, OPFS);
     for (const { db } of pages) db.on('versionchange', () => pages.map(({ tab }) => tab.kill()));

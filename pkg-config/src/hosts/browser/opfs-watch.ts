@@ -1,7 +1,7 @@
 // Detects that an open OPFS file was removed with the site's data. No event reports that, and Chromium even lets writes to the file succeed.
 import { channelListener } from '../../base/channel-listener.js';
 import { deferred, failed } from '../../base/deferred.js';
-import { clearHostTimeout, elapsedMs, hostTimeout } from '../../base/host-timers.js';
+import { clearHostTimeout, delay, elapsedMs, hostTimeout } from '../../base/host-timers.js';
 import { emptiedError } from './indexeddb-connection.js';
 import type { SiteData } from './site-data.js';
 
@@ -9,6 +9,8 @@ import type { SiteData } from './site-data.js';
 const LEASE_MS = 20;
 /** Without requests, the file is checked at this interval, so that live queries end. */
 const POLL_MS = 1_000;
+/** A worker that has missed a poll was frozen. Its next check waits this long for the announcements that were queued meanwhile. */
+const CATCH_UP_MS = 50;
 
 /** The name of an OPFS database's channel. */
 export const opfsName = (database: string): string => `snowglobe-opfs:${database}`;
@@ -65,6 +67,7 @@ export class OpfsWatch implements SiteData {
       .getFile()
       .then(({ size }) => size === 0 && hadData && this.hasData && this.#noteEmptied())
       .catch(({ name }: Error) => name === 'NotFoundError' && this.#noteEmptied())
+      .then(() => (started - this.#checkedAt >= 2 * POLL_MS ? delay(CATCH_UP_MS) : undefined))
       .then(() => {
         this.#checkedAt = started;
         this.#checking = undefined;
