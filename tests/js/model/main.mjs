@@ -11,7 +11,6 @@ import { checkCoverage, checkSeeds, isDefaultRun, isQuick, mainSeeds, name, runM
 const { MODEL_BUILD } = process.env;
 const DAMAGE_SEEDS = scaled(2, 4);
 const SMALL_SEGMENT_SEEDS = scaled(6, 20);
-const SMALL_SEGMENTS = ['smallSegments', 'checkpoints', 'manyItems', 'compactions', 'backups', 'restores'];
 
 const canaryFile = new URL(`canaries/${name}.mjs`, import.meta.url);
 const { default: canaries = {}, common } = existsSync(canaryFile) ? await import(canaryFile) : {};
@@ -21,6 +20,8 @@ for (const canary of Object.values(canaries)) {
 }
 const patchErrors = installPatches(canaries, MODEL_BUILD, name === 'sliced');
 const { default: Deployment } = await import(`./deployments/${name}.mjs`);
+const BACKUPS = Deployment.capabilities.includes('backups') ? ['backups', 'restores'] : [];
+const SMALL_SEGMENTS = ['smallSegments', 'checkpoints', 'manyItems', 'compactions', ...BACKUPS];
 await host.until(Deployment.load());
 for (const module of imports) await module;
 await host.until(observeSessions(Deployment.entry));

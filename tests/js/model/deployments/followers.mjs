@@ -24,6 +24,8 @@ const hosts = new Map();
 export default class Followers extends Deployment {
   static seeds = scaled([1, 2], 7);
   static regressionSeeds = [72];
+  /** In 3800545, a process that has once waited for an owner has to wait for another. */
+  static smallSegmentRegressionSeeds = [3800545];
   static scenarioCoverage = ['killed owners', 'displaced owners', 'restores', 'torn writes', 'failed flushes'];
   static optInScenarios = ['longSleeps', 'hotRows', 'bursts'];
   static capabilities = capabilitiesOf('followers', {

@@ -489,6 +489,8 @@ export class Tab {
     const term: Term = { lock, isOver: false };
     this.#term = term;
     this.#wasFenced = false;
+    // The wait for the last leader must not shorten the wait for this tab's successor.
+    this.#missedHeartbeats = 0;
     this.#dropped.clear();
     this.backend.setPaused(true);
     void lock?.lost.then(() => this.#resign(term));
