@@ -76,6 +76,27 @@ for (const readMs of [50, 150, 250, 5_000]) {
   });
 }
 
+simulate('a read does not see a later write that was executed after its abort', async () => {
+  const { db, doc, hooks, get, store } = await openCold('shared');
+  const other = await openOn(store, 'shared');
+  await doc.put({ Item: { id: 2 } });
+  let reads = 0;
+  hooks.before = (method, key) => host.sleep(isBlockRead(method, key) && ++reads === 2 ? 5_000 : TRIP_MS);
+  const RequestItems = { [TableName]: { Keys: [{ id: 1 }, { id: 2 }], ...CONSISTENT } };
+  const controller = new AbortController();
+  // The delete of item 2 waits behind a barrier, where it cannot be cancelled.
+  const earlier = [doc.delete({ Key: { id: 399 } }).promise(), db.updateTable({ TableName, DeletionProtectionEnabled: true })];
+  const read = db.documentClient().batchGet({ RequestItems }).promise();
+  const aborted = assert.rejects(doc.delete({ Key: { id: 2 } }, { abortSignal: controller.signal }), { name: 'AbortError' });
+  await host.sleep(TRIP_MS / 2);
+  controller.abort();
+  await Promise.all([aborted, ...earlier]);
+  await other.doc.put({ Item: { id: 3 } });
+  assert.deepEqual([await get(2, CONSISTENT), await get(3, CONSISTENT)], [undefined, { id: 3 }]);
+  assert.equal((await read).Responses[TableName].length, 2);
+  await Promise.all([db.close(), other.db.close()]);
+});
+
 for (const compactor of ['its own', 'another']) {
   simulate(`a read that a write has overtaken reports no damage if ${compactor} instance replaces its segment`, async () => {
     const { db, doc, hooks, get, store, states } = await openCold('shared', { readTimeoutMs: 600_000 });

@@ -93,6 +93,16 @@ export class Responder {
     return result;
   }
 
+  /** The registers describe the response of an aborted request. If it has written, earlier reads must not be repeated after its commit. */
+  noteAborted(order: number): void {
+    const session = this.#session;
+    if (session.status !== Status.Done || session.register(Register.IsWrite) === 0) return;
+    session.whenStored('write', order)?.then(
+      () => (this.#acknowledgedOrder = order),
+      () => {},
+    );
+  }
+
   startTime(): number {
     return !isCore && this.#isTimed ? elapsedMs() : 0;
   }

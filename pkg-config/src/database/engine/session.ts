@@ -110,6 +110,8 @@ export class Session extends Backend implements EncodedResponse {
   private readonly errorDecoder: Decoder;
   private readonly numbers: Map<string, number>;
   private readonly waiting = new Map<number, Waiter>();
+  /** The orders of the aborted requests that the engine has not completed, by ticket. */
+  private readonly abortedOrders = new Map<number, number>();
   private onIdle: (() => void) | undefined;
   /** The offset from the callers' clock that the engine knows. */
   private aheadSeconds = 0;
@@ -431,6 +433,7 @@ export class Session extends Backend implements EncodedResponse {
     this.waiting.set(ticket, { order, complete: () => pending.adopt(read), fail });
     pending.onCancel = () => {
       if (!this.waiting.delete(ticket)) return;
+      if (this.persistence !== undefined) this.abortedOrders.set(ticket, order);
       const cancel = () => this.resume(() => this.engine.cancel(ticket));
       // A listener may abort a request within a tick.
       if (this.isLoading || this.isHolding) hostMicrotask(this.defersLoads ? () => this.withoutLoads(cancel) : cancel);
@@ -849,8 +852,11 @@ export class Session extends Backend implements EncodedResponse {
     const { ticket } = this;
     this.trimBuffers();
     const waiter = this.waiting.get(ticket);
-    // The caller has aborted the request.
-    if (waiter === undefined) return;
+    if (waiter === undefined) {
+      const order = this.abortedOrders.get(ticket);
+      if (this.abortedOrders.delete(ticket)) this.responder.noteAborted(order!);
+      return;
+    }
     this.waiting.delete(ticket);
     waiter.complete();
     if (this.waiting.size === 0) this.onIdle?.();
