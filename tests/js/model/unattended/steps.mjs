@@ -17,13 +17,16 @@ export async function burst(world) {
   world.isOverloaded = true;
   const writes = ids.map((id) => client.put(id, BURST_ITEM_BYTES));
   traffic(world);
-  if (world.chance(0.3)) {
+  const hasCrashed = world.chance(0.3);
+  if (hasCrashed) {
     world.isCalm = false;
     await random.pick(writes);
     world.crashAll();
   }
   await Promise.all(writes);
   const instance = await recover(world);
+  // The requests of a Durable Object that was reset count against its isolate for five seconds.
+  if (hasCrashed) await host.sleep(5_001);
   world.isOverloaded = false;
   const next = clientOf(world, instance, table);
   await next.put(ids[0], BURST_ITEM_BYTES);
