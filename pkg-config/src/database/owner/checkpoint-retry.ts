@@ -1,9 +1,14 @@
 // The job that repeats a failed checkpoint. Its failure is the warning `checkpointFailing`. See docs/internals/storage.md.
+import { elapsedMs } from '../../base/host-timers.js';
 import { type Job, NEVER } from '../jobs/job.js';
 import type { Jobs } from '../jobs/jobs.js';
 import { CHECKPOINT_RETRY } from '../jobs/kinds.js';
 import { reasonOf } from './driver.js';
 import type { StorageHealth } from './storage-health.js';
+
+/** After so many failures in a row, the engine's own requests for a checkpoint are granted only at this interval. */
+const PROMPT_RETRIES = 3;
+const REQUEST_INTERVAL_MS = 1_000;
 
 export interface CheckpointSource {
   /** False while the database is closing, or cannot store a checkpoint for a reason that its health does not show. */
@@ -22,6 +27,9 @@ export class CheckpointRetry {
   #mayHaveCausedOutage = false;
   /** Whether a write of the last attempt has hung. It is not repeated, because each would cause an outage. */
   #hasHung = false;
+  /** The failures of all checkpoints since the last success. */
+  #failuresInRow = 0;
+  #failedAt = 0;
 
   constructor(
     jobs: Jobs,
@@ -38,6 +46,11 @@ export class CheckpointRetry {
   /** Why the last checkpoint has failed. */
   get error(): unknown {
     return this.job.error;
+  }
+
+  /** A failure resumes the writes that wait, and each resumption repeats the engine's request. Without a pause, that would be a busy loop. */
+  get grantsRequests(): boolean {
+    return this.#failuresInRow < PROMPT_RETRIES || elapsedMs() - this.#failedAt >= REQUEST_INTERVAL_MS;
   }
 
   get #mayStart(): boolean {
@@ -63,6 +76,8 @@ export class CheckpointRetry {
   /** Takes the failure of any checkpoint. Only the job's own attempts prolong its backoff, and they repeat no event. */
   fail(error: unknown, isInOutage: boolean): void {
     const { health, job } = this;
+    this.#failuresInRow += 1;
+    this.#failedAt = elapsedMs();
     if (job.running === undefined) this.#hasHung = this.#mayHaveCausedOutage = false;
     if (job.running === undefined && job.failures > 0) job.fail(error, job.failures, job.delayMs);
     else job.fail(error);
@@ -74,6 +89,7 @@ export class CheckpointRetry {
   succeed(): void {
     const { failures } = this.job;
     this.#hasHung = this.#mayHaveCausedOutage = this.#isScheduled = false;
+    this.#failuresInRow = 0;
     this.job.succeed();
     this.health.endGrowth();
     if (failures > 0) this.health.onChange?.();

@@ -280,7 +280,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.#unload.touch();
     if (this.#cleanup.awaitsBackfill) this.cleanUp();
     if (this.#reclamation?.isPaused) void this.#reclamation.job.runIfDue();
-    if (needsCheckpoint) void this.#request('checkpoint');
+    if (needsCheckpoint && this.checkpointRetry.grantsRequests) void this.#request('checkpoint');
     if (this.#outage !== undefined) {
       void this.#commitRetry.runIfDue();
       return;

@@ -21,6 +21,8 @@ const WRITES = 4;
 
 export default class Tenants extends DiskDeployment {
   static seeds = scaled([2], 3);
+  /** In 3900161, a root keeps failing while a write waits for memory. */
+  static smallSegmentRegressionSeeds = [3900161];
   static callOrderSeeds = 0;
   static optInScenarios = Object.keys(SCENARIOS);
   static scenarioCoverage = ['tenant requests'];
