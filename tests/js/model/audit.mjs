@@ -9,7 +9,8 @@ import { Client, INDEX, PLAINTEXT } from './requests.mjs';
 
 /** Long enough for an election, a backfill, a split and a TTL sweep. */
 const CATCH_UP_MS = 15_000;
-const RESTORE_POLLS = 1_000;
+/** With small segments, a backfill takes many checkpoints. */
+const BACKFILL_POLLS = 1_000;
 /** The last five minutes cannot be restored. */
 const RESTORABLE_AFTER_MS = 301_000;
 
@@ -80,7 +81,11 @@ async function auditDefinition(world, instance, table) {
   const start = tick();
   const replicasOf = ({ Replicas = [] }, region) =>
     [...new Set([region, ...Replicas.map(({ RegionName }) => RegionName)])].sort();
-  const first = await describe(home);
+  let first = await describe(home);
+  // In a Worker, a backfill advances by one checkpoint in each request.
+  const pollsMax = world.has.smallSegments && world.deployment.worksOnlyInRequests ? BACKFILL_POLLS : 0;
+  const isBackfilling = () => first.GlobalSecondaryIndexes?.some(({ IndexStatus }) => IndexStatus === 'CREATING');
+  for (let polls = 0; polls < pollsMax && isBackfilling(); polls += 1) first = await describe(home);
   const replicas = replicasOf(first, home);
   const added = table.settings.replica.versions
     .filter(({ isAcknowledged }) => isAcknowledged)
@@ -260,8 +265,7 @@ async function auditArchive(world, instance, table, { items, ms, backup }) {
     const TargetTableName = `Restored-${world.label()}`;
     await instance.must(`restore ${what}`, () => db[method]({ ...input, TargetTableName }));
     await host.sleep(CATCH_UP_MS);
-    // With small segments, its backfills take many checkpoints.
-    for (let polls = 0; world.has.smallSegments && polls < RESTORE_POLLS; polls += 1) {
+    for (let polls = 0; world.has.smallSegments && polls < BACKFILL_POLLS; polls += 1) {
       const { Table } = await instance.must('describe it', () => db.describeTable({ TableName: TargetTableName }));
       if (Table.TableStatus === 'ACTIVE') break;
       await host.sleep(CATCH_UP_MS);

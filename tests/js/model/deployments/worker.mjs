@@ -26,8 +26,9 @@ export default class Worker extends SharedDeployment {
   }
 
   newHost() {
-    // The free plan's 50 calls to S3 do not cover scans, compactions and retries, nor its 1,000 calls to R2 small segments.
-    return new Isolate({ isFreePlan: this.world.config.service === 'r2' && !this.world.has.smallSegments });
+    const { config, has } = this.world;
+    // The free plan's 50 calls to S3 do not cover scans, compactions and retries. A small segment is a 64th of a real one.
+    return new Isolate({ isFreePlan: config.service === 'r2', subrequestFactor: has.smallSegments ? 64 : 1 });
   }
 
   cancellation() {

@@ -130,9 +130,10 @@ class WorkerRequest extends Process {
   #connections = 0;
   #queued = [];
 
-  constructor(isFreePlan, endsAt, settle) {
+  constructor({ isFreePlan, subrequestFactor }, endsAt, settle) {
     super();
     this.isFreePlan = isFreePlan;
+    this.subrequestFactor = subrequestFactor;
     this.endsAt = endsAt;
     this.settle = settle;
   }
@@ -178,7 +179,8 @@ class WorkerRequest extends Process {
   async call(service, send) {
     if (!this.#survives()) return new Promise(() => {});
     const free = service === 'r2' ? SUBREQUESTS.freeToCloudflare : SUBREQUESTS.free;
-    if (++this.#subrequests > (this.isFreePlan ? free : SUBREQUESTS.paid)) throw new Error('Too many subrequests.');
+    const limit = this.subrequestFactor * (this.isFreePlan ? free : SUBREQUESTS.paid);
+    if (++this.#subrequests > limit) throw new Error('Too many subrequests.');
     if (++this.#connections > CONNECTIONS) await new Promise((resolve) => this.#queued.push(resolve));
     try {
       return await super.call(service, send);
@@ -196,8 +198,9 @@ export const CANCELLED = Symbol('cancelled');
 export class Isolate {
   #requests = new Set();
 
-  constructor({ isFreePlan = false } = {}) {
+  constructor({ isFreePlan = false, subrequestFactor = 1 } = {}) {
     this.isFreePlan = isFreePlan;
+    this.subrequestFactor = subrequestFactor;
   }
 
   /** Makes the package take this process for workerd, if it is imported afterwards. */
@@ -212,7 +215,7 @@ export class Isolate {
   async invoke(handler, endsAt) {
     let request;
     const outcome = await new Promise((settle) => {
-      request = new WorkerRequest(this.isFreePlan, endsAt, settle);
+      request = new WorkerRequest(this, endsAt, settle);
       this.#requests.add(request);
       request
         .run(async () => handler())
