@@ -1,7 +1,9 @@
 // `storage: 'opfs'` through the life cycle of pages and workers. WebKitGTK has no OPFS, so it tests only the error.
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { compiled } from '../../scripts/lib/paths.mjs';
 import { Tab } from '../support/browsers/tab.mjs';
@@ -294,12 +296,15 @@ async function controlledTab(t) {
   const origin = await siteOf(t);
   const browser = await launchShell();
   t.after(() => browser.close());
-  const page = await browser.context.newPage();
-  const session = await browser.context.newCDPSession(page);
+  const session = await browser.context.newCDPSession(await browser.context.newPage());
   await session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 2_000_000 });
-  await page.goto(origin);
-  const tab = new Tab({ run: (expression) => page.evaluate(expression) });
-  return { tab, clear: () => session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' }) };
+  const newTab = async () => {
+    const page = await browser.context.newPage();
+    await page.goto(origin);
+    return new Tab({ run: (expression) => page.evaluate(expression) });
+  };
+  const clear = () => session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' });
+  return { tab: await newTab(), newTab, clear };
 }
 
 /** Runs in a worker: writes until a write fails. */
@@ -330,6 +335,50 @@ test('OPFS: an exceeded quota is reported as full, and the data stays valid', { 
     acknowledged,
   );
   assert.deepEqual(stored, acknowledged);
+});
+
+test('OPFS: deletes free a full storage', { timeout: 300_000 }, async (t) => {
+  const { tab } = await controlledTab(t);
+  await open(tab);
+  const { acknowledged, reason } = await inWorker(tab, writeUntilFailure, 20_000);
+  assert.equal(reason, 'full');
+  const remove = async (ids) => {
+    for (const id of ids) await db.documentClient().delete({ TableName: 'Notes', Key: { id } });
+  };
+  await inWorker(tab, remove, acknowledged.slice(1));
+  await inWorker(tab, () => db.compact());
+  await put(tab, 'new');
+  await terminate(tab);
+  await open(tab);
+  assert.deepEqual(await ids(tab), [acknowledged[0], 'new']);
+});
+
+test('OPFS: a blocked worker acknowledges no write after its file was cleared and created again', {
+  timeout: 300_000,
+}, async (t) => {
+  const { tab, newTab, clear } = await controlledTab(t);
+  const gate = createServer().listen(0, '127.0.0.1');
+  t.after(() => gate.close());
+  await once(gate, 'listening');
+  await open(tab);
+  await put(tab, 'a');
+  const putAfterBlock = (url) => {
+    db.on('storage', () => {});
+    const request = new XMLHttpRequest();
+    request.open('GET', url, false);
+    request.send();
+    globalThis.now += 10_000;
+    return put('late').then(() => {});
+  };
+  const late = inWorker(tab, putAfterBlock, `http://127.0.0.1:${gate.address().port}/`);
+  const rejected = assert.rejects(late, { name: /^(DatabaseClosedError|InternalServerError)$/ });
+  const [, response] = await once(gate, 'request');
+  await clear();
+  const next = await newTab();
+  await open(next);
+  response.writeHead(204, { 'access-control-allow-origin': '*', connection: 'close' }).end();
+  await rejected;
+  assert.deepEqual(await ids(next), []);
 });
 
 test("OPFS: clearing the site's data closes the database, idle or not", { timeout: 300_000 }, async (t) => {
