@@ -58,6 +58,8 @@ export class Maintenance implements ContinuousWork {
   #deadline = NEVER;
   #notBefore = 0;
   #isRunning = false;
+  /** The slices of alarms that have not ended. One may outlast its alarm, and the engine has no deadline for a step that waits for blocks. */
+  #slices = 0;
   /** The sessions that an alarm has run. If a backfill still waits after that, it has stalled. */
   readonly #resumed = new WeakSet<Session>();
 
@@ -68,7 +70,7 @@ export class Maintenance implements ContinuousWork {
   }
 
   get nextTime(): number {
-    return Math.max(this.#deadline, this.#notBefore);
+    return Math.min(Math.max(this.#deadline, this.#notBefore), this.#slices > 0 ? Date.now() + PAUSE_MS : NEVER);
   }
 
   get needsEngine(): boolean {
@@ -95,6 +97,15 @@ export class Maintenance implements ContinuousWork {
   /** Does a slice of the work, and schedules the rest. */
   async run({ session }: Backend): Promise<void> {
     if (session === undefined) return;
+    this.#slices += 1;
+    try {
+      await this.#resume(session);
+    } finally {
+      this.#slices -= 1;
+    }
+  }
+
+  async #resume(session: Session): Promise<void> {
     const loading = session.whenJobsLoaded();
     if (loading !== undefined) await loading;
     // After a load, backfills resume with a delay. The object may be evicted before the next alarm, and would never get past it.

@@ -13,6 +13,8 @@ export default class DurableObject extends ObjectDeployment {
   static seeds = scaled([0, 5, 7], 15);
   /** A checkpoint meets a lasting read fault. A reload fails while `onStream()` waits for it. A transaction is rolled back between a check and its write. */
   static regressionSeeds = [126, 1009, 2004];
+  /** In 4000921, the read of a TTL sweep hangs through two alarms. */
+  static smallSegmentRegressionSeeds = [4000921];
   static capabilities = [
     ...super.capabilities,
     ...capabilitiesOf('object', {
