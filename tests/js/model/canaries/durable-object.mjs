@@ -8,7 +8,7 @@ export default {
   },
   'an alarm run sets the alarm for the next expiry': {
     file: 'integrations/cloudflare/maintenance.js',
-    find: 'return Math.max(this.#deadline, this.#notBefore);',
+    find: 'return Math.min(Math.max(this.#deadline, this.#notBefore),',
     replace: 'if (CANARY) return NEVER; $&',
   },
   'onAlarm() is retried after it has failed': {
