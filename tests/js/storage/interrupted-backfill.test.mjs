@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
 import { ID_TABLE, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { ADD_INDEX, fill, keysIn, LAYOUTS, put, TableName, withDatabase } from '../support/layouts.mjs';
@@ -39,5 +40,15 @@ test('without a lock, a reader claims no epoch for a backfill, which continues w
     await put(db, ITEMS);
     await until(async () => (await indexOf(db)).IndexStatus === 'ACTIVE');
     assert.equal((await indexOf(db)).ItemCount, ITEMS + 1);
+  });
+});
+
+test('a salvage into a storage without a lock completes the backfill', async () => {
+  const copy = new Store();
+  const source = { storage: LAYOUTS.fenced(new Store(new Map(interrupted))) };
+  assert.deepEqual((await Snowglobe.salvage(source, { storage: LAYOUTS.fenced(copy) })).losses, []);
+  await withDatabase({ storage: LAYOUTS.fenced(copy) }, async (db) => {
+    const { IndexStatus, ItemCount } = await indexOf(db);
+    assert.deepEqual([IndexStatus, ItemCount], ['ACTIVE', ITEMS]);
   });
 });
