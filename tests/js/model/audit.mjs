@@ -11,6 +11,7 @@ import { Client, INDEX, PLAINTEXT } from './requests.mjs';
 const CATCH_UP_MS = 15_000;
 /** With small segments, a backfill takes many checkpoints. */
 const BACKFILL_POLLS = 1_000;
+const SWEEPS_MAX = 30;
 /** The last five minutes cannot be restored. */
 const RESTORABLE_AFTER_MS = 301_000;
 
@@ -29,7 +30,12 @@ export async function audit(world) {
     const descriptions = await auditDefinition(world, instance, table);
     let home;
     for (const region of table.regions) {
-      const contents = await readContents(world, instance, table, region, descriptions.get(region));
+      const read = () => readContents(world, instance, table, region, descriptions.get(region));
+      let contents = await read();
+      // A Worker's sweeps delete at most 100 items in each request.
+      const sweepsMax = world.has.manyItems && world.deployment.isRequestScoped ? SWEEPS_MAX : 0;
+      for (let sweeps = 0; sweeps < sweepsMax && findOverdue(table, contents.items, startMs); sweeps += 1)
+        contents = await read();
       home ??= contents;
       sameItems(world, `${table.name} in ${region} differs from ${table.home}`, contents.items, home.items);
       auditItems(world, table, region, contents, startMs);
@@ -175,10 +181,12 @@ async function readContents(world, instance, table, region, description) {
   }
 }
 
+const findOverdue = (table, items, startMs) => items.find(({ expires }) => table.isExpiring && expires * 1000 < startMs);
+
 function auditItems(world, table, region, { items, start }, startMs) {
   const found = new Map(items.map((item) => [item.id, item]));
   table.readAll(region, items, start);
-  const overdue = items.find(({ expires }) => table.isExpiring && expires * 1000 < startMs);
+  const overdue = findOverdue(table, items, startMs);
   world.check(overdue === undefined, `${table.name} ${overdue?.id} has expired, and is not deleted`);
   for (const versions of table.transactions) {
     if (!versions.some(({ wasRead }) => wasRead)) continue;
