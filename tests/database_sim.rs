@@ -291,6 +291,16 @@ fn a_new_replica_gets_no_index_that_is_being_deleted() {
 }
 
 #[test]
+fn a_replicated_write_hides_no_local_delete_that_restores_its_condition() {
+    let steps = "28-30,32-38".parse().unwrap();
+    let scenario = Scenario {
+        steps,
+        ..scenario(11_103_110)
+    };
+    assert_eq!(run_regions(&scenario).err(), None);
+}
+
+#[test]
 fn a_batch_in_flight_does_not_take_the_released_reserve() {
     let steps = "1-7,9-18,21-26,29-42,44-68,71,74".parse().unwrap();
     assert_eq!(run_quota(&Scenario { steps, ..plain(313) }).err(), None);

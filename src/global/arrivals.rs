@@ -5,6 +5,8 @@
 
 use super::VersionedRow;
 use crate::btree::{self, Tree};
+use crate::rows::{ChangedRow, Row};
+use crate::table::RowVersion;
 use crate::time::{Span, Time};
 use crate::value::Item;
 use crate::value::key::OrderedBytes;
@@ -40,6 +42,10 @@ struct Arrival {
 #[derive(Clone, Debug)]
 struct Attempt {
     row: VersionedRow,
+    /// The item that its condition requires.
+    expected: Option<Item>,
+    /// The version of a local write that no comparison has shown: it has either restored `expected`, or written this write's item.
+    hidden: Option<RowVersion>,
     /// The number of the first arrival since it began, and the lowest count since then.
     next: Option<(u64, u64)>,
     /// True once its item was seen in the table.
@@ -135,12 +141,15 @@ impl Arrivals {
     }
 
     /// Explains a change of a row: returns the received version that it has now, or `None` if a local write has changed it.
-    pub fn explain(&mut self, row: &[u8], item: Option<&Item>) -> Option<VersionedRow> {
-        self.update(row, |arrival| {
+    /// `local` is the version that such a write gets.
+    pub fn explain(&mut self, change: &ChangedRow<'_>, local: &RowVersion) -> Option<VersionedRow> {
+        let (before, item) = (change.before.map(Row::item), change.after.map(Row::item));
+        self.update(change.row.key(), |arrival| {
             if let Some(attempt) = &mut arrival.attempt {
                 attempt.has_row_changed = true;
                 if !attempt.is_visible && attempt.row.item.as_ref() == item {
                     attempt.is_visible = true;
+                    attempt.hidden = (attempt.expected.as_ref() != before).then(|| local.clone());
                     return Some(attempt.row.clone());
                 }
             }
@@ -166,6 +175,8 @@ impl Arrivals {
             arrival.attempt.is_none().then(|| {
                 arrival.attempt = Some(Attempt {
                     row: arrival.target.clone(),
+                    expected: item.cloned(),
+                    hidden: None,
                     next: None,
                     is_visible: false,
                     // A write that only supersedes those in doubt leaves no change to be seen.
@@ -174,6 +185,25 @@ impl Arrivals {
                 arrival.target.clone()
             })
         })?
+    }
+
+    /// Before [`Arrivals::finish`]: the local write that the write in flight has hidden, unless a later version is known.
+    pub fn hidden_write(&self, row: &[u8], outcome: WriteOutcome) -> Option<VersionedRow> {
+        let Arrival { target, attempt, .. } = self.rows.get(row)?;
+        let attempt = attempt.as_ref()?;
+        let version = attempt.hidden.clone().filter(|version| target.version < *version)?;
+        let item = match outcome {
+            WriteOutcome::Applied => attempt.expected.clone(),
+            WriteOutcome::Overtaken => attempt.row.item.clone(),
+            WriteOutcome::Failed => return None,
+        };
+        Some(VersionedRow {
+            item,
+            ancestors: target.ancestors.and(&target.version, &version.region),
+            version,
+            lost: None,
+            ..target.clone()
+        })
     }
 
     /// Ends the write in flight. Returns its version if it was applied and no change of the row was seen: a local write has undone it.

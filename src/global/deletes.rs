@@ -59,7 +59,7 @@ impl Deletes {
                 lost: None,
             };
             if let Some(tracked) = global.tables.get_mut(&table.id) {
-                tracked.add_tombstone(tombstone);
+                tracked.add_unseen(tombstone);
             }
             global.record(executor);
         }

@@ -198,7 +198,7 @@ impl TrackedTable {
         for change in rows.changes_since(&before).iter() {
             let row = change.row;
             let item = change.after.map(|row| row.item());
-            if let Some(received) = self.arrivals.explain(row.key(), item) {
+            if let Some(received) = self.arrivals.explain(&change, version) {
                 let count = received.version.count;
                 self.set_version(received, count);
                 continue;
@@ -215,8 +215,13 @@ impl TrackedTable {
         }
         for (key, at, outcome) in std::mem::take(&mut self.finished) {
             let item = item_of(&rows, key.as_bytes());
+            let hidden = self.arrivals.hidden_write(key.as_bytes(), outcome);
             if let Some(undone) = self.arrivals.finish(&key, at, outcome) {
                 self.write_locally(undone, item, version, verdict(key.as_bytes()));
+            }
+            // In a STRONG table, only a round can give a write its version.
+            if let Some(hidden) = hidden.filter(|_| !table.is_strong()) {
+                self.add_unseen(hidden);
             }
             self.complete(key.as_bytes());
         }
@@ -264,11 +269,11 @@ impl TrackedTable {
         }
     }
 
-    /// Adds the version of a local delete that [`TrackedTable::track`] could not see. An earlier received item may have taken its place since.
-    pub fn add_tombstone(&mut self, tombstone: VersionedRow) {
-        let row = tombstone.bytes.clone();
-        self.enqueue(&tombstone, None);
-        self.arrivals.add(tombstone);
+    /// Adds the version of a local write that [`TrackedTable::track`] could not see. An earlier received item may have taken its place since.
+    pub fn add_unseen(&mut self, written: VersionedRow) {
+        let row = written.bytes.clone();
+        self.enqueue(&written, None);
+        self.arrivals.add(written);
         self.complete(row.as_bytes());
     }
 
