@@ -130,7 +130,9 @@ export class Client {
     if (retry === undefined) return;
     const { versions, input } = retry;
     for (const version of versions) table.register(version.id).retry(version);
+    world.retriesInFlight += 1;
     const outcome = await this.#send('retried transaction', versions, () => this.doc.transactWrite(input));
+    world.retriesInFlight -= 1;
     if (outcome.isDone) this.#conclude(outcome, versions);
   }
 

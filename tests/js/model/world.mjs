@@ -25,6 +25,7 @@ export class World {
   tables = [];
   /** Transactions that a client may send again. */
   retries = [];
+  retriesInFlight = 0;
   /** The keys of which one opens the database. `undefined` stands for no encryption. */
   keys = [undefined];
   /** Whether the database had a key from its first opening on. */
