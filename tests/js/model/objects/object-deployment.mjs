@@ -307,7 +307,8 @@ export class ObjectDeployment extends Deployment {
     // PITR history expires after 35 days, and obsolete data is erased within another 30.
     await host.sleep(65 * 24 * HOUR_MS);
     // Each slice of a cleanup takes an alarm.
-    const runsMax = this.world.has.smallSlices || this.world.has.smallSegments ? 200 : 20;
+    const { smallSlices, smallSegments } = this.world.has;
+    const runsMax = 20 * (smallSlices ? 10 : 1) * (smallSegments ? 10 : 1);
     const awake = objects.find(({ disk, instance, alarmRuns }) => disk.alarm || instance || alarmRuns > runsMax);
     this.world.check(awake === undefined, `${awake?.id} has no work, and does not rest: ${awake?.alarmRuns} alarms`);
   }
