@@ -77,8 +77,7 @@ pub fn run_backups(scenario: &Scenario) -> Checked<Coverage> {
     // Without a lock, a process takes no checkpoint before its first commit.
     run.run_job(Job::Commit, None)?;
     run.run_job(Job::Checkpoint, None)?;
-    // A backup may complete an inherited merge on its own.
-    run.erase_with_backups(2 + u64::from(inherits))?;
+    run.erase_with_backups()?;
     run.fill_with_backups()?;
     run.count_states();
     Ok(run.coverage)
@@ -150,8 +149,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// A compaction or a month of cleanups grows the storage by at most `factor`, and leaves only the items that the table or a backup has.
-    fn erase_with_backups(&mut self, factor: u64) -> Checked {
+    /// A compaction or a month of cleanups at most doubles the storage, and leaves only the items that the table or a backup has.
+    fn erase_with_backups(&mut self) -> Checked {
         let before = self.node.database.journal.inventory.listed_bytes();
         self.node.storage.quota = Some(self.node.storage.bytes() as u64 + self.node.storage.reserve + 3 * before);
         let (compacts, interrupts) = (self.dice.one_in(2), self.dice.one_in(2));
@@ -174,7 +173,7 @@ impl Run<'_> {
         }
         let after = self.node.database.journal.inventory.listed_bytes();
         ensure!(
-            after <= factor * before + before / OVERHEAD_SHARE,
+            after <= 2 * before + before / OVERHEAD_SHARE,
             "a compaction copies a table for each backup",
             "{before} bytes have become {after}"
         );
