@@ -26,7 +26,7 @@ export async function burst(world) {
   await Promise.all(writes);
   const instance = await recover(world);
   // The requests of a Durable Object that was reset count against its isolate for five seconds.
-  if (hasCrashed) await host.sleep(5_001);
+  if (hasCrashed && 'hasSqlite' in world.config) await host.sleep(5_001);
   world.isOverloaded = false;
   const next = clientOf(world, instance, table);
   await next.put(ids[0], BURST_ITEM_BYTES);
