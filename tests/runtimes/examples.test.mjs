@@ -88,12 +88,26 @@ describe('examples/cloudflare', { concurrency: true }, () => {
     const page = await open();
     await add(page, 'Inspect figs');
     const endpoint = `${server.origin.replace('127.0.0.1', 'localhost')}/admin/${page.url().split('#')[1]}`;
+    // `wrangler dev` sometimes drops a POST on an idle connection: https://github.com/cloudflare/workers-sdk/issues/14641
+    await page.addLocatorHandler(
+      page.getByRole('heading', { name: 'Cannot connect to the endpoint' }),
+      async () => {
+        t.diagnostic(await page.locator('.problem').innerText());
+        await page.getByRole('button', { name: 'Retry' }).click();
+      },
+      { times: 2 },
+    );
     await page.goto((await startProxy(t, endpoint, ['--access-key', 'admin:local'])).url);
     await openTable(page, 'Tasks');
     await page.getByRole('grid').getByText('Inspect figs').waitFor();
     await page.getByRole('link', { name: 'Health' }).waitFor();
     await page.goto((await startProxy(t, endpoint, ['--access-key', 'admin:wrong'])).url);
-    await page.getByText('The endpoint rejected the credentials').waitFor();
+    await page
+      .getByText('The endpoint rejected the credentials')
+      .waitFor()
+      .catch(async (cause) => {
+        throw new Error(`The console shows: ${await page.locator('body').innerText()}`, { cause });
+      });
   });
 
   test('TTL deletes a completed task, and the stream handler reports it', async () => {
