@@ -40,6 +40,12 @@ impl Merger {
         if debt_of(leader).bytes == 0 {
             return None;
         }
+        // A merge may have started in an earlier checkpoint, and have waited for other trees since.
+        let is_forced = |tree: &FlushedTree| self.has_forced.get() || self.goal.is_forced() && tree.bytes == 0;
+        let may_include = is_forced(leader)
+            || steps
+                .iter()
+                .any(|(tree, other)| is_forced(tree) && other.is_at_start() && merge.is_related(other));
         for (tree, other) in steps {
             if self.goal.is_forced() && is_peer(tree, leader) {
                 merge.stop_at(&other);
@@ -47,7 +53,7 @@ impl Merger {
             merge.join(other);
         }
         // Under steady writes, a table's further merges must not take longer because of its backups, or a cleanup would never end.
-        for tree in shared().filter(|_| self.has_forced.get()) {
+        for tree in shared().filter(|_| may_include) {
             if let Some(base) = tree
                 .base
                 .upgrade()
