@@ -224,6 +224,11 @@ fn backups_share_their_segments_through_erasure() {
 }
 
 #[test]
+fn backups_join_a_merge_that_has_waited_for_inherited_ones() {
+    assert_eq!(run_backups(&scenario(12_600_003)).err(), None);
+}
+
+#[test]
 fn damage_fails_only_the_requests_that_need_it() {
     let hard_states = [
         "damage passed in a full storage",
@@ -273,6 +278,7 @@ fn several_regions_converge() {
         "STRONG write conflict",
         "bulk load",
         "clock set back",
+        "crash after a race with a replicated write",
         "crash during a checkpoint",
         "crash while a storage fails",
         "crash with batches in flight",

@@ -95,6 +95,7 @@ pub use router::Completion;
 pub use runtime::ExpiryFilter;
 pub use runtime::SweepState;
 pub use runtime::clock_steps::ClockSteps;
+pub use runtime::commits::Commits;
 pub use runtime::network::{InvalidNetwork, Network};
 pub use runtime::random::{Purpose, Random};
 pub use runtime::trace::{EventKind, Trace, TraceEvent, TraceLevel};

@@ -208,20 +208,7 @@ impl Executor {
     }
 
     /// Executes a plan, or records the error of a request that has none.
-    #[inline]
     pub fn execute(&mut self, now: Time, request: Request<'_>, planned: Result<Plan, Error>) -> CallResult {
-        self.execute_watched(now, request, planned, None)
-    }
-
-    /// As [`Executor::execute`]. If the work is submitted, `watch` receives its ticket, and [`Executor::next_report`] will return its
-    /// completion.
-    pub fn execute_watched(
-        &mut self,
-        now: Time,
-        request: Request<'_>,
-        planned: Result<Plan, Error>,
-        watch: Option<&mut Option<Ticket>>,
-    ) -> CallResult {
         let Plan { work, mut reply } = match planned {
             Ok(plan) => plan,
             Err(error) => {
@@ -247,7 +234,6 @@ impl Executor {
         if let Reply::BatchGet(reply) = &mut reply {
             reply.is_http = request.caller.is_some();
         }
-        let is_watched = watch.map(|watch| *watch = Some(ticket)).is_some();
         let response = loop {
             match self.cluster.next_completion() {
                 Some(completion) if completion.ticket == ticket => {
@@ -257,9 +243,6 @@ impl Executor {
                     let (counters, end) = (&mut self.cluster.counters(), (&reply, &completion.result));
                     self.pending.receipts.issue(counters, meter, None, completion.at, end);
                     self.was_replay = matches!(completion.result, Ok(Outcome::Replayed(_)));
-                    if is_watched {
-                        self.report(&completion);
-                    }
                     self.collect();
                     break match completion
                         .result
@@ -283,7 +266,6 @@ impl Executor {
                             may_be_stale: may_be_stale && self.cluster.network().is_instant(),
                             ..Freshness::default()
                         },
-                        is_watched,
                         change: None,
                     });
                     break Response::Pending(ticket);
@@ -353,9 +335,6 @@ impl Executor {
         }
         let (counters, end) = (&mut self.cluster.counters(), (&request.reply, &completion.result));
         (self.pending.receipts).issue(counters, request.meter, Some(request.ticket), completion.at, end);
-        if request.is_watched {
-            self.report(&completion);
-        }
         let result = completion
             .result
             .and_then(|outcome| respond(request.reply, outcome, &self.memory));
@@ -371,14 +350,7 @@ impl Executor {
         }
     }
 
-    #[cold]
-    #[inline(never)]
-    fn report(&mut self, completion: &Completion) {
-        self.reports.push_back(completion.clone());
-    }
-
-    /// The next completion of a watched request, or of work without a caller: work that a feature has submitted to the cluster, or that
-    /// a fork has inherited.
+    /// The next completion of work without a caller: work that a feature has submitted to the cluster, or that a fork has inherited.
     #[inline]
     pub fn next_report(&mut self) -> Option<Completion> {
         self.reports.pop_front()

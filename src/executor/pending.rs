@@ -31,7 +31,6 @@ pub(super) struct InFlight {
     /// Its estimated cost at admission.
     pub cost: Cost,
     pub freshness: Freshness,
-    pub is_watched: bool,
     pub change: Option<Box<Override>>,
 }
 

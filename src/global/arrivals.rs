@@ -5,8 +5,6 @@
 
 use super::VersionedRow;
 use crate::btree::{self, Tree};
-use crate::rows::{ChangedRow, Row};
-use crate::table::RowVersion;
 use crate::time::{Span, Time};
 use crate::value::Item;
 use crate::value::key::OrderedBytes;
@@ -42,16 +40,10 @@ struct Arrival {
 #[derive(Clone, Debug)]
 struct Attempt {
     row: VersionedRow,
-    /// The item that its condition requires.
-    expected: Option<Item>,
-    /// The version of a local write that no comparison has shown: it has either restored `expected`, or written this write's item.
-    hidden: Option<RowVersion>,
     /// The number of the first arrival since it began, and the lowest count since then.
     next: Option<(u64, u64)>,
     /// True once its item was seen in the table.
     is_visible: bool,
-    /// True once any change of the row was seen.
-    has_row_changed: bool,
 }
 
 impl btree::Row for Arrival {
@@ -140,23 +132,15 @@ impl Arrivals {
         self.update(local.bytes.as_bytes(), |arrival| arrival.target = local.clone());
     }
 
-    /// Explains a change of a row: returns the received version that it has now, or `None` if a local write has changed it.
-    /// `local` is the version that such a write gets.
-    pub fn explain(&mut self, change: &ChangedRow<'_>, local: &RowVersion) -> Option<VersionedRow> {
-        let (before, item) = (change.before.map(Row::item), change.after.map(Row::item));
-        self.update(change.row.key(), |arrival| {
-            if let Some(attempt) = &mut arrival.attempt {
-                attempt.has_row_changed = true;
-                if !attempt.is_visible && attempt.row.item.as_ref() == item {
-                    attempt.is_visible = true;
-                    attempt.hidden = (attempt.expected.as_ref() != before).then(|| local.clone());
-                    return Some(attempt.row.clone());
-                }
+    /// A replicated write has given a row this item. Returns its version.
+    pub fn explain(&mut self, row: &[u8], item: Option<&Item>) -> Option<VersionedRow> {
+        self.update(row, |arrival| {
+            let attempt = arrival.attempt.as_mut();
+            if let Some(attempt) = attempt.filter(|attempt| !attempt.is_visible && attempt.row.item.as_ref() == item) {
+                attempt.is_visible = true;
+                return Some(attempt.row.clone());
             }
-            if arrival.target.item.as_ref() == item {
-                return Some(arrival.target.clone());
-            }
-            let late = arrival.in_doubt.iter().position(|row| row.item.as_ref() == item)?;
+            let late = arrival.in_doubt.iter().rposition(|row| row.item.as_ref() == item)?;
             Some(arrival.in_doubt.remove(late))
         })?
     }
@@ -169,62 +153,37 @@ impl Arrivals {
         std::mem::take(&mut self.due)
     }
 
-    /// Begins to write a row that has `item`. Returns its target, unless a write is in flight.
-    pub fn begin(&mut self, row: &[u8], item: Option<&Item>) -> Option<VersionedRow> {
+    /// Begins to write a row. Returns its target, unless a write is in flight.
+    pub fn begin(&mut self, row: &[u8]) -> Option<VersionedRow> {
         self.update(row, |arrival| {
             arrival.attempt.is_none().then(|| {
                 arrival.attempt = Some(Attempt {
                     row: arrival.target.clone(),
-                    expected: item.cloned(),
-                    hidden: None,
                     next: None,
                     is_visible: false,
-                    // A write that only supersedes those in doubt leaves no change to be seen.
-                    has_row_changed: arrival.target.item.as_ref() == item,
                 });
                 arrival.target.clone()
             })
         })?
     }
 
-    /// Before [`Arrivals::finish`]: the local write that the write in flight has hidden, unless a later version is known.
-    pub fn hidden_write(&self, row: &[u8], outcome: WriteOutcome) -> Option<VersionedRow> {
-        let Arrival { target, attempt, .. } = self.rows.get(row)?;
-        let attempt = attempt.as_ref()?;
-        let version = attempt.hidden.clone().filter(|version| target.version < *version)?;
-        let item = match outcome {
-            WriteOutcome::Applied => attempt.expected.clone(),
-            WriteOutcome::Overtaken => attempt.row.item.clone(),
-            WriteOutcome::Failed => return None,
-        };
-        Some(VersionedRow {
-            item,
-            ancestors: target.ancestors.and(&target.version, &version.region),
-            version,
-            lost: None,
-            ..target.clone()
-        })
-    }
-
-    /// Ends the write in flight. Returns its version if it was applied and no change of the row was seen: a local write has undone it.
-    pub fn finish(&mut self, row: &OrderedBytes, now: Time, outcome: WriteOutcome) -> Option<VersionedRow> {
+    /// Ends the write in flight.
+    pub fn finish(&mut self, row: &OrderedBytes, now: Time, outcome: WriteOutcome) {
         match outcome {
             WriteOutcome::Applied | WriteOutcome::Overtaken => self.due.push(row.clone()),
             WriteOutcome::Failed => self.delayed.push_back((now + RETRY_DELAY, row.clone())),
         }
         self.update(row.as_bytes(), |arrival| {
-            let attempt = arrival.attempt.take()?;
+            let Some(attempt) = arrival.attempt.take() else { return };
             if outcome != WriteOutcome::Failed {
                 arrival.in_doubt.clear();
             } else if !attempt.is_visible && arrival.in_doubt.iter().all(|row| row.version != attempt.row.version) {
                 arrival.in_doubt.push(attempt.row.clone());
             }
-            if outcome != WriteOutcome::Applied {
-                return None;
+            if outcome == WriteOutcome::Applied {
+                (arrival.first, arrival.oldest) = attempt.next.unwrap_or((arrival.first, arrival.oldest));
             }
-            (arrival.first, arrival.oldest) = attempt.next.unwrap_or((arrival.first, arrival.oldest));
-            (!attempt.has_row_changed).then_some(attempt.row)
-        })?
+        });
     }
 
     /// Removes a row that has its target's item and no write in flight or in doubt. Returns the target, and the lowest count that it covers.

@@ -158,40 +158,46 @@ impl GlobalTables {
         if !self.has_arrivals() {
             return;
         }
+        // Submitting one write lets the cluster commit others, so all get their fences first.
+        let mut writes = Vec::new();
         for table in global_tables(executor) {
             let due = self.tables.get_mut(&table.id).map(|table| table.begin_writes(now));
-            for (row, expected) in due.unwrap_or_default() {
-                self.write_row(executor, now, &table, row, expected);
+            for (VersionedRow { bytes, key, item, .. }, expected) in due.unwrap_or_default() {
+                let fence = Some(executor.cluster.commits().add_fence(table.id, bytes));
+                writes.push((Rc::clone(&table), key, Replacement { expected, item, fence }));
             }
+        }
+        for (table, key, replacement) in writes {
+            self.write_row(executor, now, &table, &key, replacement);
         }
         self.track_changes(executor);
         self.record(executor);
     }
 
-    /// Writes a received row, on the condition that the table still has the `expected` item.
+    /// Writes a received row, on the condition that it has not changed.
     fn write_row(
         &mut self,
         executor: &mut Executor,
         now: Time,
         table: &Rc<Table>,
-        row: VersionedRow,
-        expected: Option<Item>,
+        key: &Item,
+        replacement: Replacement,
     ) {
-        let Some(key) = table.row_key(row.key.attributes()) else {
+        let Some(key) = table.row_key(key.attributes()) else {
             return;
         };
-        let item = row.item;
+        let row = key.bytes.clone();
         let work = Work::Write(Rc::new(Write {
             table: Rc::clone(table),
             key,
-            action: Action::Replace(Box::new(Replacement { expected, item })),
+            action: Action::Replace(Box::new(replacement)),
             condition: None,
             on_failure: OnFailure::Refuse,
             closed: None,
         }));
         let write = ReplicatedWrite {
             table: table.id,
-            row: row.bytes,
+            row,
             meter: RequestMeter::start(&executor.cluster, now, Operation::PutItem, &work),
         };
         self.writes.insert(executor.cluster.submit(now, work), write);
@@ -205,6 +211,7 @@ impl GlobalTables {
             Err(Error::ConditionalCheckFailedException { .. }) => WriteOutcome::Overtaken,
             Err(_) => WriteOutcome::Failed,
         };
+        executor.cluster.commits().remove_fence(write.table, write.row.clone());
         if outcome != WriteOutcome::Overtaken {
             write
                 .meter

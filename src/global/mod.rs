@@ -1,15 +1,16 @@
 //! Replicates global tables between regions.
 //!
 //! A region finds its own writes by comparing each global table with the last snapshot that it saw. Snapshots are copy-on-write, so the
-//! cost is proportional to the changes. Each changed row gets a [`RowVersion`](crate::table::RowVersion) and is sent to the other regions
-//! in batches, which the host delivers. The last writer wins everywhere, so the replicas converge. Versions are stored with their rows,
-//! and resent after a restart until all regions have stored them.
+//! cost is proportional to the changes. The [commits](crate::cluster::Commits) in between tell which of those were replicated, and which
+//! were undone. Each written row gets a [`RowVersion`](crate::table::RowVersion) and is sent to the other regions in batches, which the
+//! host delivers. The last writer wins everywhere, so the replicas converge. Versions are stored with their rows, and resent after a
+//! restart until all regions have stored them.
 //!
 //! docs/internals/cluster.md describes the protocol and the host's duties.
 //!
 //! | File | Job |
 //! |---|---|
-//! | `tracking.rs`, `table.rs`, `deletes.rs`, `clock.rs` | detect local writes and version them |
+//! | `tracking.rs`, `table.rs`, `clock.rs` | detect local writes and version them |
 //! | `batch.rs`, `outbox.rs`, `arrivals.rs` | send rows, and apply received ones |
 //! | `coordination.rs`, `settings.rs`, `copy.rs` | create and delete replicas, and replicate settings |
 //! | `durability.rs`, `receipt.rs`, `stored.rs` | store versions, and track what is stored |
@@ -22,7 +23,6 @@ mod clock;
 mod coordination;
 mod copy;
 mod cross_region;
-mod deletes;
 mod durability;
 mod outbox;
 mod quorum;
@@ -49,12 +49,14 @@ use crate::time::Time;
 use batch::{HeldBatch, ReplicatedWrite};
 use clock::VersionClock;
 use coordination::Peers;
-use deletes::Deletes;
 use durability::Durability;
 use quorum::Quorum;
 use settings::IncomingChanges;
 use std::rc::Rc;
 use table::{TrackedTable, VersionedRow};
+
+/// Bounds the recorded commits if the host does not replicate for a while.
+const PENDING_COMMITS_MAX: usize = 1024;
 
 /// The replication state of one region's global tables.
 #[derive(Debug, Default)]
@@ -63,8 +65,6 @@ pub struct GlobalTables {
     tables: OrderedMap<TableId, TrackedTable>,
     /// Writes in flight that apply received rows.
     writes: OrderedMap<Ticket, ReplicatedWrite>,
-    /// Local deletes in flight.
-    deletes: OrderedMap<Ticket, Box<Deletes>>,
     settings: IncomingChanges,
     /// The state that [`GlobalTables::track_changes`] saw last; `None` forces another comparison.
     seen: Option<ImageVersion>,
@@ -99,7 +99,7 @@ impl GlobalTables {
         }
     }
 
-    /// Executes a request so that its deletes and settings changes replicate. [`GlobalTables::process_reports`] must follow.
+    /// Executes a request so that its settings changes replicate. [`GlobalTables::process_reports`] must follow.
     #[inline]
     pub fn execute(
         &mut self,
@@ -112,27 +112,21 @@ impl GlobalTables {
             return executor.execute(now, request, planned);
         }
         self.has_transactions |= matches!(&planned, Ok(plan) if matches!(plan.work, Work::TransactWrite(_)));
-        let deletes = match &mut planned {
-            Ok(Plan {
-                work: Work::Control(control),
-                ..
-            }) => {
-                settings::share(control, request, region_name(executor));
-                None
-            }
-            Ok(plan) if !self.tables.is_empty() => Deletes::of(&plan.work, self.clock.count()),
-            Ok(_) | Err(_) => None,
-        };
-        let mut ticket = None;
-        let result = executor.execute_watched(now, request, planned, deletes.is_some().then_some(&mut ticket));
-        if let (Some(ticket), Some(deletes)) = (ticket, deletes) {
-            self.deletes.insert(ticket, deletes);
+        if let Ok(Plan {
+            work: Work::Control(control),
+            ..
+        }) = &mut planned
+        {
+            settings::share(control, request, region_name(executor));
         }
-        result
+        if executor.cluster.commits().pending() >= PENDING_COMMITS_MAX {
+            self.track_changes(executor);
+        }
+        executor.execute(now, request, planned)
     }
 
-    /// Handles the completions of watched deletes and of work submitted for other regions. Must be called after the executor has
-    /// collected completions, before the cluster advances again.
+    /// Handles the completions of work submitted for other regions. Must be called after the executor has collected completions, before
+    /// the cluster advances again.
     #[inline]
     pub fn process_reports(&mut self, executor: &mut Executor) {
         while let Some(completion) = executor.next_report() {
@@ -146,9 +140,7 @@ impl GlobalTables {
         if !Feature::GlobalTables.is_built() {
             return;
         }
-        if let Some(deletes) = self.deletes.remove(&completion.ticket) {
-            deletes.complete(self, executor, &completion);
-        } else if let Some(write) = self.writes.remove(&completion.ticket) {
+        if let Some(write) = self.writes.remove(&completion.ticket) {
             self.finish_write(executor, write, &completion);
         } else {
             self.settings.finish(&completion);

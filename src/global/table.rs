@@ -5,7 +5,8 @@ use super::batch::SentRow;
 use super::outbox::Outbox;
 use crate::btree::{self, Tree};
 use crate::ordered::OrderedMap;
-use crate::rows::{Rebase, TableSnapshot};
+use crate::replica::RowChange;
+use crate::rows::{Rebase, Row, TableSnapshot};
 use crate::table::{Ancestors, RegionReplicaStatus, RowVersion, Table, TableName};
 use crate::time::Time;
 use crate::value::Item;
@@ -185,46 +186,75 @@ impl TrackedTable {
         }
     }
 
-    /// Compares the rows with those seen last, and gives local writes the new `version`.
+    /// Compares the rows with those seen last, and gives local writes the new `version`. `commits` are those in between, in order.
     pub fn track(
         &mut self,
         table: &Table,
         rows: TableSnapshot,
+        mut commits: Vec<&RowChange>,
         version: &RowVersion,
         verdict: impl Fn(&[u8]) -> Verdict,
     ) {
         self.set_recipients(&recipients(table), version.count);
         let before = std::mem::replace(&mut self.rows, rows.clone());
-        for change in rows.changes_since(&before).iter() {
-            let row = change.row;
-            let item = change.after.map(|row| row.item());
-            if let Some(received) = self.arrivals.explain(&change, version) {
-                let count = received.version.count;
-                self.set_version(received, count);
+        commits.retain(|commit| commit.has_effect());
+        crate::sort::by(&mut commits, |a, b| a.key().cmp(b.key()));
+        let (mut received, mut restored) = (Vec::new(), Vec::new());
+        for commits in commits.chunk_by(|a, b| a.key() == b.key()) {
+            let Some(row) = commits
+                .first()
+                .and_then(|first| first.after.as_ref().or(first.before.as_ref()))
+            else {
                 continue;
+            };
+            let (old, new) = (item_of(&before, row.key()), item_of(&rows, row.key()));
+            match (self.explain(commits, old.as_ref(), new.as_ref()), old == new) {
+                (false, true) => restored.push((row, new)),
+                (true, false) => received.push(row.key()),
+                (false, false) | (true, true) => {}
             }
+        }
+        let mut write = |row: &Row, old: Option<&Item>, new: Option<&Item>| {
             let replaced = self.versions.get(row.key()).cloned().unwrap_or_else(|| VersionedRow {
                 bytes: OrderedBytes::new(row.key()),
                 key: table.key_of(row.item().attributes()),
-                item: change.before.map(|row| row.item().clone()),
+                item: old.cloned(),
                 version: version.unknown(),
                 ancestors: Ancestors::default(),
                 lost: None,
             });
-            self.write_locally(replaced, item.cloned(), version, verdict(row.key()));
+            self.write_locally(replaced, new.cloned(), version, verdict(row.key()));
+        };
+        for change in rows.changes_since(&before).iter() {
+            if received.binary_search(&change.row.key()).is_err() {
+                write(change.row, change.before.map(Row::item), change.after.map(Row::item));
+            }
+        }
+        for (row, item) in restored {
+            write(row, item.as_ref(), item.as_ref());
         }
         for (key, at, outcome) in std::mem::take(&mut self.finished) {
-            let item = item_of(&rows, key.as_bytes());
-            let hidden = self.arrivals.hidden_write(key.as_bytes(), outcome);
-            if let Some(undone) = self.arrivals.finish(&key, at, outcome) {
-                self.write_locally(undone, item, version, verdict(key.as_bytes()));
-            }
-            // In a STRONG table, only a round can give a write its version.
-            if let Some(hidden) = hidden.filter(|_| !table.is_strong()) {
-                self.add_unseen(hidden);
-            }
+            self.arrivals.finish(&key, at, outcome);
             self.complete(key.as_bytes());
         }
+    }
+
+    /// Takes the version of a replicated write among one row's commits. Its fence makes it the first. Returns false if a local write needs one.
+    ///
+    /// A snapshot shows a transaction as soon as it is decided. So its commit may be missing here, or may repeat the `old` item.
+    fn explain(&mut self, commits: &[&RowChange], old: Option<&Item>, new: Option<&Item>) -> bool {
+        let [commit, later @ ..] = commits else { return false };
+        let item = commit.after.as_ref().map(Row::item);
+        let received = commit.is_replicated.then(|| self.arrivals.explain(commit.key(), item));
+        let has_version = match received.flatten() {
+            Some(received) => {
+                let count = received.version.count;
+                self.set_version(received, count);
+                true
+            }
+            None => item == old,
+        };
+        has_version && later.is_empty() && item == new
     }
 
     /// A write of this region has replaced a version. Received versions that were not applied are not among its ancestors: they are lost.
@@ -258,23 +288,6 @@ impl TrackedTable {
         self.enqueue(&written, None);
         self.arrivals.supersede(&written);
         self.set_version(written, version.count);
-    }
-
-    /// Whether a row has a version that was made after this count.
-    pub fn has_version_after(&self, row: &[u8], count: u64) -> bool {
-        match self.known(row) {
-            Some(known) => known.version.count > count,
-            // Its version was forgotten: all regions have stored the item.
-            None => item_of(&self.rows, row).is_some(),
-        }
-    }
-
-    /// Adds the version of a local write that [`TrackedTable::track`] could not see. An earlier received item may have taken its place since.
-    pub fn add_unseen(&mut self, written: VersionedRow) {
-        let row = written.bytes.clone();
-        self.enqueue(&written, None);
-        self.arrivals.add(written);
-        self.complete(row.as_bytes());
     }
 
     /// Sets the regions that are sent writes. A new replica was copied from one region, and a reopened one may have missed what was in
@@ -431,7 +444,7 @@ impl TrackedTable {
         for key in self.arrivals.take_due(now) {
             self.complete(key.as_bytes());
             let item = item_of(&self.rows, key.as_bytes());
-            if let Some(target) = self.arrivals.begin(key.as_bytes(), item.as_ref()) {
+            if let Some(target) = self.arrivals.begin(key.as_bytes()) {
                 writes.push((target, item));
             }
         }

@@ -15,7 +15,7 @@ impl GlobalTables {
         if !Feature::GlobalTables.is_built() {
             return;
         }
-        if self.seen != Some(executor.cluster.image_version()) {
+        if self.seen != Some(executor.cluster.image_version()) || executor.cluster.commits().pending() > 0 {
             self.compare_tables(executor);
         }
         for (_, tickets) in self.before_quorum.iter_mut() {
@@ -41,14 +41,16 @@ impl GlobalTables {
     }
 
     #[inline(never)]
-    fn track_tables(&mut self, executor: &Executor, tables: &[Rc<Table>]) {
-        let now = executor.now();
+    fn track_tables(&mut self, executor: &mut Executor, tables: &[Rc<Table>]) {
+        let (now, commits) = (executor.now(), executor.cluster.commits().take());
         for table in tables {
             let requires_quorum = self.requires_quorum(executor, table);
             let version = self.next_version(executor, table);
             let rows = executor.cluster.snapshot(table, Source::Table);
             let tracked = (self.tables).get_or_insert_with(table.id, || TrackedTable::new(rows.clone(), version.count));
-            tracked.track(table, rows, &version, |row| {
+            let entries = commits.iter().filter(|(id, _)| *id == table.id);
+            let commits = entries.flat_map(|(_, entry)| entry.change.rows()).collect();
+            tracked.track(table, rows, commits, &version, |row| {
                 match self.quorum.proposal(&table.name, row, now) {
                     Some(proposal) => proposal,
                     None if requires_quorum => Verdict::Late,
@@ -59,9 +61,10 @@ impl GlobalTables {
                 self.quorum.greet(region, table, region_name(executor));
             }
         }
-        let exists = |id: TableId| tables.iter().any(|table| table.id == id);
-        self.tables.retain(|id, _| exists(*id));
-        self.before_quorum.retain(|id, _| exists(*id));
+        let ids: Vec<TableId> = tables.iter().map(|table| table.id).collect();
+        self.tables.retain(|id, _| ids.contains(id));
+        self.before_quorum.retain(|id, _| ids.contains(id));
+        executor.cluster.record_commits(&ids);
     }
 
     /// Whether every write to a table now belongs to a round. Until its last replica is active, a STRONG table accepts writes without one.

@@ -163,6 +163,8 @@ pub struct RowChange {
     pub locals: Box<[LocalChange]>,
     /// On whose behalf; streams tell.
     pub author: Author,
+    /// Whether it applies a write of another region.
+    pub is_replicated: bool,
 }
 
 /// What a write does to one local index.
@@ -182,6 +184,11 @@ impl RowChange {
             "a change of nothing is not logged"
         );
         self.after.as_ref().or(self.before.as_ref()).map_or(&[], Row::key)
+    }
+
+    /// Whether the item differs afterwards.
+    pub fn has_effect(&self) -> bool {
+        self.before.as_ref().map(Row::item) != self.after.as_ref().map(Row::item)
     }
 }
 

@@ -2,10 +2,13 @@
 
 use super::election::Election;
 use super::id::{ActorId, Ballot, PartitionId, ReplicaId, SequenceNumber};
+use super::log::Entry;
 use super::message::{Got, Message, Reply};
 use super::timing::Timing;
 use crate::limits;
+use crate::request::plan::{Fence, Write};
 use crate::time::{Span, Time};
+use std::rc::Rc;
 
 /// Where a replica's effects go.
 pub trait Outbox {
@@ -24,6 +27,12 @@ pub trait Outbox {
     }
     /// Notes something worth knowing.
     fn trace(&mut self, event: Event);
+    /// Reports an entry that the leader commits. A later leader may report it again.
+    fn committed(&mut self, _partition: PartitionId, _entry: &Rc<Entry>) {}
+    /// Whether no commit has changed the row of a replicated write since it got this fence.
+    fn holds(&self, _fence: Fence, _write: &Write) -> bool {
+        true
+    }
 
     /// The replica's own clock. It may stand a little off the others'.
     fn clock(&self) -> Time;

@@ -186,6 +186,7 @@ impl State {
             after,
             place: None,
             author: Author::Caller,
+            is_replicated: false,
         })
     }
 

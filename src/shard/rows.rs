@@ -385,7 +385,11 @@ impl WriteRows {
     pub(super) async fn handle(self, node: &Rc<Node>, _: ShardNumber) -> Reply<Vec<RowResult>> {
         let write = |(RowImage { row, item }, expected)| {
             let action = match expected {
-                Some(expected) => Action::Replace(Box::new(Replacement { expected, item })),
+                Some(expected) => Action::Replace(Box::new(Replacement {
+                    expected,
+                    item,
+                    fence: None,
+                })),
                 None => put_or_delete(item),
             };
             row.write(node, action)

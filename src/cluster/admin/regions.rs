@@ -29,6 +29,10 @@ impl Cluster {
 
     /// Unregisters all other regions, which a fork cannot reach.
     pub fn forget_regions(&mut self) {
+        if crate::features::Feature::GlobalTables.is_built() {
+            self.record_commits(&[]);
+            self.commits().take();
+        }
         if self.latest_catalog().regions().next().is_some() {
             self.without_latency(|cluster| cluster.with_admin(|admin, out| admin.forget_regions(out)));
         }

@@ -146,6 +146,9 @@ impl Admin {
             reason: reason.unwrap_or(SplitReason::Manual),
         };
         out.runtime.record(ActorId::Replica(place.leader), split);
+        if Feature::GlobalTables.is_built() {
+            out.runtime.commits.split(partition, [first.id, second.id]);
+        }
         let children = [first, second];
         self.end_shard_chains(&place, None, &children, out);
         self.layout.split(of, Rc::clone(&halves), children);

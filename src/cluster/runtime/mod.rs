@@ -5,6 +5,7 @@
 
 pub mod budget;
 pub mod clock_steps;
+pub mod commits;
 pub mod link_faults;
 pub mod network;
 mod outbox;
@@ -23,6 +24,7 @@ use crate::store::token::Tokens;
 use crate::time::{Calendar, CallersClock, Span, Time};
 use budget::{CallKind, WorkBudget};
 use clock_steps::ClockSteps;
+use commits::Commits;
 use link_faults::LinkFaults;
 use network::{Links, Network};
 use random::{Purpose, Random};
@@ -79,6 +81,7 @@ pub struct Runtime {
     pub paging: Option<Box<stall::Paging>>,
     /// The idempotency tokens that have left the ledger. They outlive a coordinator.
     pub tokens: Tokens,
+    pub commits: Commits,
 }
 
 /// Whether TTL may delete items. The host forbids that while a schema upgrade could still save them.
@@ -181,6 +184,7 @@ impl Runtime {
             budget: WorkBudget::new(is_paced),
             paging: None,
             tokens: Tokens::default(),
+            commits: Commits::default(),
         }
     }
 

@@ -3,8 +3,11 @@
 use super::Runtime;
 use super::trace::{EventKind, TraceLevel};
 use crate::cluster::message::{ActorId, Message, ReplicaId};
-use crate::replica::{self, Election, Event, Got, Outbox, Reply, Timing, ToLeader};
+use crate::features::Feature;
+use crate::replica::{self, Election, Entry, Event, Got, Outbox, PartitionId, Reply, Timing, ToLeader};
+use crate::request::plan::{Fence, Write};
 use crate::time::{Span, Time};
+use std::rc::Rc;
 
 /// The runtime as one replica sees it.
 pub struct ReplicaOutbox<'a> {
@@ -62,6 +65,15 @@ impl Outbox for ReplicaOutbox<'_> {
     fn alarm(&mut self, after: Span, number: u32) {
         let alarm = replica::Message::Election(Box::new(Election::Alarm { number }));
         self.runtime.set_timer(ActorId::Replica(self.id), after, alarm.into());
+    }
+    #[inline]
+    fn committed(&mut self, partition: PartitionId, entry: &Rc<Entry>) {
+        if Feature::GlobalTables.is_built() && self.runtime.commits.is_recording() {
+            self.runtime.commits.record(partition, entry);
+        }
+    }
+    fn holds(&self, fence: Fence, write: &Write) -> bool {
+        self.runtime.commits.holds(write.table.id, &write.key.bytes, fence)
     }
     fn shows_logs(&self) -> bool {
         self.runtime.trace().level == TraceLevel::Messages

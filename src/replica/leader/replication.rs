@@ -186,6 +186,7 @@ impl Leader {
         while core.applied < core.committed {
             let entry = core.apply_next();
             self.newest.remove(&entry);
+            out.committed(core.partition, &entry);
             match &entry.change {
                 Change::Members(_) => self.on_members_changed(core, out),
                 Change::Split(_) if self.is_announced => self.hand_over_halves(core, out),

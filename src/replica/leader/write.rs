@@ -10,7 +10,7 @@ use crate::replica::log::{Change, Entry, RowChange};
 use crate::replica::sessions::Known;
 use crate::replica::state::local_changes;
 use crate::replica::{ActorId, Ballot, Entries, Event, LOG_ENTRIES_MAX, Origin, Outbox, Part, Reply, RequestId, Row};
-use crate::request::plan::{self, Action, Write, Written};
+use crate::request::plan::{self, Action, Fence, Write, Written};
 use crate::runs::Unread;
 use std::rc::Rc;
 
@@ -46,6 +46,20 @@ impl Leader {
         if self.held.holds(write.key.bytes.as_bytes()) {
             let error = Error::TransactionConflictException;
             self.refuse(core, from, origin, error, out);
+            return None;
+        }
+        if write
+            .action
+            .fence()
+            .is_some_and(|fence| self.is_overtaken(core, write, fence, out))
+        {
+            self.refuse(
+                core,
+                from,
+                origin,
+                Error::ConditionalCheckFailedException { item: None },
+                out,
+            );
             return None;
         }
         let collections = collection(part, write);
@@ -97,6 +111,9 @@ impl Leader {
         if !self.commits_alone(core) || !is_settled || ballot != self.serves || !self.may_read(out) {
             return None;
         }
+        if write.action.fence().is_some_and(|fence| !out.holds(fence, write)) {
+            return None;
+        }
         if self.held.holds(write.key.bytes.as_bytes()) {
             return Some(Err(Error::TransactionConflictException));
         }
@@ -105,7 +122,7 @@ impl Leader {
         Some(
             decide(core, write, found, out.collection_bytes_max()).map(|outcome| match outcome {
                 Outcome::Change(change, written) => {
-                    self.append(core, None, Change::Row(change));
+                    out.committed(core.partition, &self.append(core, None, Change::Row(change)));
                     self.commit_alone(core);
                     written
                 }
@@ -125,6 +142,15 @@ impl Leader {
             let entry = self.append(core, None, Change::Row(change));
             self.replicate(core, Entries::from(vec![entry]), out);
         })
+    }
+
+    /// Whether the row of a replicated write has changed since that began, or is about to.
+    #[inline(never)]
+    fn is_overtaken(&self, core: &Core, write: &Write, fence: Fence, out: &impl Outbox) -> bool {
+        let key = write.key.bytes.as_bytes();
+        let mut uncommitted = core.log.behind(core.applied).flat_map(|entry| entry.change.rows());
+        !out.holds(fence, write)
+            || self.newest.get(key).is_some() && uncommitted.any(|change| change.key() == key && change.has_effect())
     }
 
     fn refuse(&mut self, core: &Core, from: ActorId, origin: Origin, error: Error, out: &mut impl Outbox) {
@@ -222,6 +248,7 @@ fn decide(core: &Core, write: &Write, (before, place): Found, collection_bytes_m
         place,
         locals,
         author,
+        is_replicated: write.action.fence().is_some(),
     };
     Ok(Outcome::Change(change, written))
 }

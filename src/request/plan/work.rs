@@ -123,9 +123,30 @@ pub struct Replacement {
     pub expected: Option<Item>,
     /// What is there afterwards.
     pub item: Option<Item>,
+    /// Set if it applies a write of another region.
+    pub fence: Option<Fence>,
 }
 
+/// Rejects a replicated write once its row has changed, even if it has the expected item again. See [`crate::cluster::Commits`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fence(pub u64);
+
 impl Action {
+    /// The fence of a replicated write.
+    #[inline]
+    pub fn fence(&self) -> Option<Fence> {
+        match self {
+            Action::Replace(replacement) if crate::features::Feature::GlobalTables.is_built() => replacement.fence,
+            Action::Replace(_)
+            | Action::Put(_)
+            | Action::Update { .. }
+            | Action::Delete
+            | Action::Expire { .. }
+            | Action::Migrate(_)
+            | Action::Check => None,
+        }
+    }
+
     /// On whose behalf the write is done.
     pub fn author(&self) -> Author {
         match self {

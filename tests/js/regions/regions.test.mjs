@@ -116,6 +116,17 @@ describe('regions', () => {
     );
   });
 
+  test('writes that restore an item win over an earlier write of another region', async (t) => {
+    const { europe, here, there } = await global(t);
+    await put(here, 'lock', 0);
+    await europe.cluster.advance(1000);
+    await put(here, 'lock', 1);
+    await europe.cluster.advance(10);
+    await Promise.all([put(there, 'lock', 2), put(there, 'lock', 0)]);
+    await europe.cluster.advance(1000);
+    assert.deepEqual([await read(here, 'lock'), await read(there, 'lock')], [0, 0]);
+  });
+
   test('writes also arrive where messages take time within a region', async (t) => {
     const regions = await open(t, undefined, { cluster: { network: { latencyMs: [1, 5] } } });
     const [europe, america] = regions;

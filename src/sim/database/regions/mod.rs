@@ -3,6 +3,7 @@
 mod convergence;
 mod history;
 mod host;
+mod race;
 mod workload;
 
 use super::client::REQUEST_TIMEOUT;
@@ -34,6 +35,9 @@ pub fn run_regions(scenario: &Scenario) -> Checked<Coverage> {
         run.workload.next_id = u64::from(*step) * 10;
         scenario.log(|| format!("step {step}"));
         run.step()?;
+        if !scenario.is_plain && run.has_latency && Dice::new(!scenario.seed, *step).one_in(RACE_ODDS) {
+            race::race_with_arrival(&mut run)?;
+        }
     }
     run.dice = Dice::new(scenario.seed, u32::MAX);
     run.converge()?;
@@ -61,6 +65,7 @@ const ACTIONS: [(Action, u64); 13] = [
     (|run| run.converge().and_then(|()| workload::remove_replica(run)), 1),
 ];
 const WRITE_WEIGHT: u64 = 40;
+const RACE_ODDS: u64 = 25;
 const SIZES: Sizes = Sizes {
     block_bytes: 128,
     segment_bytes: 1_024,
@@ -242,13 +247,20 @@ impl<'s> Run<'s> {
         Ok(())
     }
 
-    fn inject_fault(&mut self) -> Checked {
-        let blow = match Blow::draw(&mut Random::new(self.dice.below(u64::MAX), Purpose::Faults)) {
+    fn draw_blow(&mut self) -> Blow {
+        match Blow::draw(&mut Random::new(self.dice.below(u64::MAX), Purpose::Faults)) {
             // Slow networks and damaged disks are left to the one-region simulator.
             Blow::Network(_) | Blow::Corrupt(_) | Blow::Wait(_) => Blow::Split,
             blow => blow,
-        };
-        let region = self.some_region();
+        }
+    }
+
+    fn inject_fault(&mut self) -> Checked {
+        let (blow, region) = (self.draw_blow(), self.some_region());
+        self.strike(region, blow)
+    }
+
+    fn strike(&mut self, region: usize, blow: Blow) -> Checked {
         let cluster = self.host.members[region].node.database.region.cluster_mut();
         if let Some(partition) = self.dice.partition(cluster) {
             blows::strike(cluster, partition, blow);

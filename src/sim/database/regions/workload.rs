@@ -66,6 +66,8 @@ pub(super) struct Workload {
     pub keys: Key,
     /// Until the next convergence, settings are changed only in this region: conflicting changes have no defined result.
     pub admin_region: usize,
+    /// Whether a transaction may hold an item.
+    pub is_transacting: bool,
     /// By region and ticket.
     pending: BTreeMap<(usize, Ticket), Request>,
     /// Responses that wait until their region has stored the state of that moment.
@@ -75,6 +77,11 @@ pub(super) struct Workload {
 impl Workload {
     pub fn in_flight(&self) -> usize {
         self.pending.len()
+    }
+
+    /// Whether a response waits for its region's storage.
+    pub fn has_unstored(&self) -> bool {
+        !self.unstored.is_empty()
     }
 
     fn record(&mut self, request: Request) {
@@ -258,15 +265,35 @@ pub(super) fn write(run: &mut Run<'_>) -> Checked {
         let sent = client::send(region, now, Operation::TransactWriteItems, &body);
         run.coverage.hit_if(!matches!(sent, Sent::Done(Err(_))), "transaction");
     }
+    let operation = match run.dice.below(6) {
+        0 => Operation::DeleteItem,
+        1 | 2 => Operation::UpdateItem,
+        _ => Operation::PutItem,
+    };
+    send_write(run, replica, key, operation)
+}
+
+/// Writes an item of the EVENTUAL table.
+pub(super) fn write_item(run: &mut Run<'_>, region: usize, key: Key, operation: Operation) -> Checked {
+    run.workload.next_id += 1;
+    send_write(run, (0, region), key, operation)
+}
+
+fn send_write(run: &mut Run<'_>, replica: (usize, usize), key: Key, operation: Operation) -> Checked {
+    let id = run.workload.next_id;
     let item = Item {
         id,
         expires: None,
         padding: 0,
     };
-    let (operation, mut body, wrote) = match run.dice.below(6) {
-        0 => (Operation::DeleteItem, json!({"Key": key_json(key)}), None),
-        1 | 2 => (Operation::UpdateItem, item.update("", key), Some(id)),
-        _ => (Operation::PutItem, json!({"Item": item.json(key)}), Some(id)),
+    let (mut body, wrote) = match operation {
+        Operation::DeleteItem => (json!({"Key": key_json(key)}), None),
+        Operation::UpdateItem => (item.update("", key), Some(id)),
+        Operation::TransactWriteItems => {
+            let put = json!({"TableName": "Eventual", "Item": item.json(key)});
+            (json!({"TransactItems": [{"Put": put}]}), Some(id))
+        }
+        _ => (json!({"Item": item.json(key)}), Some(id)),
     };
     body["ReturnValues"] = json!("ALL_OLD");
     send(run, replica, (Subject::Item(key), Some(wrote)), operation, body)
@@ -398,6 +425,11 @@ fn receive(run: &mut Run<'_>, mut request: Request, response: &Response) -> Chec
         }
         Err(Error::ReplicatedWriteConflictException) => run.coverage.hit("STRONG write conflict"),
         Err(Error::ServiceUnavailable(_)) => {}
+        Err(Error::TransactionConflictException | Error::TransactionCanceledException { .. })
+            if run.workload.is_transacting =>
+        {
+            run.coverage.hit("conflict with a transaction");
+        }
         Err(error) => {
             ensure!(!is_item, "a valid request is rejected", "{request:?}: {error}");
         }

@@ -1,0 +1,110 @@
+//! Records the commits in global tables, and fences replicated writes with them.
+//!
+//! Two snapshots cannot show who has changed a row, nor that writes have restored its item. For the same reason, the expected item is too
+//! weak a condition for a replicated write: it could overwrite a later put and delete.
+
+use crate::cluster::Cluster;
+use crate::cluster::topology::TableOrIndex;
+use crate::ordered::OrderedMap;
+use crate::replica::{Entry, PartitionId, SequenceNumber};
+use crate::request::plan::Fence;
+use crate::table::TableId;
+use crate::value::key::OrderedBytes;
+use std::rc::Rc;
+
+/// The commits in the partitions of global tables.
+#[derive(Clone, Debug, Default)]
+pub struct Commits {
+    /// Each with its last recorded entry, which a new leader may commit again.
+    partitions: OrderedMap<PartitionId, (TableId, SequenceNumber)>,
+    /// In commit order, until they are taken.
+    entries: Vec<(TableId, Rc<Entry>)>,
+    /// The rows that have not changed since their replicated write began.
+    fences: OrderedMap<(TableId, OrderedBytes), Fence>,
+    last_fence: u64,
+}
+
+impl Commits {
+    /// The number of entries that [`Commits::take`] would return.
+    pub fn pending(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// The entries that have changed rows since the last call.
+    pub fn take(&mut self) -> Vec<(TableId, Rc<Entry>)> {
+        std::mem::take(&mut self.entries)
+    }
+
+    /// A fence that holds until the row changes, or gets another one.
+    pub fn add_fence(&mut self, table: TableId, row: OrderedBytes) -> Fence {
+        self.last_fence += 1;
+        self.fences.insert((table, row), Fence(self.last_fence));
+        Fence(self.last_fence)
+    }
+
+    /// A write that has timed out may still be in transit. This rejects it.
+    pub fn remove_fence(&mut self, table: TableId, row: OrderedBytes) {
+        self.fences.remove(&(table, row));
+    }
+
+    pub(super) fn holds(&self, table: TableId, row: &OrderedBytes, fence: Fence) -> bool {
+        self.fences.get(&(table, row.clone())) == Some(&fence)
+    }
+
+    pub(super) fn is_recording(&self) -> bool {
+        !self.partitions.is_empty()
+    }
+
+    #[inline(never)]
+    pub(super) fn record(&mut self, partition: PartitionId, entry: &Rc<Entry>) {
+        let known = self.partitions.get_mut(&partition);
+        let Some((table, last)) = known.filter(|(_, last)| *last < entry.sequence) else {
+            return;
+        };
+        *last = entry.sequence;
+        let mut changes = entry
+            .change
+            .rows()
+            .iter()
+            .filter(|change| change.has_effect())
+            .peekable();
+        if changes.peek().is_some() {
+            self.entries.push((*table, Rc::clone(entry)));
+        }
+        if !self.fences.is_empty() {
+            for change in changes {
+                self.fences.remove(&(*table, OrderedBytes::new(change.key())));
+            }
+        }
+    }
+
+    /// The children of a split may commit before the next [`Cluster::record_commits`].
+    pub(in crate::cluster) fn split(&mut self, parent: PartitionId, children: [PartitionId; 2]) {
+        if let Some((table, _)) = self.partitions.get(&parent).copied() {
+            for child in children {
+                self.partitions.insert(child, (table, SequenceNumber::ZERO));
+            }
+        }
+    }
+}
+
+impl Cluster {
+    /// The commits in the tables of [`Cluster::record_commits`].
+    pub fn commits(&mut self) -> &mut Commits {
+        &mut self.runtime.commits
+    }
+
+    /// From now on, records the commits of exactly these tables.
+    pub fn record_commits(&mut self, tables: &[TableId]) {
+        let mut known = std::mem::take(&mut self.runtime.commits.partitions);
+        known.retain(|_, (table, _)| tables.contains(table));
+        for table in tables {
+            let partitions = self.layout().get(TableOrIndex::table(*table));
+            for partition in partitions.map(|partitions| partitions.all()).unwrap_or_default() {
+                let applied = || self.most_advanced(partition).map(|replica| replica.applied());
+                known.get_or_insert_with(partition.id, || (*table, applied().unwrap_or_default()));
+            }
+        }
+        self.runtime.commits.partitions = known;
+    }
+}
