@@ -338,6 +338,15 @@ fn a_resumed_replica_loads_the_rows_of_its_queued_requests() {
 }
 
 #[test]
+fn a_transaction_ends_if_its_table_is_deleted_during_a_failover() {
+    let scenario = Scenario {
+        steps: "2,9,40-41,44,47".parse().unwrap(),
+        ..scenario(13_200_952)
+    };
+    assert_eq!(run(&scenario).err(), None);
+}
+
+#[test]
 fn a_probe_that_uses_up_the_direct_reads_leaves_its_rows_in_the_cache() {
     let steps = "3-4,6,21,24,76,80,82-83,86-88,90,92,137,144".parse().unwrap();
     assert_eq!(

@@ -201,12 +201,23 @@ impl Cluster {
                 Effect::DropShardChain(id) => drop(self.consumers.shard_chains.remove(id)),
                 Effect::Dismiss(id) => self.supervisor().dismiss(id),
                 Effect::Close(partition, ids) => self.supervisor().close(partition, &ids),
-                Effect::Retire(ids) => self.supervisor().retire(&ids),
+                Effect::Retire(ids) => self.retire(&ids),
                 Effect::Backup(effect) => effect.apply(self),
             }
         }
         if !in_lost_zone.is_empty() {
             self.supervisor().crash(&in_lost_zone, DownReason::Zone);
+        }
+    }
+
+    /// Removes the replicas of a deleted partition.
+    fn retire(&mut self, ids: &[ReplicaId]) {
+        let partition = ids.iter().find_map(|id| self.replicas.get(*id)).map(Replica::partition);
+        let may_have_lost_leader = self.has_active_partitions();
+        self.supervisor().retire(ids);
+        // The coordinator waits for a new leader before it retries, and this partition gets none.
+        if Feature::Simulation.is_built() && may_have_lost_leader && partition.is_some() {
+            self.coordinator.ask_again(partition, &mut self.runtime);
         }
     }
 }

@@ -94,7 +94,7 @@ impl Coordinator {
     }
 
     /// Asks one partition, or all, what they owe, in the order of the transactions.
-    pub(super) fn ask_again(&mut self, partition: Option<PartitionId>, out: &mut Runtime) {
+    pub(in crate::cluster) fn ask_again(&mut self, partition: Option<PartitionId>, out: &mut Runtime) {
         let concerns = |route: Route| partition.is_none_or(|partition| partition == route.partition);
         for known in self.live.iter_mut().flat_map(|live| &mut live.participants) {
             known.is_asked_again |= known.owes && concerns(known.route);
