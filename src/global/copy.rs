@@ -65,6 +65,7 @@ pub fn create_replica(source: &Site<'_>, table: &Table, target: &mut Site<'_>) {
         let rows = target.executor.cluster.snapshot(&created, Source::Table);
         let copy = tracked.copy(rows, target.global.clock.tick());
         target.global.tables.insert(created.id, copy);
+        target.global.record_commits(target.executor);
     }
 }
 

@@ -113,7 +113,7 @@ impl RecoveredVersions {
     }
 
     /// Installs them in the recovered region, which was last stored at the time `stored`.
-    pub fn restore(mut self, global: &mut GlobalTables, executor: &Executor, stored: Time) {
+    pub fn restore(mut self, global: &mut GlobalTables, executor: &mut Executor, stored: Time) {
         if !Feature::GlobalTables.is_built() {
             return;
         }
@@ -139,6 +139,7 @@ impl RecoveredVersions {
             }
             global.tables.insert(table.id, tracked);
         }
+        global.record_commits(executor);
         self.witnessed.resume(&global.clock);
         global.quorum.witness = self.witnessed;
         global.durability = Durability::recovered(executor.cluster.latest_catalog());

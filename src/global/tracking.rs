@@ -61,9 +61,15 @@ impl GlobalTables {
                 self.quorum.greet(region, table, region_name(executor));
             }
         }
-        let ids: Vec<TableId> = tables.iter().map(|table| table.id).collect();
-        self.tables.retain(|id, _| ids.contains(id));
-        self.before_quorum.retain(|id, _| ids.contains(id));
+        let exists = |id: TableId| tables.iter().any(|table| table.id == id);
+        self.tables.retain(|id, _| exists(*id));
+        self.before_quorum.retain(|id, _| exists(*id));
+        self.record_commits(executor);
+    }
+
+    /// Must follow each change of the tracked tables, before they are written.
+    pub(super) fn record_commits(&self, executor: &mut Executor) {
+        let ids: Vec<TableId> = self.tables.keys().copied().collect();
         executor.cluster.record_commits(&ids);
     }
 

@@ -335,7 +335,8 @@ impl Replay {
             journal.streams.insert(id, stored);
         }
         let mut region = self.restore.finish().map_err(|_| Corrupt::Undecodable)?;
-        self.versions.restore(&mut region.global, &region.executor, stored_time);
+        self.versions
+            .restore(&mut region.global, &mut region.executor, stored_time);
         journal.versions = StoredVersions::of(&region.global);
         region.cluster_mut().restore_tokens(self.token_generations, self.tokens);
         journal.tokens = paging::tokens(region.cluster()).recent.clone();

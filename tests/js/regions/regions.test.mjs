@@ -559,6 +559,30 @@ describe('regions', () => {
     await regions.close();
   });
 
+  test('the first writes of a region that is opened alone win, although they restore the item', async (t) => {
+    const storage = new MemoryStorage();
+    const at = (second) => ({ storage, name: 'shop', clock: { virtual: new Date(Date.UTC(2030, 0, 1, 0, 0, second)) } });
+    const { regions, here } = await global(t, at(0));
+    await put(here, 'lock', 0);
+    await regions.replicated();
+    regions.cut([EUROPE], [AMERICA]);
+    await Promise.all([put(here, 'lock', 1), put(here, 'job', 1)]);
+    await regions.close();
+
+    const alone = await Snowglobe.open({ ...at(10), name: `shop@${AMERICA}`, region: AMERICA });
+    const doc = alone.documentClient();
+    const remove = (id) => doc.delete({ TableName: 'Orders', Key: { id } });
+    await Promise.all([put(doc, 'lock', 2), put(doc, 'lock', 0), put(doc, 'job', 2), remove('job')]);
+    await alone.close();
+
+    const again = await open(t, undefined, at(20));
+    await again.replicated();
+    for (const db of again) {
+      assert.deepEqual([await read(db.documentClient(), 'lock'), await read(db.documentClient(), 'job')], [0, undefined]);
+    }
+    assert.equal(again.lostWrites, 2);
+  });
+
   test('a region that was opened alone and has deleted its replica has none', async () => {
     const options = { clock: 'virtual', storage: new MemoryStorage(), name: 'shop' };
     const regions = await Snowglobe.openRegions([EUROPE, AMERICA], options);
