@@ -59,6 +59,7 @@ mod inspect;
 pub mod local;
 mod message;
 pub mod paging;
+mod recording;
 mod restart;
 mod restore;
 mod router;

@@ -3,8 +3,6 @@
 //! Two snapshots cannot show who has changed a row, nor that writes have restored its item. For the same reason, the expected item is too
 //! weak a condition for a replicated write: it could overwrite a later put and delete.
 
-use crate::cluster::Cluster;
-use crate::cluster::topology::TableOrIndex;
 use crate::ordered::OrderedMap;
 use crate::replica::{Entry, PartitionId, SequenceNumber};
 use crate::request::plan::Fence;
@@ -16,7 +14,7 @@ use std::rc::Rc;
 #[derive(Clone, Debug, Default)]
 pub struct Commits {
     /// Each with its last recorded entry, which a new leader may commit again.
-    partitions: OrderedMap<PartitionId, (TableId, SequenceNumber)>,
+    pub(in crate::cluster) partitions: OrderedMap<PartitionId, (TableId, SequenceNumber)>,
     /// In commit order, until they are taken.
     entries: Vec<(TableId, Rc<Entry>)>,
     /// The rows that have not changed since their replicated write began.
@@ -78,33 +76,12 @@ impl Commits {
         }
     }
 
-    /// The children of a split may commit before the next [`Cluster::record_commits`].
+    /// The children of a split may commit before the recorded partitions are listed again.
     pub(in crate::cluster) fn split(&mut self, parent: PartitionId, children: [PartitionId; 2]) {
         if let Some((table, _)) = self.partitions.get(&parent).copied() {
             for child in children {
                 self.partitions.insert(child, (table, SequenceNumber::ZERO));
             }
         }
-    }
-}
-
-impl Cluster {
-    /// The commits in the tables of [`Cluster::record_commits`].
-    pub fn commits(&mut self) -> &mut Commits {
-        &mut self.runtime.commits
-    }
-
-    /// From now on, records the commits of exactly these tables.
-    pub fn record_commits(&mut self, tables: &[TableId]) {
-        let mut known = std::mem::take(&mut self.runtime.commits.partitions);
-        known.retain(|_, (table, _)| tables.contains(table));
-        for table in tables {
-            let partitions = self.layout().get(TableOrIndex::table(*table));
-            for partition in partitions.map(|partitions| partitions.all()).unwrap_or_default() {
-                let applied = || self.most_advanced(partition).map(|replica| replica.applied());
-                known.get_or_insert_with(partition.id, || (*table, applied().unwrap_or_default()));
-            }
-        }
-        self.runtime.commits.partitions = known;
     }
 }
