@@ -78,6 +78,7 @@ const CLUSTER_LAYERS: &[&str] = &[
     "faults",
     "inspect",
     "changes",
+    "recording",
     "snapshot",
     "restore",
     "backup",

@@ -28,6 +28,7 @@
 //! | `faults` | fault injection and the life cycle of replicas |
 //! | `inspect` | descriptions, the event log, watching |
 //! | `changes` | the tables that have changed |
+//! | `recording` | the partitions whose commits are recorded for global tables |
 //! | `snapshot` | snapshots of committed state |
 //! | `restore` | loading tables from stored rows |
 //! | `backup` | backups, PITR history, export and import |
