@@ -211,7 +211,10 @@ impl GlobalTables {
             Err(Error::ConditionalCheckFailedException { .. }) => WriteOutcome::Overtaken,
             Err(_) => WriteOutcome::Failed,
         };
-        executor.cluster.commits().remove_fence(write.table, write.row.clone());
+        executor
+            .cluster
+            .commits()
+            .remove_fence(write.table, write.row.as_bytes());
         if outcome != WriteOutcome::Overtaken {
             write
                 .meter

@@ -3,12 +3,28 @@
 //! Two snapshots cannot show who has changed a row, nor that writes have restored its item. For the same reason, the expected item is too
 //! weak a condition for a replicated write: it could overwrite a later put and delete.
 
+use crate::btree::{self, Tree};
 use crate::ordered::OrderedMap;
 use crate::replica::{Entry, PartitionId, SequenceNumber};
 use crate::request::plan::Fence;
 use crate::table::TableId;
 use crate::value::key::OrderedBytes;
 use std::rc::Rc;
+
+#[derive(Clone, Debug)]
+struct FencedRow(OrderedBytes, Fence);
+
+impl btree::Row for FencedRow {
+    fn key(&self) -> &[u8] {
+        self.0.as_bytes()
+    }
+    fn weight(&self) -> usize {
+        1
+    }
+    fn same(&self, other: &Self) -> bool {
+        self.1 == other.1
+    }
+}
 
 /// The commits in the partitions of global tables.
 #[derive(Clone, Debug, Default)]
@@ -17,8 +33,8 @@ pub struct Commits {
     pub(in crate::cluster) partitions: OrderedMap<PartitionId, (TableId, SequenceNumber)>,
     /// In commit order, until they are taken.
     entries: Vec<(TableId, Rc<Entry>)>,
-    /// The rows that have not changed since their replicated write began.
-    fences: OrderedMap<(TableId, OrderedBytes), Fence>,
+    /// The rows that have not changed since their replicated write began. After a network partition, that can be all rows of a table.
+    fences: OrderedMap<TableId, Tree<FencedRow>>,
     last_fence: u64,
 }
 
@@ -36,17 +52,25 @@ impl Commits {
     /// A fence that holds until the row changes, or gets another one.
     pub fn add_fence(&mut self, table: TableId, row: OrderedBytes) -> Fence {
         self.last_fence += 1;
-        self.fences.insert((table, row), Fence(self.last_fence));
+        let rows = self.fences.get_or_insert_with(table, Tree::new);
+        rows.insert(FencedRow(row, Fence(self.last_fence)));
         Fence(self.last_fence)
     }
 
     /// A write that has timed out may still be in transit. This rejects it.
-    pub fn remove_fence(&mut self, table: TableId, row: OrderedBytes) {
-        self.fences.remove(&(table, row));
+    pub fn remove_fence(&mut self, table: TableId, row: &[u8]) {
+        let Some(rows) = self.fences.get_mut(&table) else {
+            return;
+        };
+        rows.remove(row);
+        if rows.is_empty() {
+            self.fences.remove(&table);
+        }
     }
 
     pub(super) fn holds(&self, table: TableId, row: &OrderedBytes, fence: Fence) -> bool {
-        self.fences.get(&(table, row.clone())) == Some(&fence)
+        let fenced = self.fences.get(&table).and_then(|rows| rows.get(row.as_bytes()));
+        fenced.is_some_and(|fenced| fenced.1 == fence)
     }
 
     pub(super) fn is_recording(&self) -> bool {
@@ -69,11 +93,8 @@ impl Commits {
         if changes.peek().is_some() {
             self.entries.push((*table, Rc::clone(entry)));
         }
-        if !self.fences.is_empty() {
-            for change in changes {
-                self.fences.remove(&(*table, OrderedBytes::new(change.key())));
-            }
-        }
+        let table = *table;
+        changes.for_each(|change| self.remove_fence(table, change.key()));
     }
 
     /// The children of a split may commit before the recorded partitions are listed again.
