@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! stream := "SNOWGLOB" version:u16le frame*
-//! frame  := length:u32le crc32c:u32le record        (the checksum covers the length and the record)
+//! frame  := length:u32le crc32c:u32le record field*        (the length includes the fields, and the checksum covers all three)
 //! ```
 //!
 //! A frame is small (rows are batched up to [`ROWS_FRAME_BYTES`]) so that a stream is produced and consumed piece by piece:
@@ -40,7 +40,16 @@ pub fn write_header(out: &mut Vec<u8>, version: u16) {
 /// # Errors
 /// [`Corrupt::Undecodable`] if the record cannot be encoded, which its type decides, never its data.
 pub fn write_frame<T: Serialize>(out: &mut Vec<u8>, record: &T) -> Result<(), Corrupt> {
-    let record = postcard::to_vec(record).map_err(|_| Corrupt::Undecodable)?;
+    write_frame_with_fields(out, record, &[])
+}
+
+/// Appends `record` and optional tagged fields as a frame. Releases up to 0.8.0 ignore the bytes after a record.
+///
+/// # Errors
+/// As [`write_frame`].
+pub fn write_frame_with_fields<T: Serialize>(out: &mut Vec<u8>, record: &T, fields: &[u8]) -> Result<(), Corrupt> {
+    let mut record = postcard::to_vec(record).map_err(|_| Corrupt::Undecodable)?;
+    record.extend_from_slice(fields);
     let length = u32::try_from(record.len()).map_err(|_| Corrupt::Undecodable)?;
     assert!(record.len() <= FRAME_BYTES_MAX, "a frame must stay readable");
     out.extend_from_slice(&length.to_le_bytes());
@@ -58,6 +67,8 @@ fn frame_checksum(length: u32, record: &[u8]) -> u32 {
 pub struct FrameReader {
     pending: Vec<u8>,
     consumed: usize,
+    /// The length of the tagged fields that end at `consumed`.
+    fields_bytes: usize,
     /// The format that the header names.
     version: Option<u16>,
 }
@@ -71,7 +82,7 @@ impl FrameReader {
     /// Adds the next piece of the stream.
     pub fn feed(&mut self, piece: &[u8]) {
         self.pending.drain(..self.consumed);
-        self.consumed = 0;
+        (self.consumed, self.fields_bytes) = (0, 0);
         self.pending.extend_from_slice(piece);
     }
 
@@ -109,9 +120,16 @@ impl FrameReader {
         if frame_checksum(length, record) != stated {
             return Err(Corrupt::Checksum);
         }
-        let record = postcard::from_bytes(record).map_err(|_| Corrupt::Undecodable)?;
+        let (record, fields) = postcard::take_from_bytes(record).map_err(|_| Corrupt::Undecodable)?;
+        self.fields_bytes = fields.len();
         self.consumed += HEADER_BYTES + size;
         Ok(Some(record))
+    }
+
+    /// The tagged fields after the last record, until more is fed.
+    pub fn fields(&self) -> &[u8] {
+        let start = self.consumed - self.fields_bytes;
+        self.pending.get(start..self.consumed).unwrap_or_default()
     }
 
     /// True when every byte fed so far belonged to a whole frame.

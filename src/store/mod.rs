@@ -22,6 +22,7 @@ pub mod root;
 mod scaling_fields;
 pub mod snapshot;
 mod stored;
+mod stream_fields;
 pub mod stream_log;
 pub mod subscription;
 pub mod token;

@@ -18,7 +18,7 @@
 //! | 3 dropped | table:varint | a table is gone, with its rows |
 //! | 4 put | table:varint item | a row is made, or has become this |
 //! | 5 delete | table:varint key | a row is gone; the key's attributes, as an item |
-//! | 6 stream | definition | a stream is made, or has become this |
+//! | 6 stream | definition field* | a stream is made, or has become this (`stream_fields.rs`) |
 //! | 7 forgotten | stream:varint | a stream is gone, with its records |
 //! | 8 shard chain | stream:varint definition | the shards of one partition's part of a stream |
 //! | 9 change | stream:varint change | a stream has recorded a change ([`super::change`]) |
@@ -66,7 +66,7 @@ use super::subscription::StoredSubscription;
 use super::token::StoredToken;
 use super::value::Encoding;
 use super::witness::{WitnessedRow, WitnessedTable};
-use super::{Corrupt, change, replica_sync, scaling_fields};
+use super::{Corrupt, change, replica_sync, scaling_fields, stream_fields};
 use crate::features::Feature;
 use crate::fields::{self, Decoder, Encoder};
 use crate::ordered::OrderedMap;
@@ -478,6 +478,7 @@ impl RecordWriter {
     pub fn stream(&mut self, stream: &ChangeStream) -> Result<(), Corrupt> {
         self.kind(STREAM);
         self.definition::<v2::ChangeStream>(&Stored::of(stream.clone()))?;
+        self.content.entries(&stream_fields::write(stream));
         self.extension(STREAM, stream.id.0);
         Ok(())
     }
@@ -723,15 +724,16 @@ fn read_tagged(mut input: Decoder<'_>, take: &mut dyn FnMut(Record) -> Result<()
         if let Record::Scaling(_, scaling) = &mut record {
             scaling_fields::read(Decoder(cursor.rest()), scaling)?;
         }
-        let id = match &record {
-            Record::Region(_) => Some(0),
-            Record::Table(table) => Some(table.id.0),
-            Record::Stream(stream) => Some(stream.id.0),
-            Record::Backup(backup, _) => Some(backup.rows.0),
+        let rest = cursor.rest();
+        let extension = match &mut record {
+            Record::Region(_) => Some((0, rest.to_vec())),
+            Record::Table(table) => Some((table.id.0, rest.to_vec())),
+            Record::Stream(stream) => Some((stream.id.0, stream_fields::read(Decoder(rest), stream)?)),
+            Record::Backup(backup, _) => Some((backup.rows.0, rest.to_vec())),
             _ => None,
         };
         take(record)?;
-        id.map_or(Ok(()), |id| take(Record::Extension((tag, id), cursor.rest().to_vec())))?;
+        extension.map_or(Ok(()), |(id, fields)| take(Record::Extension((tag, id), fields)))?;
     }
     Ok(())
 }

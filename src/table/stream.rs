@@ -3,7 +3,7 @@
 //! A stream lives longer than its table: after it was disabled, it can be read for a day. So it carries everything that a reader
 //! needs to know of the table. The actors in `cluster::consumers::stream` keep the records.
 
-use super::{KeySchema, StreamView, TableId, TableName};
+use super::{KeySchema, StreamView, TableId, TableName, Uuid};
 use crate::runs::Log;
 use crate::time::Time;
 use crate::value::Item;
@@ -30,6 +30,8 @@ pub struct ChangeStream {
     pub table: TableId,
     /// That table's name.
     pub table_name: TableName,
+    /// That table's `TableId`, which makes event IDs unique across databases. Streams of releases up to 0.8.0 have none.
+    pub table_uuid: Option<Uuid>,
     /// That table's key.
     pub schema: KeySchema,
     /// What records carry.
@@ -376,11 +378,13 @@ impl ChangeStream {
     pub fn shard(&self, id: ShardId) -> Option<&Shard> {
         self.shards.iter().find(|shard| shard.id == id)
     }
-    /// The `eventID` of one of its records: 32 hexadecimal digits. It is not stored, so every release must derive the same one. Nothing in
-    /// it names the database: only the label and a dated number tell those of two tenants apart.
+    /// The `eventID` of one of its records: 32 hexadecimal digits. It is not stored, so every later release must derive the same one.
     pub fn event_id(&self, record: RecordNumber) -> String {
-        let place = format!("{}/{}/{record}", self.table_name, self.label_ms);
-        format!("{:032x}", xxh3_128(place.as_bytes()))
+        let mut place = format!("{}/{}/{record}", self.table_name, self.label_ms).into_bytes();
+        if let Some(uuid) = self.table_uuid {
+            place.extend_from_slice(&uuid.bytes());
+        }
+        format!("{:032x}", xxh3_128(&place))
     }
 }
 

@@ -100,6 +100,7 @@ impl Admin {
             id,
             table: table.id,
             table_name: table.name.clone(),
+            table_uuid: Some(table.uuid),
             schema: table.schema.clone(),
             view,
             label_ms,

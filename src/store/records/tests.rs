@@ -1,6 +1,7 @@
 //! Tests of reading and writing records.
 
 use super::*;
+use crate::table::{KeySchema, StreamReader, StreamStatus, StreamView, TableName, Uuid};
 
 fn records(content: &[u8], encoding: Encoding) -> Result<Vec<Record>, Corrupt> {
     let mut found = Vec::new();
@@ -47,6 +48,32 @@ fn unknown_optional_fields_are_written_back_and_required_ones_are_from_a_newer_r
     for content in [written((tag_of(REGION), 0), &[41, 1, 9]), vec![101, 0]] {
         assert!(records(&content, Encoding::Tagged).unwrap_err().is_newer());
     }
+}
+
+#[test]
+fn a_stream_keeps_the_id_of_its_table_once_beside_unknown_fields() {
+    let stream = ChangeStream {
+        id: StreamId(3),
+        table: TableId(1),
+        table_name: TableName::new("Orders"),
+        table_uuid: Some(Uuid::from_random([7; 16])),
+        schema: KeySchema {
+            partition: Vec::new(),
+            sort: Vec::new(),
+        },
+        view: StreamView::KeysOnly,
+        label_ms: 8,
+        status: StreamStatus::Enabled,
+        reader: StreamReader::Anyone,
+        shards: Vec::new(),
+    };
+    let (key, unknown) = ((tag_of(STREAM), 3), vec![40, 1, 9]);
+    let mut extensions = Extensions::new();
+    extensions.insert(key, unknown.clone());
+    let mut writer = RecordWriter::behind(0, 0, Rc::new(extensions));
+    writer.stream(&stream).unwrap();
+    let expected = vec![Record::Stream(Box::new(stream)), Record::Extension(key, unknown)];
+    assert_eq!(records(&writer.into_bytes(), Encoding::Tagged), Ok(expected));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::fields::Decoder;
 use crate::store::frame::{FORMAT_VERSION, FrameReader};
 use crate::store::stored::v2::{Record, Stored};
 use crate::store::stored::v8;
-use crate::store::{Corrupt, change, scaling_fields};
+use crate::store::{Corrupt, change, scaling_fields, stream_fields};
 use crate::table::Table;
 use crate::value::Item;
 use crate::value::flat::Cursor;
@@ -84,7 +84,9 @@ impl SnapshotReader {
                 Record::Rows(bytes) => self.hand_on(&bytes, sink)?,
                 Record::Stream(stream) => {
                     self.place = Section::Streams;
-                    sink.stream(stream.live());
+                    let mut stream = stream.live();
+                    stream_fields::read(Decoder(self.frames.fields()), &mut stream)?;
+                    sink.stream(stream);
                 }
                 Record::ShardChain(shard_chain) => {
                     if self.place == Section::Tables {

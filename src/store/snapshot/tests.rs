@@ -119,6 +119,7 @@ fn stream() -> StreamImage {
             id,
             table: table.id,
             table_name: table.name,
+            table_uuid: Some(table.uuid),
             schema: table.schema,
             view: StreamView::NewImage,
             label_ms: 8,

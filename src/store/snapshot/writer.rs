@@ -5,7 +5,7 @@ use crate::rows::TableSnapshot;
 use crate::runs::Unread;
 use crate::store::stored::v2::{Record, Stored};
 use crate::store::stored::v8;
-use crate::store::{Corrupt, change, frame, scaling_fields, stream_log};
+use crate::store::{Corrupt, change, frame, scaling_fields, stream_fields, stream_log};
 use crate::table::{ChangeStream, History, RecordNumber, Scaling, Table};
 use crate::time::Time;
 use crate::value::key::KeyRange;
@@ -120,6 +120,7 @@ impl SnapshotWriter {
             frame::write_frame(out, &record)?;
             return Ok(true);
         }
+        let mut fields = Vec::new();
         let record = if let Some(region) = self.region.take() {
             frame::write_header(out, self.version);
             Record::Region(Stored::of(region))
@@ -145,6 +146,7 @@ impl SnapshotWriter {
             record
         } else if let Some(image) = self.streams.pop_front() {
             self.histories = image.histories.into();
+            fields = stream_fields::write(&image.stream);
             Record::Stream(Box::new(Stored::of(ChangeStream::clone(&image.stream))))
         } else if !self.ended {
             self.ended = true;
@@ -156,8 +158,8 @@ impl SnapshotWriter {
             return Ok(false);
         };
         match self.version {
-            frame::FORMAT_VERSION => frame::write_frame(out, &record)?,
-            _ => frame::write_frame(out, &v8::Record::Former(record))?,
+            frame::FORMAT_VERSION => frame::write_frame_with_fields(out, &record, &fields)?,
+            _ => frame::write_frame_with_fields(out, &v8::Record::Former(record), &fields)?,
         }
         Ok(true)
     }

@@ -126,7 +126,7 @@ structures! {
     Insights = table::Insights { mode, status, enabled_ms, updated_ms }
     KinesisDestination = table::KinesisDestination { arn, status, precision, stream }
     Stream = table::Stream { view, enabled_ms }
-    ChangeStream = table::ChangeStream { id, table, table_name, schema, view, label_ms, status, reader; but shards }
+    ChangeStream = table::ChangeStream { id, table, table_name, schema, view, label_ms, status, reader; but shards, table_uuid }
     ShardChain = table::History { first_hash, shards, next, trimmed; but stored, records }
     Shard = table::Shard { id, parent, first, end; but shard_chain }
     ShardEnd = table::ShardEnd { last, closed_ms }
