@@ -43,8 +43,6 @@ impl Admin {
             first_index: IndexId(self.next.index),
             now_ms: now.whole_ms(),
         };
-        // One number is skipped, so that a seed gives the same ids in every release.
-        self.random.bits();
         let table = spec.into_table(birth, TableStatus::Creating);
         self.next.index += table.fed_indexes().count() as u32;
         table

@@ -1,21 +1,18 @@
-// A seed gives the same sequence in every release. The expected values were recorded from the separate generators that these replace.
+// A seed determines its sequence, on every host.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { load } from '../support/compiled.mjs';
 
-const { lcg32, splitmix32, xorshift32 } = await load('base/random.js');
+const { splitmix32 } = await load('base/random.js');
 const { ResponseMetadata } = await load('base/metadata.js');
 
-for (const [generator, seed, expected] of [
-  [splitmix32, 0, [1684164658, 3653269916, 2939563536]],
-  [splitmix32, 7, [3838393609, 4210744933, 801465066]],
-  [splitmix32, 2 ** 40 + 3, [3972831710, 4085413744, 3720236763]],
-  [xorshift32, 0, [1361921809, 3224134966, 3722112275]],
-  [xorshift32, 2 ** 40 + 3, [402414496, 227191140, 1281795031]],
-  [lcg32, 5, [1023891373, 3533853992, 3984799335]],
+for (const [seed, expected] of [
+  [0, [1684164658, 3653269916, 2939563536]],
+  [7, [3838393609, 4210744933, 801465066]],
+  [2 ** 40 + 3, [3972831710, 4085413744, 3720236763]],
 ]) {
-  test(`${generator.name} with the seed ${seed}`, () => {
-    assert.deepEqual(Array.from(expected, generator(seed)), expected);
+  test(`splitmix32 with the seed ${seed}`, () => {
+    assert.deepEqual(Array.from(expected, splitmix32(seed)), expected);
   });
 }
 

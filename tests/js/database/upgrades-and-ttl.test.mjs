@@ -240,14 +240,3 @@ test('an opening that a later release overtakes does not apply the rest of its t
   await assert.rejects(app.visit({ version: 1, storage, template }), { reason: 'newer' });
   assert.deepEqual((await app.visit({ template: undefined }, (db) => db.listTables())).TableNames, []);
 });
-
-test("a seed's request IDs are those of 0.5.0, in and after an upgrade", async () => {
-  const found = [];
-  const note = async (db) => found.push((await db.listTables()).$metadata.requestId);
-  const db = await Snowglobe.open({ seed: 1, template: expiring(), version: 1, upgrade: note });
-  await note(db).finally(() => db.close());
-  assert.deepEqual(found, [
-    'PRMKLJ6YCY4SAEZA0TRG164BET86V8R043XMTACMJ2KIDEVMTCHF',
-    '6YCY4SAEZA0TRG164BET86V8R043XMTACMJ2KIDEVMTCHFJM1QVD',
-  ]);
-});

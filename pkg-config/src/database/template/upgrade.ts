@@ -31,12 +31,8 @@ export interface UpgradeTarget extends Target {
   readonly forgetRestored?: (table: string) => Promise<unknown>;
   /** From when a table's TTL can be changed again, in epoch milliseconds. Undefined if the engine is in another thread. */
   readonly ttlChangeableAt?: (table: string) => number | undefined;
-  /** Set around `upgrade`. A seed's request IDs are stable across releases, and 0.5.0 took those for TTL before it. */
-  readonly skipRequestIds?: ((count: number) => void) | undefined;
 }
 
-/** UpdateTimeToLive, and the DescribeTable after it. */
-const TTL_REQUESTS = 2;
 /** AWS gives this temporary rejection no name of its own. */
 const TTL_TOO_SOON = 'modified multiple times';
 
@@ -88,7 +84,6 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
     return definition && { ...definition, recovery: wanted.recovery && (await recoveryAt(target.call, TableName)) };
   };
   let existing = await current();
-  const isNew = existing === undefined;
   const allowed = existing && target.restored?.includes(TableName) ? { ...wanted, expiry: undefined } : wanted;
   if (existing === undefined) {
     // The new table may get its TTL only from the application after `upgrade`, which would take it for the restored one.
@@ -102,10 +97,7 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
   let isDeferred = false;
   for (const [operation, input, addsIndex] of updates(existing, allowed)) {
     const isTtl = operation === 'UpdateTimeToLive';
-    if (isTtl && !mayEnableTtl) {
-      target.skipRequestIds?.(TTL_REQUESTS);
-      continue;
-    }
+    if (isTtl && !mayEnableTtl) continue;
     if (state === 'changing' || (state === 'backfilling' && addsIndex)) {
       isUnfinished = true;
       continue;
@@ -116,7 +108,6 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
       else rejections.push(`${operation} on ${TableName} failed: ${error.message}`);
     });
     state = await stateAfterWait(target, wanted);
-    if (isTtl && !isNew) target.skipRequestIds?.(-TTL_REQUESTS);
   }
   if (isUnfinished || state !== 'active') return { rejections, conflicts: [], isUnfinished: true };
   const actual = (await current()) ?? wanted;

@@ -1,5 +1,5 @@
 // The network between regions: messages take time, arrive in order, and wait where the way is cut.
-import { type Random, xorshift32 } from '../../base/random.js';
+import { type Random, splitmix32 } from '../../base/random.js';
 import type { JointClock } from './joint-clock.js';
 import { MessageQueue } from './message-queue.js';
 
@@ -31,7 +31,7 @@ export class RegionNetwork {
 
   constructor(clock: JointClock, seed: number) {
     this.#clock = clock;
-    this.#random = xorshift32(seed);
+    this.#random = splitmix32(seed);
   }
 
   setLatency(latencyMs: readonly [number, number]): void {

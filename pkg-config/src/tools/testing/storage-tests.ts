@@ -1,7 +1,7 @@
 // Checks a storage of somebody's own. It needs no test runner: a test is a function that throws.
 
 import { joined } from '../../base/bytes.js';
-import { lcg32 } from '../../base/random.js';
+import { splitmix32 } from '../../base/random.js';
 import type { StorageAdapter } from '../../database/storage/adapter.js';
 import { getValue, rangeReader } from '../../database/storage/values.js';
 
@@ -367,6 +367,6 @@ const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 /** Bytes that look like chance, the same for the same numbers. */
 function bytes(length: number, seed = 0): Uint8Array {
-  const random = lcg32(seed);
+  const random = splitmix32(seed);
   return new Uint8Array(length).map(() => random() >>> 24);
 }
