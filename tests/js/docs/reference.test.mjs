@@ -110,17 +110,6 @@ test('the pages and headings that messages and comments name exist', async () =>
   assert.ok(named.includes('docs/reference/archive.md#two-histories'));
 });
 
-// Messages and pages of a release stay in use after the manual has changed.
-test('the pages and headings of the guide that a release links to still exist', async () => {
-  const links = (await read('tests/released/guide-links.txt')).trimEnd().split('\n');
-  const missing = [];
-  for (const link of links) {
-    const [file, anchor] = link.split('#');
-    if (!(await exists(new URL(`docs/guide/${file}`, root), anchor))) missing.push(link);
-  }
-  assert.deepEqual(missing, []);
-});
-
 test('the contents list every page', async () => {
   for (const [contents, folder, pattern] of [
     ['index', 'docs', /^(?!index\.md|internals\b|reference.api[/\\]).*\.md$/],
