@@ -2,7 +2,7 @@
 // `--quick` runs fewer rounds, and `--rounds` a given number; `--only in-process,http,chromium,console,stored,indexeddb,kv,kv-hot-key,browser-quota,large,large-page,restore,restore-latency,directory,followers,slow-storage,
 // capacity,10gb,large-object,long-jobs,shared,postgres,sync,sync-load,live,long-tasks,memory,cold,download,start-up,first,first-paint,repeat-visit,pytest,vectors,tables,files,edge,edge-calls,edge-concurrent,wakes,front-worker,billed-rows,beyond-cache,spread,full-shard,idle-tables,catch-up,tenants,archive,archive-list,soak,supabase`
 // selects sections, as do plain arguments; `--scale` sets the data size of the large sections as a share of the full size; `--full` is `--scale 1`, and adds capacity and large-object;
-// `--baseline` adds another build of the package as a subject: a release's commit, or a directory.
+// `--baseline` adds another build of the package as a subject: `released` for the previous release, or a directory.
 // docs/internals/benchmarks.md describes the options of the directory section: `--subjects`, `--workloads`, `--turns` and `--cpu-prof`.
 
 import { spawnSync } from 'node:child_process';

@@ -1,7 +1,7 @@
 // `node bench/supabase/run.mjs`: runs the `supabase` section on a package that is already built.
 //
 //   --package DIRECTORY   the package; by default pkg
-//   --baseline BUILD      the other build of `writer`: a directory, or the commit of a release
+//   --baseline BUILD      the other build of `writer`: a directory, or `released`
 //   --subjects A,B        the data sets: kv, gsi, expired, backfill, small
 //   --workloads A,B       the phases: writer, writes, first-cleanup, second-cleanup, distant-get, sweep, batch-get, backfill, reads
 //   --scale SHARE         scales the default sizes of kv and gsi

@@ -1,5 +1,5 @@
 // The real build of the previous release, which tests/gradual runs beside the current one. It is built once, in the cache.
-// SNOWGLOBE_RELEASED_COMMIT selects an earlier release. SNOWGLOBE_RELEASED names a built checkout of the selected one, to use instead.
+// SNOWGLOBE_RELEASED names a built checkout of it, to use instead.
 
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -8,28 +8,10 @@ import { run } from '../lib/run.mjs';
 import { unlessDone } from '../lib/stamp.mjs';
 import { StepFailed } from '../lib/terminal.mjs';
 
-/** The releases that can run beside this one, newest first. */
-const COMMITS = [
-  '15e5b95ab1499974fb66d8bfdea944a350e18442',
-  '5ca656363429a6c626c99ae92cb411fe0fdb8a4d',
-  '85a3c0358423dfcaf0dbc7a0a57c9597311fce9d',
-  '4614e24cebcb5ec509a2b567dc5c6e531b0b34ba',
-  'd2c99c2fb220c8d95f9e19f9160540fa4e89f0ef',
-  '16f3d10eb51ba6084f627e1e7c84744df2393906',
-  '6413c3ba2f8c7bc86a112ecd4029312f83f018ed',
-];
-
-const COMMIT = COMMITS.find((commit) => commit.startsWith(process.env.SNOWGLOBE_RELEASED_COMMIT ?? ''));
-if (COMMIT === undefined) throw new Error(`SNOWGLOBE_RELEASED_COMMIT must be one of ${COMMITS.join(', ')}, or a prefix of it`);
+/** 0.8.0 */
+const COMMIT = 'a87d1579c64673020d3edf40beb2a64116725eca';
 
 export const releasedCommit = COMMIT.slice(0, 8);
-
-/** Whether the selected release is `commit` or a later one. */
-export function isReleasedSince(commit) {
-  const at = COMMITS.findIndex((known) => known.startsWith(commit));
-  if (at < 0) throw new Error(`${commit} is not one of ${COMMITS.join(', ')}`);
-  return COMMITS.indexOf(COMMIT) <= at;
-}
 
 const given = process.env.SNOWGLOBE_RELEASED;
 const checkout = given ? resolve(given) : join(cache, 'released', COMMIT);

@@ -7,12 +7,11 @@ import { attribute, key } from '../support/definitions.mjs';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { NOTES, put } from '../support/life-cycle.mjs';
 import { until } from '../support/storage.mjs';
-import { importRelease, OLD_HAS, open, range } from './releases.mjs';
+import { importRelease, open, range } from './releases.mjs';
 
 const { TableName } = NOTES;
 const HOUR_MS = 3_600_000;
 const ITEMS = 200;
-const options = { skip: !OLD_HAS.cleanupProgress && 'not applicable: that release stores no progress of a cleanup' };
 
 const textOf = (id) => incompressibleString(100_000, id);
 const remove = (db, id) => db.documentClient().delete({ TableName, Key: { id: `${id}` } });
@@ -57,7 +56,7 @@ class MixedStore extends Store {
   }
 }
 
-test('old completes the cleanup of a spent isolate, while both write', options, async (t) => {
+test('old completes the cleanup of a spent isolate, while both write', async (t) => {
   const store = new MixedStore();
   await store.fill(t, ITEMS, 20);
   const hasDeleted = () => range(20).some((id) => store.has(textOf(id).slice(100, 130)));
@@ -78,7 +77,7 @@ test('old completes the cleanup of a spent isolate, while both write', options, 
   }
 });
 
-test('old completes the paused backfill of a spent isolate, while both write', options, async (t) => {
+test('old completes the paused backfill of a spent isolate, while both write', async (t) => {
   const store = new MixedStore();
   await store.fill(t, ITEMS, 0);
   const isolate = await store.isolate(t);
@@ -102,20 +101,4 @@ test('old completes the paused backfill of a spent isolate, while both write', o
   assert.equal(await statusOf(isolate), 'ACTIVE');
   for (const db of [old, isolate])
     assert.deepEqual([await count(db, { IndexName: 'Added' }), await db.verify()], [ITEMS + 1, []]);
-});
-
-test('one opening of new completes the small cleanup that old has begun', {
-  skip: options.skip || (OLD_HAS.smallCleanupsAtOpening && 'not applicable: that release completes it too'),
-}, async (t) => {
-  const store = new MixedStore();
-  await store.fill(t, 3, 1);
-  const text = textOf(0).slice(100, 130);
-  const storage = store.adapter();
-  const old = await open(t, 'old', { storage, template: NOTES });
-  storage.before = () => Promise.reject(new Error('the instance has ended'));
-  await old.close().catch(() => {});
-  assert.ok(store.has(text));
-  // A step of 0.5.0 keeps its claim for an hour.
-  await store.instance(t, 'new', { clock: () => Date.now() + 2 * HOUR_MS });
-  assert.deepEqual([store.has(text), store.has('"stepsLeft"')], [false, false]);
 });

@@ -6,7 +6,7 @@ import { kvTable } from 'snowglobe/kv';
 import { appending } from '../runtimes/connect/tables.mjs';
 import { ALL, attribute, key } from '../support/definitions.mjs';
 import { ID_TABLE } from '../support/storage.mjs';
-import { OLD_HAS, ORDERS, range } from './releases.mjs';
+import { ORDERS, range } from './releases.mjs';
 import { CLIENTS, eventually, retrying, startShop } from './shop.mjs';
 
 const { TableName } = ID_TABLE;
@@ -141,7 +141,7 @@ for (const [first, second] of ORDERS) {
           ['get', { TableName, Key: { id } }],
         ]);
         assert.deepEqual([results.at(-2), results.at(-1).Item.seen], ['ConditionalCheckFailedException', range(131)]);
-        assert.equal(rpcs, first === 'new' || OLD_HAS.batches ? 4 : 4 + results.length);
+        assert.equal(rpcs, 4);
       }
     });
 

@@ -4,7 +4,7 @@ import files from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { ids, NOTES, put } from '../support/life-cycle.mjs';
-import { COMPATIBLE, importRelease } from './releases.mjs';
+import { importRelease } from './releases.mjs';
 
 const [release, directory, container] = process.argv.slice(2);
 
@@ -20,7 +20,6 @@ let db;
 const commands = {
   async open() {
     db = await (await importRelease(release)).Snowglobe.open({
-      ...COMPATIBLE[release],
       storage: { directory },
       template: NOTES,
     });

@@ -3,14 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
-import { isReleasedSince } from '../../scripts/setup/released-build.mjs';
 import { NOTES, put } from '../support/life-cycle.mjs';
 import { CrashingStorage } from '../support/storage.mjs';
 import { importRelease, ORDERS, open } from './releases.mjs';
 
 const { TableName } = NOTES;
 const template = { ...NOTES, StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } };
-const WITH_GAPS = { skip: !isReleasedSince('5ca65636') && 'not applicable: that release reports fewer gaps' };
 
 /** Returns a function that closes the database, lets hours pass, and opens it with a release. */
 function history(t) {
@@ -99,12 +97,12 @@ for (const [title, handled, expected] of [
     return reopen(release, 30);
   };
 
-  test(`after the update, ${title} that have expired give [${expected}]`, WITH_GAPS, async (t) => {
+  test(`after the update, ${title} that have expired give [${expected}]`, async (t) => {
     const db = await expire(t, 'new');
     assert.deepEqual([await readGaps(db), await readGaps(db)], [expected, []]);
   });
 
-  test(`through an old owner, ${title} that have expired give [${expected}]`, WITH_GAPS, async (t) => {
+  test(`through an old owner, ${title} that have expired give [${expected}]`, async (t) => {
     const { port1, port2 } = new MessageChannel();
     t.after(() => port1.close());
     (await expire(t, 'old')).serve(port1);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ID_TABLE } from '../support/storage.mjs';
-import { OLD_HAS, range } from './releases.mjs';
+import { range } from './releases.mjs';
 import { eventually, startShop } from './shop.mjs';
 
 const { TableName } = ID_TABLE;
@@ -29,30 +29,17 @@ async function assertServed(shop, items) {
   assert.deepEqual([await count(shop), await shop.call(0, 'verify')], [items, []]);
 }
 
-async function assertNewer(shop, items) {
-  const before = await shop.call(0, 'stored');
-  await shop.deploy(0, 'old');
-  await assert.rejects(count(shop), /written by a newer release/);
-  await assert.rejects(write(shop, 1), /written by a newer release/);
-  assert.deepEqual(await shop.call(0, 'stored'), before);
-  await shop.deploy(0, 'new');
-  assert.equal(await count(shop), items);
-}
-
-const assertRollback = OLD_HAS.tableLayout ? assertServed : assertNewer;
-
 for (const isEncrypted of [false, true]) {
   const database = isEncrypted ? 'an encrypted database' : 'a database';
-  const outcome = OLD_HAS.tableLayout ? 'is served' : 'is rejected as newer, and left unchanged,';
 
-  test(`${database} with the table layout ${outcome} by the previous release`, async (t) => {
+  test(`${database} with the table layout is served by the previous release`, async (t) => {
     const shop = await start(t, { releases: ['new'], isEncrypted });
     await write(shop, 3);
-    await assertRollback(shop, 3);
+    await assertServed(shop, 3);
     await write(shop, 3);
     await shop.call(0, 'compact');
     assert.notDeepEqual((await shop.call(0, 'stored')).rows, []);
-    await assertRollback(shop, 3);
+    await assertServed(shop, 3);
   });
 
   test(`${database} of the previous release keeps the key-value layout until it is migrated`, async (t) => {
@@ -65,12 +52,11 @@ for (const isEncrypted of [false, true]) {
     await shop.deploy(0, 'old');
     assert.equal(await count(shop), 5);
     assert.deepEqual((await shop.call(0, 'stored')).rows, []);
-    if (OLD_HAS.tableLayout) await shop.db('new', 'migrateLayout');
-    else await assert.rejects(shop.db('new', 'migrateLayout'));
+    await shop.db('new', 'migrateLayout');
     await shop.deploy(0, 'new');
     await shop.db('new', 'migrateLayout');
     assert.notDeepEqual((await shop.call(0, 'stored')).rows, []);
-    await assertRollback(shop, 5);
+    await assertServed(shop, 5);
   });
 }
 

@@ -4,12 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
 import { ID_TABLE, until } from '../support/storage.mjs';
-import { importRelease, OLD_HAS, ORDERS, open } from './releases.mjs';
+import { importRelease, ORDERS, open } from './releases.mjs';
 
-const skip = !OLD_HAS.archives && 'not applicable: that release has no /ready';
 
 for (const [owning, connecting] of ORDERS) {
-  test(`a client (${connecting}) follows the storage of its owner (${owning})`, { skip }, async (t) => {
+  test(`a client (${connecting}) follows the storage of its owner (${owning})`, async (t) => {
     const storage = new (await importRelease(owning)).MemoryStorage();
     const db = await open(t, owning, { storage, template: ID_TABLE });
     const { port1, port2 } = new MessageChannel();

@@ -4,16 +4,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NOTES } from '../support/life-cycle.mjs';
 import { missingPostgres, pg, startPostgres } from '../support/postgres-server.mjs';
-import { importRelease, OLD_HAS, ORDERS, open, range } from './releases.mjs';
+import { importRelease, ORDERS, open, range } from './releases.mjs';
 
-const skip = OLD_HAS.postgres ? missingPostgres : 'not applicable: that release has no PostgresStorage';
 const update = { Key: { id: 'counter' }, UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 } };
 
 async function increment(db) {
   return (await db.documentClient().update({ TableName: NOTES.TableName, ...update, ReturnValues: 'ALL_NEW' })).Attributes.n;
 }
 
-test('increments stay exact in turn and under contention, through the checkpoints of both', { skip }, async (t) => {
+test('increments stay exact in turn and under contention, through the checkpoints of both', { skip: missingPostgres }, async (t) => {
   const server = await startPostgres();
   const pool = new pg.Pool({ connectionString: server.url() }).on('error', () => {});
   t.after(() => pool.end().then(server.stop));

@@ -2,11 +2,10 @@
 
 import { describe } from 'node:test';
 import { readerOwnershipTests } from '../support/reader-ownership.mjs';
-import { OLD_HAS, ORDERS, open } from './releases.mjs';
+import { ORDERS, open } from './releases.mjs';
 
 const opener = (release) => (t, options) => open(t, release, options);
 
 for (const [writer, reader] of [...ORDERS, ['old', 'old']]) {
-  if (reader === 'old' && OLD_HAS.cleanupsByReaders) continue;
   describe(`${reader} reads what ${writer} has written`, () => readerOwnershipTests(opener(writer), opener(reader)));
 }

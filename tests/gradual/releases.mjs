@@ -2,36 +2,10 @@
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { isReleasedSince, releasedCommit, releasedPackage } from '../../scripts/setup/released-build.mjs';
+import { releasedPackage } from '../../scripts/setup/released-build.mjs';
 import { packageRoot } from '../support/package.mjs';
 
 export const PACKAGES = { old: releasedPackage, new: packageRoot };
-
-/** What depends on the release that `old` is. */
-export const OLD_HAS = {
-  compression: isReleasedSince('16f3d10e'),
-  replicas: isReleasedSince('16f3d10e'),
-  archives: isReleasedSince('16f3d10e'),
-  upgradeMarks: isReleasedSince('16f3d10e'),
-  opfsTabs: isReleasedSince('16f3d10e'),
-  tableLayout: isReleasedSince('d2c99c2f'),
-  receiptsInPulls: isReleasedSince('d2c99c2f'),
-  postgres: isReleasedSince('4614e24c'),
-  batches: isReleasedSince('4614e24c'),
-  ties: isReleasedSince('4614e24c'),
-  cleanupProgress: isReleasedSince('85a3c035'),
-  orderedLoads: isReleasedSince('5ca65636'),
-  releasedClaims: isReleasedSince('5ca65636'),
-  calendarHosts: isReleasedSince('5ca65636'),
-  smallCleanupsAtOpening: isReleasedSince('15e5b95a'),
-  // A defect: a Worker's cleanups miss their deadline, so their bytes are written in other weeks. Only the total is comparable.
-  deferredWorkerCleanups: releasedCommit === '5ca65636',
-  // A defect: without a lock, such a cleanup fences the owner.
-  cleanupsByReaders: releasedCommit === '16f3d10e',
-};
-
-/** The options with which each build writes only what the other can read. */
-export const COMPATIBLE = { old: {}, new: OLD_HAS.compression ? {} : { compression: false } };
 
 /** An upgrade and a rollback. */
 export const ORDERS = [
@@ -49,7 +23,7 @@ export const importSyncServer = (release) => import(pathToFileURL(join(PACKAGES[
 
 /** Opens a database until the test ends. */
 export async function open(t, release, options) {
-  const db = await (await importRelease(release)).Snowglobe.open({ ...COMPATIBLE[release], ...options });
+  const db = await (await importRelease(release)).Snowglobe.open(options);
   // Without a handler, being fenced is logged.
   db.on('storage', () => {});
   t.after(() => db.close().catch(() => {}));

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { bundle, json, startWorkerd, worker } from '../runtimes/connect/workers.mjs';
-import { COMPATIBLE, entryOf, OLD_HAS } from './releases.mjs';
+import { entryOf } from './releases.mjs';
 
 const TIMEOUT_MS = 120_000;
 
@@ -54,7 +54,7 @@ export async function startShop(t, config) {
     if (error !== undefined) throw Object.assign(new Error(error.message), error);
     return result;
   }
-  await send('configure', { options: COMPATIBLE, storageLayout: OLD_HAS.tableLayout ? 'table' : 'key-value', ...config });
+  await send('configure', { storageLayout: 'table', ...config });
   return {
     configure: (settings) => send('configure', settings),
     state: () => send('state'),

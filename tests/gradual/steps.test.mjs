@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Store } from '../js/shared/store.mjs';
 import { incompressibleString } from '../support/incompressible.mjs';
 import { NOTES, put } from '../support/life-cycle.mjs';
-import { OLD_HAS, ORDERS, open, range } from './releases.mjs';
+import { ORDERS, open, range } from './releases.mjs';
 
 const { TableName } = NOTES;
 const HOUR_MS = 3_600_000;
@@ -33,10 +33,9 @@ class VisitedStore extends Store {
   }
 }
 
-const skip = !OLD_HAS.cleanupProgress && 'not applicable: that release stores no progress of a cleanup';
 
 for (const order of ORDERS) {
-  test(`${order.join(' and ')} alternate in the steps of a cleanup, and in writes`, { skip }, async (t) => {
+  test(`${order.join(' and ')} alternate in the steps of a cleanup, and in writes`, async (t) => {
     const store = new VisitedStore();
     await store.visit(t, order[0], async (db) => {
       await write(db, range(200));
@@ -50,8 +49,6 @@ for (const order of ORDERS) {
       assert.ok(visits < 10, 'the cleanup ends');
       const release = order[visits % 2];
       await store.visit(t, release, (db) => put(db, `visit ${visits}`));
-      // A step of 0.5.0 keeps its claim for an hour.
-      if (release === 'old' && !OLD_HAS.releasedClaims) store.now += HOUR_MS + 1_000;
     }
     assert.ok(visits >= 3, `${visits} visits`);
     for (const release of order) {

@@ -11,7 +11,7 @@ import { openClient, startSite } from '../js/sync/support.mjs';
 import { change, ENCRYPTION_KEY, fill, OPTIONS, read, remember, rememberMore } from '../released/program.mjs';
 import { ids, NOTES, put } from '../support/life-cycle.mjs';
 import { CrashingStorage } from '../support/storage.mjs';
-import { importRelease, importSync, OLD_HAS, ORDERS, open } from './releases.mjs';
+import { importRelease, importSync, ORDERS, open } from './releases.mjs';
 
 const root = await mkdtemp(join(tmpdir(), 'snowglobe-gradual-'));
 after(() => rm(root, { recursive: true, force: true }));
@@ -58,7 +58,7 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
       });
     }
 
-    for (const [writer, reader] of OLD_HAS.replicas ? ORDERS : []) {
+    for (const [writer, reader] of ORDERS) {
       test(`${reader} pushes the outbox of a replica of ${writer}`, async (t) => {
         const [site, storage] = [await startSite(t), newStorage()];
         const join = async (release) => openClient(t, site, { storage, open: (await importSync(release)).openReplica });
@@ -76,7 +76,7 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
       const replica = await openClient(t, site, { storage });
       await replica.put('a');
       await replica.db.close();
-      await assert.rejects(open(t, 'old', { storage }), OLD_HAS.replicas ? /openReplica/ : { reason: 'newer' });
+      await assert.rejects(open(t, 'old', { storage }), /openReplica/);
       assert.equal((await (await openClient(t, site, { storage })).sync.pending()).length, 1);
     });
 
@@ -88,8 +88,7 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
         throw new Error('interrupted');
       };
       await assert.rejects(open(t, 'new', { ...options, version: 2, upgrade: failing }), /interrupted/);
-      for (const version of OLD_HAS.upgradeMarks ? [1] : [1, 2])
-        await assert.rejects(open(t, 'old', { ...options, version }), { reason: 'newer' });
+      await assert.rejects(open(t, 'old', { ...options, version: 1 }), { reason: 'newer' });
 
       await (await open(t, 'new', { ...options, version: 2, upgrade: (db, from) => put(db, `from ${from}`) })).close();
       const db = await open(t, 'old', { ...options, version: 2, upgrade: () => assert.fail('it is upgraded') });
@@ -107,7 +106,7 @@ const COMPRESSED_STATES = {
 
 for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
   for (const [state, write] of Object.entries(COMPRESSED_STATES)) {
-    test(`${layout}: old ${OLD_HAS.compression ? 'reads' : 'rejects'} compressed data in ${state}, and changes nothing`, async (t) => {
+    test(`${layout}: old reads compressed data in ${state}, and changes nothing`, async (t) => {
       const store = new Store();
       const db = await open(t, 'new', { storage: adapterOf(store), template: NOTES, compression: true });
       await write(db);
@@ -116,8 +115,7 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
       for (const left of [crashed, store]) {
         const before = new Map(left.values);
         const opening = open(t, 'old', { storage: adapterOf(left), template: NOTES });
-        if (OLD_HAS.compression) assert.deepEqual(await ids(await opening), ['new']);
-        else await assert.rejects(opening, { reason: 'newer' });
+        assert.deepEqual(await ids(await opening), ['new']);
         assert.deepEqual(left.values, before);
       }
     });
@@ -134,15 +132,14 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
 }
 
 for (const [state, write] of Object.entries(COMPRESSED_STATES)) {
-  test(`a running instance of old ${OLD_HAS.compression ? 'keeps' : 'stops'} writing to a shared store with compressed data in ${state}`, async (t) => {
+  test(`a running instance of old keeps writing to a shared store with compressed data in ${state}`, async (t) => {
     const store = new Store();
     const old = await open(t, 'old', { storage: store.adapter(), template: NOTES });
     await put(old, 'before');
     await write(await open(t, 'new', { storage: store.adapter(), compression: true }));
-    if (OLD_HAS.compression) await put(old, 'after');
-    else await assert.rejects(put(old, 'after'), (error) => error.cause?.reason === 'newer');
+    await put(old, 'after');
     assert.deepEqual(await ids(await open(t, 'new', { storage: store.adapter() })), [
-      ...(OLD_HAS.compression ? ['after'] : []),
+      'after',
       'before',
       'new',
     ]);
@@ -161,7 +158,7 @@ for (const [writer, reader] of ORDERS) {
   });
 }
 
-for (const [first, second] of OLD_HAS.archives ? ORDERS : []) {
+for (const [first, second] of ORDERS) {
   test(`${second} continues the archive of ${first}, and both restore it`, async (t) => {
     const [storage, archive] = [STORAGES['a directory'](), { storage: STORAGES['a directory']() }];
     for (const [id, release] of [first, second, first].entries()) {

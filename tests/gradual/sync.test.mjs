@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { loseResponse, offline, openClient, partition, startSite, TASKS, task, verdicts } from '../js/sync/support.mjs';
 import { CrashingStorage } from '../support/storage.mjs';
-import { importSync, importSyncServer, OLD_HAS, ORDERS, open, range } from './releases.mjs';
+import { importSync, importSyncServer, ORDERS, open, range } from './releases.mjs';
 
 /** With `db`, it replaces the server of another site. */
 async function siteOf(t, release, { db, ...options } = {}) {
@@ -39,7 +39,7 @@ async function assertConverged(site, client, items) {
   assert.deepEqual([await client.items(), await site.items(), await client.sync.pending()], [items, items, []]);
 }
 
-describe('offline sync', { skip: !OLD_HAS.replicas && 'not applicable: that release has no sync' }, () => {
+describe('offline sync', () => {
   for (const [first, second] of ORDERS) {
     test(`a client of ${first} writes, loads and loses access on a server of ${second}`, async (t) => {
       let access = 'write';
@@ -135,7 +135,7 @@ describe('offline sync', { skip: !OLD_HAS.replicas && 'not applicable: that rele
       [await client.ids(), subscriptions.map(({ isStale }) => isStale)],
       [
         ['a', 'blocked', 'w'],
-        [OLD_HAS.receiptsInPulls ? undefined : true, undefined],
+        [undefined, undefined],
       ],
     );
     await client.sync.withdraw(stuckWrite.id);
@@ -206,9 +206,7 @@ describe('offline sync', { skip: !OLD_HAS.replicas && 'not applicable: that rele
       });
       broken = 'work';
       await assert.rejects(client.sync.now(), { name: 'ServiceUnavailable' });
-      if (OLD_HAS.ties || ![clientRelease, writerRelease, serverRelease].includes('old'))
-        assert.deepEqual(await client.ids(), []);
-      else if (clientRelease === 'new') assert.deepEqual(await client.ids(), ['home']);
+      assert.deepEqual(await client.ids(), []);
       await client.db.close();
       broken = undefined;
       const other = await clientOf(t, clientRelease === 'new' ? 'old' : 'new', site, { storage, partitions: [] });
@@ -230,9 +228,7 @@ describe('offline sync', { skip: !OLD_HAS.replicas && 'not applicable: that rele
   });
 });
 
-describe('ordered loads', { skip: !OLD_HAS.replicas && 'not applicable: that release has no sync' }, () => {
-  const withoutLoadOrder = { skip: OLD_HAS.orderedLoads && 'not applicable: that release has loadOrder' };
-  const withLoadOrder = { skip: !OLD_HAS.orderedLoads && 'not applicable: that release has no loadOrder' };
+describe('ordered loads', () => {
   /** The first response has 100, and the rest takes more than one message. */
   const IDS = range(250).map((n) => String(n).padStart(3, '0'));
   const stateOf = async ({ sync }) => (await sync.status()).subscriptions[0].state;
@@ -273,28 +269,8 @@ describe('ordered loads', { skip: !OLD_HAS.replicas && 'not applicable: that rel
     const deleteOnServer = ({ server }, ids) =>
       server.transactWrite({ TransactItems: ids.map((id) => ({ Delete: { TableName: 'Tasks', Key: task(id) } })) });
 
-    test(`${loadOrder}: on an old server, all items appear in one step`, withoutLoadOrder, async (t) => {
-      const site = await filledSite(t, 'old');
-      const client = await clientOf(t, 'new', site, { partitions });
-      assert.deepEqual(await countsUntilLoaded(site, client), [0, 250]);
-      assert.deepEqual(receivedBy(client), IDS);
-    });
-
-    test(`${loadOrder}: a rollback of the server during the load skips no item`, withoutLoadOrder, async (t) => {
-      const site = await filledSite(t, 'new');
-      const client = await clientOf(t, 'new', site, { partitions });
-      await loadOnce(client);
-      assert.deepEqual(await client.ids(), firstPart);
-      const old = await siteOf(t, 'old', { db: site.db });
-      await deleteOnServer(old, [visible[0], absent[0]]);
-      Object.assign(client.network, { site: old, log: [] });
-      assert.deepEqual(await countsUntilLoaded(site, client), [100, 248]);
-      // Only an ascending load continues.
-      assert.equal(receivedBy(client).length, loadOrder === 'ascending' ? 149 : 248);
-    });
-
     for (const [first, second] of ORDERS) {
-      test(`${loadOrder}: a client and a server of ${second} continue the load of ${first}`, withLoadOrder, async (t) => {
+      test(`${loadOrder}: a client and a server of ${second} continue the load of ${first}`, async (t) => {
         const [before, storage] = [await filledSite(t, first), new CrashingStorage()];
         let client = await clientOf(t, first, before, { storage, partitions });
         await loadOnce(client);

@@ -7,14 +7,14 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import { inAllEngines, serveSite } from '../support/browsers.mjs';
 import { indexedNotes } from '../support/life-cycle.mjs';
-import { COMPATIBLE, OLD_HAS, ORDERS, PACKAGES } from './releases.mjs';
+import { ORDERS, PACKAGES } from './releases.mjs';
 
 const root = await mkdtemp(join(tmpdir(), 'snowglobe-gradual-'));
 for (const [release, path] of Object.entries(PACKAGES)) await symlink(path, join(root, release), 'junction');
 after(() => rm(root, { recursive: true, force: true }));
 
 /** Runs in a page. An upgrade of an existing database writes an item. */
-async function load(release, template, options) {
+async function load(release, template) {
   const { TableName } = template;
   globalThis.Snowglobe = (await import(`/${release}/dist/entries/browser.js`)).Snowglobe;
   globalThis.put = (id, to = db) => to.documentClient().put({ TableName, Item: { id, tag: 'x' } });
@@ -28,7 +28,7 @@ async function load(release, template, options) {
       if (from > 0) await put(failure ?? `${from} to ${version}`, db);
       if (failure) throw new Error(failure);
     };
-    const db = await Snowglobe.open({ ...options, template, version, upgrade });
+    const db = await Snowglobe.open({ template, version, upgrade });
     Object.assign(globalThis, { db, doc: db.documentClient(), events: [] });
     db.on('versionchange', (event) => events.push(event));
   };
@@ -59,7 +59,7 @@ inAllEngines('tabs of two releases', (browser) => {
     const tabs = [];
     for (const release of releases) {
       const tab = await browser.open(address);
-      await tab.evaluate(load, release, TEMPLATE, COMPATIBLE[release]);
+      await tab.evaluate(load, release, TEMPLATE);
       await tab.evaluate(() => openAt(1));
       tabs.push(tab);
     }
@@ -145,7 +145,7 @@ inAllEngines('tabs of two releases', (browser) => {
   // WebKitGTK has no OPFS.
   if (browser.name === 'WebKit') return;
   browser.test(
-    `workers ${OLD_HAS.opfsTabs ? 'share' : 'take turns on'} an OPFS file, and close each other for an upgrade`,
+    'workers share an OPFS file, and close each other for an upgrade',
     async (t) => {
       const tab = await browser.open((await serveSite(t, {}, root)).address);
       /** Runs in a page: a new worker opens the database, and increments the counter. */
@@ -171,7 +171,7 @@ inAllEngines('tabs of two releases', (browser) => {
         [first, 3],
       ])
         outcomes.push(await increment(...step));
-      assert.deepEqual(outcomes, OLD_HAS.opfsTabs ? [1, 2, 3, 4, 5] : [1, 'busy', 2, 'busy', 3]);
+      assert.deepEqual(outcomes, [1, 2, 3, 4, 5]);
     },
   );
 });

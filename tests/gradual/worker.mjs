@@ -8,7 +8,7 @@ import * as oldRelease from 'old-release';
 
 const RELEASES = { old: oldRelease, new: newRelease };
 
-/** `template`, `spread`, `storageLayout`, `dropsHint`, the `options` of each release, and `releases`: that of the root, and those that further objects get in turn. */
+/** `template`, `spread`, `storageLayout`, `dropsHint`, and `releases`: that of the root, and those that further objects get in turn. */
 const config = {};
 /** The release of each object by its id, in the order of their creation. */
 const assigned = new Map();
@@ -24,7 +24,7 @@ function classOf(release) {
     static storageLayout = config.storageLayout;
 
     options() {
-      return { ...config.options[release], ...(config.isEncrypted && { encryptionKey: new Uint8Array(32) }) };
+      return config.isEncrypted ? { encryptionKey: new Uint8Array(32) } : {};
     }
 
     onStream({ Records }) {

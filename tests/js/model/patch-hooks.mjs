@@ -1,39 +1,22 @@
 // The module hooks of patches.mjs.
 
-import { promises, readFileSync } from 'node:fs';
-import { register } from 'node:module';
-import { builtFile } from '../../support/built-file.mjs';
-
-let own, root, sources;
-
-/** Node runs registered hooks in another thread, which doubles the start-up time. Node 20 reads modules through a replaceable function. */
-export function installHooks(data) {
-  if (!process.version.startsWith('v20.') || data.root !== data.own) return register(import.meta.url, { data });
-  initialize(data);
-  const { readFile } = promises;
-  promises.readFile = async (path, options) => {
-    if (!/\.m?js$/.test(path.href)) return readFile(path, options);
-    return isBuilt(path.href, root) ? patchedSource(path.href) : readFileSync(path, options);
-  };
-}
-
-export function initialize(data) {
-  ({ own, root, sources } = data);
-}
+import { readFileSync } from 'node:fs';
+import { registerHooks } from 'node:module';
 
 const isBuilt = (url, checkout) => ['target/js/', 'pkg/'].some((folder) => url.startsWith(checkout + folder));
-const patchedSource = (url) => hoistImports(sources.get(url) ?? readFileSync(new URL(url), 'utf8'));
 
-export async function resolve(specifier, context, next) {
-  const resolved = await next(specifier, context);
-  if (root === own || !isBuilt(resolved.url, own)) return resolved;
-  const path = resolved.url.slice(own.length);
-  return { ...resolved, url: path.startsWith('pkg/') ? root + path : builtFile(root, path.slice('target/js/'.length)).href };
-}
-
-export async function load(url, context, next) {
-  const loaded = await next(url, context);
-  return isBuilt(url, root) ? { ...loaded, source: patchedSource(url) } : loaded;
+/** Loads the build of the checkout `root` for that of `own`, with the patched `sources`. */
+export function installHooks({ own, root, sources }) {
+  registerHooks({
+    resolve(specifier, context, next) {
+      const resolved = next(specifier, context);
+      return root === own || !isBuilt(resolved.url, own) ? resolved : { ...resolved, url: root + resolved.url.slice(own.length) };
+    },
+    load(url, context, next) {
+      const loaded = next(url, context);
+      return isBuilt(url, root) ? { ...loaded, source: hoistImports(sources.get(url) ?? readFileSync(new URL(url), 'utf8')) } : loaded;
+    },
+  });
 }
 
 /** Starts each `import()` when its module is loaded. It is real I/O, which virtual time would not wait for. */

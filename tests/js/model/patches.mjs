@@ -12,7 +12,6 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
-import { builtFile } from '../../support/built-file.mjs';
 import { installHooks } from './patch-hooks.mjs';
 
 /** What the patched code reads: the active canary, the factor by which the limits of the journal are divided, and the storage faults. */
@@ -120,7 +119,7 @@ export function installPatches(canaries, checkout, hasSlices) {
   const root = checkout ? pathToFileURL(`${checkout}/`).href : own;
   const sources = new Map();
   const apply = ({ file, find, replace }, name) => {
-    const url = builtFile(root, file);
+    const url = new URL(`target/js/${file}`, root);
     const source = sources.get(url.href) ?? readFileSync(url, 'utf8');
     const count = source.match(patternOf(find))?.length ?? 0;
     if (count !== 1) throw new Error(`target/js/${file} has ${count} occurrences of: ${find}`);
