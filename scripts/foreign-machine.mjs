@@ -1,6 +1,6 @@
-// `node scripts/foreign-machine.mjs` runs the quick Node tests as on a machine that differs from ours: on the oldest supported Node, in a copy of
-// the checkout that has no .git and that only its owner can read, and with settings that have broken them. The copy installs its own npm
-// packages, and takes the compiled modules from the cache.
+// `node scripts/foreign-machine.mjs` runs the quick Node tests as on a machine that differs from ours: in a copy of the checkout that has no .git
+// and that only its owner can read, and with settings that have broken them. The copy installs its own npm packages, and takes the compiled
+// modules from the cache.
 
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,8 +9,7 @@ import { buildKind } from './build.mjs';
 import { inGroup } from './lib/cpu-time.mjs';
 import { root } from './lib/paths.mjs';
 import { runOpen } from './lib/run.mjs';
-import { main, StepFailed } from './lib/terminal.mjs';
-import { findOldestNode } from './setup/conda.mjs';
+import { main } from './lib/terminal.mjs';
 import { buildWasm } from './setup/rust-build.mjs';
 
 const GENERATED = new Set(['.git', '.tools', 'node_modules', 'pkg', 'target', 'dist']);
@@ -29,8 +28,6 @@ function foreignSettings(folder) {
 }
 
 await main(async () => {
-  const node = await findOldestNode();
-  if (node === undefined) throw new StepFailed('The oldest supported Node is not installed.', 'put micromamba on PATH.');
   await buildWasm(buildKind({}, 'quick'));
   process.umask(0o077);
   const folder = mkdtempSync(join(tmpdir(), 'snowglobe-foreign-'));
@@ -38,7 +35,7 @@ await main(async () => {
     const [cwd, TMPDIR] = ['checkout', 'tmp'].map((name) => join(folder, name));
     cpSync(root, cwd, { recursive: true, filter: (path) => path === root || !GENERATED.has(basename(path)) });
     mkdirSync(TMPDIR);
-    const env = { ...foreignSettings(folder), TMPDIR, TEST_NODE: node };
+    const env = { ...foreignSettings(folder), TMPDIR };
     return (await inGroup('foreign', () => runOpen('npm', ['test', '--silent', '--', '--quick', 'js'], { cwd, env }))).code;
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -71,23 +71,14 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm test -- gradual
 
-  node:
-    name: Node 20 and 24
+  foreign:
+    name: a foreign machine
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/setup
       - run: node scripts/foreign-machine.mjs
-      - uses: actions/setup-node@v6
-        with:
-          node-version: '24'
-      - run: echo "TEST_NODE=$(command -v node)" >> "$GITHUB_ENV"
-      # The build needs this version.
-      - uses: actions/setup-node@v6
-        with:
-          node-version: '26'
-      - run: npm test -- js
 
   # These have never passed, so a release does not wait for them. In a called workflow, `github.workflow` is the caller's name.
   platforms:

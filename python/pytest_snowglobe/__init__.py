@@ -32,7 +32,7 @@ __all__ = ["Fault", "Faults", "ShakeError", "ShakeWarning", "Snowglobe", "Snowgl
 _REGION = "us-east-1"
 _CREDENTIALS = re.compile(r"AWS_(ACCESS_KEY_ID|PROFILE|WEB_IDENTITY|CONTAINER_CREDENTIALS)")
 _ALLOW_AWS = "do not redirect DynamoDB requests that are addressed to AWS"
-_NODE_REQUIRED = "pytest-snowglobe needs Node.js 20.11 or later on PATH"
+_NODE_REQUIRED = "pytest-snowglobe needs Node.js 26 or later on PATH"
 
 
 class ShakeError(AssertionError):

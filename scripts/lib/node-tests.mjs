@@ -13,9 +13,7 @@ import { seconds } from './terminal.mjs';
 const FILE_TIMEOUT_MS = scaled(900_000, 2_700_000);
 /** The characters that are repeated of a file that has crashed. */
 const OUTPUT_SHOWN = 1_500;
-/** The build always runs on this process's Node. */
-const NODE = process.env.TEST_NODE ?? process.execPath;
-const PRELOAD = `--require=${inRoot('scripts', 'lib', 'test-context.cjs')}`;
+const PRELOAD = `--require=${inRoot('scripts', 'lib', 'v8-tuning.cjs')}`;
 const FLAGS = [PRELOAD, '--test-reporter=spec'];
 /** Loading the SDK takes most of the time of its files, so they share a process. */
 const SHARED_FOLDER = 'tests/js/sdk/';
@@ -48,13 +46,13 @@ export class NodeTests {
   run(files, env) {
     return this.#runAll(this.#cores, files, (args, isLast) => {
       if (isLast) this.#onLastStart();
-      return runCaptured(NODE, args, { env, signal: AbortSignal.timeout(FILE_TIMEOUT_MS) });
+      return runCaptured(process.execPath, args, { env, signal: AbortSignal.timeout(FILE_TIMEOUT_MS) });
     });
   }
 
   /** The same at the lowest priority, where a file may take any time. It fails if `signal` aborts. */
   runInBackground(files, env, signal) {
-    return this.#runAll(new Cores(), files, (args) => runInBackground(NODE, args, { env, signal }));
+    return this.#runAll(new Cores(), files, (args) => runInBackground(process.execPath, args, { env, signal }));
   }
 
   /** Resolves the next time that `run()` starts its last file. */

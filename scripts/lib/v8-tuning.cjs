@@ -1,12 +1,8 @@
 // Preloaded into test files, and into the commands that they start. Most of them end before V8's optimising compilers pay for themselves,
 // so this saves a tenth to a quarter of their CPU time.
 
-/** V8's flags change between versions, so others are left alone. */
-const TIERING = { 20: '--interrupt-budget=250000', 26: '--invocation-count-for-turbofan=20000' };
-const tiering = TIERING[Number.parseInt(process.versions.node, 10)];
-
 const FLAGS = [
-  tiering,
+  '--invocation-count-for-turbofan=20000',
   '--no-turbo-inlining',
   '--semi-space-growth-factor=16',
   '--wasm-tiering-budget=30000000',
@@ -14,7 +10,8 @@ const FLAGS = [
   '--wasm-lazy-validation',
 ];
 
-if (tiering !== undefined && require('node:worker_threads').isMainThread) {
+// V8's flags change between versions, so others are left alone.
+if (process.version.startsWith('v26.') && require('node:worker_threads').isMainThread) {
   // Any flag invalidates the code cache of Node's own modules. On the command line, that would double the start-up time.
   for (const name of ['assert', 'child_process', 'crypto', 'fs/promises', 'http', 'stream/web', 'zlib'])
     require(`node:${name}`);

@@ -8,7 +8,6 @@ import { ask, run } from '../lib/run.mjs';
 const PROGRAMS = {
   actionlint: { version: '1.7.12' },
   'cargo-deny': { version: '0.19.0' },
-  oldestNode: { version: '20.20.2', packageName: 'nodejs', command: 'node' },
   weed: { version: '4.18', packageName: 'seaweedfs', probe: 'version' },
 };
 
@@ -29,13 +28,10 @@ export async function findProgram(name) {
   return ask(name, [probe]) === undefined ? cachedProgram(name) : name;
 }
 
-/** The oldest Node line that the package supports. Undefined without micromamba. */
-export const findOldestNode = () => cachedProgram('oldestNode');
-
 async function cachedProgram(name) {
-  const { version, packageName = name, command = name } = PROGRAMS[name];
+  const { version, packageName = name } = PROGRAMS[name];
   const prefix = join(cache, `${packageName}-${version}`);
-  const path = join(prefix, 'bin', command);
+  const path = join(prefix, 'bin', name);
   // micromamba completes this file last. An environment cannot be moved into its place, because its files contain their prefix.
   const history = join(prefix, 'conda-meta', 'history');
   const isComplete = () => existsSync(path) && statSync(history, { throwIfNoEntry: false })?.size > 0;
@@ -45,7 +41,7 @@ async function cachedProgram(name) {
       packageName,
       prefix,
       [`${packageName}=${version}`],
-      `check the network, or put ${command} on PATH.`,
+      `check the network, or put ${name} on PATH.`,
     );
   }
   return isComplete() ? path : undefined;

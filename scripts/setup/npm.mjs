@@ -85,7 +85,6 @@ async function install(folder, what, { built = [], outputs = [], isLowPriority }
 
 const NODE_MAJOR = 26;
 
-/** The built package also runs on earlier versions. */
 export function checkNodeVersion(version = process.versions.node) {
   if (Number.parseInt(version, 10) >= NODE_MAJOR) return;
   throw new StepFailed(

@@ -1,6 +1,5 @@
 // The pieces of one shard. The spread simulator covers cuts across shards.
 
-import '../../support/large-buffers.mjs';
 import '../../support/tmpfs.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,6 +1,5 @@
 // The archive of a SnowglobeObject on simulated objects: its alarm, outages, retention and destroy().
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';

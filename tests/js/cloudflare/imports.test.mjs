@@ -1,6 +1,5 @@
 // An object has no timer for a trim. It releases the inputs of an import's last merges at once, and then stays idle.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';

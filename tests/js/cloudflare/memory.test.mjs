@@ -1,6 +1,5 @@
 // The objects of an isolate share one wasm memory. It never shrinks, so these tests are in the order of their peaks.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';

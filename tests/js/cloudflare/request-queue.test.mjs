@@ -1,6 +1,5 @@
 // Bursts of requests wait in the host, within a bound for the whole isolate.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';

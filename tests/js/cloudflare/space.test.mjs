@@ -1,6 +1,5 @@
 // Simulated objects that are full, or that hold obsolete data.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { beforeEach, test } from 'node:test';

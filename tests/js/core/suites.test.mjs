@@ -42,7 +42,7 @@ const hasFailed = ({ failure }) => failure !== undefined;
 /** Returns the results of each file's tests. */
 function runOnCore() {
   const reporter = `--test-reporter=${new URL('rerun/reporter.mjs', import.meta.url)}`;
-  const preload = `--require=${inRoot('scripts', 'lib', 'test-context.cjs')}`;
+  const preload = `--require=${inRoot('scripts', 'lib', 'v8-tuning.cjs')}`;
   // With NODE_TEST_CONTEXT, the child would ignore the reporter.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, SNOWGLOBE_TEST_ENTRY: 'snowglobe/core' };
   const hook = `--import=${new URL('rerun/register.mjs', import.meta.url)}`;

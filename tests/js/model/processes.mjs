@@ -9,23 +9,12 @@ import { basename } from 'node:path';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-/** Other versions may reject these. */
-const NODE_20_FLAGS = [
-  '--initial-old-space-size=256',
-  '--interrupt-budget=1000000',
-  '--no-flush-bytecode',
-  '--no-incremental-marking',
-  '--no-turbo-inlining',
-  '--wasm-lazy-validation',
-];
-
 /** Less compilation and garbage collection saves over a third of the CPU time. */
 export const FLAGS = [
   '--min-semi-space-size=32',
   '--max-semi-space-size=32',
   '--single-threaded-gc',
   '--wasm-tiering-budget=30000000',
-  ...(process.version.startsWith('v20.') ? NODE_20_FLAGS : []),
 ];
 
 export const deploymentsIn = (folder) => readdirSync(new URL('deployments', folder)).map((file) => basename(file, '.mjs'));

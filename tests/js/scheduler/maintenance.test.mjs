@@ -1,6 +1,5 @@
 // Background work keeps up with what is owed, and deleted items do not slow down reads.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { host } from '../model/host.mjs';

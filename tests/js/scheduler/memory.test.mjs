@@ -1,6 +1,5 @@
 // Bursts of writes stay within the memory limit. Wasm memory never shrinks, so these tests need a process of their own.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { incompressibleString } from '../../support/incompressible.mjs';
 import { host } from '../model/host.mjs';

@@ -1,6 +1,5 @@
 // A storage holds a small multiple of the data, however writes, openings and crashes are timed.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';

@@ -1,5 +1,4 @@
 // Bursts of writes under a memory limit. All databases of a process share the limit, so these tests have a file of their own.
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALL, attribute, key } from '../../support/definitions.mjs';

@@ -1,7 +1,6 @@
 // The power fails at every single change that a storage is asked for, in three ways. Whatever is left must open as a state that the database
 // had, and no answer may have been given that is not in it.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { Snowglobe } from 'snowglobe';

@@ -1,6 +1,5 @@
 // A block that stays damaged fails only the requests that need it, and salvage in place removes it.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';

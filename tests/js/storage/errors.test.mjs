@@ -29,18 +29,8 @@ const refusal = (reason, message) => (error) => {
   return true;
 };
 
-/** Builds of Node 20 with a shared libuv disable `seteuid()`. */
-function isStuckAsRoot() {
-  try {
-    if (process.getuid() === 0) process.seteuid(0);
-    return false;
-  } catch {
-    return true;
-  }
-}
-
 test('denied: a folder that is there and may not be written to', {
-  skip: (process.platform === 'win32' || isStuckAsRoot()) && 'not applicable: needs POSIX permissions',
+  skip: process.platform === 'win32' && 'not applicable: needs POSIX permissions',
 }, async (t) => {
   const directory = await folder(t, publicTmpdir());
   await mkdir(join(directory, 'entries'));

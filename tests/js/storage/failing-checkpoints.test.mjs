@@ -1,6 +1,5 @@
 // The memory budget while a database's journal works and its checkpoints fail.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
 import { Snowglobe } from 'snowglobe';

@@ -1,6 +1,5 @@
 // An import that ends with merges leaves their inputs in the previous checkpoint. An idle database must not keep them.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompressibleString } from '../../support/incompressible.mjs';

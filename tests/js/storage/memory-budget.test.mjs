@@ -1,7 +1,6 @@
 // Many databases under the memory limit of one process. Time is virtual and finalizers never run, so each run builds the same heap.
 // MEMORY_SEEDS is the number of ways to fragment it.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
 import { incompressibleBytes, incompressibleString } from '../../support/incompressible.mjs';

@@ -1,6 +1,5 @@
 // A database that is larger than its memory limit. All databases of a process share the limit, so this test has a file of its own.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';

@@ -1,6 +1,5 @@
 // In a storage without a lock, a process that has lost the database gives an error instead of a wrong response.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';

@@ -1,6 +1,5 @@
 // Databases that are larger than their cache: what they read, what they return, and what damage costs.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';

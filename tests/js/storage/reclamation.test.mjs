@@ -1,5 +1,4 @@
 // The reclamation of a nearly full storage: what waits for it, and what a crash during it leaves.
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StorageError } from 'snowglobe';

@@ -1,6 +1,5 @@
 // Snapshots as streams, and restores that write to the storage while they read.
 
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';

@@ -1,5 +1,4 @@
 // A storage that fills up: deletions keep working, and writes resume by themselves.
-import '../../support/large-buffers.mjs';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage } from 'snowglobe';
