@@ -37,12 +37,7 @@ async function cachedProgram(name) {
   const isComplete = () => existsSync(path) && statSync(history, { throwIfNoEntry: false })?.size > 0;
   if (!isComplete() && hasMicromamba()) {
     rmSync(prefix, { recursive: true, force: true });
-    await createEnvironment(
-      packageName,
-      prefix,
-      [`${packageName}=${version}`],
-      `check the network, or put ${name} on PATH.`,
-    );
+    await createEnvironment(packageName, prefix, [`${packageName}=${version}`], `check the network, or put ${name} on PATH.`);
   }
   return isComplete() ? path : undefined;
 }

@@ -6,7 +6,6 @@ import { MessageChannel } from 'node:worker_threads';
 import { ID_TABLE, until } from '../support/storage.mjs';
 import { importRelease, ORDERS, open } from './releases.mjs';
 
-
 for (const [owning, connecting] of ORDERS) {
   test(`a client (${connecting}) follows the storage of its owner (${owning})`, async (t) => {
     const storage = new (await importRelease(owning)).MemoryStorage();

@@ -12,7 +12,9 @@ async function increment(db) {
   return (await db.documentClient().update({ TableName: NOTES.TableName, ...update, ReturnValues: 'ALL_NEW' })).Attributes.n;
 }
 
-test('increments stay exact in turn and under contention, through the checkpoints of both', { skip: missingPostgres }, async (t) => {
+test('increments stay exact in turn and under contention, through the checkpoints of both', {
+  skip: missingPostgres,
+}, async (t) => {
   const server = await startPostgres();
   const pool = new pg.Pool({ connectionString: server.url() }).on('error', () => {});
   t.after(() => pool.end().then(server.stop));

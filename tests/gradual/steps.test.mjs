@@ -33,7 +33,6 @@ class VisitedStore extends Store {
   }
 }
 
-
 for (const order of ORDERS) {
   test(`${order.join(' and ')} alternate in the steps of a cleanup, and in writes`, async (t) => {
     const store = new VisitedStore();

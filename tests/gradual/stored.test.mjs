@@ -138,11 +138,7 @@ for (const [state, write] of Object.entries(COMPRESSED_STATES)) {
     await put(old, 'before');
     await write(await open(t, 'new', { storage: store.adapter(), compression: true }));
     await put(old, 'after');
-    assert.deepEqual(await ids(await open(t, 'new', { storage: store.adapter() })), [
-      'after',
-      'before',
-      'new',
-    ]);
+    assert.deepEqual(await ids(await open(t, 'new', { storage: store.adapter() })), ['after', 'before', 'new']);
   });
 }
 

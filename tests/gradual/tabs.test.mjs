@@ -144,34 +144,31 @@ inAllEngines('tabs of two releases', (browser) => {
 
   // WebKitGTK has no OPFS.
   if (browser.name === 'WebKit') return;
-  browser.test(
-    'workers share an OPFS file, and close each other for an upgrade',
-    async (t) => {
-      const tab = await browser.open((await serveSite(t, {}, root)).address);
-      /** Runs in a page: a new worker opens the database, and increments the counter. */
-      const start = (source) =>
-        new Promise((resolve) => {
-          const code = `${source}.then(increment).then(postMessage, ({ reason, message }) => postMessage(reason ?? message))`;
-          const blob = new Blob([code.replace('import(`', `$&${location.origin}`)], { type: 'text/javascript' });
-          globalThis.workers = [new Worker(URL.createObjectURL(blob), { type: 'module' }), globalThis.workers];
-          workers[0].onmessage = ({ data }) => resolve(data);
-        });
-      const increment = (release, version) =>
-        tab.evaluate(
-          start,
-          `await (${load})(...${JSON.stringify([release, TEMPLATE, { storage: 'opfs' }])}); openAt(${version})`,
-        );
-      const [first, second] = ORDERS[0];
-      const outcomes = [];
-      for (const step of [
-        [first, 1],
-        [second, 1],
-        [second, 2],
-        [first, 2],
-        [first, 3],
-      ])
-        outcomes.push(await increment(...step));
-      assert.deepEqual(outcomes, [1, 2, 3, 4, 5]);
-    },
-  );
+  browser.test('workers share an OPFS file, and close each other for an upgrade', async (t) => {
+    const tab = await browser.open((await serveSite(t, {}, root)).address);
+    /** Runs in a page: a new worker opens the database, and increments the counter. */
+    const start = (source) =>
+      new Promise((resolve) => {
+        const code = `${source}.then(increment).then(postMessage, ({ reason, message }) => postMessage(reason ?? message))`;
+        const blob = new Blob([code.replace('import(`', `$&${location.origin}`)], { type: 'text/javascript' });
+        globalThis.workers = [new Worker(URL.createObjectURL(blob), { type: 'module' }), globalThis.workers];
+        workers[0].onmessage = ({ data }) => resolve(data);
+      });
+    const increment = (release, version) =>
+      tab.evaluate(
+        start,
+        `await (${load})(...${JSON.stringify([release, TEMPLATE, { storage: 'opfs' }])}); openAt(${version})`,
+      );
+    const [first, second] = ORDERS[0];
+    const outcomes = [];
+    for (const step of [
+      [first, 1],
+      [second, 1],
+      [second, 2],
+      [first, 2],
+      [first, 3],
+    ])
+      outcomes.push(await increment(...step));
+    assert.deepEqual(outcomes, [1, 2, 3, 4, 5]);
+  });
 });

@@ -10,11 +10,15 @@ export function installHooks({ own, root, sources }) {
   registerHooks({
     resolve(specifier, context, next) {
       const resolved = next(specifier, context);
-      return root === own || !isBuilt(resolved.url, own) ? resolved : { ...resolved, url: root + resolved.url.slice(own.length) };
+      return root === own || !isBuilt(resolved.url, own)
+        ? resolved
+        : { ...resolved, url: root + resolved.url.slice(own.length) };
     },
     load(url, context, next) {
       const loaded = next(url, context);
-      return isBuilt(url, root) ? { ...loaded, source: hoistImports(sources.get(url) ?? readFileSync(new URL(url), 'utf8')) } : loaded;
+      return isBuilt(url, root)
+        ? { ...loaded, source: hoistImports(sources.get(url) ?? readFileSync(new URL(url), 'utf8')) }
+        : loaded;
     },
   });
 }

@@ -3,5 +3,6 @@
 import { registerHooks } from 'node:module';
 
 registerHooks({
-  resolve: (specifier, context, next) => next(specifier === 'snowglobe' ? process.env.SNOWGLOBE_TEST_ENTRY : specifier, context),
+  resolve: (specifier, context, next) =>
+    next(specifier === 'snowglobe' ? process.env.SNOWGLOBE_TEST_ENTRY : specifier, context),
 });
