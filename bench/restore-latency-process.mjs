@@ -29,7 +29,7 @@ const archive = {
 };
 
 const start = performance.now();
-const db = await Snowglobe.restore({ archive });
+const db = await Snowglobe.restore({ archive }, { storage: 'memory' });
 const elapsedMs = performance.now() - start;
 const { Count: items } = await db.scan({ TableName: TABLE, Select: 'COUNT' });
 await db.close();

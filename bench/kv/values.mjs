@@ -51,7 +51,7 @@ async function casesOf(db) {
 }
 
 export async function measureValues(rounds) {
-  const db = await Snowglobe.open({ template: kvTable });
+  const db = await Snowglobe.open({ storage: 'memory', template: kvTable });
   const cases = Object.entries(await casesOf(db));
   const subjects = [0, 1].map((name) => ({
     name,

@@ -41,7 +41,10 @@ describe('snowglobe/core', () => {
       const env = { ...process.env, NODE_OPTIONS: '', DENO_DIR: join(packed.project, '.deno'), DENO_NO_UPDATE_CHECK: '1' };
       assert.deepEqual(await result(command, [...args, 'core.mjs'], packed.project, env), LIVES);
 
-      await writeFile(join(packed.project, 'mistake.mjs'), `${IMPORTS}await core.Snowglobe.lazy().scan({ TableName: 'abc' });`);
+      await writeFile(
+        join(packed.project, 'mistake.mjs'),
+        `${IMPORTS}await core.Snowglobe.lazy({ storage: 'memory' }).scan({ TableName: 'abc' });`,
+      );
       const { stderr } = spawnSync(command, [...args, 'mistake.mjs'], { cwd: packed.project, env, encoding: 'utf8' });
       assert.match(stderr, /hint.*abc.*has no tables/i);
     });

@@ -73,7 +73,7 @@ async function useEverything({ MemoryStorage, Snowglobe }, definition) {
   });
   await finished(async () => (await db.describeImport({ ImportArn })).ImportTableDescription.ImportStatus);
   const imported = (await doc.scan({ TableName: 'Imported' })).Items;
-  const copy = await Snowglobe.restore(await db.snapshot());
+  const copy = await Snowglobe.restore(await db.snapshot(), { storage: 'memory' });
   const restored = (await copy.listTables()).TableNames;
   await Promise.all([db.close(), copy.close()]);
 

@@ -52,8 +52,11 @@ test('a tenant is listed in its namespace, restored by its encrypted name, and b
   const id = await send(NAME, 'id');
   const storage = new R2Storage(await workerd.getR2Bucket('BUCKET'));
   for (const key of await storage.list('')) assert.ok(!`${key}${Buffer.from(await storage.get(key))}`.includes('Acme'), key);
-  await assert.rejects(Snowglobe.restore({ archive: storage, from: NAME }), /pass its key/);
-  const local = await Snowglobe.restore({ archive: storage, from: NAME }, { encryptionKey: Uint8Array.from(KEY) });
+  await assert.rejects(Snowglobe.restore({ archive: storage, from: NAME }, { storage: 'memory' }), /pass its key/);
+  const local = await Snowglobe.restore(
+    { archive: storage, from: NAME },
+    { storage: 'memory', encryptionKey: Uint8Array.from(KEY) },
+  );
   assert.equal((await local.scan({ TableName }).finally(() => local.close())).Count, 1);
 
   await deploy('first');

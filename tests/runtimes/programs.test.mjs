@@ -195,7 +195,10 @@ describe('the packed package', () => {
       test(`${name}: an exit without close() uploads the last writes`, async () => {
         for (const mode of name === 'Node' ? ['followers', 'relaxed'] : ['strict']) {
           assert.doesNotMatch(await warningsOf(mode), /snowglobe:/);
-          const db = await Snowglobe.restore({ archive: { directory: join(packed.project, `${name}-${mode}`, 'archive') } });
+          const db = await Snowglobe.restore(
+            { archive: { directory: join(packed.project, `${name}-${mode}`, 'archive') } },
+            { storage: 'memory' },
+          );
           assert.equal((await db.scan({ TableName: 'Things' }).finally(() => db.close())).Count, 2);
         }
       });

@@ -146,7 +146,7 @@ test('Snowglobe.open() on a DurableObjectStorage uploads after its response', { 
   const archive = { storage: new R2Storage(await workerd.getR2Bucket('BUCKET')) };
   let books;
   do {
-    const db = await Snowglobe.restore({ archive, from: 'plain' });
+    const db = await Snowglobe.restore({ archive, from: 'plain' }, { storage: 'memory' });
     books = await readBooks(db.documentClient()).finally(() => db.close());
   } while (books.accounts.length === 0);
   audit(books, 1);

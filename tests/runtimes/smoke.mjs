@@ -53,7 +53,7 @@ export async function smoke({ Snowglobe }) {
   );
   const copy = await db.fork();
   await copy.documentClient().delete({ TableName, Key: { year: 2013, title: Item.title } });
-  const again = await Snowglobe.restore(await db.snapshot(), { seed: 42 });
+  const again = await Snowglobe.restore(await db.snapshot(), { storage: 'memory', seed: 42 });
   const fetched = await db.fetch(
     new Request('http://127.0.0.1/', {
       method: 'POST',

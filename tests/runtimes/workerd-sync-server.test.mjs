@@ -11,7 +11,7 @@ import { Miniflare } from './miniflare.mjs';
 const WORKER = `import { Snowglobe } from 'snowglobe';
   import { createSyncServer, syncTable } from 'snowglobe/sync/server';
   const template = ${JSON.stringify(template)};
-  const local = Snowglobe.lazy({ template: [...template, syncTable] });
+  const local = Snowglobe.lazy({ storage: 'memory', template: [...template, syncTable] });
   let abandon;
   const slow = (name) => async (input) => {
     if (name === 'transactWriteItems' && abandon) await new Promise(() => { abandon = abandon(new Response('{}')); });

@@ -75,10 +75,9 @@ function mayHaveOwners(storage: StorageAdapter, name: string): boolean {
 
 async function deleteFromBrowser({ name, readTimeoutMs }: Settings, storage: 'auto' | 'memory' | 'indexeddb'): Promise<void> {
   if (storage === 'memory') return;
-  if ('indexedDB' in globalThis) {
-    const { deleteShared } = await lazyModule('tabs');
-    await deleteShared(name, readTimeoutMs).catch((error) => Promise.reject(refusalOf(name, error)));
-  } else if (storage === 'indexeddb') throw noIndexedDb();
+  if (!('indexedDB' in globalThis)) throw noIndexedDb();
+  const { deleteShared } = await lazyModule('tabs');
+  await deleteShared(name, readTimeoutMs).catch((error) => Promise.reject(refusalOf(name, error)));
 }
 
 async function deleteFromDirectory(settings: Settings, directory: string): Promise<void> {

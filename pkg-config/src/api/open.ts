@@ -2,12 +2,10 @@
 // tests use databases in memory, and should not wait for it.
 
 import { type Clock, makeClock } from '../base/clock.js';
-import { hostStorages } from '../base/node-modules.js';
-import { warnOnce } from '../base/warn-once.js';
 import type { Backend } from '../database/engine/backend.js';
 import { type Engine, type EngineModule, engineModule } from '../database/engine/engine.js';
 import { Session } from '../database/engine/session.js';
-import { type DatabaseOptions, engineOptions, type Settings } from '../database/options/options.js';
+import { engineOptions, type Settings } from '../database/options/options.js';
 import { changeKeyOf, type LocalDatabase } from '../database/owner/local-database.js';
 import { StorageEvents } from '../database/owner/storage-events.js';
 import type { VersionChangeSignal } from '../database/owner/version-change.js';
@@ -82,17 +80,7 @@ export interface DatabaseHandle {
   onClosed?: () => void;
 }
 
-export const isInMemory = ({ storage }: Settings): boolean =>
-  storage === 'memory' || (storage === 'auto' && !('indexedDB' in globalThis));
-
-/** Code that moves from a page to a server would otherwise lose its data without a symptom. */
-export function warnOfMissingStorage(settings: Settings, { name, durability, storage }: DatabaseOptions = {}): void {
-  if (storage !== undefined || (name ?? durability) === undefined || !isInMemory(settings)) return;
-  warnOnce(
-    `the database "${settings.name}" has a ${name ? 'name' : 'durability'} but no storage, so nothing is stored. ` +
-      `Use ${hostStorages()}. If that is not needed, set storage: 'memory'`,
-  );
-}
+export const isInMemory = ({ storage }: Settings): boolean => storage === 'memory';
 
 /** @throws Error if this host has no storage of the requested kind, or if the stored data cannot be read */
 export async function openDatabase(settings: Settings, seed: number | undefined): Promise<OpenDatabase> {

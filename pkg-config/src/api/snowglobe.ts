@@ -77,11 +77,10 @@ import {
   isInMemory,
   type OpenDatabase,
   openDatabase,
-  warnOfMissingStorage,
   withSession,
 } from './open.js';
 import { Regions } from './regions.js';
-import { settingsOf } from './settings.js';
+import { defaultStorage, missingStorage, settingsOf } from './settings.js';
 import type { SnapshotSource } from './snapshot-reader.js';
 import { stalledJobWatcher } from './stalled-jobs.js';
 import type { DatabaseStatus } from './status/types.js';
@@ -250,11 +249,13 @@ export class Snowglobe {
   /**
    * Opens a database, with the data that its storage has under this name. It resolves after the template and the upgrade were applied.
    *
+   * Outside a browser, the options must have a `storage`. There, a call without an argument opens a database in memory.
+   *
    * @throws TypeError for invalid options; StorageError; what `upgrade` throws
    */
   static async open(options?: OpenOptions): Promise<Snowglobe> {
-    const settings = settingsOf(options, true);
-    warnOfMissingStorage(settings, options);
+    // biome-ignore lint/complexity/noArguments: an undefined argument may be a missing configuration.
+    const settings = settingsOf(arguments.length === 0 ? { storage: defaultStorage() ?? 'memory' } : options, true);
     const open = async (used = settings) => new Snowglobe(await openDatabase(used, options?.seed), settings);
     if (isInMemory(settings) && !hasSchema(settings)) return open();
     const migrated = () => Snowglobe.migrated(settings, open, false);
@@ -332,16 +333,15 @@ export class Snowglobe {
       opener.register(settings, database.handle);
       return memberOf(database);
     });
-    warnOfMissingStorage(settingsOf(options), options);
     return new Regions(joined);
   }
 
   /**
    * Restores a snapshot, or a state from an archive, and returns the open database. See docs/guide/backup.md.
    *
-   * `options` are those of {@link Snowglobe.open}, except `readOnly`. None is taken from the source, so pass `storage`, `name` and
-   * `encryptionKey`. Without `storage`, the database is in memory. It gets the source's version, and then `template`, `version` and
-   * `upgrade` apply.
+   * `options` are those of {@link Snowglobe.open}, except `readOnly`. None is taken from the source, so pass `name` and
+   * `encryptionKey`. `storage` is required, also in a browser. The database gets the source's version, and then `template`, `version`
+   * and `upgrade` apply.
    *
    * A snapshot is given as bytes, a stream or an async iterable, and its target must not exist. An interruption leaves the whole
    * database or none, and {@link Snowglobe.delete} removes the remains.
@@ -352,8 +352,9 @@ export class Snowglobe {
    * InvalidRestoreTimeException
    */
   static async restore(bytes: SnapshotSource | ArchiveSource, options?: OpenOptions): Promise<Snowglobe> {
-    const given = settingsOf(options);
-    const settings: Settings = options?.storage === undefined ? { ...given, storage: 'memory' } : given;
+    const settings = settingsOf(options);
+    // In a browser, either default would surprise: IndexedDB for a look at a backup, and memory for a recovery.
+    if (options?.storage === undefined) throw missingStorage();
     if ('archive' in Object(bytes)) {
       if (isCore || isPageBuild) throw missingFeature('archive');
       const { restoreArchived } = await lazyModule('storing');

@@ -56,7 +56,7 @@ class Subject extends Site {
 
   async archived(time, options) {
     await this.db.flushArchive();
-    return valueIn(Snowglobe.restore({ archive: this.bucket, at: minute(time), ...options }));
+    return valueIn(Snowglobe.restore({ archive: this.bucket, at: minute(time), ...options }, { storage: 'memory' }));
   }
 
   async expect(time, value, options) {
@@ -346,7 +346,8 @@ test('released steps keep their meaning', async () => {
     store.values.set(key, new Uint8Array(Buffer.from(value, 'base64')));
   now = minute(60);
   await withDatabase({ storage: LAYOUTS.fenced(store) }, async (db) => {
-    const restore = (at, options) => Snowglobe.restore({ archive: store.adapter(), from: 'archived', at, ...options });
+    const restore = (at, options) =>
+      Snowglobe.restore({ archive: store.adapter(), from: 'archived', at, ...options }, { storage: 'memory' });
     for (const open of [db.at.bind(db), restore]) {
       for (const time of [1, 10, 50]) assert.equal(await valueIn(open(minute(time + 1))), time);
       await assert.rejects(open(minute(35)), AMBIGUOUS);
@@ -361,7 +362,7 @@ test('released readings keep their meaning', async () => {
   for (const { key, value } of JSON.parse(await readFile(CLOCK_READINGS)))
     store.values.set(key, new Uint8Array(Buffer.from(value, 'base64')));
   now = minute(20);
-  const restore = (time) => valueIn(Snowglobe.restore({ archive: store.adapter(), at: minute(time) }));
+  const restore = (time) => valueIn(Snowglobe.restore({ archive: store.adapter(), at: minute(time) }, { storage: 'memory' }));
   assert.deepEqual(await Promise.all([2, 4, 11, 14].map(restore)), [1, 62, 10, 72]);
   const { from, to } = (await readState(store.adapter(), 'primary')).readings.at(-1);
   assert.deepEqual([from, to], [minute(72), minute(13)]);
@@ -372,7 +373,7 @@ test('a released window keeps its start after a correction', async () => {
   for (const { key, value } of JSON.parse(await readFile(CLOCK_WINDOW)))
     store.values.set(key, new Uint8Array(Buffer.from(value, 'base64')));
   now = minute(38 * DAY);
-  const restore = (time) => Snowglobe.restore({ archive: store.adapter(), at: minute(time) });
+  const restore = (time) => Snowglobe.restore({ archive: store.adapter(), at: minute(time) }, { storage: 'memory' });
   assert.equal(await valueIn(restore(3 * DAY)), 1);
   await assert.rejects(restore(1), /earliest restorable time .* 2029-01-02/);
 });
@@ -385,8 +386,8 @@ test('an abandoned incarnation with a date in the future does not hide its succe
   const second = await Object.assign(new Subject(t), { mode: 'one opening', bucket: first.bucket }).open();
   await second.write(11);
   await second.db.flushArchive();
-  assert.equal(await valueIn(Snowglobe.restore({ archive: first.bucket })), 11);
-  await assert.rejects(Snowglobe.restore({ archive: first.bucket, occurrence: 1 }), TypeError);
+  assert.equal(await valueIn(Snowglobe.restore({ archive: first.bucket }, { storage: 'memory' })), 11);
+  await assert.rejects(Snowglobe.restore({ archive: first.bucket, occurrence: 1 }, { storage: 'memory' }), TypeError);
 });
 
 test('the archive records a step from a time that only a read has seen', async (t) => {

@@ -58,7 +58,7 @@ export async function setUp(t, storage) {
       return incarnationOf(db).finally(() => db.close());
     },
     async count(point, options) {
-      const db = await Snowglobe.restore({ archive, ...point }, options);
+      const db = await Snowglobe.restore({ archive, ...point }, { storage: 'memory', ...options });
       return (await db.scan({ TableName }).finally(() => db.close())).Count;
     },
     async cli(...args) {

@@ -53,7 +53,7 @@ async function fixture(name) {
 }
 
 async function restored(archive, from, at) {
-  const db = await Snowglobe.restore({ archive, from, at });
+  const db = await Snowglobe.restore({ archive, from, at }, { storage: 'memory' });
   const { Items } = await db.documentClient().scan({ TableName: ID_TABLE.TableName });
   await db.close();
   return Items.map(({ id, name }) => `${name} ${id}`).sort();

@@ -94,7 +94,7 @@ test('an upload that is corrupted in transit is retried', async (t) => {
 test('a database is archived to a bucket with Object Lock, and restored from it', async (t) => {
   const { storage } = await lockedBucket(t);
   await archiveItem(t, storage);
-  const db = await Snowglobe.restore({ archive: storage });
+  const db = await Snowglobe.restore({ archive: storage }, { storage: 'memory' });
   t.after(() => db.close());
   assert.deepEqual((await db.documentClient().scan({ TableName })).Items, [{ id: 1 }]);
 });

@@ -101,7 +101,7 @@ test('a restore keeps its window across pieces, with and without range reads', a
   const { Items } = await source.scan({ TableName });
   await source.close();
   for (const archive of [meteredAdapter(store), meteredAdapter(store, false)]) {
-    const db = await Snowglobe.restore({ archive });
+    const db = await Snowglobe.restore({ archive }, { storage: 'memory' });
     t.after(() => db.close());
     assert.deepEqual((await db.scan({ TableName })).Items, Items);
     assert.ok(archive.meter.roundTrips <= 60 && archive.meter.calls <= 350, JSON.stringify(archive.meter));

@@ -59,7 +59,10 @@ test('origins, endings, names and a stored verdict keep their meaning', async (t
     ['new destroyed ok', 'new replaced critical', 'new replaced ok', 'forked replaced ok', 'restored live ok'],
   );
   assert.deepEqual([(await rows()).at(-1).name, (await rows([KEY])).at(-1).name], [null, 'acme']);
-  assert.deepEqual(await inspect(Snowglobe.restore({ archive: at('').archive, from: 'acme' }, { encryptionKey: KEY })), [2, 3]);
+  assert.deepEqual(
+    await inspect(Snowglobe.restore({ archive: at('').archive, from: 'acme' }, { storage: 'memory', encryptionKey: KEY })),
+    [2, 3],
+  );
   assert.deepEqual(await inspect(Snowglobe.open(at('data'))), [2, 3, 'archiveGap']);
 });
 

@@ -42,7 +42,7 @@ async function archived(count, options = {}, more = {}) {
 }
 
 async function restored(source, options, use) {
-  const db = await Snowglobe.restore(source, options);
+  const db = await Snowglobe.restore(source, { storage: 'memory', ...options });
   try {
     return await use?.(db);
   } finally {

@@ -80,7 +80,7 @@ export class Site {
 
   /** The number of items in a table of a restored copy. */
   async restored({ at, table = TableName } = {}, options = {}) {
-    const db = await Snowglobe.restore({ archive: { storage: this.store.adapter() }, at }, options);
+    const db = await Snowglobe.restore({ archive: { storage: this.store.adapter() }, at }, { storage: 'memory', ...options });
     let [count, page] = [0, {}];
     do {
       page = await db.scan({ TableName: table, Select: 'COUNT', ExclusiveStartKey: page.LastEvaluatedKey });

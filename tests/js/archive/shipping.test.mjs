@@ -138,7 +138,7 @@ describe('uploads', () => {
       const options = { ...OPTIONS, ...(index >= 2 && { encryptionKey: ENCRYPTION_KEY }) };
       const db = await Snowglobe.open({ ...options, storage: { directory }, archive });
       await db.flushArchive();
-      const copy = await Snowglobe.restore({ archive }, options);
+      const copy = await Snowglobe.restore({ archive }, { storage: 'memory', ...options });
       const rows = async (from) => new Set((await from.scan({ TableName: 'Readings' })).Items);
       assert.deepEqual(await rows(copy), await rows(db));
       await Promise.all([db.close(), copy.close()]);

@@ -26,12 +26,12 @@ test('a large snapshot and its restore yield, and a small one does not', async (
     AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'N' }],
     KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
   });
-  await Snowglobe.restore(await db.snapshot());
+  await Snowglobe.restore(await db.snapshot(), { storage: 'memory' });
   assert.equal(await yields(() => db.snapshot()), false);
   for (let id = 0; id < 100; id += 1) {
     await db.documentClient().put({ TableName: 'Things', Item: { id, bytes: crypto.getRandomValues(new Uint8Array(60_000)) } });
   }
   assert.equal(await yields(() => db.snapshot()), true);
   const snapshot = await db.snapshot();
-  assert.equal(await yields(() => Snowglobe.restore(snapshot)), true);
+  assert.equal(await yields(() => Snowglobe.restore(snapshot, { storage: 'memory' })), true);
 });

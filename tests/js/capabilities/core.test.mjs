@@ -9,7 +9,7 @@ testCapabilities('core', {
   rejection: MISSING.message,
   tolerated: ['cluster.advance', 'cluster.close'],
   async open(options, use) {
-    const db = await Snowglobe.open({ ...options, template: NOTES });
+    const db = await Snowglobe.open({ storage: 'memory', ...options, template: NOTES });
     await use(db).finally(() => db.close());
   },
 });

@@ -161,7 +161,7 @@ test('prune moves the window of an idle database, and verify names a damaged val
 
 test('copy, import and export take keys, and an export does not rotate them', async (t) => {
   const { folder, data } = await places(t);
-  const source = await Snowglobe.open({ template: ID_TABLE });
+  const source = await Snowglobe.open({ storage: 'memory', template: ID_TABLE });
   const server = await serveDatabase(source);
   t.after(() => server.stop().then(() => source.close()));
   await put(source, 1);

@@ -43,7 +43,7 @@ async function mockEndpoint(t) {
 }
 
 test('it signs operations and the status request for a path', async (t) => {
-  const db = await Snowglobe.open({ template: ID_TABLE, credentials: { admin: 'secret' } });
+  const db = await Snowglobe.open({ storage: 'memory', template: ID_TABLE, credentials: { admin: 'secret' } });
   const server = await serveDatabase(db);
   t.after(() => server.stop().then(() => db.close()));
   const endpoint = `${server.endpoint}/acme`;

@@ -138,7 +138,7 @@ describe('a part of a table', () => {
       const file = join(folder, `${name}.snapshot`);
       const { code, stderr } = await copy(['shop-orders', '--file', file, ...options]);
       assert.deepEqual([code, stderr], [0, '']);
-      const made = await Snowglobe.restore(await readFile(file));
+      const made = await Snowglobe.restore(await readFile(file), { storage: 'memory' });
       const ids = await idsOf(made);
       assert.ok(isRight(ids), ids.join());
       await made.close();
@@ -156,7 +156,7 @@ describe('a part of a table', () => {
     const { code, stdout, stderr } = await copy(['shop-orders', '--file', file, '--keys', keys]);
     assert.deepEqual([code, stderr], [0, 'shop-orders: the source has no items for 1 key\n']);
     assert.match(stdout, /^shop-orders: 2 items copied$/m);
-    assert.deepEqual(await idsOf(await Snowglobe.restore(await readFile(file))), [3, 5]);
+    assert.deepEqual(await idsOf(await Snowglobe.restore(await readFile(file), { storage: 'memory' })), [3, 5]);
   });
 
   test('--keys reads gzip, and names the file of an error', async () => {

@@ -29,7 +29,10 @@ const needsPlaceholder = (name) => UNUSUAL.includes(name) || KEYWORDS.includes(n
 
 const TableName = 'Items';
 const Key = { user: 'ada', order: 1 };
-const db = await Snowglobe.open({ template: defineTable(TableName, { key: ['user', 'order'], types: { order: 'N' } }) });
+const db = await Snowglobe.open({
+  storage: 'memory',
+  template: defineTable(TableName, { key: ['user', 'order'], types: { order: 'N' } }),
+});
 const doc = db.documentClient();
 after(() => db.close());
 

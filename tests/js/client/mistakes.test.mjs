@@ -36,7 +36,8 @@ function closing(t, db) {
   t.after(() => db.close());
   return db;
 }
-const open = async (t, options, entry = full) => closing(t, await entry.Snowglobe.open({ template, ...options }));
+const open = async (t, options, entry = full) =>
+  closing(t, await entry.Snowglobe.open({ storage: 'memory', template, ...options }));
 
 function warningsOf(t) {
   const warnings = [];
@@ -57,7 +58,7 @@ async function application(request) {
 
 const DEPLOYMENTS = {
   'open()': open,
-  'lazy()': (t) => closing(t, Snowglobe.lazy({ template, onRequest() {} })),
+  'lazy()': (t) => closing(t, Snowglobe.lazy({ storage: 'memory', template, onRequest() {} })),
   'core with a storage': (t) => open(t, { storage: new core.MemoryStorage() }, core),
   'simulated latency': (t) => open(t, LATENCY),
   async 'a follower'(t) {
@@ -137,7 +138,7 @@ for (const [name, deploy] of Object.entries(DEPLOYMENTS)) {
 
 test('the error of an opening keeps its origin, and its stack does not grow with each request', async () => {
   const migrate = async (db) => void (await db.scan(MISSING));
-  const db = Snowglobe.lazy({ version: 1, upgrade: migrate });
+  const db = Snowglobe.lazy({ storage: 'memory', version: 1, upgrade: migrate });
   const stacks = [];
   while (stacks.length < 4) stacks.push((await application(() => db.listTables())).stack);
   assert.match(stacks[3], /at migrate /);
@@ -146,7 +147,7 @@ test('the error of an opening keeps its origin, and its stack does not grow with
 });
 
 test('failures and successes settle in order, and before a virtual clock advances', async (t) => {
-  const doc = closing(t, Snowglobe.lazy({ template })).documentClient();
+  const doc = closing(t, Snowglobe.lazy({ storage: 'memory', template })).documentClient();
   const order = [];
   const requests = [doc.put(FAILING), doc.get({ TableName, Key }), doc.get(WRONG_KEY), doc.get({ TableName, Key })];
   await Promise.all(requests.map((request, at) => request.finally(() => order.push(at)).catch(() => {})));
@@ -288,7 +289,8 @@ test('a replica has hints, and sync messages have none', async (t) => {
 });
 
 test('an uncaught error prints its hint and its line', () => {
-  const input = "import { Snowglobe } from 'snowglobe'\nawait Snowglobe.lazy().documentClient().scan({ TableName: 'abc' })";
+  const input =
+    "import { Snowglobe } from 'snowglobe'\nawait Snowglobe.lazy({ storage: 'memory' }).documentClient().scan({ TableName: 'abc' })";
   const { stderr } = spawnSync(process.execPath, ['--input-type=module'], {
     input,
     cwd: import.meta.dirname,
@@ -320,15 +322,6 @@ test('each error class matches its copies, and nothing else', async () => {
 });
 
 describe('ignored settings', () => {
-  test('a name without a storage is reported once', async (t) => {
-    const warnings = warningsOf(t);
-    for (const options of [{}, { name: 'a', storage: 'memory' }, { name: 'b', storage: 'auto' }]) await open(t, options);
-    for (const name of ['shop', 'shop']) await open(t, { name });
-    await closing(t, Snowglobe.lazy({ durability: 'strict' })).ready();
-    assert.equal(warnings.length, 2);
-    assert.match(warnings[0], /"shop" has a name but no storage.*\{ directory \}/);
-  });
-
   test('the fields of a template in createTable() are reported once for each database', async (t) => {
     const warnings = warningsOf(t);
     const table = {

@@ -21,7 +21,7 @@ const query = { TableName, ...expressions({ KeyConditionExpression: 'user = :use
 const PLAYED = [{ at: 1, state: 'won' }, { at: 2 }];
 
 async function open(t, template) {
-  const db = await Snowglobe.open({ template });
+  const db = await Snowglobe.open({ storage: 'memory', template });
   t.after(() => db.close());
   return db;
 }

@@ -104,7 +104,7 @@ test('methods and options of missing features name the full entry', async (t) =>
   assert.throws(() => db.streams.kinesis('arn', () => {}), MISSING);
   await assert.rejects(db.at(0), MISSING);
   await assert.rejects(db.autoscale({ TableName }), MISSING);
-  await assert.rejects(core.Snowglobe.openRegions(['eu-west-1']), MISSING);
+  await assert.rejects(core.Snowglobe.openRegions(['eu-west-1'], { storage: 'memory' }), MISSING);
   const clusters = [{ network: { loss: 0.1 } }, { throttling: true }, { transientStates: true }].map((cluster) => ({
     cluster,
   }));

@@ -33,7 +33,7 @@ for (const release of await readdir(FIXTURES)) {
     const { isEncrypted } = JSON.parse(await readFile(new URL('expected.json', place), 'utf8'));
     const keys = isEncrypted ? { encryptionKey: ENCRYPTION_KEY } : {};
     await assertRejected({ ...OPTIONS, ...keys, storage: await storageOf(new URL('indexeddb.json', place)) });
-    await assert.rejects(Snowglobe.restore(await readFile(new URL('snapshot', place))), MISSING);
+    await assert.rejects(Snowglobe.restore(await readFile(new URL('snapshot', place)), { storage: 'memory' }), MISSING);
     if (!(await readdir(place)).includes('regions.json')) return;
     const storage = await storageOf(new URL('regions.json', place));
     await assertRejected({ name: `${REGION_OPTIONS.name}@${REGIONS[0]}`, storage });

@@ -43,9 +43,9 @@ async function isCollected(use) {
 
 describe('a dropped database is collected', () => {
   const cases = {
-    'with an item that expires later': async (clock) => expiring(await Snowglobe.open({ clock }), 3600),
+    'with an item that expires later': async (clock) => expiring(await Snowglobe.open({ storage: 'memory', clock }), 3600),
     'as a fork': async (clock) => {
-      const db = await expiring(await Snowglobe.open({ clock }), 3600);
+      const db = await expiring(await Snowglobe.open({ storage: 'memory', clock }), 3600);
       const fork = await db.fork();
       await db.close();
       await fork.documentClient().put({ TableName, Item: { id: 'b' } });
@@ -57,7 +57,7 @@ describe('a dropped database is collected', () => {
       await db.deleteTable({ TableName });
     },
     'with auto scaling': async (clock) => {
-      const db = await Snowglobe.open({ clock });
+      const db = await Snowglobe.open({ storage: 'memory', clock });
       await db.createTable({
         ...TABLE,
         BillingMode: 'PROVISIONED',
@@ -67,10 +67,10 @@ describe('a dropped database is collected', () => {
       await db.documentClient().put({ TableName, Item: { id: 'a' } });
     },
     'with a table that is still being created': async (clock) => {
-      await (await Snowglobe.open({ clock, cluster: { transientStates: true } })).createTable(TABLE);
+      await (await Snowglobe.open({ storage: 'memory', clock, cluster: { transientStates: true } })).createTable(TABLE);
     },
     'after its observers have ended': async (clock) => {
-      const db = await expiring(await Snowglobe.open({ clock }), 3600);
+      const db = await expiring(await Snowglobe.open({ storage: 'memory', clock }), 3600);
       const subscription = db.streams.subscribe(TableName, () => {});
       const end = db.live({ TableName }, () => {});
       await subscription.drained();
@@ -79,7 +79,7 @@ describe('a dropped database is collected', () => {
       end();
     },
     'as regions': async (clock) => {
-      const [europe] = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { clock });
+      const [europe] = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { storage: 'memory', clock });
       await expiring(europe, 3600);
     },
   };
@@ -100,7 +100,7 @@ describe('a dropped database is collected', () => {
       clear(timer);
     };
     const wasCollected = await isCollected(async (clock) => {
-      await expiring(await Snowglobe.open({ clock }), 3600);
+      await expiring(await Snowglobe.open({ storage: 'memory', clock }), 3600);
       assert.equal(distant.size, 1);
     });
     assert.ok(wasCollected);
@@ -115,8 +115,9 @@ describe('a dropped database keeps running', { concurrency: true }, () => {
     'a live query': (db, done) => db.live({ TableName }, ({ Count }) => Count === 0 && done()),
   };
   const openers = {
-    'a database': (clock) => Snowglobe.open({ clock }),
-    'a region': async (clock) => (await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { clock })).get('us-east-1'),
+    'a database': (clock) => Snowglobe.open({ storage: 'memory', clock }),
+    'a region': async (clock) =>
+      (await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { storage: 'memory', clock })).get('us-east-1'),
   };
   for (const [what, observe] of Object.entries(observers)) {
     for (const [where, open] of Object.entries(openers)) {

@@ -35,7 +35,7 @@ function closing(t, db) {
   return db;
 }
 
-const lazy = (t, options, entry = full) => closing(t, entry.Snowglobe.lazy({ template, ...options }));
+const lazy = (t, options, entry = full) => closing(t, entry.Snowglobe.lazy({ storage: 'memory', template, ...options }));
 
 function connected(t, options) {
   const db = client.connect(() => {
@@ -202,7 +202,11 @@ describe('Snowglobe.lazy()', () => {
     const db = lazy(t);
     const seen = [];
     void put(db, 'before');
-    const copies = [db.fork(), db.snapshot().then(Snowglobe.restore), Snowglobe.restore(db.snapshotStream())];
+    const copies = [
+      db.fork(),
+      db.snapshot().then(Snowglobe.restore),
+      Snowglobe.restore(db.snapshotStream(), { storage: 'memory' }),
+    ];
     const subscription = db.streams.subscribe(TableName, ({ Records }) => void seen.push(...Records));
     const invalid = db.streams.subscribe('Missing', assert.fail);
     void put(db, 'after');

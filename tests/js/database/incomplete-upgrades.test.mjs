@@ -118,7 +118,7 @@ test('snapshots and forks keep an incomplete upgrade, and one from before its fi
   assert.equal(Buffer.from(bytes.subarray(0, 72)).toString('hex'), preambles);
   for (let at = 0; at < 72; at += 1) {
     for (const damaged of [bytes.with(at, bytes[at] ^ 1), bytes.subarray(0, at)]) {
-      await assert.rejects(Snowglobe.restore(damaged), { name: 'SnapshotError' });
+      await assert.rejects(Snowglobe.restore(damaged, { storage: 'memory' }), { name: 'SnapshotError' });
     }
   }
 });

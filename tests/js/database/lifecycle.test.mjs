@@ -16,16 +16,16 @@ test('a fork and a restored snapshot go their own way', async () => {
   await put(doc, 'b');
   assert.equal((await get(fork.documentClient(), 'a')).Item.pk, 'a');
   assert.equal((await get(fork.documentClient(), 'b')).Item, undefined);
-  const again = await Snowglobe.restore(bytes, { seed: 2 });
+  const again = await Snowglobe.restore(bytes, { storage: 'memory', seed: 2 });
   assert.equal((await get(again.documentClient(), 'a')).Item.pk, 'a');
-  await assert.rejects(Snowglobe.restore(Uint8Array.of(1)), /not a snapshot/);
+  await assert.rejects(Snowglobe.restore(Uint8Array.of(1), { storage: 'memory' }), /not a snapshot/);
   for (const bytes of [undefined, null, 5, 'text', [1, 2]]) {
-    await assert.rejects(Snowglobe.restore(bytes), {
+    await assert.rejects(Snowglobe.restore(bytes, { storage: 'memory' }), {
       name: 'TypeError',
       message: /expects the bytes that db.snapshot\(\) returned, or a stream of them/,
     });
   }
-  const own = await Snowglobe.restore(bytes.slice().buffer);
+  const own = await Snowglobe.restore(bytes.slice().buffer, { storage: 'memory' });
   assert.equal((await get(own.documentClient(), 'a')).Item.pk, 'a');
 });
 

@@ -17,7 +17,7 @@ const template = defineTemplate([
 
 let snapshot;
 before(async () => {
-  const db = await Snowglobe.open({ template: NOTES });
+  const db = await Snowglobe.open({ storage: 'memory', template: NOTES });
   for (let n = 0; n < 30_000; n++) await put(db, `${n}`, { tag: `${n % 10}` });
   snapshot = await db.snapshot();
   await db.close();

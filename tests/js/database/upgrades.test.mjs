@@ -36,9 +36,12 @@ const using = (db, work) => work(db).finally(() => db.close());
 
 test('a template waits for transient states on a virtual clock', async () => {
   const template = { ...NOTES, TimeToLiveSpecification: { AttributeName: 'expires', Enabled: true } };
-  await using(await Snowglobe.open({ template, clock: 'virtual', cluster: { transientStates: true } }), async (db) => {
-    assert.equal((await db.describeTable({ TableName: 'Notes' })).Table.TableStatus, 'ACTIVE');
-  });
+  await using(
+    await Snowglobe.open({ storage: 'memory', template, clock: 'virtual', cluster: { transientStates: true } }),
+    async (db) => {
+      assert.equal((await db.describeTable({ TableName: 'Notes' })).Table.TableStatus, 'ACTIVE');
+    },
+  );
 });
 
 test('an upgrade runs once for each higher version, and a lower version is rejected', async () => {
@@ -160,11 +163,11 @@ test('a wrong key runs no upgrade', async () => {
 });
 
 test('forks and snapshots keep the version, and a restore upgrades from it', async () => {
-  const db = await Snowglobe.open({ template: NOTES, version: 258 });
+  const db = await Snowglobe.open({ storage: 'memory', template: NOTES, version: 258 });
   const bytes = await db.snapshot();
   await using(await db.fork(), async (fork) => assert.equal(await fork.version(), 258));
   await db.close();
-  const restore = (options) => Snowglobe.restore(bytes, options);
+  const restore = (options) => Snowglobe.restore(bytes, { storage: 'memory', ...options });
   assert.deepEqual(await upgradesOf({ version: 300 }, restore), [258]);
 
   const storage = new MemoryStorage();
@@ -175,8 +178,8 @@ test('forks and snapshots keep the version, and a restore upgrades from it', asy
 
   assert.equal(Buffer.from(bytes.subarray(0, 24)).toString('hex'), '534e4f57474c4f420a0004000201000000000000238cbb1b');
   for (let at = 0; at < 24; at += 1) {
-    await assert.rejects(Snowglobe.restore(bytes.with(at, bytes[at] ^ 1)), { name: 'SnapshotError' });
-    await assert.rejects(Snowglobe.restore(bytes.subarray(0, at)), { name: 'SnapshotError' });
+    await assert.rejects(Snowglobe.restore(bytes.with(at, bytes[at] ^ 1), { storage: 'memory' }), { name: 'SnapshotError' });
+    await assert.rejects(Snowglobe.restore(bytes.subarray(0, at), { storage: 'memory' }), { name: 'SnapshotError' });
   }
 });
 

@@ -54,7 +54,7 @@ test('texts are whole in a memory of more than 2 GB', async () => {
   const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': 'DynamoDB_20120810.GetItem' };
   const answer = await db.fetch('http://localhost/', { method: 'POST', headers, body });
   assert.equal((await answer.json()).Item.text.S, `8${LARGE}`);
-  const copy = await Snowglobe.restore(await db.snapshot());
+  const copy = await Snowglobe.restore(await db.snapshot(), { storage: 'memory' });
   assert.equal((await copy.documentClient().get({ TableName, Key: { id: 7 } })).Item.text, `7${LARGE}`);
   await Promise.all([db.close(), copy.close()]);
 });
@@ -97,7 +97,7 @@ describe('the end of memory', () => {
     assert.ok(bytes.length > filled.count * LARGE.length);
     const several = [];
     const refused = await (async () => {
-      for (;;) several.push(await Snowglobe.restore(bytes));
+      for (;;) several.push(await Snowglobe.restore(bytes, { storage: 'memory' }));
     })().catch((error) => error);
     assert.match(refused.message, /^the stored database does not fit in memory/);
     for (const copy of several) await copy.close();

@@ -41,7 +41,7 @@ for (const folder of ['server/assets', 'static/media']) {
       provideFiles({ whole: () => '/shop/_next/static/media/snowglobe_wasm_bg.0f9io.wasm?dpl=1', code: () => 'page.js' });
       const { message } = await Snowglobe.open().catch((error) => error);
       cpSync(module, '.next/${folder}/snowglobe_wasm_bg.0f9io.wasm');
-      console.log(JSON.stringify([message, (await Snowglobe.lazy().listTables({})).TableNames]));`;
+      console.log(JSON.stringify([message, (await Snowglobe.lazy({ storage: 'memory' }).listTables({})).TableNames]));`;
     const [message, tables] = inNode(program);
     assert.match(message, /serverExternalPackages.*devDependencies/);
     assert.doesNotMatch(message, /Content-Security-Policy/);
@@ -79,7 +79,7 @@ test('provideFiles() ignores parts', () => {
     const missing = () => 'missing.wasm';
     const whole = () => new URL(import.meta.resolve('snowglobe/snowglobe_wasm_bg.wasm'));
     provideFiles({ whole, parts: { primary: missing, secondary: missing }, code: missing });
-    console.log(JSON.stringify((await Snowglobe.lazy().listTables({})).TableNames));`;
+    console.log(JSON.stringify((await Snowglobe.lazy({ storage: 'memory' }).listTables({})).TableNames));`;
   assert.deepEqual(inNode(program), []);
 });
 

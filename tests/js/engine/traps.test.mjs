@@ -107,7 +107,7 @@ test('after a trap, a stored database opens again in a new instance, which later
   assert.equal(instances.length, before + 1);
   assert.deepEqual((await again.documentClient().get({ TableName, Key: { id: 'kept' } })).Item, { id: 'kept' });
   const regions = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { storage: 'memory' });
-  const restored = await Snowglobe.restore(await bystander.snapshot());
+  const restored = await Snowglobe.restore(await bystander.snapshot(), { storage: 'memory' });
   for (const one of [bystander, again, other, restored]) {
     await assertWorks(one);
     await one.documentClient().executeStatement({ Statement: 'SELECT * FROM Things' });

@@ -187,7 +187,7 @@ describe('handles of one directory', { concurrency: true }, () => {
     await Promise.all([add(owner), add(follower)]);
     await Snowglobe.delete({ name: 'shop', storage: { directory }, archive });
     await Promise.all(changes);
-    const restored = await Snowglobe.restore({ archive, from: 'shop' });
+    const restored = await Snowglobe.restore({ archive, from: 'shop' }, { storage: 'memory' });
     assert.equal(await read(restored).finally(() => restored.close()), 2);
   });
 

@@ -44,7 +44,8 @@ const OPENERS = {
   'in memory': Snowglobe.open,
   stored: (options) => Snowglobe.open({ ...options, storage: new MemoryStorage() }),
   lazy: (options) => Snowglobe.lazy({ ...options, storage: new MemoryStorage() }),
-  'with latency': (options) => Snowglobe.open({ ...options, clock: 'virtual', cluster: { network: { latencyMs: [1, 2] } } }),
+  'with latency': (options) =>
+    Snowglobe.open({ storage: 'memory', ...options, clock: 'virtual', cluster: { network: { latencyMs: [1, 2] } } }),
 };
 
 for (const [name, open] of Object.entries(OPENERS)) {
@@ -125,5 +126,8 @@ test('a failing callback is logged, and an invalid one rejected', async (t) => {
     assert.equal((await doc.scan({ TableName })).Count, 0);
     assert.match(await logged, /onRequest\(\) failed/);
   }
-  await assert.rejects(Snowglobe.lazy({ onRequest: 'log' }).listTables({}), /onRequest .* must be a function/);
+  await assert.rejects(
+    Snowglobe.lazy({ storage: 'memory', onRequest: 'log' }).listTables({}),
+    /onRequest .* must be a function/,
+  );
 });

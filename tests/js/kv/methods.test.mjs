@@ -166,7 +166,7 @@ test('a directory keeps the writes that precede close()', async () => {
 });
 
 test("the caller's database needs the table, and stays open", async () => {
-  const db = Snowglobe.lazy();
+  const db = Snowglobe.lazy({ storage: 'memory' });
   const kv = client.openKv(db);
   await assert.rejects(kv.get('a'), /^ResourceNotFoundException.*'SnowglobeKv'.*kvTable/);
   await db.createFrom(kvTable);

@@ -104,7 +104,12 @@ test('on clients that reorder requests', async (t) => {
 });
 
 test('on a slow network, where writes meet the locks of transactions', async (t) => {
-  const db = await Snowglobe.open({ template: kvTable, clock: 'virtual', cluster: { network: { latencyMs: [1, 5] } } });
+  const db = await Snowglobe.open({
+    storage: 'memory',
+    template: kvTable,
+    clock: 'virtual',
+    cluster: { network: { latencyMs: [1, 5] } },
+  });
   t.after(() => db.close());
   await run(
     t,

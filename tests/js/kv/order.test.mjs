@@ -110,7 +110,7 @@ test('in memory, calls of one request resolve in the order of 0.5.0', async (t) 
 
 test('each concurrent increment has its own stream record, and they share commits', async (t) => {
   const StreamSpecification = { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' };
-  const db = await Snowglobe.open({ template: { ...kvTable, StreamSpecification } });
+  const db = await Snowglobe.open({ storage: 'memory', template: { ...kvTable, StreamSpecification } });
   t.after(() => db.close());
   const doc = db.documentClient();
   const [kv, update] = [openKv(doc), doc.update.bind(doc)];

@@ -12,7 +12,7 @@ const METHODS = ['get', 'put', 'update', 'delete', 'query', 'scan', 'transactGet
 
 /** A store in memory, with the operations that it has sent. The database's clock stands still, so TTL deletes nothing. */
 export async function memoryKv(t) {
-  const db = await Snowglobe.open({ template: kvTable, clock: { virtual: 0 } });
+  const db = await Snowglobe.open({ storage: 'memory', template: kvTable, clock: { virtual: 0 } });
   t.after(() => db.close());
   const [doc, counted] = [db.documentClient(), db.documentClient()];
   const sent = [];

@@ -24,7 +24,7 @@ const HOME = {
 };
 
 async function open(t, options) {
-  const db = await Snowglobe.open(options);
+  const db = await Snowglobe.open({ storage: 'memory', ...options });
   t.after(() => db.close());
   await db.createTable(TABLE);
   return db;

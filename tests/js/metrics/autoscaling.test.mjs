@@ -18,7 +18,7 @@ const TABLE = {
 const WRITES = { TableName: 'Orders', write: { min: 1, max: 20, target: 70 } };
 
 async function open(t, options) {
-  const db = await Snowglobe.open({ clock: 'virtual', ...options });
+  const db = await Snowglobe.open({ storage: 'memory', clock: 'virtual', ...options });
   t.after(() => db.close());
   await db.createTable(TABLE);
   return db;
@@ -101,14 +101,14 @@ describe('autoscaling', () => {
   test('a snapshot has the settings, and those of replicas in other regions stay there', async (t) => {
     const write = { min: 1, max: 20, target: 70 };
     const read = { min: 2, max: 30, target: 50 };
-    const regions = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { clock: 'virtual' });
+    const regions = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { storage: 'memory', clock: 'virtual' });
     t.after(() => regions.close());
     const [europe] = regions;
     await europe.createTable(TABLE);
     await europe.autoscale({ TableName: 'Orders', write, read });
     await europe.updateTable({ TableName: 'Orders', ReplicaUpdates: [{ Create: { RegionName: 'us-east-1' } }] });
     for (const db of regions) {
-      const copy = await Snowglobe.restore(await db.snapshot(), { clock: 'virtual' });
+      const copy = await Snowglobe.restore(await db.snapshot(), { storage: 'memory', clock: 'virtual' });
       t.after(() => copy.close());
       assert.deepEqual(await copy.autoscale({ TableName: 'Orders' }), await db.autoscale({ TableName: 'Orders' }));
       const { Table } = await copy.describeTable({ TableName: 'Orders' });
@@ -144,7 +144,7 @@ describe('autoscaling', () => {
 
 describe('autoscaling of global tables', () => {
   async function global(t) {
-    const regions = await Snowglobe.openRegions([EUROPE, AMERICA], { clock: 'virtual' });
+    const regions = await Snowglobe.openRegions([EUROPE, AMERICA], { storage: 'memory', clock: 'virtual' });
     t.after(() => regions.close());
     const [europe, america] = regions;
     await europe.createTable(TABLE);
@@ -202,7 +202,7 @@ describe('autoscaling of global tables', () => {
   });
 
   test('indexes of a table with replicas scale, too: new ones from the start', async (t) => {
-    const regions = await Snowglobe.openRegions([EUROPE, AMERICA], { clock: 'virtual' });
+    const regions = await Snowglobe.openRegions([EUROPE, AMERICA], { storage: 'memory', clock: 'virtual' });
     t.after(() => regions.close());
     const [europe, america] = regions;
     const index = (IndexName) => ({

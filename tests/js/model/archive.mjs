@@ -120,7 +120,10 @@ export class ArchiveModel {
   async #restore(names, at) {
     const { keys } = this.#world;
     const options = { name: 'db', ...(keys[0] && { encryptionKey: keys }) };
-    const db = await Deployment.entry.Snowglobe.restore({ archive: { storage: this.#adapter() }, at }, options);
+    const db = await Deployment.entry.Snowglobe.restore(
+      { archive: { storage: this.#adapter() }, at },
+      { storage: 'memory', ...options },
+    );
     return this.#contents({ must: (_, call) => call() }, db, names).finally(() => db.close());
   }
 

@@ -77,7 +77,7 @@ for (const kind of ['map', 'function']) {
   pathTest(`a bucket that a ${kind} gets after the opening`, async ({ atHome, home }) => {
     const map = {};
     const db = await atHome(() =>
-      Snowglobe.open({ template, history: 1, buckets: kind === 'map' ? map : (name) => map[name] }),
+      Snowglobe.open({ storage: 'memory', template, history: 1, buckets: kind === 'map' ? map : (name) => map[name] }),
     );
     map.reports = { directory: 'reports' };
     await db.updateContinuousBackups({ TableName, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } });

@@ -21,7 +21,7 @@ const TARGET = { TargetTableName: TableName, SSESpecificationOverride: { Enabled
 const LATEST = { ...TARGET, SourceTableArn: ARN, UseLatestRestorableTime: true };
 
 async function open(t, options) {
-  const regions = await Snowglobe.openRegions(NAMES, { clock: 'virtual', history: 1, ...options });
+  const regions = await Snowglobe.openRegions(NAMES, { storage: 'memory', clock: 'virtual', history: 1, ...options });
   t.after(() => regions.close());
   return regions;
 }

@@ -38,7 +38,7 @@ const indexes = async (db) => {
 const expires = async (db) => (await db.describeTimeToLive({ TableName })).TimeToLiveDescription.AttributeName;
 
 async function global(t, names, options) {
-  const regions = await Snowglobe.openRegions(names, { clock: 'virtual', seed: 7, ...options });
+  const regions = await Snowglobe.openRegions(names, { storage: 'memory', clock: 'virtual', seed: 7, ...options });
   t.after(() => regions.close());
   const [first] = regions;
   await first.createTable(TABLE);
@@ -146,7 +146,12 @@ describe('indexes of one replica', () => {
   const provisioned = { ReadCapacityUnits: 5, WriteCapacityUnits: 5 };
 
   async function provisionedTable(t, options) {
-    const regions = await Snowglobe.openRegions([EUROPE, AMERICA, ASIA], { clock: 'virtual', seed: 7, ...options });
+    const regions = await Snowglobe.openRegions([EUROPE, AMERICA, ASIA], {
+      storage: 'memory',
+      clock: 'virtual',
+      seed: 7,
+      ...options,
+    });
     t.after(() => regions.close());
     const [europe] = regions;
     const { AttributeDefinitions, KeySchema } = TABLE;
@@ -250,7 +255,7 @@ describe('replicas in other accounts', () => {
   const refused = (asked, name, message) => assert.rejects(asked, { name, message });
 
   test('a new table says whether it would share its settings', async (t) => {
-    const [europe, america] = await Snowglobe.openRegions([EUROPE, AMERICA], { clock: 'virtual' });
+    const [europe, america] = await Snowglobe.openRegions([EUROPE, AMERICA], { storage: 'memory', clock: 'virtual' });
     t.after(() => Promise.all([europe.close(), america.close()]));
     await refused(
       europe.createTable({ ...TABLE, GlobalTableSettingsReplicationMode: 'ENABLED_WITH_OVERRIDES' }),
@@ -269,7 +274,7 @@ describe('replicas in other accounts', () => {
   });
 
   test('a table of another account cannot be the source of a replica', async (t) => {
-    const db = await Snowglobe.open({ region: EUROPE });
+    const db = await Snowglobe.open({ storage: 'memory', region: EUROPE });
     t.after(() => db.close());
     const of = (GlobalTableSourceArn, GlobalTableSettingsReplicationMode = 'ENABLED') =>
       db.createTable({ TableName, GlobalTableSourceArn, GlobalTableSettingsReplicationMode });

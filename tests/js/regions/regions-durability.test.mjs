@@ -104,7 +104,7 @@ describe('opening with latency', () => {
     const [bytes, now] = [await before.snapshot(), before.cluster.describe().now];
     await before.close();
     const opened = await Snowglobe.open({ ...options, ...LATENCY });
-    const restored = await Snowglobe.restore(bytes, { clock: 'virtual', ...LATENCY });
+    const restored = await Snowglobe.restore(bytes, { storage: 'memory', clock: 'virtual', ...LATENCY });
     const count = async (db) => (await db.scan({ TableName, IndexName: 'byValue' })).Count;
     assert.deepEqual([await count(opened), await count(restored)], [2, 2]);
     const past = await opened.at(now - 2_000);

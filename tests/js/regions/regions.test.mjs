@@ -31,7 +31,7 @@ const replicas = async (db) => {
 };
 
 async function open(t, names = [EUROPE, AMERICA], options = {}) {
-  const regions = await Snowglobe.openRegions(names, { clock: 'virtual', seed: 7, ...options });
+  const regions = await Snowglobe.openRegions(names, { storage: 'memory', clock: 'virtual', seed: 7, ...options });
   t.after(() => regions.close());
   return regions;
 }
@@ -508,7 +508,7 @@ describe('regions', () => {
   test('small seeds differ in how long a write is on its way', async () => {
     const late = [];
     for (let seed = 0; seed < 10; seed += 1) {
-      const regions = await Snowglobe.openRegions([EUROPE, AMERICA], { clock: 'virtual', seed });
+      const regions = await Snowglobe.openRegions([EUROPE, AMERICA], { storage: 'memory', clock: 'virtual', seed });
       const [europe, america] = regions;
       await europe.createTable(TABLE);
       await europe.updateTable(create(AMERICA));
@@ -633,7 +633,7 @@ describe('regions', () => {
   test('wrong names and options are told', async (t) => {
     for (const names of [undefined, [], EUROPE, [EUROPE, EUROPE], [undefined]]) {
       await assert.rejects(
-        Snowglobe.openRegions(names),
+        Snowglobe.openRegions(names, { storage: 'memory' }),
         /^TypeError: regions is .*; it must be an array of distinct region names/,
       );
     }

@@ -14,7 +14,7 @@ const put = (db, id, n) => db.documentClient().put({ TableName, Item: { id, n } 
 const read = async (db, id) => (await db.documentClient().get({ TableName, Key: { id }, ConsistentRead: true })).Item?.n;
 
 async function open(t, names, options) {
-  const regions = await Snowglobe.openRegions(names, { clock: 'virtual', seed: 1, ...options });
+  const regions = await Snowglobe.openRegions(names, { storage: 'memory', clock: 'virtual', seed: 1, ...options });
   t.after(() => regions.close());
   return regions;
 }

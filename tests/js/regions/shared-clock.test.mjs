@@ -186,7 +186,10 @@ describe('another clock than the one it was stored by', () => {
 });
 
 test('requests that keep setting the timer of one region do not stall another', async (t) => {
-  const regions = await Snowglobe.openRegions(['us-east-1', 'us-east-2'], { cluster: { network: { latencyMs: [1, 5] } } });
+  const regions = await Snowglobe.openRegions(['us-east-1', 'us-east-2'], {
+    storage: 'memory',
+    cluster: { network: { latencyMs: [1, 5] } },
+  });
   t.after(() => regions.close());
   const [quiet, busy] = regions;
   let isCreated = false;

@@ -32,7 +32,7 @@ const CONFLICT = {
 };
 
 async function open(t, { change = STRONG, latencyMs = [50, 50], names = REGIONS, ...options } = {}) {
-  const regions = await Snowglobe.openRegions(names, { clock: 'virtual', seed: 7, ...options });
+  const regions = await Snowglobe.openRegions(names, { storage: 'memory', clock: 'virtual', seed: 7, ...options });
   t?.after(() => regions.close());
   await regions.get(IRELAND).createTable(TABLE);
   if (change !== null) await regions.get(IRELAND).updateTable(change);

@@ -20,7 +20,15 @@ const keyOf = (byte) => new Uint8Array(32).fill(byte);
 
 async function open(t, options) {
   const buckets = { exports: new MemoryStorage() };
-  const db = await Snowglobe.open({ region: 'eu-west-1', seed: 1, clock: 'virtual', history: 35, buckets, ...options });
+  const db = await Snowglobe.open({
+    storage: 'memory',
+    region: 'eu-west-1',
+    seed: 1,
+    clock: 'virtual',
+    history: 35,
+    buckets,
+    ...options,
+  });
   t.after(() => db.close());
   await db.createTable({ TableName, ...definition, StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' } });
   for (const id of 'abcdef') await put(db, id);
@@ -190,8 +198,8 @@ const scenarios = {
   'Snowglobe.fork Snowglobe.snapshot Snowglobe.snapshotStream': async (db) => {
     const copies = [
       await db.fork(),
-      await Snowglobe.restore(await db.snapshot()),
-      await Snowglobe.restore(db.snapshotStream()),
+      await Snowglobe.restore(await db.snapshot(), { storage: 'memory' }),
+      await Snowglobe.restore(db.snapshotStream(), { storage: 'memory' }),
     ];
     copies[0].cluster.advance(1_000);
     await put(copies[0], 'x');

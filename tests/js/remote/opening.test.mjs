@@ -23,7 +23,7 @@ const putNote = (db) => db.putItem({ TableName: 'Notes', Item: { id: { S: 'a' } 
 const tablesOf = async (connecting) => (await (await connecting).listTables()).TableNames;
 
 test('it serves a promise, a database and a function, also to a client whose hello was lost', async (t) => {
-  const opening = Snowglobe.open({ template: NOTES });
+  const opening = Snowglobe.open({ storage: 'memory', template: NOTES });
   t.after(async () => (await opening).close());
   for (const given of [() => opening, opening, await opening]) {
     const [own, other] = portsOf(t);
@@ -36,7 +36,7 @@ test('it serves a promise, a database and a function, also to a client whose hel
   }
 });
 
-const upgrading = (upgrade) => () => Snowglobe.open({ version: 1, upgrade });
+const upgrading = (upgrade) => () => Snowglobe.open({ storage: 'memory', version: 1, upgrade });
 const FAILURES = {
   'a newer version': async () => {
     const storage = new MemoryStorage();
@@ -44,7 +44,7 @@ const FAILURES = {
     return Snowglobe.open({ storage, version: 1 });
   },
   'an invalid option': () => Snowglobe.open({ storage: 7 }),
-  'an invalid snapshot': () => Snowglobe.restore(new Uint8Array(9)),
+  'an invalid snapshot': () => Snowglobe.restore(new Uint8Array(9), { storage: 'memory' }),
   'a missing module': () => Promise.reject(new ModuleLoadError('not found', new TypeError('fetch failed'))),
   'a failed request': upgrading((db) => db.describeTable({ TableName: 'None' })),
   "an application's error": upgrading(() => {
@@ -72,7 +72,7 @@ for (const [title, open] of Object.entries(FAILURES)) {
 test('a failure does not reach the clients of the next server on the port', async (t) => {
   const [own, other] = portsOf(t);
   Snowglobe.serve(Promise.reject(new StorageError('key', 'wrong')), own);
-  const db = await Snowglobe.open({ template: NOTES });
+  const db = await Snowglobe.open({ storage: 'memory', template: NOTES });
   t.after(() => db.close());
   db.serve(own);
   assert.deepEqual(await tablesOf(Snowglobe.connect(other)), ['Notes']);

@@ -18,7 +18,7 @@ const TABLE = {
 
 async function pair(t, options) {
   const { port1, port2 } = new MessageChannel();
-  const db = await Snowglobe.open({ region: 'eu-west-1', ...options });
+  const db = await Snowglobe.open({ storage: 'memory', region: 'eu-west-1', ...options });
   await db.createTable(TABLE);
   const end = db.serve(port1);
   const far = await Snowglobe.connect(port2);
@@ -101,7 +101,7 @@ describe('a database behind a port', () => {
     await fork.documentClient().put({ TableName: 'Notes', Item: { id: 'two' } });
     assert.equal((await fork.documentClient().scan({ TableName: 'Notes' })).Count, 2);
     assert.equal((await far.documentClient().scan({ TableName: 'Notes' })).Count, 1);
-    const copy = await Snowglobe.restore(await far.snapshot());
+    const copy = await Snowglobe.restore(await far.snapshot(), { storage: 'memory' });
     assert.equal((await copy.documentClient().scan({ TableName: 'Notes' })).Count, 1);
     await Promise.all([fork.close(), copy.close()]);
   });

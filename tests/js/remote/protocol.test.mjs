@@ -34,7 +34,7 @@ const ODD = [
 ];
 
 async function served(t) {
-  const db = await Snowglobe.open({ seed: 1 });
+  const db = await Snowglobe.open({ storage: 'memory', seed: 1 });
   await db.createTable(ID_TABLE);
   const { port1, port2 } = new MessageChannel();
   db.serve(port1);

@@ -299,7 +299,7 @@ test('a snapshot is a whole database', async (t) => {
   const bytes = await db.snapshot();
   assert.ok(bytes instanceof Uint8Array);
   await doc.put({ TableName, Item: { year: 0, title: 'later' } });
-  const again = await Snowglobe.restore(bytes, { seed: 7 });
+  const again = await Snowglobe.restore(bytes, { storage: 'memory', seed: 7 });
   t.after(() => Promise.all([db.close(), again.close()]));
   const restored = again.documentClient();
   const all = async (client, rest) => (await client.scan({ TableName, ...rest })).Items;
@@ -321,17 +321,21 @@ test('bytes that are no whole snapshot are refused, wherever they end or differ'
   const bytes = await db.snapshot();
   await db.close();
   for (const wrong of [new Uint8Array(), new TextEncoder().encode('not a snapshot'), new Uint8Array(1000)]) {
-    await assert.rejects(Snowglobe.restore(wrong), snowglobe.SnapshotError);
+    await assert.rejects(Snowglobe.restore(wrong, { storage: 'memory' }), snowglobe.SnapshotError);
   }
   for (let length = 0; length < bytes.length; length += 17) {
-    await assert.rejects(Snowglobe.restore(bytes.slice(0, length)), snowglobe.SnapshotError, `cut to ${length} bytes`);
+    await assert.rejects(
+      Snowglobe.restore(bytes.slice(0, length), { storage: 'memory' }),
+      snowglobe.SnapshotError,
+      `cut to ${length} bytes`,
+    );
   }
   for (let at = 0; at < bytes.length; at += 13) {
     const damaged = bytes.slice();
     damaged[at] ^= 0x40;
-    await assert.rejects(Snowglobe.restore(damaged), snowglobe.SnapshotError, `byte ${at}`);
+    await assert.rejects(Snowglobe.restore(damaged, { storage: 'memory' }), snowglobe.SnapshotError, `byte ${at}`);
   }
-  const whole = await Snowglobe.restore(bytes);
+  const whole = await Snowglobe.restore(bytes, { storage: 'memory' });
   assert.equal((await whole.scan({ TableName })).Count, 20);
   await whole.close();
 });

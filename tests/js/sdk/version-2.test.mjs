@@ -65,7 +65,10 @@ describe('the version 2 SDK over HTTP', () => {
   });
 
   test("the event extractError has the same cancellation reasons on Snowglobe's document client", async (t) => {
-    const db = await Snowglobe.open({ template: defineTable(TableName, { key: ['p', 's'], types: { s: 'N' } }) });
+    const db = await Snowglobe.open({
+      storage: 'memory',
+      template: defineTable(TableName, { key: ['p', 's'], types: { s: 'N' } }),
+    });
     t.after(() => db.close());
     async function reasonsOf(doc) {
       const [Key, bytes] = [{ p: 'cancelled', s: 1 }, Buffer.from([0, 255])];

@@ -41,7 +41,7 @@ const createTable = (db) =>
   });
 
 async function open(t, options) {
-  const db = await Snowglobe.open({ clock: 'virtual', ...options });
+  const db = await Snowglobe.open({ storage: 'memory', clock: 'virtual', ...options });
   t.after(() => db.close());
   return db;
 }
@@ -97,7 +97,7 @@ test('tags and the suspended state survive other changes, a restart and a snapsh
   const stored = await Promise.all((await storage.list('')).map((key) => storage.get(key)));
   for (const bytes of [Buffer.concat(stored), Buffer.from(snapshot)]) assert.ok(bytes.includes(fields));
 
-  const restored = await Snowglobe.restore(snapshot, { clock: 'virtual' });
+  const restored = await Snowglobe.restore(snapshot, { storage: 'memory', clock: 'virtual' });
   t.after(() => restored.close());
   for (const copy of [await open(t, { storage }), restored]) {
     const [{ RoleARN, ...target }] = await targets(copy);
@@ -134,7 +134,7 @@ test('a suspended direction does not scale until it is resumed', async (t) => {
 });
 
 test('each replica has its own read target, which exists before it has a policy', async (t) => {
-  const regions = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { clock: 'virtual' });
+  const regions = await Snowglobe.openRegions(['eu-west-1', 'us-east-1'], { storage: 'memory', clock: 'virtual' });
   t.after(() => regions.close());
   const [europe, america] = regions;
   await createTable(europe);

@@ -42,7 +42,7 @@ for (const deployment of ['shared', 'object']) {
     const crashed = await openOn(new store.constructor(new Map(store.values)), deployment);
     assert.deepEqual(await crashed.get(1), { id: 1 });
     writes.push(doc.put({ Item: { id: 2 } }).promise());
-    const copy = await Snowglobe.restore(await db.snapshot());
+    const copy = await Snowglobe.restore(await db.snapshot(), { storage: 'memory' });
     assert.deepEqual((await copy.documentClient().get({ TableName, Key: { id: 2 } })).Item, { id: 2 });
     await Promise.all([...writes, db.close(), crashed.db.close(), copy.close()]);
   });

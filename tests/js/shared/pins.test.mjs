@@ -89,7 +89,7 @@ test('a snapshot is complete although checkpoints overtake each of its pins and 
     const chunks = [(await stream.read()).value];
     await writer.churn();
     for (let next = await stream.read(); !next.done; next = await stream.read()) chunks.push(next.value);
-    const copy = await Snowglobe.restore(Buffer.concat(chunks));
+    const copy = await Snowglobe.restore(Buffer.concat(chunks), { storage: 'memory' });
     assert.equal((await copy.scan({ TableName }).finally(() => copy.close())).Count, 2);
   }
 });

@@ -21,7 +21,7 @@ async function incrementOnce(t, store, options) {
 }
 
 async function restore(store, name) {
-  const source = await Snowglobe.open({ template: TABLE });
+  const source = await Snowglobe.open({ storage: 'memory', template: TABLE });
   const restored = await Snowglobe.restore(await source.snapshot(), { name, storage: store.adapter() });
   await Promise.all([source.close(), restored.close()]);
 }

@@ -194,8 +194,15 @@ test('an outage during the test of create() fails the opening with its cause', a
 
 test('a snapshot or a fork has the writes that precede its call, and none that follow', async (t) => {
   const { db, increment } = await new Store().open(t);
-  const snapshot = () => db.snapshot().then((bytes) => Snowglobe.restore(bytes));
-  const calls = [increment(), snapshot(), increment(), db.fork(), increment(), Snowglobe.restore(db.snapshotStream())];
+  const snapshot = () => db.snapshot().then((bytes) => Snowglobe.restore(bytes, { storage: 'memory' }));
+  const calls = [
+    increment(),
+    snapshot(),
+    increment(),
+    db.fork(),
+    increment(),
+    Snowglobe.restore(db.snapshotStream(), { storage: 'memory' }),
+  ];
   const results = await Promise.all([...calls, db.deleteTable({ TableName })]);
   for (const n of [1, 2, 3]) {
     const copy = results[2 * n - 1];

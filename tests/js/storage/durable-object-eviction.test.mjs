@@ -133,7 +133,7 @@ for (const hasSqlite of [true, false]) {
       await Promise.all(writes);
       await evict();
       assert.deepEqual(await ids(), [1]);
-      assert.deepEqual(await shopOf(await Snowglobe.restore(await snapshot)).ids(), [1]);
+      assert.deepEqual(await shopOf(await Snowglobe.restore(await snapshot, { storage: 'memory' })).ids(), [1]);
     });
 
     test('an engine with unstored relaxed writes is never freed', async () => {

@@ -294,7 +294,7 @@ describe('encryption', () => {
         message: `encryptionKey is ${fault}; it must be 32 bytes, or a CryptoKey for AES-GCM`,
       });
     }
-    await assert.rejects(Snowglobe.open({ encryptionKey: KEY }), {
+    await assert.rejects(Snowglobe.open({ storage: 'memory', encryptionKey: KEY }), {
       name: 'TypeError',
       message: /cannot be used with a database in memory/,
     });

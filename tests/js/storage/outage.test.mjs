@@ -97,7 +97,7 @@ async function readersOf(t, db) {
     guest: () => read(guest),
     fork: () => read(db.fork()),
     at: () => read(db.at(db.cluster.describe().now)),
-    snapshot: async () => read(Snowglobe.restore(await db.snapshot())),
+    snapshot: async () => read(Snowglobe.restore(await db.snapshot(), { storage: 'memory' })),
     live: () =>
       new Promise((resolve, reject) => {
         const end = doc.live({ TableName, Key }, ({ Item }) => resolve(end() ?? Item.v), reject);

@@ -43,7 +43,7 @@ for (const [title, adapterOf, keys] of VARIANTS) {
     await assert.rejects(reading(options), MISSING);
     await fill({ ...options, storage: adapterOf(store) }, 20, 2);
     await reading(options, async (db) => {
-      const [fork, restored] = [await db.fork(), await Snowglobe.restore(await db.snapshot())];
+      const [fork, restored] = [await db.fork(), await Snowglobe.restore(await db.snapshot(), { storage: 'memory' })];
       await put(fork, 22);
       assert.deepEqual(
         [await ids(db), await ids(restored), await ids(fork), await db.verify()],

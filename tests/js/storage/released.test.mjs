@@ -118,13 +118,13 @@ for (const release of await readdir(FIXTURES)) {
   });
 
   testFixture('scaled-snapshot', `a snapshot of ${release} with autoscaling`, async () => {
-    const db = await Snowglobe.restore(await readFile(join(place, 'scaled-snapshot')), OPTIONS);
+    const db = await Snowglobe.restore(await readFile(join(place, 'scaled-snapshot')), { ...OPTIONS, storage: 'memory' });
     assert.deepEqual(await db.autoscale({ TableName: 'Scaled' }), SCALING);
     await db.close();
   });
 
   test(`a snapshot of ${release}`, async () => {
-    const db = await Snowglobe.restore(await readFile(join(place, 'snapshot')), OPTIONS);
+    const db = await Snowglobe.restore(await readFile(join(place, 'snapshot')), { ...OPTIONS, storage: 'memory' });
     const { remembered, ...held } = expected;
     assert.deepEqual(await read(db), held);
     await db.close();

@@ -47,7 +47,7 @@ test('the stream has the state at its call, although writes and checkpoints cont
   const stream = db.snapshotStream();
   await db.deleteTable({ TableName });
   await db.compact();
-  await assertComplete(await Snowglobe.restore(stream));
+  await assertComplete(await Snowglobe.restore(stream, { storage: 'memory' }));
   await db.compact();
   assert.ok((await db.storageStats()).storedBytes < 100_000);
   await db.close();
@@ -60,7 +60,7 @@ test('cancelling a stream releases its data, and close() fails a stream', async 
   await db.compact();
   assert.ok((await db.storageStats()).storedBytes < 100_000);
   await db.close();
-  await assert.rejects(Snowglobe.restore(db.snapshotStream()), { name: 'DatabaseClosedError' });
+  await assert.rejects(Snowglobe.restore(db.snapshotStream(), { storage: 'memory' }), { name: 'DatabaseClosedError' });
 });
 
 for (const [name, storage, options] of [

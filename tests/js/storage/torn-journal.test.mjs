@@ -84,7 +84,7 @@ for (const [kind, keys] of Object.entries({ plain: {}, encrypted: { encryptionKe
       assert.equal(existsSync(zeros), true, 'the journal was uploaded, and no checkpoint in its place');
       await db.compact();
     });
-    const restored = await Snowglobe.restore({ archive }, keys);
+    const restored = await Snowglobe.restore({ archive }, { storage: 'memory', ...keys });
     t.after(() => restored.close());
     assert.deepEqual([await ids(restored), existsSync(zeros), warnings.callCount()], [range(111), false, 0]);
   });

@@ -11,7 +11,7 @@ const template = { ...NOTES, StreamSpecification: { StreamEnabled: true, StreamV
 
 async function open(t) {
   t.mock.method(console, 'warn', () => {});
-  const db = await Snowglobe.open({ template, clock: 'virtual' });
+  const db = await Snowglobe.open({ storage: 'memory', template, clock: 'virtual' });
   t.after(() => db.close());
   const seen = [];
   const subscribe = (wait) => {

@@ -24,7 +24,7 @@ async function closed(t, opening) {
   return db;
 }
 
-const open = (t, options) => closed(t, Snowglobe.open({ template, ...options }));
+const open = (t, options) => closed(t, Snowglobe.open({ storage: 'memory', template, ...options }));
 
 /** A second passes before each write. */
 async function write(db, ids) {

@@ -536,7 +536,7 @@ test('streams and expiry outlive a restart', async () => {
   await put(doc, 'a', { ttl: now + 60 });
   const bytes = await db.snapshot();
   await db.close();
-  const again = await Snowglobe.restore(bytes, { clock: 'virtual' });
+  const again = await Snowglobe.restore(bytes, { storage: 'memory', clock: 'virtual' });
   const found = [];
   const handler = (event) =>
     void found.push(...event.Records.map((one) => `${one.eventName} ${one.userIdentity?.type ?? '-'}`));

@@ -67,7 +67,7 @@ test('db.sync of a connection to another database is rejected', async (t) => {
   db.on('sync', assert.fail);
   assert.throws(() => db.on('sync'), /handler/);
   await assert.rejects(db.sync.status(), { name: 'TypeError', message: 'The database is not a replica' });
-  assert.throws(() => Snowglobe.lazy().on('sync', assert.fail), /Unknown event/);
+  assert.throws(() => Snowglobe.lazy({ storage: 'memory' }).on('sync', assert.fail), /Unknown event/);
 });
 
 test('only an upgrade by its user closes a replica', async (t) => {

@@ -8,7 +8,7 @@ import { openClient, startSite, TASKS, TableName, task, verdicts } from './suppo
 
 async function setUp(t, table, cluster) {
   t.mock.method(console, 'error', () => {});
-  const db = await Snowglobe.open({ template: syncTable, clock: 'virtual', cluster });
+  const db = await Snowglobe.open({ storage: 'memory', template: syncTable, clock: 'virtual', cluster });
   await db.createTable({ ...TASKS, ...table });
   const site = await startSite(t, { db, hasStream: false });
   return { db, site, client: await openClient(t, site) };

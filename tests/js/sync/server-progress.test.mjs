@@ -28,7 +28,12 @@ test('a push responds with the writes before one whose rule throws', async (t) =
 test('a throttled catch-up delivers a part in each request', async (t) => {
   const world = await setUp(t);
   const reader = world.reader();
-  const db = await Snowglobe.open({ template: [template[0], syncTable], clock: 'virtual', cluster: { throttling: true } });
+  const db = await Snowglobe.open({
+    storage: 'memory',
+    template: [template[0], syncTable],
+    clock: 'virtual',
+    cluster: { throttling: true },
+  });
   t.after(() => db.close());
   world.server = world.instance({ db });
   await reader.sync();
@@ -83,7 +88,11 @@ test('a gap in the stream reloads replicas, once', async (t) => {
   t.mock.method(console, 'warn', () => {});
   const world = await setUp(t);
   const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' };
-  const db = await Snowglobe.open({ template: [{ ...template[0], StreamSpecification }, syncTable], clock: 'virtual' });
+  const db = await Snowglobe.open({
+    storage: 'memory',
+    template: [{ ...template[0], StreamSpecification }, syncTable],
+    clock: 'virtual',
+  });
   t.after(() => db.close());
   world.server = createSyncServer({ db, template, authorize: () => 'write' });
   const reader = world.reader();

@@ -46,7 +46,10 @@ export const streamEvent = (keys, name = 'Tasks') => ({
 
 /** `world.intercept(operation, input, run)` can replace the server's database calls, and `world.calls` lists them. */
 export async function setUp(t, { connect = (db) => db, ...options } = {}) {
-  const db = await Snowglobe.open({ template: [...template, syncTable, table('Secrets', { list: 'S', id: 'S' })] });
+  const db = await Snowglobe.open({
+    storage: 'memory',
+    template: [...template, syncTable, table('Secrets', { list: 'S', id: 'S' })],
+  });
   t.after(() => db.close());
   const target = connect(db);
   const method = (operation) => async (input) => {

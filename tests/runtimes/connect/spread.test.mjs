@@ -78,7 +78,7 @@ test('copy moves all data into and out of a spread database, and export writes i
   await run('export', '--table', 'Posts', '--endpoint', endpoint, '--out', 'posts.json');
   assert.ok((await json(get('idle/shop'))).length > 12);
 
-  const copy = await Snowglobe.restore(readFileSync(join(folder, 'shop.snapshot')));
+  const copy = await Snowglobe.restore(readFileSync(join(folder, 'shop.snapshot')), { storage: 'memory' });
   t.after(() => copy.close());
   const contents = async (db) => {
     const scan = async (IndexName) => (await db.documentClient().scan({ TableName: 'Posts', IndexName })).Items;

@@ -15,7 +15,7 @@ const routes = {
   '/counts': () => ({ ...counts, rpcs }),
   '/tests': ({ file, excluded }) => runTests(files[file], (title) => title.endsWith(', over HTTP') || excluded.includes(title)),
   async '/cases'(cases) {
-    const connection = await Snowglobe.open(RECORDED);
+    const connection = await Snowglobe.open({ storage: 'memory', ...RECORDED });
     const responses = [];
     for (const { operation, body } of cases) {
       const target = `DynamoDB${STREAMS.includes(operation) ? 'Streams' : ''}_20120810.${operation}`;

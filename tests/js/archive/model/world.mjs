@@ -138,7 +138,10 @@ export class World {
     const logged = this.trace.length;
     this.count('restores');
     try {
-      const db = await this.product.Snowglobe.restore({ archive: this.bucket.adapter(), ...point }, { encryptionKey });
+      const db = await this.product.Snowglobe.restore(
+        { archive: this.bucket.adapter(), ...point },
+        { storage: 'memory', encryptionKey },
+      );
       const { TableNames } = await db.listTables({});
       const items = TableNames.includes(TableName) ? await itemsOf(db) : {};
       await db.close();
