@@ -95,10 +95,12 @@ function summarize(status) {
 /** A rejection contains the original request, so the user's input is not lost. */
 function describe({ Put, Update, Delete }, tasks) {
   if (Put) return `add “${Put.Item.text}”`;
-  const { Key, ExpressionAttributeValues: values } = Update ?? Delete;
+  const { Key, ExpressionAttributeValues: placeholders } = Update ?? Delete;
   const task = tasks?.find(({ made }) => made === Key.made);
   const name = task ? `“${task.text}”` : 'a task';
   if (Delete) return `remove ${name}`;
-  if (':new' in values) return `rename “${values[':old']}” to “${values[':new']}”`;
-  return `${values[':done'] ? 'complete' : 'reopen'} ${name}`;
+  // expressions() has turned `:done` into a placeholder such as `:done_10`.
+  const values = Object.fromEntries(Object.entries(placeholders).map(([key, value]) => [key.slice(1).split('_')[0], value]));
+  if ('new' in values) return `rename “${values.old}” to “${values.new}”`;
+  return `${values.done ? 'complete' : 'reopen'} ${name}`;
 }

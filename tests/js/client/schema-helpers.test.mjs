@@ -67,10 +67,10 @@ test('defineTable() names a malformed argument', () => {
 test('expressions() returns exactly the names and values that are used', () => {
   const fields = { UpdateExpression: 'set a.#a[10] = :zero', ConditionExpression: 'size (size) IN (:null, :empty, :no)' };
   assert.deepEqual(expressions(fields, { a: 'b', zero: 0, null: null, empty: '', no: false, unused: 1 }), {
-    UpdateExpression: 'set #a.#0a[10] = :zero',
-    ConditionExpression: 'size (#size) IN (:null, :empty, :no)',
-    ExpressionAttributeNames: { '#a': 'a', '#0a': 'b', '#size': 'size' },
-    ExpressionAttributeValues: { ':zero': 0, ':null': null, ':empty': '', ':no': false },
+    UpdateExpression: 'set #a.#10_a[10] = :zero_10',
+    ConditionExpression: 'size (#size) IN (:null_10, :empty_10, :no_10)',
+    ExpressionAttributeNames: { '#a': 'a', '#10_a': 'b', '#size': 'size' },
+    ExpressionAttributeValues: { ':zero_10': 0, ':null_10': null, ':empty_10': '', ':no_10': false },
   });
   assert.deepEqual(expressions({ FilterExpression: undefined }, { unused: 1 }), {});
   // Dropping it would make a write unconditional. The database rejects it.
@@ -91,6 +91,31 @@ test('expressions() names a missing value or a malformed field', () => {
   assert.throws(() => expressions({ UpdateExpression: 'REMOVE #a', ConditionExpression: 'b = :a' }, { a: 'a' }), /#a and :a/);
   assert.throws(() => expressions({ TableName }), /TypeError: Unknown field 'TableName'/);
   assert.throws(() => expressions('a = b'), /TypeError: fields is/);
+});
+
+test('a request with the results of two calls is rejected, and writes nothing', async (t) => {
+  const doc = (await open(t, games)).documentClient();
+  const Item = { ...Key, status: 'open', other: 'open' };
+  await doc.put({ TableName, Item });
+  const update = { UpdateExpression: 'SET status = :status' };
+  const condition = { ConditionExpression: 'status = :status' };
+  const computed = [{ UpdateExpression: 'REMOVE #name' }, { ConditionExpression: 'attribute_exists(#name)' }];
+  for (const [first, second] of [
+    [expressions(update, { status: 'shipped' }), expressions(condition, { status: 'open' })],
+    [expressions(condition, { status: 'closed' }), expressions(update, { status: 'open' })],
+    [expressions({ ...update, ...condition }, { status: 'shipped' }), expressions(condition, { status: 'open' })],
+    [expressions(computed[0], { name: 'status' }), expressions(computed[1], { name: 'other' })],
+    [expressions(update, { status: 'shipped' }), expressions({ ConditionExpression: 'attribute_exists(other)' })],
+  ]) {
+    await assert.rejects(doc.update({ TableName, Key, ...first, ...second }), { name: 'ValidationException', hint: /in one call/ });
+  }
+  assert.deepEqual((await doc.get({ TableName, Key })).Item, Item);
+
+  const fields = { UpdateExpression: 'SET status = :next', ConditionExpression: 'status = :current' };
+  const values = { next: 'shipped', current: 'open' };
+  assert.deepEqual(expressions(fields, values), expressions(fields, values));
+  const { Attributes } = await doc.update({ TableName, Key, ReturnValues: 'ALL_NEW', ...expressions(fields, values) });
+  assert.equal(Attributes.status, 'shipped');
 });
 
 test("a user's names and values stay data", async (t) => {

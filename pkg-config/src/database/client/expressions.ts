@@ -84,7 +84,8 @@ type RequestFields<Fields> = {
 /**
  * Returns the expressions of one request with their `ExpressionAttributeNames` and `ExpressionAttributeValues`. Spread the result into
  * the request, for any client: `...expressions({ UpdateExpression: 'SET state = :state' }, { state: 'paid' })`. Pass all of a request's
- * expressions in one call, because a second result would replace the maps of the first.
+ * expressions in one call, with all their values. It appends a number to each value's placeholder, as in `:state_8`, so that a request with the
+ * results of two calls is rejected.
  *
  * - `fields` has any of `KeyConditionExpression`, `ConditionExpression`, `FilterExpression`, `UpdateExpression` and
  *   `ProjectionExpression`, in DynamoDB's syntax. Undefined fields are omitted.
@@ -110,8 +111,12 @@ export function expressions(fields: ExpressionFields, values: Attributes = {}): 
   const names: Record<string, string> = {};
   const used: Attributes = {};
   const signs = new Map<string, string>();
+  // If a request spreads two results, the second one's maps must not define the placeholders of the first one's remaining fields. A counter
+  // would make a React query differ at each render, so the set of fields names the call.
+  const callId = FIELDS.reduce((id, field, at) => (fields[field] === undefined ? id : id + 2 ** at), 0);
   // No plain name starts with a digit, so `#x` cannot collide with `x`.
-  const computedName = (key: string): string => `#0${key}`;
+  const computedName = (key: string): string => `#${callId}_${key}`;
+  const valueName = (key: string): string => `:${key}_${callId}`;
 
   function rewrite(word: string, sign: string, key: string, call: string | undefined): string {
     if (sign === '') {
@@ -123,7 +128,7 @@ export function expressions(fields: ExpressionFields, values: Attributes = {}): 
       throw new TypeError(`#${key} and :${key} cannot share a value: write the attribute's name without #`);
     }
     signs.set(key, sign);
-    return sign === '#' ? computedName(key) : word;
+    return sign === '#' ? computedName(key) : valueName(key);
   }
 
   const result: Attributes = {};
@@ -136,7 +141,7 @@ export function expressions(fields: ExpressionFields, values: Attributes = {}): 
   // These messages omit the values, which may be confidential.
   for (const [key, sign] of signs) {
     const value = isRecord(values) && Object.hasOwn(values, key) ? values[key] : undefined;
-    if (sign === ':' && value !== undefined) used[`:${key}`] = value;
+    if (sign === ':' && value !== undefined) used[valueName(key)] = value;
     else if (typeof value === 'string') names[computedName(key)] = value;
     else {
       const needed = sign === ':' ? 'a value other than undefined' : 'an attribute name';

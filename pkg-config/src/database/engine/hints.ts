@@ -106,6 +106,10 @@ const remedies = (): [RegExp, string | Remedy][] => [
   ],
   [/Values contains invalid key: Syntax/, "Each name in ExpressionAttributeValues starts with a colon, as in ':id'."],
   [
+    /value used in expression is not defined; attribute value: :\w+_\d+$|name used in the document path is not defined/,
+    'Each placeholder needs an entry in ExpressionAttributeNames or ExpressionAttributeValues. With expressions(), pass all expressions of a request in one call: a second result replaces both maps.',
+  ],
+  [
     /value used in expression is not defined|ExpressionAttributeValues must not be empty/,
     'Each :value needs an entry in ExpressionAttributeValues. An entry that is undefined counts as missing. Without values, omit the field.',
   ],
