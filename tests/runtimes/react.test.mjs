@@ -165,6 +165,17 @@ describe('React', () => {
     await page.waitForFunction(() => open === 0);
   });
 
+  test('a component that changes its array does not affect another one with the same query', async (t) => {
+    const page = await openPage(t);
+    await page.evaluate(() => {
+      const query = { TableName: 'Fruit' };
+      mount(() => useQuery(doc, query).Items?.splice(0).length);
+      globalThis.other = mount(() => useQuery(doc, query).Items?.length);
+    });
+    await page.waitForFunction(() => other.textContent !== '');
+    assert.equal(await page.evaluate(() => other.textContent), '1');
+  });
+
   async function openPage(t) {
     const page = await browser.context.newPage();
     t.after(() => page.close());

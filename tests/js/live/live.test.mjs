@@ -33,6 +33,27 @@ const turn = () => new Promise((resolve) => setImmediate(resolve));
 const put = (doc, id, more = {}) => doc.put({ TableName: 'Tasks', Item: { place: 'home', id, ...more } });
 
 describe('live queries', () => {
+  for (const [name, change] of Object.entries({
+    reverse: (items) => items.reverse(),
+    sort: (items) => items.sort((a, b) => b.id - a.id),
+    shift: (items) => items.shift(),
+    push: (items) => items.push({ id: 9 }),
+  })) {
+    test(`${name}() on a result does not affect later ones`, async (t) => {
+      const doc = (await open(t)).documentClient();
+      for (const id of [1, 2, 3]) await put(doc, id);
+      const results = [];
+      doc.live(HOME, ({ Items }) => {
+        results.push(Items.map(({ id }) => id).join(''));
+        change(Items);
+      });
+      await doc.delete({ TableName: 'Tasks', Key: { place: 'home', id: 1 } });
+      await put(doc, 4);
+      await turn();
+      assert.deepEqual(results, ['123', '23', '234']);
+    });
+  }
+
   test('a query tells its result now and after each change, and keeps items that have not changed', async (t) => {
     const doc = (await open(t)).documentClient();
     await put(doc, 2);

@@ -60,22 +60,19 @@ export function openLive(
   }
   const operation: Operation = caller.operation(liveOperation(request));
   const isCount = (request as { Select?: unknown } | undefined)?.Select === 'COUNT';
+  // Changes apply by position, so the application gets only copies of this list.
   let items: unknown[] = [];
   const resultOf = (count: number): object => {
-    if (operation.name !== 'GetItem') return isCount ? { Count: count } : { Items: items, Count: count };
+    if (operation.name !== 'GetItem') return isCount ? { Count: count } : { Items: items.slice(), Count: count };
     return items.length === 0 ? {} : { Item: items[0] };
   };
-  let isPublished = false;
   const take = ({ IsWhole, IsPartial, Count, Changes }: News): void => {
-    // Copy the list, because the application may still hold the previous result.
     if (IsWhole) items = [];
-    else if (isPublished) items = items.slice();
     for (const { At, Removed, Items } of Changes) {
       if (Items.length < 2) items.splice(At, Removed, ...Items);
       else replace(items, At, Removed, Items);
     }
-    isPublished = !IsPartial;
-    if (isPublished) tell(handler as (result: object) => void, resultOf(Count));
+    if (!IsPartial) tell(handler as (result: object) => void, resultOf(Count));
   };
   return caller.follow(operation, request, take, (error) => {
     if (failed !== undefined) tell(failed, error);

@@ -126,10 +126,13 @@ function useLive(
   useEffect(() => {
     if (state !== loading) last.current = state;
   }, [state, loading]);
-  return useMemo(() => {
+  const result: { Items?: readonly unknown[]; loading?: boolean } = useMemo(() => {
     if (key === undefined) return { ...loading, loading: false };
     return keepLast && state === loading ? { ...last.current, loading: true } : state;
   }, [key, keepLast, state, loading]);
+  // Components with equal queries share a result, and one of them may sort its items in place.
+  const Items = useMemo(() => result.Items?.slice(), [result.Items]);
+  return useMemo(() => (Items === undefined ? result : { ...result, Items }), [result, Items]);
 }
 
 /** After this many consecutive results that were never rendered, a query is assumed to change at every render. */
