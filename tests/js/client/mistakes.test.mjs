@@ -342,6 +342,33 @@ describe('ignored settings', () => {
     await doc.put({ TableName, Item: { ...Key, dates: [new Date(), new Date()], other: new (class Point {})() } });
     assert.match(warnings.join('\n'), /^.*toISOString.*$/);
   });
+
+  test('a value with only internal state gets a hint, and a warning with convertClassInstanceToMap', async (t) => {
+    const warnings = warningsOf(t);
+    const db = await open(t);
+    const [doc, converting] = [false, true].map((on) => db.documentClient({ marshallOptions: { convertClassInstanceToMap: on } }));
+    const put = (client, at) => client.put({ TableName, Item: { ...Key, at } });
+    const stored = async () => (await doc.get({ TableName, Key })).Item.at;
+    class Duration {
+      ms = 5;
+      toJSON() {
+        return `${this.ms} ms`;
+      }
+    }
+    const own = new Duration();
+    await assert.rejects(put(doc, own), (error) => error.hint === undefined);
+    await put(converting, own);
+    assert.deepEqual([await stored(), warnings], [{ ms: 5 }, []]);
+
+    const now = Temporal.Now.zonedDateTimeISO('UTC');
+    for (const value of [now, now.toInstant(), now.toPlainDate(), Temporal.Duration.from({ hours: 1 })]) {
+      await assert.rejects(put(doc, value), { hint: /with toJSON\(\)/ });
+      await put(converting, value);
+      assert.match(warnings.at(-1), new RegExp(`the ${value.constructor.name} with toJSON`));
+      await put(doc, value.toJSON());
+      assert.equal(value.constructor.from(await stored()).toString(), value.toString());
+    }
+  });
 });
 
 test("a beginner's mistakes each get one remedy", async (t) => {

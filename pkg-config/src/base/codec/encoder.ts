@@ -22,6 +22,12 @@ const CLASS_HINTS = new Map([
   ['Promise', 'Use await for the value of a Promise. convertClassInstanceToMap stores it as {}.'],
 ]);
 
+/** Temporal's values, for example, have only internal state. Their names prove nothing: applications have a `Duration` too. */
+function hiddenStateHint(value: { toJSON?: unknown }, name: string): string | undefined {
+  if (typeof value.toJSON !== 'function' || Object.keys(value).length > 0) return undefined;
+  return `Convert the ${name} with toJSON(). It has no properties of its own, so convertClassInstanceToMap does not store that value.`;
+}
+
 /** Writes a request whose attribute values are native values. */
 export class DocumentEncoder extends FlatWriter {
   private readonly convertEmptyValues: boolean;
@@ -269,7 +275,7 @@ export class DocumentEncoder extends FlatWriter {
     else if (name === 'String') this.stringValue(String(value));
     else if (isDocumentSet(value)) this.documentSet(value);
     else {
-      const hint = CLASS_HINTS.get(name);
+      const hint = CLASS_HINTS.get(name) ?? hiddenStateHint(value, name);
       if (!this.convertClassInstanceToMap) throw Object.assign(unsupported(value), hint && { hint });
       if (hint !== undefined) warnOnce(hint);
       this.mapValue(value as Record<string, unknown>);
