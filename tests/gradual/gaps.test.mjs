@@ -70,7 +70,9 @@ for (const [first, second] of ORDERS) {
           records.push(...Records.map(({ eventID, dynamodb }) => [dynamodb.SequenceNumber, eventID]));
         const subscription = db.streams.subscribe(TableName, handler, { startingPosition: 'TRIM_HORIZON' });
         await subscription.drained().finally(() => subscription.close());
-        assert.deepEqual(records.slice(0, -1), known);
+        // 0.8.0 derives other IDs for a stream of this release.
+        const compared = (list) => (first === 'old' ? list : list.map(([number]) => number));
+        assert.deepEqual(compared(records.slice(0, -1)), compared(known));
         assert.ok(known.every(([number, id]) => number < records.at(-1)[0] && id !== records.at(-1)[1]));
         assert.deepEqual(await read(db), [`${at}`]);
         known = records;

@@ -64,7 +64,9 @@ for (const [first, second] of ORDERS) {
         await (await join(release)).streams.subscribe(TableName, handler, { startingPosition: 'TRIM_HORIZON' }).drained();
       }
       assert.equal(new Set(delivered.old.map(({ eventID }) => eventID)).size, 12);
-      assert.deepEqual(delivered.new, delivered.old);
+      // 0.8.0 derives other IDs for a stream of this release.
+      const compared = (records) => (first === 'old' ? records : records.map(({ eventID: _, ...record }) => record));
+      assert.deepEqual(compared(delivered.new), compared(delivered.old));
     });
 
     test('an idle instance catches up with checkpoints and a new index', async (t) => {

@@ -106,7 +106,7 @@ export interface EventIdentity {
 
 /** A stream record, in the format that AWS Lambda passes to a handler. */
 export interface StreamEventRecord {
-  /** Identifies the record within its database. Use it to detect a repeated delivery. */
+  /** Identifies the record. Use it to detect a repeated delivery. */
   eventID: string;
   /** The kind of change. */
   eventName: ChangeName;
