@@ -65,9 +65,9 @@ for (const name of Object.keys(CLIENTS)) {
   });
 }
 
-test("a directory is rejected, or warned of where it is temporary, and both name this host's storages", async () => {
-  assert.match((await get('main/directory')).join('|'), /^TypeError: .*directory: use a Durable Object[^|]*$/);
-  assert.match((await get('node/directory')).join('|'), /^undefined\|.*ends with its request.*use a Durable Object[^|]*$/);
+test("a directory is rejected, also with a temporary file system, and the error names this host's storages", async () => {
+  for (const worker of ['main', 'node'])
+    assert.match((await get(`${worker}/directory`)).join('|'), /^TypeError: .*directory: use a Durable Object[^|]*$/);
 });
 
 test('a field that uses the database fails requests with only that cause', async () => {

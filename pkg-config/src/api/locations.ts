@@ -2,8 +2,7 @@
 // IndexedDB are not listed: their tabs have a protocol of their own.
 import { channelListener } from '../base/channel-listener.js';
 import { isPageBuild } from '../base/edition.js';
-import { hostStorages, isNode, nodeModule, rejectDirectory } from '../base/node-modules.js';
-import { warnOnce } from '../base/warn-once.js';
+import { isNode, nodeModule, rejectDirectory } from '../base/node-modules.js';
 import { isWorkerd } from '../base/workerd.js';
 import type { Backend } from '../database/engine/backend.js';
 import type { Settings } from '../database/options/options.js';
@@ -55,7 +54,7 @@ export class Location {
 
   /** Runs `work` after earlier exclusive work at the same location. If it is exclusive itself, it waits for all earlier work. */
   static async use<Result>(
-    { storage, name }: Settings,
+    { storage, name, readOnly }: Settings,
     isExclusive: boolean,
     work: (location: Location | undefined) => Promise<Result>,
   ): Promise<Result> {
@@ -64,10 +63,9 @@ export class Location {
     if (isStorageAdapter(storage))
       owner = !isPageBuild && storage instanceof DurableObjectStorage ? hostStorageOf(storage) : storage;
     else if (typeof storage === 'object') {
-      if (isPageBuild || !(isNode() || isWorkerd || 'Deno' in globalThis)) rejectDirectory();
+      // With `nodejs_compat`, a Worker has a file system, but what it writes there ends with its request.
+      if (isPageBuild || !(isWorkerd ? readOnly : isNode() || 'Deno' in globalThis)) rejectDirectory();
       place = (await nodeModule('node:path').catch(rejectDirectory)).resolve(storage.directory);
-      // With `nodejs_compat`, a Worker has a temporary file system.
-      if (isWorkerd) warnOnce(`a directory in a Worker ends with its request. To keep data, use ${hostStorages()}`);
     }
     const key = JSON.stringify([place, name]);
     const known = locations.get(owner) ?? new Map<string, Location>();
