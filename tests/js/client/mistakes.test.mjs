@@ -273,7 +273,10 @@ test('a replica has hints, and sync messages have none', async (t) => {
     messages.push(text, response);
     return response;
   };
-  const replica = closing(t, await openReplica({ template: [template], user: 'ann', transport: { send }, auto: false }));
+  const replica = closing(
+    t,
+    await openReplica({ storage: 'memory', template: [template], user: 'ann', transport: { send }, auto: false }),
+  );
   const doc = replica.documentClient();
   await replica.sync.subscribe(WRONG_KEY);
   await doc.put({ TableName, Item: { ...Key, a: 1 } });
@@ -346,7 +349,9 @@ describe('ignored settings', () => {
   test('a value with only internal state gets a hint, and a warning with convertClassInstanceToMap', async (t) => {
     const warnings = warningsOf(t);
     const db = await open(t);
-    const [doc, converting] = [false, true].map((on) => db.documentClient({ marshallOptions: { convertClassInstanceToMap: on } }));
+    const [doc, converting] = [false, true].map((on) =>
+      db.documentClient({ marshallOptions: { convertClassInstanceToMap: on } }),
+    );
     const put = (client, at) => client.put({ TableName, Item: { ...Key, at } });
     const stored = async () => (await doc.get({ TableName, Key })).Item.at;
     class Duration {

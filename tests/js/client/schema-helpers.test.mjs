@@ -107,7 +107,10 @@ test('a request with the results of two calls is rejected, and writes nothing', 
     [expressions(computed[0], { name: 'status' }), expressions(computed[1], { name: 'other' })],
     [expressions(update, { status: 'shipped' }), expressions({ ConditionExpression: 'attribute_exists(other)' })],
   ]) {
-    await assert.rejects(doc.update({ TableName, Key, ...first, ...second }), { name: 'ValidationException', hint: /in one call/ });
+    await assert.rejects(doc.update({ TableName, Key, ...first, ...second }), {
+      name: 'ValidationException',
+      hint: /in one call/,
+    });
   }
   assert.deepEqual((await doc.get({ TableName, Key })).Item, Item);
 

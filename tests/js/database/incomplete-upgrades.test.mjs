@@ -13,7 +13,7 @@ const NEWER = { name: 'StorageError', reason: 'newer', message: /has an incomple
 /** Opens and closes a database. Returns the `fromVersion` of its upgrade, if that ran, and its ids. */
 async function visit(options, open = Snowglobe.open) {
   const runs = [];
-  const db = await open({ template: NOTES, ...options, upgrade: (_, from) => void runs.push(from) });
+  const db = await open({ storage: 'memory', template: NOTES, ...options, upgrade: (_, from) => void runs.push(from) });
   return [...runs, ...(await ids(db).finally(() => db.close()))];
 }
 

@@ -14,7 +14,7 @@ const never = () => assert.fail('upgrade must not run');
 /** Opens a database, and returns the `fromVersion` of each upgrade that ran. */
 async function upgradesOf(options, open = Snowglobe.open) {
   const runs = [];
-  const db = await open({ template: NOTES, ...options, upgrade: (_, from) => void runs.push(from) });
+  const db = await open({ storage: 'memory', template: NOTES, ...options, upgrade: (_, from) => void runs.push(from) });
   await db.close();
   return runs;
 }

@@ -18,7 +18,7 @@ const Key = { id: 1 };
 
 async function observe(t, open = Snowglobe.open, options = {}) {
   const events = [];
-  const db = await open({ name: 'shop', template, onRequest: (event) => events.push(event), ...options });
+  const db = await open({ name: 'shop', storage: 'memory', template, onRequest: (event) => events.push(event), ...options });
   t.after(() => db.close());
   const seen = () => events.splice(0).map(({ operation, table, error }) => [operation, table, error]);
   return { db, doc: db.documentClient(), events, seen };

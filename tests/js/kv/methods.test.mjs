@@ -232,7 +232,13 @@ test('a replica is rejected, also through a document client or a port', async (t
     };
     return [db, connect(port()), await Snowglobe.connect(port())].flatMap((each) => [each, each.documentClient()]);
   };
-  const replica = await openReplica({ user: 'a', template: [kvTable], auto: false, transport: { send: assert.fail } });
+  const replica = await openReplica({
+    storage: 'memory',
+    user: 'a',
+    template: [kvTable],
+    auto: false,
+    transport: { send: assert.fail },
+  });
   t.after(() => replica.close());
   for (const source of await sourcesOf(replica)) await assert.rejects(openKv(source).take('a'), /^TypeError.*replica/);
   for (const source of await sourcesOf((await memoryKv(t)).db)) {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { Snowglobe as Core } from 'snowglobe/core';
-import { NOTES } from '../support/notes.mjs';
+import { NOTES } from '../../support/life-cycle.mjs';
 
 const REQUIRED = { name: 'TypeError', message: /storage is required: use storage: \{ directory \}, or storage: 'memory'/ };
 
