@@ -95,7 +95,7 @@ test('verify names the damaged table, and salvage copies the rest and counts the
   );
 
   const salvaged = await cli('salvage', '--data', data, '--to', to);
-  assert.equal(salvaged.code, 0, salvaged.stderr);
+  assert.equal(salvaged.code, 3, salvaged.stderr);
   const lost = Number(/^Things: (\d+) writes could not be read; the copy has \1 items fewer\n/.exec(salvaged.stdout)?.[1]);
   assert.ok(lost > 0 && lost < 20, salvaged.stdout);
   assert.deepEqual(await contents(data), damaged, 'the original is unchanged');
@@ -105,6 +105,8 @@ test('verify names the damaged table, and salvage copies the rest and counts the
   assert.deepEqual([Items.length, Items.some(({ id }) => id === -1), await db.verify()], [ITEMS + 1 - lost, true, []]);
   await db.close();
   assert.match((await cli('salvage', '--data', data, '--to', to)).stderr, /is not empty/);
+  // After the first, the loss is in the past.
+  for (const code of [3, 0]) assert.equal((await cli('salvage', '--data', data, '--in-place')).code, code);
 });
 
 test('verify reports a damaged checkpoint, although the previous one has replaced it', async (t) => {
@@ -138,10 +140,9 @@ test('salvage cuts a damaged journal off, and leaves nothing behind if it fails'
     await storage.put(key, value);
   };
   await contents(data, flip('journal'));
-  assert.match(
-    (await cli('salvage', '--data', data, '--to', to)).stdout,
-    /^The journal is damaged: .* are lost\nCopied [^.]*$/,
-  );
+  const { code, stdout } = await cli('salvage', '--data', data, '--to', to);
+  assert.match(stdout, /^The journal is damaged: .* are lost\nCopied [^.]*$/);
+  assert.equal(code, 3);
   const db = await Snowglobe.open({ storage: { directory: to } });
   assert.equal((await db.documentClient().scan({ TableName })).Count, ITEMS + 1);
   await db.close();
@@ -172,7 +173,8 @@ test('an export replaces its file only if it is complete, and keeps modes and li
 test('commands find the only database, and state their limits without followers', async (t) => {
   const { folder, data, to } = await filled(t, { name: 'shop' });
   assert.equal((await cli('verify', '--data', data)).code, 0);
-  assert.match((await cli('salvage', '--data', data, '--to', to)).stdout, /Nothing was lost/);
+  const salvaged = await cli('salvage', '--data', data, '--to', to);
+  assert.deepEqual([salvaged.code, /Nothing was lost/.test(salvaged.stdout)], [0, true]);
   const archive = { storage: { directory: join(folder, 'archive') } };
   const db = await Snowglobe.open({ name: 'shop', storage: { directory: data }, archive });
   await db.flushArchive();

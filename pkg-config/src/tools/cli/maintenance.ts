@@ -15,6 +15,9 @@ import { count, UsageError } from './usage.js';
 /** A longer list of outdated items goes to a file. */
 const PRINTED_ITEMS_MAX = 20;
 
+/** Distinct from a failure, after which there is no copy. */
+const DATA_LOST_CODE = 3;
+
 const commonHelp = `  --data DIR        the directory of the database
   --name NAME       ${nameHelp}
   --key-file FILE   ${keyHelp}
@@ -33,7 +36,7 @@ ${commonHelp}`;
 const salvageHelp = `Usage: snowglobe salvage --data DIR --to DIR [options]
 
 Copy the readable data of a damaged database into a new one, and list what is lost. The original is not changed.
-The exit code is 0 even if data was lost.
+The exit code is 0 if nothing was lost, and ${DATA_LOST_CODE} if the result lacks data.
 
   --to DIR          a new or empty directory for the copy
   --in-place        instead of --to: drop the damaged blocks from the original, for good
@@ -121,7 +124,9 @@ async function report(
     await writeFile(await fileSystemOf(directory), file, Buffer.from(`${outdated.join('\n')}\n`));
     console.log(`${count(outdated.length)} may be outdated or deleted: see ${file}`);
   } else for (const text of outdated) console.log(text);
-  console.log(`${summary} ${directory}${losses.length === 0 && cut === undefined ? '. Nothing was lost' : ''}`);
+  const isWhole = losses.length === 0 && cut === undefined;
+  console.log(`${summary} ${directory}${isWhole ? '. Nothing was lost' : ''}`);
+  if (!isWhole) process.exitCode = DATA_LOST_CODE;
 }
 
 function describe(loss: SalvageLoss): string {
