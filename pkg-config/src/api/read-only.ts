@@ -59,7 +59,7 @@ async function tryOpen(module: EngineModule, source: Source): Promise<OpenDataba
 async function tryRecover(source: Source): Promise<Recovered | undefined> {
   let failure: unknown;
   try {
-    const found = await source.recover();
+    const found = await source.recoverChecked();
     if (found !== undefined) return found;
     failure = missingDatabase(source.settings);
   } catch (error) {

@@ -4,6 +4,7 @@ import type { Engine } from '../database/engine/engine.js';
 import type { StoredEngine, StoredFormat } from '../database/engine/stored-format.js';
 import { instantiate } from '../database/engine/wasm.js';
 import { masterKeys, type Settings, storedEngineOptions } from '../database/options/options.js';
+import { type CloseRecord, closeRecords, recoverClosed } from '../database/owner/closed-state.js';
 import type { OpenedState } from '../database/owner/read-only-persistence.js';
 import { ReadSet } from '../database/owner/read-set.js';
 import { type Found, recover, stateKeys, survey } from '../database/owner/recovery.js';
@@ -68,6 +69,7 @@ export class Source implements OpenedState {
     readonly settings: Settings,
     private readonly storage: StorageAdapter,
     private readonly corrections: Corrections | undefined,
+    private readonly closeRecord: CloseRecord | undefined,
   ) {
     this.reads = new ReadSet(storage, settings.name, format.manifestPrefix(settings.name));
     this.segments = storage;
@@ -76,12 +78,23 @@ export class Source implements OpenedState {
   static async open(format: Format, settings: Settings, corrections?: Corrections): Promise<Source> {
     // All writes end in an overlay, so the missing methods are never called.
     const reader = share((await readerOf(settings, corrections)) as StorageAdapter);
+    const deadline = new ReadDeadline(settings);
+    const folder = reader instanceof FolderReader ? reader : undefined;
+    const record = folder?.closeRecord ?? closeRecords.get(reader)?.stored;
     return new Source(
       format,
       settings,
-      new ReadDeadline(settings).around(reader, () => release(reader)),
+      deadline.around(reader, () => release(reader)),
       corrections,
+      record && { path: record.path, stateOf: (name) => deadline.run(record.path, () => record.stateOf(name)) },
     );
+  }
+
+  /** Like {@link recover}, but rejects another state than the one that the database was closed with. */
+  recoverChecked(): Promise<Recovered | undefined> {
+    const { name } = this.settings;
+    const keys = () => stateKeys(this.format, this.storage, name);
+    return recoverClosed(this.closeRecord, name, () => this.recover(), keys);
   }
 
   /** Recovers the database as if `edits` had been stored. Returns undefined if there is none. */

@@ -311,8 +311,8 @@ export interface Settings {
   /** Whether a damaged block fails the opening of a resident database. */
   readonly needsAllBlocks?: boolean;
   readonly replica?: ReplicaSettings | undefined;
-  /** Set by maintenance that writes no items, and so may open a replica without its outbox. */
-  readonly mayBeReplica?: boolean;
+  /** Salvage writes no items, and so may open a replica without its outbox. It also ignores the close record. */
+  readonly isSalvage?: boolean;
   readonly onProgress: ProgressHandler | undefined;
   readonly onRequest: RequestEventHandler | undefined;
   readonly cluster: ClusterOptions;

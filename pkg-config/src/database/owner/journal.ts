@@ -33,6 +33,8 @@ export class Journal {
   readonly keys: JournalTail['keys'];
   /** The last batch that this owner has stored, or -1. */
   lastBatch = -1;
+  /** The last one that it has tried to store. */
+  lastSent = -1;
   readonly direct: DirectAppends | undefined;
   /** The batches that are not known to be stored. */
   #unstored: Batch[] = [];
@@ -57,6 +59,7 @@ export class Journal {
     const batches = this.#unstored.filter(({ number }) => number >= first);
     if (value !== undefined) batches.push({ number: last, bytes: value });
     this.#unstored = batches;
+    this.lastSent = Math.max(this.lastSent, last);
     if (overtakes || batches.length > 1 || checkpointed !== this.#checkpointed) this.#endValue();
     this.#checkpointed = checkpointed;
     const only = overtakes || batches.length > 1 ? undefined : batches[0];

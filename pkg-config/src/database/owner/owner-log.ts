@@ -21,6 +21,7 @@ import {
 } from '../storage/keys.js';
 import { lockOf } from '../storage/revocable-lock.js';
 import { type JournalStorage, keepsValue, storedKeys } from '../storage/values.js';
+import type { ClosedState, WritableCloseRecord } from './closed-state.js';
 import { type CommitLog, type Committed, reasonOf } from './driver.js';
 import { Fencing, type Opened } from './fencing.js';
 import { Journal } from './journal.js';
@@ -55,6 +56,8 @@ export class OwnerLog implements CommitLog {
   #rootBatch: number | undefined;
   /** The key of that root. */
   #rootKey: string | undefined;
+  /** The key of the latest root that it has tried to store. */
+  #sentRootKey: string | undefined;
   /** Whether a previous checkpoint is retained. Otherwise the deletion completes a compaction or a migration. */
   #isRoutine = false;
   /** An adapter may run each batch as a transaction on its only connection. */
@@ -167,6 +170,7 @@ export class OwnerLog implements CommitLog {
     // Without a lock, an earlier attempt may still arrive, and another process may then open it.
     const mayArriveLate = this.fencing.isNeeded && this.#roots.has(key);
     this.#roots.add(key);
+    this.#sentRootKey = key;
     this.isRootAbsent = false;
     try {
       await this.storage.put(key, value);
@@ -193,6 +197,25 @@ export class OwnerLog implements CommitLog {
     for (const marker of [...opened.keys].flatMap((key) => closeMarker(key) ?? [])) {
       if (!values.some((value) => voids(marker, value))) await storage.delete(marker.key);
     }
+  }
+
+  /** To be called after the last write. */
+  noteClosed(record: WritableCloseRecord): void {
+    const state = isPageBuild ? undefined : this.#closedState();
+    if (state !== undefined) record.note(this.database, state);
+  }
+
+  /** What the next recovery must find. Undefined if there is no database, or if a write or a damaged root leaves that in doubt. */
+  #closedState(): ClosedState | undefined {
+    const { database, fencing, format, opened } = this;
+    const written = Math.max(this.#journal.lastBatch, this.#rootBatch ?? -1);
+    const root = this.#rootKey;
+    if (this.#journal.lastSent > written || this.#sentRootKey !== root) return undefined;
+    if (root !== undefined) return [format.generationOf(database, root)!, written, fencing.term!];
+    if (this.hasNewerRoot || opened.isSnapshot) return undefined;
+    const generation = opened.checkpoint?.generation ?? 0;
+    if (written >= 0) return [generation, written, fencing.term!];
+    return generation + opened.group > 0 ? [generation, opened.group, opened.writtenTerm] : undefined;
   }
 
   async listGarbage(retained: Retained | undefined): Promise<void> {

@@ -32,6 +32,7 @@ import { lockOf, type RevocableLock } from '../storage/revocable-lock.js';
 import type { WriteDeadline } from '../storage/write-deadline.js';
 import { CheckpointRetry } from './checkpoint-retry.js';
 import { Cleanup } from './cleanup.js';
+import type { WritableCloseRecord } from './closed-state.js';
 import { Compactions } from './compactions.js';
 import { Driver, messageOf, reasonOf } from './driver.js';
 import type { Opened } from './fencing.js';
@@ -73,6 +74,8 @@ interface PersistenceOptions {
   /** Whether the clock is virtual. */
   readonly isVirtual?: boolean;
   readonly reservedBytes?: number;
+  /** Set in a directory. */
+  readonly closeRecord?: WritableCloseRecord | undefined;
 }
 
 type Timer = ReturnType<typeof backgroundTimeout>;
@@ -106,6 +109,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   readonly #lock: RevocableLock | undefined;
   readonly #unload: UnloadWatcher;
   readonly #listeners: ((() => void) | undefined)[];
+  readonly #closeRecord: WritableCloseRecord | undefined;
   readonly #isStrict: boolean;
   readonly #health: StorageHealth;
   readonly #commitRetry: Job;
@@ -148,6 +152,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   #timer: Timer | undefined;
   #behindSince = Number.POSITIVE_INFINITY;
   #closing: Promise<void> | undefined;
+  #isCleanClose = false;
 
   constructor(
     format: StoredFormat<unknown>,
@@ -155,10 +160,21 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     database: string,
     engine: Engine,
     found: Opened,
-    { host, jobs, writes, lifecycle, durability, isEncrypted, isVirtual = false, reservedBytes = 0 }: PersistenceOptions,
+    {
+      host,
+      jobs,
+      writes,
+      lifecycle,
+      durability,
+      isEncrypted,
+      isVirtual = false,
+      reservedBytes = 0,
+      closeRecord,
+    }: PersistenceOptions,
     tell: (event: StorageEvent) => void,
   ) {
     this.#host = host;
+    this.#closeRecord = closeRecord;
     this.#storage = storage;
     this.#engine = engine;
     this.#health = new StorageHealth(jobs, tell);
@@ -498,8 +514,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.wake();
     await this.#whenIdle();
     // All data is stored. Without the marker, the database opens as it does after a crash.
-    if (this.#outage === undefined && this.#driver.use((engine) => engine.isSaved()))
-      await this.#log.markClosed().catch(() => {});
+    this.#isCleanClose = this.#outage === undefined && this.#driver.use((engine) => engine.isSaved()) === true;
+    if (this.#isCleanClose) await this.#log.markClosed().catch(() => {});
   }
 
   /** To be called when the engine has failed or is not needed: releases the storage, so that the database can be reopened. */
@@ -525,6 +541,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     if (this.#needsTrial) await this.#writes.unlessHung(this.#log.whenReserved).catch(() => {});
     if (this.#directWrite) await this.#writes.unlessHung(this.#directWrite).catch(() => {});
     this.#log.segments.close();
+    if (!isPageBuild && this.#isCleanClose && this.#closeRecord) this.#log.noteClosed(this.#closeRecord);
     await release(this.#storage);
   }
 

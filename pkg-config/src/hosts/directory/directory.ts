@@ -2,6 +2,7 @@ import { isPageBuild } from '../../base/edition.js';
 import { missingFeature } from '../../base/missing-feature.js';
 import { absolutePath } from '../../base/paths.js';
 import { Queue } from '../../base/queue.js';
+import { closeRecords } from '../../database/owner/closed-state.js';
 import type { StorageAdapter, StorageOperation } from '../../database/storage/adapter.js';
 import { locationId } from '../../database/storage/location-id.js';
 import { relock, revocableLock } from '../../database/storage/revocable-lock.js';
@@ -28,6 +29,7 @@ export class DirectoryStorage implements StorageAdapter {
     // The constructor is private to TypeScript only.
     if (typeof folder !== 'object') throw new TypeError('Open a directory with `await DirectoryStorage.open(path)`');
     this.#folder = folder;
+    closeRecords.set(this, closeRecords.get(folder)!);
     // Not declared as members, because they are not public.
     Object.defineProperties(this, {
       [locationId]: { value: () => this.#folder[locationId](), configurable: true },
@@ -90,6 +92,7 @@ export class DirectoryStorage implements StorageAdapter {
         await this.#folder.close();
       }
       if (this.#isClosed) this.#folder = await this.#folder.reopen();
+      closeRecords.set(this, closeRecords.get(this.#folder)!);
       this.#isClosed = false;
     });
   }

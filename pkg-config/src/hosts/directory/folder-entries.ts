@@ -5,6 +5,8 @@ import { type FileSystem, ignoreAbsent } from './folder-host.js';
 
 /** The file of a committed batch. */
 export const JOURNAL = 'JOURNAL';
+/** The file of a batch that may not be committed yet, and otherwise the close record. */
+export const DRAFT = 'JOURNAL.new';
 
 export interface BatchJournal {
   readonly put: readonly string[];

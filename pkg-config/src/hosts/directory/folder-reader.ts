@@ -1,10 +1,12 @@
 // Reads a database directory without its lock. It shows what `Folder` would find after its recovery, and changes no file.
 import { fromStore } from '../../base/storage-error.js';
+import type { CloseRecord } from '../../database/owner/closed-state.js';
 import type { StorageReader } from '../../database/storage/adapter.js';
 import { readInto } from '../../database/storage/direct-read.js';
 import { ENTRIES, nameOf, plainNameOf } from '../../database/storage/file-names.js';
 import { retryLocked } from './brief-locks.js';
-import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
+import { storedCloseRecord } from './close-record.js';
+import { type BatchJournal, DRAFT, entryPath, JOURNAL, listEntries } from './folder-entries.js';
 import { type FileSystem, ignoreAbsent, realFileSystem } from './folder-host.js';
 import { named } from './folder-lock.js';
 import { OpenFiles } from './open-files.js';
@@ -13,6 +15,7 @@ export class FolderReader implements StorageReader {
   /** The data was written under a lock. */
   readonly isExclusive = true;
   readonly supportsGetRange = true;
+  readonly closeRecord: CloseRecord;
   readonly #openFiles: OpenFiles;
 
   private constructor(
@@ -20,6 +23,7 @@ export class FolderReader implements StorageReader {
     private readonly root: string,
   ) {
     this.#openFiles = new OpenFiles(host.syncFiles, (key) => this.#fileOf(key, this.#batch()));
+    this.closeRecord = storedCloseRecord(host, host.paths.join(root, DRAFT));
   }
 
   /** `root` is an absolute path. */

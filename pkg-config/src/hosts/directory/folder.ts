@@ -1,6 +1,7 @@
 import { failed } from '../../base/deferred.js';
 import { Queue } from '../../base/queue.js';
 import { fromStore, isFull, StorageError, storageError } from '../../base/storage-error.js';
+import { closeRecords } from '../../database/owner/closed-state.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { readInto } from '../../database/storage/direct-read.js';
 import { ENTRIES, nameOf, textOf } from '../../database/storage/file-names.js';
@@ -10,8 +11,9 @@ import { type DirectAppends, deferredPut, directAppends } from '../../database/s
 import { AppendFile } from './append-file.js';
 import { AppendPace } from './append-pace.js';
 import { mayBeLocked, retryLocked } from './brief-locks.js';
+import { OwnedCloseRecord } from './close-record.js';
 import { withOwnerOf } from './file-owner.js';
-import { type BatchJournal, entryPath, JOURNAL, listEntries } from './folder-entries.js';
+import { type BatchJournal, DRAFT, entryPath, JOURNAL, listEntries } from './folder-entries.js';
 import {
   flushFolder,
   flushParents,
@@ -52,6 +54,9 @@ export class Folder implements StorageAdapter {
   #unfinished: BatchJournal | undefined;
   readonly #lock: DirectoryLock;
   readonly #staging: Staging;
+  readonly #closeRecord: OwnedCloseRecord;
+  /** Whether a former owner's late append could still extend a file. */
+  #hasFailedSeal = false;
   /** Resolves when the puts, deletes and batches so far have ended. */
   #writes: Promise<void> | undefined;
   #isClosed = false;
@@ -81,6 +86,8 @@ export class Folder implements StorageAdapter {
     this.#root = root;
     this.#lock = lock;
     this.#staging = new Staging(host, root, lock);
+    this.#closeRecord = new OwnedCloseRecord(host, root, this.#staging, () => this.#flushFolder(root));
+    closeRecords.set(this, this.#closeRecord);
   }
 
   /**
@@ -193,8 +200,11 @@ export class Folder implements StorageAdapter {
     const close = async () => {
       try {
         await this.#endGrowing();
+        const isDurable = this.#unsealed.size === 0 && !this.#owesFlush;
+        if (this.#pending === undefined)
+          await this.#closeRecord.close(isDurable && !this.#hasFailedSeal && this.#unfinished === undefined);
         // A staging folder that stays makes the next owner recover as after a crash.
-        if (this.#unsealed.size === 0 && !this.#owesFlush && (await this.#lock.isHeld())) await this.#staging.close();
+        if (isDurable && (await this.#lock.isHeld())) await this.#staging.close();
       } finally {
         this.#isClosed = true;
         this.#openFiles.close();
@@ -215,6 +225,8 @@ export class Folder implements StorageAdapter {
   async #change(operations: readonly StorageOperation[], apply: () => Promise<void>): Promise<void> {
     if (this.#pending !== undefined) await this.#pending.acquire(operations, () => this.#recover());
     try {
+      const revoked = this.#closeRecord.revoke(operations);
+      if (revoked !== undefined) await revoked;
       await apply();
     } catch (error) {
       // Frees the space that is preallocated for appends.
@@ -273,6 +285,7 @@ export class Folder implements StorageAdapter {
 
   async #beginGrowing(key: string, bytes: Uint8Array): Promise<void> {
     await this.#endGrowing();
+    await this.#closeRecord.revoke([{ key }]);
     const place = this.#place(key);
     if (this.#padded.has(key)) throw new Error(`${place} could not be truncated`);
     const { O_DSYNC, O_RDWR, O_SYNC } = this.#files.constants;
@@ -340,7 +353,7 @@ export class Folder implements StorageAdapter {
     if (names.length === 0) await flushParents(this.#host, this.#root);
     const [committed, draft] = await Promise.all([
       readText(this.#host, this.#paths.join(this.#root, JOURNAL)),
-      readText(this.#host, this.#draft),
+      this.#closeRecord.load(),
     ]);
     if (committed !== undefined) await this.#apply(JSON.parse(committed) as BatchJournal);
     if (draft !== undefined) await this.#rollBack(keysInDraft(draft));
@@ -355,6 +368,7 @@ export class Folder implements StorageAdapter {
       if (value !== undefined) await this.#write(key, value);
     } catch {
       // A full disk must not prevent the opening. The next writer epoch of a journal voids late appends too.
+      this.#hasFailedSeal = true;
       await this.#lock.confirm();
       if (value !== undefined) await rewriteFile(this.#host, this.#place(key), value).catch(rethrowIoError);
       await flushFolder(this.#host, this.#place(key)).catch(rethrowIoError);
@@ -412,14 +426,17 @@ export class Folder implements StorageAdapter {
     try {
       // The draft comes first, so that recovery finds the temporary files without a scan. They are written beside their entries,
       // where earlier releases expect them when they replay the journal.
-      if (journal.put.length > 0) await writeFile(this.#host, this.#draft, text, () => this.#lock.confirm());
+      if (journal.put.length > 0) {
+        await this.#closeRecord.vacate();
+        await writeFile(this.#host, this.#draft, text, () => this.#lock.confirm());
+      }
       for (const { key, value } of operations) if (value !== undefined) await this.#staging.write(this.#beside(key), value);
       // Recovery takes a missing temporary file for one that was renamed.
       for (const folder of this.#foldersOf(journal.put)) await this.#flushFolder(folder);
       await this.#staging.write(this.#paths.join(this.#root, JOURNAL), text);
     } catch (error) {
-      await this.#rollBack(journal.put).catch(() => {});
-      if (journal.put.length === 0 && isFull(error)) return this.#removeInTurn(journal.delete);
+      if (journal.put.length > 0) await this.#rollBack(journal.put).catch(() => {});
+      else if (isFull(error)) return this.#removeInTurn(journal.delete);
       throw error;
     }
     this.#unfinished = journal;
@@ -440,7 +457,7 @@ export class Folder implements StorageAdapter {
     if (this.#unfinished === undefined) return;
     await this.#flushFolder(this.#root);
     await this.#apply(this.#unfinished);
-    if (this.#unfinished.put.length > 0) await this.#staging.remove(this.#draft);
+    if (this.#unfinished.put.length > 0) await this.#removeDraft();
     this.#unfinished = undefined;
   }
 
@@ -448,12 +465,17 @@ export class Folder implements StorageAdapter {
   async #rollBack(keys: readonly string[]): Promise<void> {
     for (const key of keys) await this.#staging.remove(this.#beside(key)).catch(() => {});
     for (const folder of this.#foldersOf(keys)) await this.#forgetEmpty(folder);
+    await this.#removeDraft();
+  }
+
+  async #removeDraft(): Promise<void> {
     await this.#staging.remove(this.#draft);
+    await this.#closeRecord.restore();
   }
 
   /** A copy of the journal of a batch that may not be committed yet. */
   get #draft(): string {
-    return this.#paths.join(this.#root, `${JOURNAL}.new`);
+    return this.#paths.join(this.#root, DRAFT);
   }
 
   async #apply(journal: BatchJournal): Promise<void> {

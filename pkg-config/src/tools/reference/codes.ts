@@ -24,8 +24,9 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
     remedy: '[Free some space](docs/guide/troubleshooting.md#the-storage-is-full).',
   },
   damaged: {
-    meaning: 'Stored data is corrupt or incomplete.',
-    remedy: '[Restore or salvage](docs/guide/troubleshooting.md#the-data-is-damaged) the database.',
+    meaning: 'Stored data is corrupt or incomplete, or a backup was copied over later files.',
+    remedy:
+      'Follow the message if it names a remedy. Otherwise [restore or salvage](docs/guide/troubleshooting.md#the-data-is-damaged) the database.',
   },
   newer: {
     meaning: 'A newer release of Snowglobe, or an application with a higher `version`, wrote the database.',

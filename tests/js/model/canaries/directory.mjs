@@ -51,6 +51,19 @@ export default {
     find: 'await handle.sync();',
     replace: 'if (!CANARY) $&',
   },
+  'a state leaves the close record before its database changes': {
+    file: 'hosts/directory/close-record.js',
+    find: 'this.#states.delete(database) &&',
+    replace: '!CANARY && $&',
+    failsWith: 'open failed with StorageError: the files of',
+  },
+  'an opening compares its state with the close record': {
+    file: 'database/owner/closed-state.js',
+    find: 'if (isExpected ||',
+    replace: '$& CANARY ||',
+    with: ['restarts'],
+    failsWith: 'a backup',
+  },
   'a brief lock is retried': {
     file: 'hosts/directory/brief-locks.js',
     find: '!mayBeLocked(error)',

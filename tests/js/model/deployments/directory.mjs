@@ -5,6 +5,7 @@ import { systemError, Volume } from '../../../support/fake-volume.mjs';
 import { scaled } from '../../../support/scale.mjs';
 import { load } from '../../support/compiled.mjs';
 import { capabilitiesOf } from '../config.mjs';
+import { checkCopyBack } from '../copy-back.mjs';
 import { Deployment } from '../deployment.mjs';
 import { host } from '../host.mjs';
 import { switches } from '../patches.mjs';
@@ -16,7 +17,7 @@ const NEEDS_SPACE = ['write', 'writeFile', 'mkdir'];
 
 export default class Directory extends Deployment {
   static seeds = scaled([0, 2, 3, 7], 12);
-  static scenarioCoverage = [...Deployment.scenarioCoverage, 'torn writes', 'failed flushes'];
+  static scenarioCoverage = [...Deployment.scenarioCoverage, 'torn writes', 'failed flushes', 'rejected copies'];
   static capabilities = capabilitiesOf('directory');
   static features = { takeovers: 0.8, powerFailures: 0.6, regions: 0.15, relaxed: 0.15, checkpoints: 0.1, manyItems: 0.02 };
 
@@ -35,6 +36,7 @@ export default class Directory extends Deployment {
     suspendNewOwner: { weight: 2, needs: 'takeovers', run: () => this.#suspendNewOwner() },
     deleteLock: { weight: 3, needs: 'takeovers', run: (_, owner) => this.#deleteLock(owner) },
     replaceByCopy: { weight: 2, needs: 'takeovers', run: () => this.#replaceByCopy() },
+    copyBack: { weight: 3, needs: 'restarts', run: (world) => checkCopyBack(world, this.#volume, ROOT, Directory.modules) },
     powerFailure: { weight: 4, needs: 'powerFailures', run: () => this.#losePower() },
   };
   #volume;
