@@ -42,6 +42,7 @@ async function tryOpen(module: EngineModule, source: Source): Promise<OpenDataba
   let opened: OpenDatabase | undefined;
   try {
     found = await tryRecover(source);
+    if (found !== undefined && source.settings.pinsState) await source.pin();
     if (found !== undefined && (await source.isValid(found))) opened = await start(module, source, found);
     return opened;
   } catch (error) {

@@ -19,6 +19,7 @@ import {
 } from '../database/storage/adapter.js';
 import type { EncryptedStorage, Survey } from '../database/storage/encryption/encrypted-storage.js';
 import {
+  allSegmentsPrefix,
   cipherKey,
   deletedTerm,
   isKeyVersion,
@@ -69,6 +70,7 @@ export class Source implements OpenedState {
     readonly settings: Settings,
     private readonly storage: StorageAdapter,
     private readonly corrections: Corrections | undefined,
+    private readonly folder: FolderReader | undefined,
     private readonly closeRecord: CloseRecord | undefined,
   ) {
     this.reads = new ReadSet(storage, settings.name, format.manifestPrefix(settings.name));
@@ -86,6 +88,7 @@ export class Source implements OpenedState {
       settings,
       deadline.around(reader, () => release(reader)),
       corrections,
+      folder,
       record && { path: record.path, stateOf: (name) => deadline.run(record.path, () => record.stateOf(name)) },
     );
   }
@@ -95,6 +98,11 @@ export class Source implements OpenedState {
     const { name } = this.settings;
     const keys = () => stateKeys(this.format, this.storage, name);
     return recoverClosed(this.closeRecord, name, () => this.recover(), keys);
+  }
+
+  /** In a directory, keeps the segments readable. A root is deleted before its segments, so those of a state that is valid afterwards are complete. */
+  async pin(): Promise<void> {
+    await this.folder?.pin(allSegmentsPrefix(this.settings.name));
   }
 
   /** Recovers the database as if `edits` had been stored. Returns undefined if there is none. */

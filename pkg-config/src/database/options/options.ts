@@ -284,6 +284,8 @@ export interface Settings {
   readonly followers?: true | 'tool';
   readonly durability: 'strict' | 'relaxed';
   readonly readOnly: boolean;
+  /** Set by commands that read a directory once: its segments stay readable if a writer deletes them. */
+  readonly pinsState?: true;
   readonly region: string;
   readonly account: string | undefined;
   readonly seed: number;
@@ -428,6 +430,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     ...(!isPageBuild && followersOf(options)),
     durability,
     readOnly,
+    ...(!isPageBuild && Symbol.for('snowglobe.pinned') in options && { pinsState: true }),
     region,
     account,
     seed,

@@ -10,6 +10,7 @@ import { type BatchJournal, DRAFT, entryPath, JOURNAL, listEntries } from './fol
 import { type FileSystem, ignoreAbsent, realFileSystem } from './folder-host.js';
 import { named } from './folder-lock.js';
 import { OpenFiles } from './open-files.js';
+import { PinnedFiles } from './pinned-files.js';
 
 export class FolderReader implements StorageReader {
   /** The data was written under a lock. */
@@ -17,6 +18,7 @@ export class FolderReader implements StorageReader {
   readonly supportsGetRange = true;
   readonly closeRecord: CloseRecord;
   readonly #openFiles: OpenFiles;
+  #pinned: PinnedFiles | undefined;
 
   private constructor(
     private readonly host: FileSystem,
@@ -31,24 +33,33 @@ export class FolderReader implements StorageReader {
     return new FolderReader(simulated ?? (await realFileSystem()), root);
   }
 
+  /** Keeps the values that begin with `prefix` readable until it is closed, even if a writer deletes them. They must be immutable. */
+  async pin(prefix: string): Promise<void> {
+    const [keys, batch] = [await this.list(prefix), await this.#committedBatch()];
+    this.#pinned?.close();
+    this.#pinned = new PinnedFiles(this.host.syncFiles, (key) => this.#fileOf(key, batch), keys, this.root);
+  }
+
   get(key: string): Promise<Uint8Array | undefined> {
     return this.#read(key, async () => {
+      const pinned = this.#pinned?.read(key, 0, Number.POSITIVE_INFINITY);
+      if (pinned !== undefined) return pinned;
       const batch = this.#batch();
       return batch?.delete.includes(key) ? undefined : new Uint8Array(await this.host.files.readFile(this.#fileOf(key, batch)));
     });
   }
 
   getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
-    return this.#read(key, async () => this.#openFiles.read(key, offset, length));
+    return this.#read(key, async () => this.#pinned?.read(key, offset, length) ?? this.#openFiles.read(key, offset, length));
   }
 
   [readInto](key: string, offset: number, target: Uint8Array): boolean {
-    return this.#openFiles.readInto(key, offset, target) === target.length;
+    return (this.#pinned?.readInto(key, offset, target) ?? this.#openFiles.readInto(key, offset, target)) === target.length;
   }
 
   async list(prefix: string): Promise<string[]> {
     const list = async () => {
-      const batch = await retryLocked(this.host, { path: this.#journal, mode: 'read' }, () => this.#batch());
+      const batch = await this.#committedBatch();
       const keys = new Set([...(await listEntries(this.host, prefix, (key) => this.#pathOf(key))), ...(batch?.put ?? [])]);
       for (const key of batch?.delete ?? []) keys.delete(key);
       return [...keys].filter((key) => key.startsWith(prefix)).sort();
@@ -58,6 +69,12 @@ export class FolderReader implements StorageReader {
 
   async close(): Promise<void> {
     this.#openFiles.close();
+    this.#pinned?.close();
+  }
+
+  #committedBatch(): Promise<BatchJournal | undefined> {
+    const read = retryLocked(this.host, { path: this.#journal, mode: 'read' }, () => this.#batch());
+    return fromStore(named(this.root), read);
   }
 
   #read(key: string, read: () => Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {

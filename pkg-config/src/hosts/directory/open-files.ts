@@ -34,7 +34,13 @@ export class OpenFiles {
   constructor(
     private readonly files: SyncFiles,
     private readonly pathOf: (key: string) => string,
+    /** Whether descriptors stay until they are evicted by name. */
+    private readonly isUnbounded = false,
   ) {}
+
+  has(key: string): boolean {
+    return this.#descriptors.has(key);
+  }
 
   /** Reads `length` bytes, or fewer at the end of the file. @throws the system's error, also for a missing file */
   read(key: string, offset: number, length: number): Uint8Array {
@@ -81,7 +87,7 @@ export class OpenFiles {
   }
 
   #isFull(): boolean {
-    if (this.#descriptors.size < OPEN_MIN) return false;
+    if (this.#descriptors.size < OPEN_MIN || this.isUnbounded) return false;
     sharedMax ??= Math.min(descriptorLimit(this.files) / LIMIT_SHARE, OPEN_MAX);
     this.#evicts ||= openCount >= sharedMax;
     return openCount > sharedMax && this.#descriptors.size > OPEN_MIN;

@@ -16,6 +16,10 @@ import { UsageError } from './usage.js';
 const REFRESH_MS = 1_000;
 const ATTEMPTS_MAX = 5;
 
+const PINNED = Symbol.for('snowglobe.pinned');
+/** The options of an opening that reads one state to its end, whatever a writer does meanwhile. */
+export const ONE_STATE = { readOnly: true, [PINNED]: true };
+
 export const dataOptions = { ...keyOptions, data: { type: 'string' }, name: { type: 'string' } } as const;
 export const nameHelp = `database name within the directory (default: its only one, or ${DEFAULT_NAME})`;
 
@@ -45,7 +49,7 @@ export class DataDirectory {
     private readonly options: OpenOptions,
   ) {}
 
-  /** Undefined without `--data`. `options` apply if there is nobody to follow. @throws UsageError; StorageError */
+  /** Undefined without `--data`. `options` apply if there is nobody to follow, and {@link ONE_STATE} always. @throws UsageError; StorageError */
   static async open(flags: DataFlags, options: OpenOptions = { readOnly: true }): Promise<DataDirectory | undefined> {
     const { data } = flags;
     if (data === undefined && flags['key-file'] !== undefined) throw new UsageError('--key-file requires --data');
@@ -102,11 +106,12 @@ export class DataDirectory {
     const { encryptionKey } = options;
     const announced = await this.#announcedOwner();
     let silentOwner: string | undefined;
-    const follower = await Snowglobe.open({ ...asTool, ...(encryptionKey && { encryptionKey }) }).catch((error) => {
+    let follower = await Snowglobe.open({ ...asTool, ...(encryptionKey && { encryptionKey }) }).catch((error) => {
       if (error.reason === 'busy') silentOwner = announced?.token;
       // A user who may only read the directory cannot follow.
       else if (error.reason !== 'denied') throw error;
     });
+    if (follower && PINNED in options) follower = await flushAndClose(follower);
     const db = follower ?? (await Snowglobe.open({ ...options, name, storage: { directory } }));
     // The requests report both.
     db.on('versionchange', () => {});
@@ -124,6 +129,7 @@ export class DataDirectory {
       } catch (error) {
         const { name, cause } = error as Error;
         const isOutdated = name === 'DatabaseClosedError' || ['busy', 'taken', 'key'].includes(Object(cause).reason);
+        if (isOutdated && PINNED in this.options) throw stateLost(this.path, error);
         if (!isOutdated || !this.options.readOnly || attempt === ATTEMPTS_MAX) throw error;
         this.#discard(opened);
       }
@@ -155,6 +161,21 @@ export class DataDirectory {
     await (await this.#opened)?.db.close();
   }
 }
+
+/** Has the owner store the writes that it has begun. If it cannot, the files still have all that it has acknowledged. */
+async function flushAndClose(follower: Snowglobe): Promise<undefined> {
+  follower.on('versionchange', () => {});
+  follower.on('storage', () => {});
+  await follower.flush().catch(() => {});
+  await follower.close().catch(() => {});
+}
+
+const stateLost = (directory: string, cause: unknown): Error =>
+  new Error(
+    `a writer has replaced the state of ${directory} that was being read, because its files could not be kept open. ` +
+      'Raise the limit of open files (ulimit -n), run the command on the machine that has the disk, or stop the writer',
+    { cause },
+  );
 
 /** The opening reports an error that matters. */
 function orEmpty(list: () => string[]): string[] {

@@ -16,7 +16,8 @@ import { count, UsageError } from './usage.js';
 
 const help = `Usage: snowglobe export --table TABLE [options]
 
-Write a table's items to a file or to stdout.
+Write a table's items to a file or to stdout. With --data, they are those of one moment, even beside a writer.
+An --endpoint is scanned page by page, so stop its writes first.
 
 ${targetHelp}  --out FILE        output file, compressed with gzip if its name ends in .gz (default stdout)
   --format FORMAT   json, jsonl, dynamodb (AWS's export format) or csv (default: from the extension, or jsonl)

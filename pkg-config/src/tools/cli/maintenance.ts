@@ -7,7 +7,7 @@ import { type OpenOptions, type SalvageLoss, type SalvageReport, Snowglobe } fro
 import { withOwnerOf } from '../../hosts/directory/file-owner.js';
 import { makeFolder, writeFile } from '../../hosts/directory/folder-files.js';
 import { realFileSystem } from '../../hosts/directory/folder-host.js';
-import { type DataFlags, dataOptions, defaultName, nameHelp } from './data-directory.js';
+import { type DataFlags, dataOptions, defaultName, nameHelp, ONE_STATE } from './data-directory.js';
 import { directoryTopic } from './help-topics.js';
 import { keyHelp, readKeys } from './keys.js';
 import { count, UsageError } from './usage.js';
@@ -22,16 +22,14 @@ const commonHelp = `  --data DIR        the directory of the database
   --name NAME       ${nameHelp}
   --key-file FILE   ${keyHelp}
   -h, --help        show this help
-
-The checkpoints of a concurrent writer can make this command fail.
-
-${directoryTopic}`;
+`;
 
 const verifyHelp = `Usage: snowglobe verify --data DIR [options]
 
 Check every stored block, and compare each index with its table. It changes no data. The exit code is 1 if there is damage.
 
-${commonHelp}`;
+${commonHelp}
+${directoryTopic}`;
 
 const salvageHelp = `Usage: snowglobe salvage --data DIR --to DIR [options]
 
@@ -41,7 +39,10 @@ The exit code is 0 if nothing was lost, and ${DATA_LOST_CODE} if the result lack
   --to DIR          a new or empty directory for the copy
   --in-place        instead of --to: drop the damaged blocks from the original, for good
   --no-compression  write uncompressed data
-${commonHelp}`;
+${commonHelp}
+The checkpoints of a concurrent writer can make this command fail.
+
+${directoryTopic}`;
 
 const commonOptions = {
   ...dataOptions,
@@ -57,7 +58,7 @@ async function sourceOf({ data, name, ...flags }: DataFlags, writes = false): Pr
 export async function verifyDatabase(args: string[]): Promise<void> {
   const { values } = parseArgs({ args, options: commonOptions });
   if (values.help) return void process.stdout.write(verifyHelp);
-  const database = await Snowglobe.open({ ...(await sourceOf(values)), readOnly: true });
+  const database = await Snowglobe.open({ ...(await sourceOf(values)), ...ONE_STATE });
   // `db.verify()` leaves these out, because a crash may tear a root in other storages. In a directory, it cannot.
   const checkpoints = database['session'].persistence?.damagedCheckpoints ?? [];
   const problems = await database.verify().finally(() => database.close());

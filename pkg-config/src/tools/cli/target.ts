@@ -1,7 +1,7 @@
 // The options with which `import` and `export` select their table.
 import type { TableKeys } from '../../base/formats/reader.js';
 import { type Client, type Document, EndpointClient, endpointFromEnvironment, ServiceError } from './client.js';
-import { DataDirectory, type DataFlags, dataOptions, nameHelp } from './data-directory.js';
+import { DataDirectory, type DataFlags, dataOptions, nameHelp, ONE_STATE } from './data-directory.js';
 import { keyHelp } from './keys.js';
 import { callDatabase, rethrowAsServiceError } from './local-client.js';
 import { UsageError } from './usage.js';
@@ -46,7 +46,7 @@ export async function withTable<Result>(
   if (table === undefined) throw new UsageError('--table is required');
   if (data === undefined && endpoint === undefined) throw new UsageError('Either --data DIR or --endpoint URL is required');
   const writing = { durability: 'relaxed', compression: !flags['no-compression'] } as const;
-  const directory = await DataDirectory.open(flags, access === 'write' ? writing : undefined);
+  const directory = await DataDirectory.open(flags, access === 'write' ? writing : ONE_STATE);
   const client = directory ? clientOf(directory) : await EndpointClient.open('--endpoint', endpoint!, flags.region);
   try {
     if (directory && access === 'write') await warnIfUnarchived(directory);
