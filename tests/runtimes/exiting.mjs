@@ -12,7 +12,17 @@ const template = {
   KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
 };
 const call = { down: () => Promise.reject(new Error('offline')), hanging: () => new Promise(() => {}) }[mode];
-const bucket = call && { get: call, list: call, put: call, create: call, delete: call, batch: call };
+let isOpen = false;
+/** The creation of the database needs an empty bucket that works. */
+const afterOpening = (result) => async () => (isOpen ? call() : result);
+const bucket = call && {
+  get: call,
+  put: call,
+  delete: call,
+  list: afterOpening([]),
+  create: afterOpening(true),
+  batch: afterOpening(),
+};
 
 const db = await Snowglobe.open({
   storage: { directory: `${folder}/data`, followers: mode === 'followers' },
@@ -20,6 +30,7 @@ const db = await Snowglobe.open({
   durability: mode === 'relaxed' ? 'relaxed' : 'strict',
   template,
 });
+isOpen = true;
 const put = (id) => db.documentClient().put({ TableName, Item: { id } });
 await put(1);
 if (mode === 'exit') process.exit(0);

@@ -34,7 +34,7 @@ export interface RestorePointOptions extends TimeOptions {
   /** The time to restore, as a `Date` or epoch milliseconds. By default, the latest state is restored. */
   readonly at?: Date | number | undefined;
   /**
-   * An incarnation from `snowglobe archive list`. The default is the last written of those that had items at that time. See
+   * An incarnation from `snowglobe archive list`. It is required if several were live and had items at that time. See
    * docs/reference/archive.md#incarnations.
    */
   readonly incarnation?: string | undefined;

@@ -33,8 +33,8 @@ class Subject extends Site {
     return Object.assign(new Subject(t), { mode }).open();
   }
 
-  open() {
-    return super.open({ clock: 'real', history: 35 });
+  open(options) {
+    return super.open({ clock: 'real', history: 35, ...options });
   }
 
   async goTo(time) {
@@ -381,9 +381,10 @@ test('a released window keeps its start after a correction', async () => {
 test('an abandoned incarnation with a date in the future does not hide its successor', async (t) => {
   const first = await Subject.start(t, 'one opening');
   await first.write(1, 600);
+  const replaces = await first.shipper.incarnation();
   await first.db.close();
   now = minute(10);
-  const second = await Object.assign(new Subject(t), { mode: 'one opening', bucket: first.bucket }).open();
+  const second = await Object.assign(new Subject(t), { mode: 'one opening', bucket: first.bucket }).open({ replaces });
   await second.write(11);
   await second.db.flushArchive();
   assert.equal(await valueIn(Snowglobe.restore({ archive: first.bucket }, { storage: 'memory' })), 11);

@@ -125,13 +125,12 @@ for (const order of ['before', 'after']) {
   });
 }
 
-test('a default restore of the deleted rehearsal names its source', async (t) => {
+test('a default restore does not choose between a deleted rehearsal and its source', async (t) => {
   const site = await setUp(t);
   const production = await site.closed('production', 2);
   await rehearse(site);
-  site.logged.length = 0;
-  assert.equal(await site.count(), 3);
-  assert.match(site.logged.join('\n'), new RegExp(`restoring the deleted incarnation.*${production}`));
+  await assert.rejects(site.count(), new RegExp(`several histories.*${production}.*destroyed`));
+  assert.equal(await site.count({ incarnation: production }), 2);
 });
 
 test('a deletion names no ancestor that is live', async (t) => {

@@ -27,9 +27,9 @@ export async function setUp(t, storage) {
   t.after(() => (Date.now = realNow));
   for (const level of ['log', 'warn', 'error']) t.mock.method(console, level, (line) => logged.push(line));
   const archive = { storage: storage ?? { directory: bucket }, intervalMs: DAY_MS };
-  const optionsOf = (name, { days, restoreIfEmpty, ...options } = {}) => ({
+  const optionsOf = (name, { days, restoreIfEmpty, replaces, ...options } = {}) => ({
     storage: { directory: join(root, name) },
-    archive: { ...archive, days, restoreIfEmpty },
+    archive: { ...archive, days, restoreIfEmpty, replaces },
     template: ID_TABLE,
     ...options,
   });
@@ -39,6 +39,8 @@ export async function setUp(t, storage) {
     pathOf: (name) => join(root, name),
     pass: (ms) => (offset += ms),
     open: (name, options) => Snowglobe.open(optionsOf(name, options)).then(keep),
+    /** An existing database gets the archive, whatever that has. */
+    create: async (name) => (await site.open(name, { archive: undefined })).close(),
     restore: (name, point, options) => Snowglobe.restore({ archive, ...point }, optionsOf(name, options)).then(keep),
     delete: (name) => Snowglobe.delete(optionsOf(name)),
     copy: (from, to) => cp(join(root, from), join(root, to), { recursive: true }),

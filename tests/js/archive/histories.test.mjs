@@ -15,24 +15,47 @@ const { Folder } = await load('hosts/directory/folder.js');
 
 const [OLD_KEY, NEW_KEY] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
 
-describe('a lost database', () => {
+describe('a lost database, whose replacement was created without the archive,', () => {
   async function afterLoss(t) {
     const site = await setUp(t);
     const lost = await site.closed('lost', 20);
+    await site.create('empty');
     const db = await site.open('empty');
     assert.deepEqual([(await db.status()).state, await codes(db)], ['critical', ['archiveConflict']]);
     await site.write(db);
     return { site, lost, db };
   }
 
-  test('is critical but ready, and the default restore names it without ending the alarm', async (t) => {
+  test('is critical but ready, and a restore must name its history', async (t) => {
     const { site, lost, db } = await afterLoss(t);
     assert.equal((await db.fetch('http://localhost/ready')).status, 200);
     assert.deepEqual(await site.states(), ['live critical', 'live critical']);
+    const message = new RegExp(`several histories.*${lost}.*${await incarnationOf(db)}.*incarnation$`);
     await db.close();
-    assert.equal(await site.count(), 1);
-    assert.match(site.logged.at(-1), new RegExp(`and not ${lost}`));
-    assert.deepEqual(await codes(await site.restore('default')), ['archiveConflict']);
+    for (const at of [undefined, Date.now()])
+      await assert.rejects(site.count({ at }), { name: 'ValidationException', message });
+    await assert.rejects(site.restore('default'), { message });
+    const restored = await site.restore('default', { incarnation: lost });
+    await restored.flushArchive();
+    assert.deepEqual([await codes(restored), await site.count()], [[], 20]);
+  });
+
+  test('needs no incarnation for a time at which only it had items', async (t) => {
+    const site = await setUp(t);
+    await site.closed('lost', 20);
+    const before = Date.now() - 1;
+    await site.create('empty');
+    const db = await site.open('empty');
+    const empty = await site.write(db, 0);
+    assert.equal(await site.count(), 20);
+    await site.write(db);
+    assert.deepEqual([await site.count({ at: before }), await site.count({ at: empty })], [20, 20]);
+  });
+
+  test('is not passed over for a replacement that was deleted', async (t) => {
+    const { site } = await afterLoss(t);
+    await site.delete('empty');
+    await assert.rejects(site.count(), /several histories.*destroyed/);
   });
 
   test('outlasts the deletion of its replacement, and its restore is ok', async (t) => {
@@ -64,20 +87,48 @@ describe('a lost database', () => {
 });
 
 describe('a restored database', () => {
-  test('serves the times after its cut-over, and never expires the writes that its source took before that', async (t) => {
+  for (const kind of ['the latest state', 'a time', 'an incarnation']) {
+    test(`of ${kind} does not replace a source that has grown since, until it is chosen`, async (t) => {
+      const site = await setUp(t);
+      const source = await site.open('source');
+      const [time, incarnation] = [await site.write(source, 2), await incarnationOf(source)];
+      const point = { 'a time': { at: time }, 'an incarnation': { incarnation } }[kind];
+      await (await site.restore('next', point, { archive: undefined })).close();
+      await site.write(source, 3);
+      await source.close();
+      const next = await site.open('next');
+      await site.write(next);
+      const [, ...advice] = /both stay live.*'snowglobe archive (choose) (\S+) (\S+)'/.exec(site.logged.join('\n'));
+      assert.deepEqual([await codes(next), await site.states()], [['archiveConflict'], ['live critical', 'live critical']]);
+      await assert.rejects(site.count(), /several histories/);
+      await site.cli(...advice);
+      await next.flushArchive();
+      assert.deepEqual([await codes(next), await site.count()], [[], 3]);
+      await site.delete('next');
+      await site.pruneAfter(36);
+      assert.equal(await site.count(), 5);
+    });
+  }
+
+  test('does not replace another history that has grown since', async (t) => {
     const site = await setUp(t);
-    const source = await site.open('source');
-    await site.write(source, 2);
+    const incarnation = await site.closed('first', 2);
+    await site.create('second');
+    await site.closed('second', 1);
+    await (await site.restore('next', { incarnation }, { archive: undefined })).close();
+    await site.closed('second', 1);
+    await site.closed('next', 1);
+    assert.deepEqual(await site.states(), ['replaced ok', 'live critical', 'live critical']);
+  });
+
+  test('replaces a source that has only been reopened since', async (t) => {
+    const site = await setUp(t);
+    await site.closed('source', 2);
     await (await site.restore('next', {}, { archive: undefined })).close();
-    await site.write(source, 3);
-    await source.close();
+    await site.closed('source', 0);
     const next = await site.open('next');
-    const at = await site.write(next, 0);
-    assert.deepEqual([await codes(next), await site.count({ at })], [[], 2]);
-    assert.ok(site.logged.some((line) => line.includes('lacks what that has uploaded since the restore')));
-    await site.delete('next');
-    await site.pruneAfter(36);
-    assert.equal(await site.count(), 5);
+    await site.write(next);
+    assert.deepEqual([await codes(next), await site.count(), site.logged], [[], 3, []]);
   });
 
   for (const isIdle of [true, false]) {
@@ -95,6 +146,7 @@ describe('a restored database', () => {
   test('reports no gap if its empty directory was archived before, and the restore was not', async (t) => {
     const site = await setUp(t);
     await site.closed('lost', 20);
+    await site.create('next');
     await site.closed('next', 0);
     const restored = await site.restore('next', {}, { archive: undefined });
     await restored.compact();
@@ -235,6 +287,7 @@ describe('a copy', () => {
   test('that began empty and was deleted does not hide the idle original from a restore', async (t) => {
     const site = await setUp(t);
     await site.closed('data', 3);
+    await site.create('staging');
     await site.closed('staging', 1);
     await site.delete('staging');
     assert.deepEqual([await codes(await site.open('data')), await site.count()], [[], 3]);
@@ -257,6 +310,7 @@ describe('a copy', () => {
 
   test('with a shorter period does not shorten the window', async (t) => {
     const site = await setUp(t);
+    await site.create('staging');
     const [db, staging] = [await site.open('data'), await site.open('staging', { days: 1 })];
     const at = await site.write(db);
     for (let day = 0; day < 4; day += 1) {
@@ -402,11 +456,19 @@ test('a restart that damage would keep from finishing is rejected, and the archi
   assert.deepEqual([await incarnationOf(db), await site.count()], [incarnation, 3]);
 });
 
-test('a dropped option is a warning, unless it is false', async (t) => {
+test('a dropped option is a warning that is logged once, unless it is false', async (t) => {
   const site = await setUp(t);
-  await site.closed('data', 1);
-  for (const archive of [undefined, false]) {
-    const db = await site.open('data', { archive });
+  const name = 'dropped';
+  await site.create('plain');
+  await site.create('plain');
+  await site.closed('data', 1, { name });
+  for (const [archive, lines] of [
+    [false, 0],
+    [undefined, 1],
+    [undefined, 1],
+  ]) {
+    const db = await site.open('data', { name, archive });
+    assert.equal(site.logged.filter((line) => line.includes('had an archive')).length, lines);
     assert.deepEqual(await codes(db).finally(() => db.close()), archive === false ? [] : ['archiveOff']);
   }
 });

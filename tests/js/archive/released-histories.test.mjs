@@ -47,8 +47,10 @@ test('incarnations without origins are one lineage, for their database and for i
   }
 });
 
-test('their loss is critical', async (t) => {
+test('their loss fails an opening, and is critical beside another database', async (t) => {
   const { at } = await unpack(t, HISTORIES.legacy);
+  await assert.rejects(Snowglobe.open(at('new')), { reason: 'taken', message: /is missing in/ });
+  await (await Snowglobe.open({ ...at('new'), archive: undefined })).close();
   assert.deepEqual(await inspect(Snowglobe.open(at('new'))), ['archiveConflict']);
 });
 

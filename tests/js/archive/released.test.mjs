@@ -116,7 +116,8 @@ test('shards keep their stored incarnation without the progress value', async ()
   await shop.put(IDS, { version: 3 });
   await shop.wait(shop.db.flushArchive());
   assert.equal(shop.bucket.keys.filter((key) => key.startsWith('_databases/')).length, 2, 'the source and the target');
-  assert.deepEqual(await restoredItems(shop), itemsOf(3));
+  const { incarnation } = (await shop.wait(shop.db.status())).archive;
+  assert.deepEqual(await restoredItems(shop, { incarnation }), itemsOf(3));
 });
 
 test('the restore of one table resumes, and the failure of another is reported', async () => {

@@ -163,8 +163,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
     await site.write(old);
     assert.deepEqual(await codes(old), ['archiveConflict']);
     await assert.rejects(start(), AMBIGUOUS);
-    await site.count();
-    assert.match(site.logged.join('\n'), /unrelated incarnations/);
+    await assert.rejects(site.count(), /several histories/);
   });
 }
 

@@ -36,8 +36,8 @@ export class Site {
   }
 
   /** By default, no interval ends during a test. */
-  async open({ intervalMs = DAY_MS, days, ...options } = {}) {
-    const archive = { storage: this.bucket, intervalMs, days };
+  async open({ intervalMs = DAY_MS, days, replaces, ...options } = {}) {
+    const archive = { storage: this.bucket, intervalMs, days, replaces };
     const db = await Snowglobe.open({
       storage: await this.mount(),
       clock: () => this.now,

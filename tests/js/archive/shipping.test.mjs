@@ -81,6 +81,7 @@ describe('uploads', () => {
 
   test('include relaxed writes at close()', async (t) => {
     const site = await open(t, { durability: 'relaxed' });
+    site.bucket.calls.length = 0;
     await site.write(3);
     assert.deepEqual(site.bucket.calls, []);
     await site.db.close();
@@ -316,8 +317,12 @@ test('a damaged progress starts another incarnation', async (t) => {
   await site.crash();
   site.now += 1;
   await (await site.open()).write();
-  await assertRestorable(site);
+  await site.db.flushArchive();
   assert.equal(site.store.keys('index').length, 2);
+  // Nothing shows that both are the same database.
+  await assert.rejects(site.restored(), /several histories/);
+  await site.db.flushArchive({ restart: true });
+  await assertRestorable(site);
 });
 
 test('after encryption is enabled, no upload has plaintext, and a new key reaches the bucket', async (t) => {

@@ -43,7 +43,7 @@ const REQUESTS = {
 
 const OPTIONS = {
   history: { history: 1 },
-  archive: { archive: { storage: Object.assign(new MemoryStorage(), { create: () => Promise.reject(new Error('unused')) }) } },
+  archive: { archive: { storage: Object.assign(new MemoryStorage(), { create: async () => true }) } },
   credentials: { credentials: { AKIA: 'secret' } },
   buckets: { buckets: {} },
   clock: { clock: 'virtual' },

@@ -59,18 +59,32 @@ async function itemCount(directory, options) {
   return (await db.describeTable({ TableName }).finally(() => db.close())).Table.ItemCount;
 }
 
-test('after a lost disk, restore prints the command for each history', async (t) => {
+test('with several histories, restore fails and prints the command for each', async (t) => {
   t.mock.method(console, 'error', () => {});
   const { folder, data, bucket, copy } = await places(t);
   await archived({ data, bucket }, {}, (db) => Promise.all([1, 2, 3].map((id) => put(db, id))));
-  await archived({ data: join(folder, 'empty volume'), bucket });
-  const output = await check(['restore', '--archive', bucket, '--data', copy], 0, /may be the wrong history/);
-  const commands = [...output.matchAll(/^ {2}snowglobe (.+)$/gm)].map(([, words]) => words);
-  assert.deepEqual([commands.length, await itemCount(copy)], [2, 1]);
-  await rm(copy, { recursive: true });
+  const second = join(folder, 'second');
+  await (await Snowglobe.open({ storage: { directory: second }, template: ID_TABLE })).close();
+  await archived({ data: second, bucket });
+  const output = await check(['restore', '--archive', bucket, '--data', copy], 1, /nothing was restored.*several histories/);
+  const commands = [...output.matchAll(/^ {2}(?:npx )?snowglobe (.+)$/gm)].map(([, words]) => words);
+  assert.deepEqual([commands.length, existsSync(copy)], [2, false]);
   const args = commands[0].match(/'.*?'|".*?"|\S+/g).map((word) => word.replace(/^['"](.*)['"]$/, '$1'));
-  assert.doesNotMatch(await check(args, 0, /^Restored/), /wrong history/);
+  await check(args, 0, /^Restored/);
   assert.equal(await itemCount(copy), 3);
+});
+
+test("restore keeps the source's name, unless it is the ID of an object", async (t) => {
+  for (const [source, flags, name] of [
+    ['shop', [], 'shop'],
+    ['shop', ['--name', 'other'], 'other'],
+    ['f'.repeat(64), [], 'snowglobe'],
+  ]) {
+    const { data, bucket, copy } = await places(t);
+    await archived({ data, bucket }, { name: source });
+    const output = await check(['restore', '--archive', bucket, '--data', copy, ...flags], 0, /^Restored/);
+    assert.deepEqual([await itemCount(copy, { name }), output.includes('Its name is now')], [1, name !== source]);
+  }
 });
 
 test('serve uploads the last writes at shutdown, and fails if it cannot', async (t) => {
@@ -128,9 +142,12 @@ test('restore needs a source and its key, and resumes', async (t) => {
   assert.equal(existsSync(copy), false);
   const onProgress = ({ progress }) => assert.ok(progress < 0.4, 'interrupted');
   const source = { archive: { storage: { directory: bucket } }, from: 'shop', onProgress };
-  await assert.rejects(Snowglobe.restore(source, { storage: { directory: copy }, encryptionKey: KEY }), /interrupted/);
-  await check(restore, 0, /Its name is now "snowglobe".*resuming at \d\d %/s, withKeys(NEW_KEY, KEY));
-  assert.equal(await itemCount(copy, { encryptionKey: NEW_KEY }), 20);
+  await assert.rejects(
+    Snowglobe.restore(source, { name: 'shop', storage: { directory: copy }, encryptionKey: KEY }),
+    /interrupted/,
+  );
+  await check(restore, 0, /Restored shop.*resuming at \d\d %/s, withKeys(NEW_KEY, KEY));
+  assert.equal(await itemCount(copy, { name: 'shop', encryptionKey: NEW_KEY }), 20);
 });
 
 test('prune moves the window of an idle database, and verify names a damaged value', async (t) => {

@@ -53,9 +53,12 @@ export class SimulatedBucket {
 }
 
 /** Restores the values of a bucket into memory, and returns what `read` finds there. */
-export async function restore({ values, keys, at, occurrence }, read) {
+export async function restore({ values, keys, at, occurrence, incarnation }, read) {
   const archive = { storage: new SimulatedBucket(values) };
-  const db = await Snowglobe.restore({ archive, from: ROOT_NAME, at, occurrence }, { storage: 'memory', encryptionKey: keys });
+  const db = await Snowglobe.restore(
+    { archive, from: ROOT_NAME, at, occurrence, incarnation },
+    { storage: 'memory', encryptionKey: keys },
+  );
   return read(db.documentClient(), db).finally(() => db.close());
 }
 

@@ -1,4 +1,4 @@
-// The Worker of recovery-drill.test.mjs and lost-namespace.test.mjs: a spread, encrypted database with an archive in R2.
+// The Worker of recovery-drill.test.mjs and lost-*.test.mjs: a spread, encrypted database with an archive in R2.
 
 import { DurableObject } from 'cloudflare:workers';
 import { DurableObjectStorage, R2Storage, Snowglobe } from 'snowglobe';
@@ -6,6 +6,16 @@ import { connect, listTenants, SnowglobeObject } from 'snowglobe/cloudflare';
 import { TEMPLATE } from '../../support/ledger.mjs';
 
 const ids = new Set();
+let isDown = false;
+
+/** Only `setOutage` makes it fail. */
+const withOutages = (bucket) =>
+  Object.fromEntries(
+    ['get', 'head', 'put', 'delete', 'list'].map((method) => [
+      method,
+      (...args) => (isDown ? Promise.reject(new Error('R2 is down')) : bucket[method](...args)),
+    ]),
+  );
 
 export class Bank extends SnowglobeObject {
   static template = TEMPLATE;
@@ -14,7 +24,7 @@ export class Bank extends SnowglobeObject {
   options() {
     ids.add(`${this.ctx.id}`);
     return {
-      archive: { storage: new R2Storage(this.env.BUCKET), intervalMs: 2_000 },
+      archive: { storage: new R2Storage(withOutages(this.env.BUCKET)), intervalMs: 2_000 },
       encryptionKey: Uint8Array.from(this.env.KEY),
     };
   }
@@ -37,6 +47,7 @@ export class Plain extends DurableObject {
 
 const methodsOf = ({ BANK, PLAIN, BUCKET }, name) => ({
   tenants: (key) => listTenants(BANK, { archive: new R2Storage(BUCKET), encryptionKey: key && Uint8Array.from(key) }),
+  setOutage: (fails) => (isDown = fails),
   woken: () => ids.size,
   putPlain: (item) => PLAIN.getByName(name).put(name, item),
   id: () => `${BANK.idFromName(name)}`,

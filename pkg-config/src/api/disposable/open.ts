@@ -1,12 +1,11 @@
 // `archive.restoreIfEmpty`: opens a directory, and restores it first if it has no database. See docs/internals/archive.md.
 
-import { deadlineTimer } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import { CutReader } from '../../database/archive/cut-reader.js';
 import { findContinuation, type RestorePoint } from '../../database/archive/discovery.js';
 import { listArchives } from '../../database/archive/histories.js';
 import { runJob } from '../../database/archive/local-restore.js';
-import { isContinuation, isTransient, type Job, Restores, withRetries } from '../../database/archive/restores.js';
+import { isContinuation, type Job, Restores, withRetries } from '../../database/archive/restores.js';
 import { isRestoring, serverState, setServerState } from '../../database/archive/server-state.js';
 import type { Shipper } from '../../database/archive/shipper.js';
 import { engineModule } from '../../database/engine/engine.js';
@@ -21,6 +20,7 @@ import { ENTRIES } from '../../database/storage/file-names.js';
 import { exists } from '../../hosts/directory/folder-files.js';
 import { realFileSystem } from '../../hosts/directory/folder-host.js';
 import { openBucket } from '../archive-bucket.js';
+import { probe, withBucket } from '../archive-lookup.js';
 import { type OpenDatabase, withSession } from '../open.js';
 import { RestoreReporter } from './reporter.js';
 import { invalidateCursors, markCleanClose, revokeCleanClose, tableNames } from './sync-reload.js';
@@ -69,31 +69,14 @@ const isUnused = async (storage: StorageOption): Promise<boolean> =>
   !(await exists(await realFileSystem(), `${storage.directory}/${ENTRIES}`));
 
 async function lookUp(settings: Settings): Promise<Lookup> {
-  const { name, archive, readTimeoutMs } = settings;
-  const bucket = openBucket(archive!.storage);
-  let failure = new StorageError('failed', `the archive did not respond within ${readTimeoutMs} ms`);
-  let hasTimedOut = false;
-  // With its usual deadline and retries, a bucket that hangs would delay the error by a quarter of an hour.
-  const expire = (): void => {
-    hasTimedOut = true;
-    bucket.close(failure);
-  };
-  let cancel = (): void => {};
-  bucket.pace = () => {
-    cancel();
-    cancel = deadlineTimer(expire, readTimeoutMs);
-    return undefined;
-  };
-  const mayRetry = (error: unknown): boolean => {
-    failure = error as StorageError;
-    return !hasTimedOut && isTransient(error);
-  };
+  const { name } = settings;
   try {
-    const lookup = await withRetries(async (): Promise<Lookup> => {
+    const lookup = await withBucket(settings, async (bucket): Promise<Lookup> => {
       const point = await findContinuation(bucket, name, masterKeys(settings));
-      return point ? { point } : { ids: (await listArchives(bucket)).map(({ source }) => source) };
-    }, mayRetry).finally(() => cancel());
-    bucket.pace = undefined;
+      if (point !== undefined) return { point };
+      await probe(bucket, name);
+      return { ids: (await listArchives(bucket)).map(({ source }) => source) };
+    });
     if (lookup.point !== undefined) await checkVersion(lookup.point, settings);
     return lookup;
   } catch (error) {

@@ -1,5 +1,6 @@
 // The checks of the archive, and of restores from it.
 
+import { warnOnce } from '../../base/warn-once.js';
 import { SKEW_MS } from '../../database/archive/types.js';
 import { blockingJob, restoreStatus } from '../../database/engine/restore-state.js';
 import type { Session } from '../../database/engine/session.js';
@@ -52,7 +53,7 @@ export async function checkArchive(report: Report, session: Session, settings: S
     const action = 'Call db.verify(), and salvage or restore the database';
     report.add('warning', 'dataDamaged', 'A checkpoint is damaged, so the archive has no recent base', action);
   }
-  checkUploads(report, status, verdict);
+  checkUploads(report, status, verdict, isRoot);
   checkGaps(report, status, verdict, now);
   if (window === undefined || incarnation === undefined || (error ?? verdict.error) !== undefined) return;
   // The last commit may be from before a correction of the clock.
@@ -69,13 +70,21 @@ export async function checkArchive(report: Report, session: Session, settings: S
 
 function checkUploads(
   report: Report,
-  { intervalMs, unshippedSince, error, isStopped }: ShippingStatus,
+  { intervalMs, unshippedSince, error, isStopped, isUnproven }: ShippingStatus,
   verdict: ArchiveVerdict,
+  isRoot: boolean,
 ): void {
   // Uploads follow the host's clock.
   const lagMs = unshippedSince === undefined ? 0 : Math.max(Date.now() - unshippedSince, 0);
   report.oldestMs.unshippedCommit = lagMs;
   if (isStopped) report.add('critical', 'archiveStopped', `Archiving has stopped: ${error}`, CHOOSE_HISTORY);
+  else if (error !== undefined && isUnproven && isRoot)
+    report.add(
+      'critical',
+      'archiveFailing',
+      `The database has no backup, because its first upload fails: ${error}`,
+      CHECK_BUCKET,
+    );
   else if (error !== undefined) report.add('warning', 'archiveFailing', `An upload has failed: ${error}`, CHECK_BUCKET);
   else if (verdict.error !== undefined)
     report.add('warning', 'archiveFailing', `The check of the archive has no result: ${verdict.error}`, CHECK_BUCKET);
@@ -96,11 +105,23 @@ function checkGaps(report: Report, { gap }: ShippingStatus, { loss }: ArchiveVer
   }
 }
 
+/** Another check reports a failing storage. */
+const hadArchive = (storage: StorageAdapter, name: string): Promise<boolean> =>
+  withTimeout(CHECK_TIMEOUT_MS, getValue(storage, archiveKey(name))).then(Boolean, () => false);
+
 async function checkDropped(report: Report, storage: StorageAdapter | undefined, { name }: Settings): Promise<void> {
-  // Another check reports a failing storage.
-  if (!storage || !(await withTimeout(CHECK_TIMEOUT_MS, getValue(storage, archiveKey(name))).catch(() => {}))) return;
+  if (!storage || !(await hadArchive(storage, name))) return;
   const action = 'Pass the option archive again. If this is intended, pass archive: false, or --no-archive';
   report.add('warning', 'archiveOff', 'The database had an archive, but was opened without it', action);
+}
+
+/** For an opening without the option. It is not an error, because that would stop the rollback of a release that has added it. */
+export async function warnIfDropped(storage: StorageAdapter, { name }: Settings): Promise<void> {
+  if (!(await hadArchive(storage, name))) return;
+  warnOnce(
+    `the database "${name}" had an archive, but is open without it. Its writes are not backed up until it is opened with its archive, ` +
+      'which may get a gap. If the application needs none, give it archive: false, or --no-archive',
+  );
 }
 
 export function checkRestores(report: Report, session: Session): void {

@@ -2,22 +2,19 @@
 
 import type { TimeOptions } from '../../base/restore-point.js';
 import type { MasterKey } from '../storage/encryption/wrapped-key.js';
-import { type Archive, isDuringRestore, LATEST } from './archive.js';
+import { type Archive, LATEST } from './archive.js';
 import { type ArchiveBucket, mapConcurrently } from './bucket.js';
+import { contendersAt, hasData, isRedundant, severalHistories, wasReplaced } from './contenders.js';
 import type { Choice } from './cut.js';
 import { ambiguousSource, archiveTaken, ignoreDamage, isoTime, leftoverNotice, noArchive } from './errors.js';
-import { timeAt } from './headers.js';
 import { asPredecessor, type History, historiesOf, isLegacyAncestor, listArchives, SHARDS_MAX } from './histories.js';
 import { createdAt, logKey } from './layout.js';
-import type { Lineage, Predecessor } from './lineage.js';
+import type { Extent, Lineage, Predecessor } from './lineage.js';
 import { findNamed } from './names.js';
 import { historiesForStart } from './recent-histories.js';
 import { contains, isBehind, liveBeside, withoutSuperseded } from './rivals.js';
 import type { Cut } from './types.js';
 import { ArchiveValue } from './value.js';
-
-/** How far the clocks of two hosts may differ. */
-const SKEW_MS = 60_000;
 
 export interface RestorePoint {
   readonly archive: Archive;
@@ -37,38 +34,12 @@ export interface RestoreQuery extends TimeOptions {
   readonly except?: string | undefined;
 }
 
-const hasHadItems = ({ points }: Choice): boolean =>
-  [...points.values()].some(({ header, group }) => header.rowsFrom !== undefined && header.rowsFrom <= group);
-
-const hasData = (choice: Choice): boolean => choice.gap !== undefined || (hasHadItems(choice) && !isDuringRestore(choice));
-
 interface Candidate {
   readonly history: History;
   readonly choice: Choice | undefined;
 }
 
-/** An earlier incarnation may have outlived the latest, if that was a rehearsal. */
-async function lastWritten(latest: Candidate, earlier: readonly History[], at: number, rule: TimeOptions): Promise<Candidate> {
-  const writtenAt = ({ lastCommit, points }: Choice): number =>
-    at === LATEST ? Math.max(...[...points.values()].map(({ header }) => header.uploadedAt ?? 0)) : lastCommit;
-  // An upload that is dated in the future has preceded a correction of the clock.
-  const isAhead = (time: number): boolean => at === LATEST && time > Date.now() + SKEW_MS;
-  const isLater = (time: number, other: number): boolean => time > other && isAhead(time) === isAhead(other);
-  let best = latest;
-  for (const history of earlier.filter(({ ending }) => ending?.kind !== 'destroyed')) {
-    const { archive } = history;
-    const choice = await archive.choose(at, rule).catch(async (error) => {
-      const last = history.last?.header;
-      const time = last && (at === LATEST ? last.uploadedAt : Math.min(timeAt(last), at));
-      if (isLater(time ?? 0, writtenAt(best.choice!))) throw await archive.explain(error);
-      return ignoreDamage(error);
-    });
-    if (choice && hasData(choice) && isLater(writtenAt(choice), writtenAt(best.choice!))) best = { history, choice };
-  }
-  return best;
-}
-
-/** Chooses the last written incarnation that had data at the time. After a loss, the first request creates an empty one, which must not hide it. */
+/** Chooses the newest incarnation that had data at the time. After a loss, an object's first request creates an empty one, which must not hide it. */
 async function choosePoint(histories: readonly History[], query: RestoreQuery): Promise<[History, Cut] | undefined> {
   const { at = LATEST, except } = query;
   const isPast = (history: History): boolean => wasReplaced(history, histories, at);
@@ -89,10 +60,6 @@ async function choosePoint(histories: readonly History[], query: RestoreQuery): 
       if (decides) break;
     }
     if (best === undefined) return undefined;
-    if (best.choice !== undefined) {
-      const current = left.reverse().filter((other) => !isPast(other) || isPast(best!.history));
-      best = await lastWritten(best, current, at, query);
-    }
     archive = best.history.archive;
     const cut = await archive.accept(best.choice, at);
     await archive.check(cut);
@@ -101,14 +68,6 @@ async function choosePoint(histories: readonly History[], query: RestoreQuery): 
   } catch (error) {
     throw (await archive?.explain(error)) ?? error;
   }
-}
-
-/** Whether another had taken its place by then. That of a destroyed one is taken by a later one, or by one that was chosen. */
-function wasReplaced({ ending, incarnation }: History, all: readonly History[], at: number): boolean {
-  if (ending === undefined || ending.time > at) return false;
-  const isChosen = (other: History): boolean => other.ending === undefined && other.notes.lastNumber('live') >= 0;
-  const isLater = (other: History): boolean => other.incarnation > incarnation && createdAt(other.incarnation) <= at;
-  return ending.kind !== 'destroyed' || all.some((other) => other.hasItems && (isLater(other) || isChosen(other)));
 }
 
 const describe = ({ incarnation, uploadedAt }: History): string =>
@@ -133,7 +92,7 @@ async function findSource(bucket: ArchiveBucket, source: string, { from = source
 }
 
 /**
- * @throws ResourceNotFoundException; ValidationException for an ambiguous name; InvalidRestoreTimeException; ArchiveDamage with the latest
+ * @throws ResourceNotFoundException; ValidationException for an ambiguous name or history; InvalidRestoreTimeException; ArchiveDamage with the latest
  * restorable time; StorageError `key`
  */
 export async function findRestorePoint(bucket: ArchiveBucket, source: string, query: RestoreQuery = {}): Promise<RestorePoint> {
@@ -142,7 +101,10 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
   const eligible = (incarnation === undefined ? await withoutSuperseded(histories) : histories).filter(
     (history) => history.incarnation === (incarnation ?? history.incarnation) && !history.isErasing,
   );
-  const [chosen, cut] = (await choosePoint(eligible, query)) ?? [];
+  const { contenders, redundant } = await contendersAt(incarnation === undefined ? eligible : [], at, query);
+  if (contenders.length > 1) throw severalHistories(from, contenders);
+  const distinct = eligible.filter((history) => !redundant.includes(history));
+  const [chosen, cut] = (await choosePoint(distinct, query)) ?? [];
   if (chosen === undefined || cut === undefined) {
     const advice = mayNeedKey ? '. If it is encrypted, pass its key' : '';
     throw noArchive(incarnation === undefined ? from : `${from}/${incarnation}`, advice);
@@ -155,36 +117,38 @@ export async function findRestorePoint(bucket: ArchiveBucket, source: string, qu
     );
   if (at === LATEST && cut.positions.length > 1 && chosen.notes.lastNumber('diverged') >= 0)
     console.warn(`snowglobe: "${from}" was rolled back, and the archive lacks its writes since then`);
-  // The default is a guess, and must not silence the alarm about a lost history.
+  // A default restore must not silence the alarm about a lost history.
   const isRejected = (other: History): boolean => incarnation !== undefined || createdAt(other.incarnation) > at;
-  const predecessors = [asPredecessor(chosen, true), ...endedWith(chosen, histories, isRejected)];
+  // The cut-over may follow much later. Whatever has uploaded by then stays live.
+  const predecessors = await mapConcurrently(
+    [asPredecessor(chosen, true), ...endedWith(chosen, histories, isRejected)],
+    async (predecessor): Promise<Predecessor> => {
+      const history = histories.find(({ incarnation }) => incarnation === predecessor.incarnation)!;
+      return { ...predecessor, extent: await extentWith(history, history === chosen ? cut : undefined) };
+    },
+  );
   return pointOf('restored', chosen, cut, predecessors, {
-    parentExtent: await chosen.extent(),
     // Any other restore is an operator's choice, which later writes to its source must not override.
     ...(at === LATEST && incarnation === undefined && startOf(chosen, cut)),
     ...coveredBy(chosen, histories, histories),
   });
 }
 
-/** A wrong choice looks like success. */
+/** A cut is read after its history, so it may have later logs. */
+async function extentWith(history: History, cut: Cut | undefined): Promise<Extent> {
+  const extent = await history.extent();
+  const later = cut?.positions.filter(({ shard, log }) => log > (extent[shard] ?? -1)) ?? [];
+  return { ...extent, ...Object.fromEntries(later.map(({ shard, log }) => [shard, log])) };
+}
+
+/** Names the histories that have ended without being its ancestors, and those of other databases with its name. */
 async function warnOfOthers(from: string, chosen: History, all: readonly History[]): Promise<void> {
-  const leftovers = all.filter((other) => other.hasItems && other.isLeftover && other.descendants.has(chosen));
-  if (chosen.isDestroyed && leftovers.length > 0)
-    console.warn(
-      `snowglobe: restoring the deleted incarnation ${chosen.incarnation}, which may have been a rehearsal. ` +
-        `To restore one of its ancestors instead, pass it as the incarnation: ${leftovers.map(({ incarnation }) => incarnation).join(', ')}`,
-    );
   const heirs = chosen.descendants;
   const isRelated = (other: History): boolean =>
     (other.ending !== undefined && other.descendants.has(chosen)) || (chosen.ending !== undefined && heirs.has(other));
   const unrelated = all.filter((other) => other !== chosen && other.hasItems && !isRelated(other));
-  // A backup makes a live successor a rival, even if it is unchanged.
-  const isRedundant = await mapConcurrently(
-    unrelated,
-    async (other) =>
-      contains(chosen, other, all) && (other.ending !== undefined || (await other.archive.backupNames()).length === 0),
-  );
-  const others = unrelated.filter((_, at) => !isRedundant[at]);
+  const isCovered = await mapConcurrently(unrelated, (other) => isRedundant(other, chosen, all));
+  const others = unrelated.filter((_, at) => !isCovered[at]);
   if (others.length === 0) return;
   console.warn(
     `snowglobe: the archive of "${from}" has unrelated incarnations. Restoring ${chosen.incarnation}, and not ` +
@@ -204,7 +168,7 @@ const pointOf = (
   { archive }: History,
   cut: Cut,
   predecessors: readonly Predecessor[],
-  rest: Pick<Lineage, 'parentExtent' | 'start' | 'covers'>,
+  rest: Pick<Lineage, 'start' | 'covers'>,
 ): RestorePoint => ({
   archive,
   cut,
@@ -235,6 +199,10 @@ function mayHide({ incarnation, origin, notes }: History, leftovers: readonly Hi
   return leftovers.some((leftover) => origin?.kind === 'new' || leftover.incarnation > incarnation);
 }
 
+/** Those without origins count as one, unless their uploads have overlapped. */
+const isAmbiguous = async (heads: readonly History[]): Promise<boolean> =>
+  liveBeside(heads[0]!, heads).length > 0 || (await contendersAt(heads, LATEST, {})).contenders.length > 1;
+
 /**
  * The latest state of the only live history. Undefined if the archive is empty or destroyed.
  *
@@ -256,7 +224,7 @@ export async function findContinuation(
   const isDestroyed = all.some(({ ending }) => ending?.kind === 'destroyed') && kept.length === 0;
   // A cancelled rollout must not take the place of a database that has ended since.
   const lacksHead = heads.length === 0 || (filled.length === 1 && all.some((other) => isBehind(filled[0]!, other)));
-  if (lacksHead ? kept.length > 0 : liveBeside(heads[0]!, heads).length > 0) {
+  if (lacksHead ? kept.length > 0 : await isAmbiguous(heads)) {
     const list = (lacksHead ? kept : heads).map(describe).join(', ');
     const advice = "Select one with 'snowglobe archive choose', or erase one with 'snowglobe archive remove'";
     const cause = heads.length === 0 && leftovers.length > 0 ? 'it or a copy of it was deleted, and ' : '';
@@ -270,10 +238,8 @@ export async function findContinuation(
   // Interrupted restores expire with it. Any upload from now on is missing in the successor, so the extents are fixed here.
   const expiring = live.filter((other) => other === chosen || !other.hasItems);
   const continued = await mapConcurrently(expiring, async (history): Promise<Predecessor> => {
-    const restored = history === chosen ? cut.positions.map(({ shard, log }) => [shard, log] as const) : [];
-    const extent = await history.extent();
-    const later = Object.fromEntries(restored.filter(([shard, log]) => log > (extent[shard] ?? -1)));
-    return { ...asPredecessor(history, true), kind: 'continued', extent: { ...extent, ...later } };
+    const extent = await extentWith(history, history === chosen ? cut : undefined);
+    return { ...asPredecessor(history, true), kind: 'continued', extent };
   });
   return pointOf('continued', chosen, cut, [...continued, ...endedWith(chosen, filled, () => false)], {
     ...startOf(chosen, cut),

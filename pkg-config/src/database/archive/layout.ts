@@ -29,6 +29,8 @@ export const unescaped = (name: string): string => name.replace(/%(?:5f|2f|25)/g
 
 export const databasesPrefix = (source: string): string => `${DATABASES}${escaped(source)}/`;
 export const databaseKey = (id: ArchiveId): string => databasesPrefix(id.source) + id.incarnation;
+/** An empty value that is deleted at once, unless the bucket forbids that. */
+export const probeKey = (source: string): string => `${databasesPrefix(source)}probe`;
 export const indexPrefix = (source: string): string => `${escaped(source)}/index/`;
 export const shardsPrefix = (id: ArchiveId): string => `${indexPrefix(id.source)}${id.incarnation}/`;
 export const indexKey = (id: ShardId): string => shardsPrefix(id) + id.shard;

@@ -30,7 +30,7 @@ export interface Predecessor {
   readonly incarnation: string;
   readonly kind: 'replaced' | 'continued';
   readonly isAncestor: boolean;
-  /** By default, it is read when the origin is recorded: a cut-over may follow long after the restore. */
+  /** A restore sets it. By default, it is read when the origin is recorded. */
   readonly extent?: Extent;
 }
 
@@ -45,7 +45,7 @@ export interface Lineage {
   readonly kind: 'new' | 'legacy' | 'forked' | 'restored' | 'continued';
   /** With the time of the last commit that both have. */
   readonly parent?: ArchiveId & { readonly time: number };
-  /** That of the parent at the restore. If it grows before the cut-over, the parent has a life of its own, and is no ancestor. */
+  /** That of the parent at the restore. Releases up to 0.8.0 store it in place of the extents of the predecessors. */
   readonly parentExtent?: Extent;
   readonly predecessors: readonly Predecessor[];
   /** Set by a restore of the latest state of a single shard. An unchanged parent passes on its own. */

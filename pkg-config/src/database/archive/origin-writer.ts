@@ -13,8 +13,13 @@ import { Notes } from './notes.js';
 import type { Primary } from './primary.js';
 import { isRestoring } from './server-state.js';
 import { DAY_MS, inheritPeriod } from './shipping-state.js';
+import type { ArchiveId } from './types.js';
 
 const dayOf = (incarnation: string): number => Math.floor(createdAt(incarnation) / DAY_MS);
+
+const lateCutOver = ({ source, incarnation }: ArchiveId, grown: string): string =>
+  `the restored database "${source}" lacks what the incarnation ${grown} has uploaded since the restore, so both stay live. ` +
+  `To keep the restored one, stop the other, and run 'snowglobe archive choose --incarnation ${incarnation}'`;
 
 export class OriginWriter {
   /** Uploads and checks both record. */
@@ -71,13 +76,12 @@ export class OriginWriter {
     const predecessors = await mapConcurrently(lineage.predecessors, async (predecessor) => {
       const history = others.find(({ incarnation }) => incarnation === predecessor.incarnation);
       if (history === undefined) return [];
-      const extent = predecessor.extent ?? (await history.extent());
-      const { parent, parentExtent = extent } = lineage;
-      if (history.incarnation !== parent?.incarnation || !hasGrown(extent, parentExtent)) return [{ ...predecessor, extent }];
-      const subject = `the restored database "${id.source}" replaces the incarnation ${parent.incarnation}`;
-      console.warn(
-        `snowglobe: ${subject}, and lacks what that has uploaded since the restore. Those writes stay in the archive`,
-      );
+      const isParent = history.incarnation === lineage.parent?.incarnation;
+      const current = () => history.extent();
+      const extent = predecessor.extent ?? (isParent ? lineage.parentExtent : undefined) ?? (await current());
+      if (lineage.kind !== 'restored' || !hasGrown(await current(), extent)) return [{ ...predecessor, extent }];
+      if (history.ending === undefined) console.warn(`snowglobe: ${lateCutOver(id, history.incarnation)}`);
+      // It has a life of its own, so it is no ancestor, and its ending is void.
       return [{ ...predecessor, extent, isAncestor: false }];
     });
     return {

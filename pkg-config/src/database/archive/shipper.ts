@@ -28,12 +28,13 @@ import { checkFullCopy } from './full-copy.js';
 import { OVERLAP_MS } from './headers.js';
 import { CLOSE_MS, LastUpload } from './last-upload.js';
 import { nextIncarnation } from './layout.js';
+import { lineageOf } from './lineage.js';
 import { OriginWriter } from './origin-writer.js';
 import { RetentionPeriod } from './period.js';
 import { LOG_BYTES, Primary } from './primary.js';
 import { OverlapGuard } from './recent-histories.js';
 import { prune } from './retention.js';
-import { DAY_MS, homeOf, readState, type Verdict } from './shipping-state.js';
+import { DAY_MS, hasCommits, homeOf, readState, type Verdict } from './shipping-state.js';
 import { type Position, ROOT_SHARD, type ShardId } from './types.js';
 import { Uploader } from './uploader.js';
 
@@ -111,7 +112,7 @@ export class Shipper implements LogObserver {
   ) {
     let state = await readState(storage, settings.name);
     // An earlier release leaves this key when it deletes a database.
-    if (found.engine === undefined && (state?.progress?.group || state?.chains.at(-1)?.group)) {
+    if (found.engine === undefined && hasCommits(state)) {
       await storage.delete(archiveKey(settings.name));
       state = undefined;
     }
@@ -148,6 +149,12 @@ export class Shipper implements LogObserver {
     const isRelaxed = this.settings.durability !== 'strict';
     this.#lastUpload = new LastUpload(this.primary, backlog, this.#bucket, () => this.#drain(), isRelaxed);
     this.#unwatchExit = watchExit(this.#lastUpload);
+  }
+
+  /** Spares later openings the bucket, even if the database is never written. */
+  noteAdmission(): Promise<void> {
+    this.backlog.state.isAdmitted = true;
+    return this.backlog.save();
   }
 
   /** Runs the restore that creates the database. Only later commits count as its own changes. */
@@ -458,6 +465,11 @@ export class Shipper implements LogObserver {
     void this.backlog.save();
   }
 
+  get #isUnproven(): boolean {
+    const { progress, isAdmitted, fork } = this.backlog.state;
+    return !progress && !isAdmitted && !fork && !this.primary.isRestoring && this.primary.use(lineageOf) === undefined;
+  }
+
   status(): ShippingStatus {
     const { state, bytes, isEmpty } = this.backlog;
     const error = state.conflict ?? state.failure?.message;
@@ -467,6 +479,7 @@ export class Shipper implements LogObserver {
       ...(!isEmpty && { unshippedSince: state.since! }),
       ...(error !== undefined && { error }),
       ...(state.conflict !== undefined && { isStopped: true }),
+      ...(this.#isUnproven && { isUnproven: true }),
       ...(this.#uploader.isKeyPending && { isKeyPending: true }),
       ...(this.#uploader.hasFoundDamage && { hasFoundDamage: true }),
       ...(state.gap && { gap: state.gap }),

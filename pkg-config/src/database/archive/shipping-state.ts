@@ -39,6 +39,8 @@ export interface ShippingState {
   readonly incarnation: string;
   /** Absent if a release without origins has begun the incarnation. */
   readonly isNew?: true;
+  /** Set if the bucket has allowed the creation of the database, which may have stored nothing else yet. */
+  isAdmitted?: true;
   /** Identifies the directory in which the incarnation began. Only the deletion of that directory expires it. */
   home?: string | undefined;
   /** Set after a restart of the archive: the previous incarnation. */
@@ -96,6 +98,9 @@ const checksumOfText = (text: string): string => hex(checksumOf(new TextEncoder(
 
 export const homeOf = async (storage: StorageAdapter): Promise<string | undefined> =>
   locationIdOf(storage)?.then(checksumOfText);
+
+export const hasCommits = (state: ShippingState | undefined): boolean =>
+  Boolean(state?.progress?.group || state?.chains.at(-1)?.group);
 
 export const tailOf = (log: number, header: LogHeader) => ({ log, checksum: checksumOfText(JSON.stringify(header)) });
 

@@ -5,6 +5,8 @@ export interface ShippingStatus {
   readonly error?: string;
   /** Set after a conflict. */
   readonly isStopped?: true;
+  /** Set while nothing shows that the bucket has ever worked for this database. */
+  readonly isUnproven?: true;
   readonly isKeyPending?: true;
   readonly hasFoundDamage?: true;
   /** The latest one. It has no end until a new base is uploaded. */

@@ -98,9 +98,15 @@ export interface ArchiveOptions {
    * preview: overlapping deployments need a shared store instead.
    */
   restoreIfEmpty?: boolean;
+  /**
+   * Lets a directory create an empty database although the archive has this incarnation, which stays restorable. The error of such an
+   * opening names it. See docs/reference/archive.md#creating-a-database.
+   */
+  replaces?: string | undefined;
 }
 
-export interface ArchiveSettings extends Readonly<Required<Omit<ArchiveOptions, 'days'>>> {
+export interface ArchiveSettings extends Readonly<Required<Omit<ArchiveOptions, 'days' | 'replaces'>>> {
+  readonly replaces?: string;
   /** Undefined if the option omits it, which must not shorten the archive's period. */
   readonly days: number | undefined;
 }
@@ -296,6 +302,8 @@ export interface Settings {
   readonly archive: ArchiveSettings | undefined;
   /** Set by `archive: false`. */
   readonly isArchiveOff?: true;
+  /** Set for the opening that a restore from an archive fills. */
+  readonly isRestoreTarget?: true;
   /** Only a `SnowglobeObject` sets it. */
   readonly archiveHost?: ArchiveHost;
   readonly buckets: BucketsOption;
@@ -596,8 +604,8 @@ export function archiveOf(archive: ArchiveOptions, cwd: string): ArchiveSettings
     shown(archive),
     'an object such as { storage: { directory } }',
   );
-  rejectUnknown('archive option', archive, ['storage', 'days', 'intervalMs', 'restoreIfEmpty']);
-  const { storage, days, intervalMs = 10_000, restoreIfEmpty = false } = archive;
+  rejectUnknown('archive option', archive, ['storage', 'days', 'intervalMs', 'restoreIfEmpty', 'replaces']);
+  const { storage, days, intervalMs = 10_000, restoreIfEmpty = false, replaces } = archive;
   const isTarget = isFolder(storage) || (isStorageAdapter(storage) && typeof storage.create === 'function');
   expect(
     isTarget,
@@ -610,12 +618,21 @@ export function archiveOf(archive: ArchiveOptions, cwd: string): ArchiveSettings
   const isInterval = typeof intervalMs === 'number' && intervalMs >= 0 && intervalMs <= DAY_MS;
   expect(isInterval, 'archive.intervalMs', intervalMs, 'a number of milliseconds, at most one day');
   expect(typeof restoreIfEmpty === 'boolean', 'archive.restoreIfEmpty', restoreIfEmpty, 'true or false');
-  return { storage: resolved(storage, cwd), days, intervalMs, restoreIfEmpty };
+  const isIncarnation = replaces === undefined || (typeof replaces === 'string' && !restoreIfEmpty);
+  expect(
+    isIncarnation,
+    'archive.replaces',
+    replaces,
+    restoreIfEmpty ? 'omitted with restoreIfEmpty' : 'the ID of an incarnation',
+  );
+  return { storage: resolved(storage, cwd), days, intervalMs, restoreIfEmpty, ...(replaces && { replaces }) };
 }
 
 export function rejectRestoreIfEmpty({ archive }: Settings): void {
   if (archive?.restoreIfEmpty)
     throw new TypeError('archive.restoreIfEmpty is not supported in a Durable Object: call restore()');
+  if (archive?.replaces)
+    throw new TypeError('archive.replaces is not supported in a Durable Object: call flushArchive({ restart: true })');
 }
 
 function bucketsOf(buckets: BucketsOption = {}): BucketsOption {

@@ -21,9 +21,10 @@ export function directoryOptions(settings: Settings, seed: number | undefined): 
   return {
     ...sharedOptions(settings, seed),
     archive: archive && {
-      ...archive,
       storage: isStorageAdapter(archive.storage) ? 'an adapter' : archive.storage,
       days: archive.days ?? ARCHIVE_DAYS,
+      intervalMs: archive.intervalMs,
+      restoreIfEmpty: archive.restoreIfEmpty,
     },
     credentials: credentials && credentialsDigest(credentials),
   };

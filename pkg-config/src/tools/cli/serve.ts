@@ -4,6 +4,7 @@ import { DatabaseClosedError, type OpenOptions, Snowglobe } from 'snowglobe';
 import { signedRegion } from '../../database/client/http.js';
 import type { Endpoint, RouteOptions, ServedDatabase } from '../server/routes.js';
 import { DelayedTables } from '../server/table-delays.js';
+import { withServeFlags } from './archive/advice.js';
 import { archiveStorage } from './archive/location.js';
 import { Forks } from './forks/forks.js';
 import { readKeys } from './keys.js';
@@ -44,7 +45,7 @@ async function openOptions({ open, directory, keyFile, archive }: Command): Prom
 }
 
 async function run(command: Command, databases: Databases): Promise<void> {
-  const { endpoint, options } = await databases.open();
+  const { endpoint, options } = await databases.open().catch((error) => Promise.reject(withServeFlags(error, command)));
   const server = await serve(endpoint, {
     ...options,
     port: command.port,

@@ -49,19 +49,10 @@ export async function withTable<Result>(
   const directory = await DataDirectory.open(flags, access === 'write' ? writing : ONE_STATE);
   const client = directory ? clientOf(directory) : await EndpointClient.open('--endpoint', endpoint!, flags.region);
   try {
-    if (directory && access === 'write') await warnIfUnarchived(directory);
     return await work({ client, table, ...(await describeTable(client, table)) });
   } finally {
     await client.close();
   }
-}
-
-async function warnIfUnarchived(directory: DataDirectory): Promise<void> {
-  const { problems } = await directory.run((db) => db.status());
-  if (problems.some(({ code }) => code === 'archiveOff'))
-    console.error(
-      'snowglobe: these writes are not backed up until the database is opened with its archive, which may get a gap',
-    );
 }
 
 const clientOf = (directory: DataDirectory): Client => ({

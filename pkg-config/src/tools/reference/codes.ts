@@ -39,9 +39,9 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
   },
   taken: {
     meaning:
-      'Another process has become the owner of the database, the [lock is lost](docs/reference/guarantees.md#losing-the-lock), or a shared store was [rolled back](docs/preview/shared-stores.md#rollbacks).',
+      'Another process has become the owner of the database, the [lock is lost](docs/reference/guarantees.md#losing-the-lock), or a shared store was [rolled back](docs/preview/shared-stores.md#rollbacks). At an opening, the archive may have a database that the directory lacks.',
     remedy:
-      'Close the database, ignoring errors, and reopen it. After a rollback, `lazy()` and `openKv()` continue by themselves.',
+      'Close the database, ignoring errors, and reopen it. After a rollback, `lazy()` and `openKv()` continue by themselves. For an archived database, [restore it or start afresh](docs/reference/archive.md#creating-a-database).',
   },
   emptied: {
     meaning:
@@ -114,7 +114,8 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
   },
   archiveConflict: {
     severity: 'critical',
-    meaning: 'The archive has another live history with items: the database was lost, or runs twice.',
+    meaning:
+      'The archive has another live history with items: the database was lost or runs twice, or its source has uploaded since its restore.',
     remedy: '[Choose a history](docs/reference/archive.md#two-histories).',
   },
   restoreFailed: {
@@ -193,7 +194,8 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
   },
   archiveFailing: {
     severity: 'warning',
-    meaning: 'An upload to the archive, or a check of it, has failed. Writes continue.',
+    meaning:
+      'An upload to the archive, or a check of it, has failed. Writes continue. It is critical for the first upload of a Durable Object, or of a database that got the option later, because there is no backup yet.',
     remedy: 'Check the bucket and its credentials.',
   },
   archiveLag: {

@@ -71,7 +71,18 @@ export const CANARIES = {
       'CANARY || $&',
       rollouts,
     ),
-    'a restore names an unrelated history': canary('conflict', 'discovery', 'others.length === 0', '$& || CANARY', intact),
+    'a restore does not guess': canary('conflict', 'discovery', 'contenders.length > 1)', '!CANARY && $&', intact),
+    'a lost directory does not open': canary('conflict', '', 'obstacles.length > 0', '$& && !CANARY', {
+      ...intact,
+      file: 'api/archive-creation.js',
+    }),
+    'a copy does not replace a history that has grown': canary(
+      'conflict',
+      'origin-writer',
+      'const extent = predecessor.extent',
+      'const extent = CANARY ? await current() : predecessor.extent',
+      intact,
+    ),
     'a restore ends its source': canary(
       'false alarm',
       'discovery',

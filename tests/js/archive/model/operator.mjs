@@ -5,6 +5,7 @@ import { History, statesAt } from './history.mjs';
 import {
   audit,
   check,
+  checkCreation,
   checkExpiry,
   checkIdleStatus,
   checkItems,
@@ -93,12 +94,20 @@ async function fill(world, server) {
   await write(world, site, world.random.pick([3, 14, 14]));
 }
 
+/** Starts a server on an empty storage. Returns the error of a directory that refuses that. */
+async function create(world, server) {
+  const refusal = await server.start().catch((error) => (error.reason === 'taken' ? error : Promise.reject(error)));
+  checkCreation(world, refusal);
+  if (refusal) world.count('refused creations');
+  return refusal;
+}
+
 async function restore(world, source, point, guarantee) {
   const server = newServer(world, source);
   world.log(`  from ${JSON.stringify(point)}`);
   if (world.chance(0.3)) {
-    world.log('  after a request has created an empty database');
-    await server.start();
+    world.log('  after a start on the empty storage');
+    await create(world, server);
     await host.sleep(world.random.pick([0, 30_000]));
   }
   const run = () => server.restore(point);
@@ -132,7 +141,19 @@ const STARTS = {
     weight: 2,
     async run(world) {
       const server = newServer(world);
-      await server.start();
+      const refusal = await create(world, server);
+      if (refusal && world.chance(0.5)) {
+        const [, replaces] = /replaces: '(.+?)'/.exec(refusal.message);
+        world.log(`  in place of ${replaces}`);
+        await world.withFaults(server, () => server.start({ replaces }));
+        replaceAll(world);
+        // An upload that has met the fault is reported until its retry.
+        await host.sleep(60_000);
+      } else if (refusal) {
+        world.log('  which gets its archive later');
+        await server.start(false);
+        await server.start();
+      }
       await fill(world, server);
     },
   },
@@ -283,6 +304,26 @@ const SITE_STEPS = {
       await rehearsal.server.db.flushArchive();
       await observe(world, rehearsal);
       await SITE_STEPS.destroy.run(world, rehearsal);
+    },
+  },
+  /** A copy is restored, the original writes, and only then the copy gets the archive. */
+  cutOverLate: {
+    weight: 4,
+    when: (world) =>
+      SITE_STEPS.rehearse.when(world) &&
+      !world.current.isShared &&
+      world.histories.every((one) => one === world.current || one.fate !== 'live'),
+    async run(world, site) {
+      const [source, server] = [site.history, newServer(world, site.history)];
+      const { items } = source;
+      await server.restoreOnly(world.chance(0.5) ? { incarnation: source.incarnation } : {});
+      await write(world, site);
+      await site.server.db.flushArchive();
+      await observe(world, site);
+      if (world.chance(0.7)) removeSite(world, site);
+      await server.start();
+      const copy = addSite(world, server, items);
+      await write(world, copy);
     },
   },
   /** Servers start beside an idle one, and stop without a write. Five of them hide it from a start that reads only the newest. */

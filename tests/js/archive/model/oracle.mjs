@@ -2,7 +2,7 @@
 //
 //   restorable   the times and the backups that a database reports restore exactly, and a loss is reported
 //   retention    no history ends or shrinks before its own period allows that, a destroyed one does end, and its ancestors that stay are named
-//   conflict     a lost, duplicated or diverged database is critical, and a restore names what it passes over
+//   conflict     a lost directory does not open, a duplicated or diverged database is critical, and no restore guesses its history
 //   names        the bucket and the key suffice to find a tenant, and without the key its name is unreadable
 //   false alarm  every problem has a cause
 
@@ -181,18 +181,29 @@ export async function restoreBackups(world, site) {
   }
 }
 
+/** `refusal` is the error of a start on an empty storage. An object always starts. */
+export function checkCreation(world, refusal) {
+  const all = world.deployment.isDirectory ? world.historiesOf() : [];
+  const hidden = all.find(({ fate, isKept }) => fate === 'live' && isKept);
+  check(refusal || !hidden, `conflict: an empty database opens beside ${hidden?.incarnation}`);
+  const hasCause = all.some(({ fate, mayBeLive, isDamaged }) => fate === 'live' || mayBeLive || isDamaged);
+  check(!refusal || hasCause, `false alarm: ${refusal}`);
+}
+
 /** A restore that names no incarnation. */
 async function checkDefault(world) {
   const [all, { current, sites }] = [world.historiesOf(), world];
   const restored = await world.rehearse({ from: world.deployment.id });
   if (current && (current.isKept || sites.length > 0)) checkItems(restored, [current], 'restorable: the default restore');
-  if (restored.error) return;
-  const isRead = (history) =>
-    isDeepStrictEqual(history.items, restored.items) || restored.warnings.includes(history.incarnation);
-  const isSuperseded = (history) => all.some((other) => isRead(other) && other.maySupersede(history));
-  for (const { incarnation, items } of all.filter((one) => one.fate === 'live' && one.isKept && !isSuperseded(one))) {
-    const isNamed = restored.warnings.includes(incarnation);
-    check(isNamed || isDeepStrictEqual(items, restored.items), `conflict: a restore silently passes over ${incarnation}`);
+  const isRefused = /several histories/.test(restored.error?.message);
+  if (isRefused) world.count('refused restores');
+  if (restored.error && !isRefused) return;
+  const isRead = (history) => isDeepStrictEqual(history.items, restored.items);
+  const isSuperseded = (history) =>
+    all.some((other) => other !== history && (isRefused || isRead(other)) && other.maySupersede(history));
+  for (const history of all.filter((one) => one.fate === 'live' && one.isKept && !isSuperseded(one))) {
+    const isNamed = isRefused ? restored.error.message.includes(history.incarnation) : isRead(history);
+    check(isNamed, `conflict: a restore passes over ${history.incarnation}`);
   }
   const isChain = all.every(
     (one, at) =>
@@ -201,8 +212,10 @@ async function checkDefault(world) {
       (at === all.length - 1 || (one.fate === 'replaced' && one.heirs.includes(all[at + 1]))),
   );
   const namesRollback = all.at(-1)?.stoppedCopies > 0 && /^.* was rolled back.*$/.test(restored.warnings);
-  const namesDeletion = all.at(-1)?.isDestroyed && restored.warnings.includes('restoring the deleted incarnation');
-  check(!isChain || namesRollback || namesDeletion || restored.warnings === '', `false alarm: ${restored.warnings}`);
+  // The deleted one may have been a rehearsal.
+  const namesDeletion = isRefused && all.length > 1 && all.at(-1).fate !== 'live';
+  const output = isRefused ? restored.error.message : restored.warnings;
+  check(!isChain || namesRollback || namesDeletion || output === '', `false alarm: ${output}`);
 }
 
 /** Within a day of a check, watching a database is free. */

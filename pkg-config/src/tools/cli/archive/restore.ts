@@ -1,15 +1,19 @@
 // `snowglobe restore`: creates a database in a directory from an archive.
 import { parseArgs } from 'node:util';
 import { type RestoreProgress, Snowglobe } from 'snowglobe';
+import { commandsFor, isObjectId } from '../../../api/archive-advice.js';
 import { openBucket } from '../../../api/archive-bucket.js';
 import type { ArchiveBucket } from '../../../database/archive/bucket.js';
+import type { Offer } from '../../../database/archive/contenders.js';
 import { isoTime } from '../../../database/archive/errors.js';
-import { historiesOf, listArchives, SHARDS_MAX } from '../../../database/archive/histories.js';
-import { withoutSuperseded } from '../../../database/archive/rivals.js';
+import { listArchives } from '../../../database/archive/histories.js';
+import { withRetries } from '../../../database/archive/restores.js';
+import { DEFAULT_NAME } from '../../../hosts/directory/database-names.js';
 import { archiveTopic, encryptionTopic } from '../help-topics.js';
 import { keyHelp, keyOptions, readKeys } from '../keys.js';
 import { Progress } from '../progress.js';
 import { count, UsageError } from '../usage.js';
+import { program } from './advice.js';
 import { existingArchive, locationHelp } from './location.js';
 import { parseTime } from './time.js';
 
@@ -24,10 +28,10 @@ Rerun the same command to resume an interrupted restore. It prints the time of t
   --from ID         the source's ID or name, as 'snowglobe archive list' shows it (default: the only one)
   --at TIME         'latest' (the default), ISO 8601 with a zone, such as 2026-03-01T14:30:00Z,
                     or Unix seconds or milliseconds
-  --incarnation ID  selects among databases that had the same ID (default: the one written last)
+  --incarnation ID  selects one history of the source. It is required if several are live
   --occurrence N    selects among the states at a time that a jump of the clock has repeated
   --data DIR        the directory of the new database, which must have no items
-  --name NAME       its name within the directory (default snowglobe)
+  --name NAME       its name within the directory (default: the source's, or snowglobe for a Durable Object)
   --key-file FILE   ${keyHelp}
   --no-compression  write uncompressed data
   -h, --help        show this help
@@ -48,20 +52,20 @@ export async function restoreCommand(args: string[]): Promise<void> {
       incarnation: { type: 'string' },
       occurrence: { type: 'string' },
       data: { type: 'string' },
-      name: { type: 'string', default: 'snowglobe' },
+      name: { type: 'string' },
       'no-compression': { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
   });
   if (values.help) return void process.stdout.write(help);
-  const { data, name, incarnation } = values;
+  const { data, incarnation } = values;
   const occurrence = values.occurrence === undefined ? undefined : Number(values.occurrence);
   if (!data) throw new UsageError('--data is required');
   const at = parseTime(values.at);
-  const options = { name, storage: { directory: data }, compression: !values['no-compression'], ...(await readKeys(values)) };
+  const options = { storage: { directory: data }, compression: !values['no-compression'], ...(await readKeys(values)) };
   const archive = { storage: await existingArchive(values.archive) };
   const from = values.from ?? (await onlyDatabase(openBucket(archive.storage), values.archive!));
-  const choices = incarnation === undefined ? await commandsByHistory(openBucket(archive.storage), from, args) : [];
+  const name = values.name ?? (await nameOf(openBucket(archive.storage), from));
   const bar = new Progress('Restoring');
   let state: string | undefined;
   const onProgress = (job: RestoreProgress): void => {
@@ -71,35 +75,27 @@ export async function restoreCommand(args: string[]): Promise<void> {
     }
     bar.show(undefined, job.progress);
   };
-  const db = await Snowglobe.restore({ archive, from, at, incarnation, occurrence, onProgress }, options).finally(() =>
-    bar.end(),
-  );
+  const db = await Snowglobe.restore(
+    { archive, from, at, incarnation, occurrence, onProgress },
+    { ...options, name, archive: false },
+  )
+    .catch((error) => Promise.reject(withCommands(error, from, args)))
+    .finally(() => bar.end());
   await db.close();
   console.log(`Restored ${state} to ${data}`);
   if (name !== from) console.log(`Its name is now "${name}". Open it with that name, or restore again with --name.`);
   console.log('TTL is off in the restored tables. Enable it again with UpdateTimeToLive.');
-  if (choices.length < 2) return;
-  const advice = `The database was lost or runs twice, so this may be the wrong history. To choose one, move ${data} aside and run:`;
-  console.error([advice, ...choices].join('\n'));
 }
 
-function shellWord(word: string): string {
-  if (/^[\w./:=@+-]+$/.test(word)) return word;
-  return process.platform === 'win32' ? `"${word}"` : `'${word.replaceAll("'", "'\\''")}'`;
+/** An object's ID, or the name of its tenant, would be an unexpected name in a directory. */
+async function nameOf(bucket: ArchiveBucket, from: string): Promise<string> {
+  return isObjectId(from) || (await withRetries(() => listArchives(bucket, from))).length === 0 ? DEFAULT_NAME : from;
 }
 
-/** For each live history with items, its last upload and the command that restores it. */
-async function commandsByHistory(bucket: ArchiveBucket, source: string, args: readonly string[]): Promise<string[]> {
-  // The restore itself reports a failing bucket.
-  const all = await historiesOf(bucket, source, { shardsMax: SHARDS_MAX })
-    .then(withoutSuperseded)
-    .catch(() => []);
-  return all
-    .filter(({ ending, hasItems }) => ending === undefined && hasItems)
-    .map(({ incarnation, uploadedAt }) => {
-      const command = ['snowglobe', 'restore', ...args, '--incarnation', incarnation].map(shellWord).join(' ');
-      return `  # last upload: ${uploadedAt ? isoTime(uploadedAt) : 'unknown'}\n  ${command}`;
-    });
+function withCommands(error: Error & { offers?: Offer[] }, from: string, args: readonly string[]): Error {
+  if (error.offers === undefined) return error;
+  const commands = commandsFor(error.offers, [...program(), 'restore', ...args]);
+  return new Error(`nothing was restored, because "${from}" has several histories. Run one of these:\n${commands}`);
 }
 
 async function onlyDatabase(bucket: ArchiveBucket, location: string): Promise<string> {

@@ -36,6 +36,7 @@ Other clients must send AWS's headers, such as 'content-type: application/x-amz-
   --archive-interval-ms N
                           delay before a write is uploaded (default 10000)
   --archive-restart       upload a full copy, and make it the database's history (pass it only once)
+  --archive-replaces ID   start empty although --archive has this incarnation, which stays restorable
   --restore-if-empty      restore from --archive first if --data has no database
                           (a preview: overlapping deployments need a shared store)
   --no-archive            do not warn that --data had an archive
@@ -78,6 +79,7 @@ ${encryptionTopic}`;
 const EXCLUSIVE = [
   ['memory', 'data'],
   ['archive', 'no-archive'],
+  ['archive-replaces', 'restore-if-empty'],
   ['archive', 'memory'],
   ['archive', 'read-only'],
   ['archive', 'regions'],
@@ -101,6 +103,7 @@ const REQUIRES = [
   ['archive', 'data'],
   ['archive-days', 'archive'],
   ['archive-restart', 'archive'],
+  ['archive-replaces', 'archive'],
   ['restore-if-empty', 'archive'],
   ['archive-interval-ms', 'archive'],
 ] as const;
@@ -155,6 +158,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       'no-archive': { type: 'boolean' },
       'archive-restart': { type: 'boolean' },
       'restore-if-empty': { type: 'boolean' },
+      'archive-replaces': { type: 'string' },
       'archive-days': { type: 'string' },
       'archive-interval-ms': { type: 'string' },
       port: { type: 'string', default: '8000' },
@@ -264,6 +268,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
 
 function archiveOf(values: {
   archive?: string;
+  'archive-replaces'?: string;
   'archive-days'?: string;
   'archive-interval-ms'?: string;
   'restore-if-empty'?: boolean;
@@ -273,6 +278,7 @@ function archiveOf(values: {
   return {
     location,
     restoreIfEmpty: values['restore-if-empty'] === true,
+    ...(values['archive-replaces'] !== undefined && { replaces: values['archive-replaces'] }),
     ...(days !== undefined && { days: integer('--archive-days', days, DAYS_MAX, 1) }),
     ...(interval !== undefined && { intervalMs: integer('--archive-interval-ms', interval, 86_400_000, 1) }),
   };

@@ -38,10 +38,17 @@ class Server {
     this.db = undefined;
   }
 
-  /** Also restarts it. */
+  /** Also restarts it. With `false`, it has no archive. */
   async start(archive) {
     await this.#close();
-    this.db = await Snowglobe.open({ ...(await this.#spawn(archive)), template: ID_TABLE });
+    const options = { ...(await this.#spawn(archive)), ...(archive === false && { archive }) };
+    this.db = await Snowglobe.open({ ...options, template: ID_TABLE });
+  }
+
+  /** As `snowglobe restore` does. */
+  async restoreOnly(point) {
+    const { archive, ...options } = await this.#spawn();
+    await (await Snowglobe.restore({ archive, ...point }, options)).close();
   }
 
   /** `snowglobe restore` does not archive its target, and a program may. */
