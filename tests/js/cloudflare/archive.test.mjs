@@ -28,8 +28,8 @@ async function shopOf(members, ids = IDS) {
   return shop;
 }
 
-const restoredIds = async (shop, at) =>
-  (await shop.wait(restore({ values: shop.bucket.values, at }, (doc) => scanAll(doc, TableName)))).map(({ id }) => id);
+const restoredIds = async (shop, at, incarnation) =>
+  (await shop.wait(restore({ values: shop.bucket.values, at, incarnation }, (doc) => scanAll(doc, TableName)))).map(({ id }) => id);
 const destroy = (shop, options) => shop.inside(shop.stored.at(-1) ?? shop.root, (host) => host.destroy(options));
 const alarms = (shop) => shop.objects.flatMap(({ disk }) => disk.alarm ?? []);
 const numbers = async (shop) => (await shop.settledShards()).map(({ number }) => number).sort((a, b) => a - b);
@@ -252,7 +252,10 @@ test('deleteAll() starts a new incarnation, and a write that is rolled back is n
   );
   await shop.put([4]);
   await shop.untilAsleep();
-  assert.deepEqual([await restoredIds(shop, before), await restoredIds(shop)], [[1], [2, 4]]);
+  // Unlike destroy(), it looks like a loss.
+  await assert.rejects(restoredIds(shop), /several histories/);
+  const { incarnation } = (await shop.wait(shop.db.status())).archive;
+  assert.deepEqual([await restoredIds(shop, before), await restoredIds(shop, undefined, incarnation)], [[1], [2, 4]]);
 });
 
 test('an archive that is added to a spread database reaches the shards that sleep or are down', async () => {
