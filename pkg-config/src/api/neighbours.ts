@@ -1,29 +1,63 @@
-// A forgotten `name` creates an empty database beside the intended one, which looks like data loss.
+// A forgotten or mistyped `name` would create an empty database beside the intended one, which looks like data loss.
+import { StorageError } from '../base/storage-error.js';
+import type { Settings } from '../database/options/options.js';
+import { isStorageAdapter } from '../database/storage/adapter.js';
 import { ENTRIES } from '../database/storage/file-names.js';
-import { DEFAULT_NAME, databasesIn, isDatabase } from '../hosts/directory/database-names.js';
+import { DEFAULT_NAME, databasesIn, hasDatabase } from '../hosts/directory/database-names.js';
 import type { Folder } from '../hosts/directory/folder.js';
+import { type FileSystem, realFileSystem } from '../hosts/directory/folder-host.js';
 
-const NAMES_SHOWN = 3;
-/** A database is new at every opening until its first write. */
-const warned = /* @__PURE__ */ new Set<string>();
+const NAMES_SHOWN = 10;
 
-/** Warns if either the new database or an existing one has the default name. `isEmpty` recognizes the files of a deleted one. */
-export async function warnOfNeighbours(
-  { location: { host, root } }: Folder,
-  name: string,
-  isEmpty: (name: string) => Promise<boolean>,
-): Promise<void> {
-  const entries = host.paths.join(root, ENTRIES);
-  const key = JSON.stringify([root, name]);
-  if (warned.has(key) || (name !== DEFAULT_NAME && !isDatabase(host, host.paths.join(entries, DEFAULT_NAME)))) return;
-  const shown: string[] = [];
-  for (const other of name === DEFAULT_NAME ? databasesIn(host, entries).sort() : [DEFAULT_NAME]) {
-    if (other !== name && shown.length < NAMES_SHOWN && !(await isEmpty(other))) shown.push(`"${other}"`);
-  }
-  if (shown.length === 0) return;
-  warned.add(key);
-  console.warn(
-    `snowglobe: creating the database "${name}" in ${root}, which already has ${shown.join(', ')}. ` +
-      `To use an existing database, pass its name as the option name or as --name. The default is "${DEFAULT_NAME}".`,
+/** The databases of a directory that has none of this name. */
+function neighbours(host: FileSystem, directory: string, name: string): string[] {
+  const names = hasDatabase(host, directory, name) ? [] : databasesIn(host, host.paths.join(directory, ENTRIES));
+  return names.includes(name) ? [] : names.sort();
+}
+
+function wrongNameError(directory: string, name: string, names: readonly string[]): StorageError {
+  const shown = names.slice(0, NAMES_SHOWN).map((other) => `"${other}"`);
+  const rest = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
+  return new StorageError(
+    'failed',
+    `${directory} has no database named "${name}", but has ${shown.join(', ')}${rest}. ` +
+      `Pass the right one as the option name or as --name, whose default is "${DEFAULT_NAME}". ` +
+      'To create another database, give it its own directory',
   );
+}
+
+/** Regions share a directory with any database but the one that they would appear to continue. */
+function unconvertedError(directory: string, region: string, names: readonly string[]): StorageError | undefined {
+  const name = region.replace(/@[^@]*$/, '');
+  if (!names.includes(name) || names.some((other) => other.startsWith(`${name}@`))) return undefined;
+  return new StorageError(
+    'failed',
+    `the database "${name}" in ${directory} has no regions, so they would be empty. ` +
+      `To convert it, restore its snapshot as "${region}". To keep it apart, give the regions another name or directory`,
+  );
+}
+
+/**
+ * To be called with the lock, before anything is stored: a data key would tie the name to a master key.
+ *
+ * @throws StorageError if the opening would create a database beside others
+ */
+export async function rejectNewName(
+  { location: { host, root } }: Folder,
+  { name, storage, archive }: Settings,
+  isEmpty: () => Promise<boolean>,
+): Promise<void> {
+  const names = neighbours(host, root, name);
+  if (names.length === 0 || !(await isEmpty())) return;
+  // Only `openRegions()` and `restoreIfEmpty` pass the folder that they have opened, and regions have no archive.
+  const isRegion = isStorageAdapter(storage) && archive === undefined;
+  const error = isRegion ? unconvertedError(root, name, names) : wrongNameError(root, name, names);
+  if (error !== undefined) throw error;
+}
+
+/** For an opening that has failed anyway. Undefined unless the storage is a directory that has only other databases. */
+export async function wrongName({ storage, name }: Settings): Promise<StorageError | undefined> {
+  if (typeof storage !== 'object' || isStorageAdapter(storage)) return undefined;
+  const names = neighbours(await realFileSystem(), storage.directory, name);
+  return names.length > 0 ? wrongNameError(storage.directory, name, names) : undefined;
 }

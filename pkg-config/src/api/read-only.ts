@@ -62,7 +62,7 @@ async function tryRecover(source: Source): Promise<Recovered | undefined> {
   try {
     const found = await source.recoverChecked();
     if (found !== undefined) return found;
-    failure = missingDatabase(source.settings);
+    failure = await missingDatabase(source.settings);
   } catch (error) {
     if (['taken', 'busy'].includes(reasonOf(error))) return undefined;
     if (!['damaged', 'newer', 'key'].includes(reasonOf(error))) throw error;

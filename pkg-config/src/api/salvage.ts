@@ -27,7 +27,7 @@ interface Truncation {
 /** Recovers the longest intact prefix of the journal. `damagedJournal` is the value in which that ends, if it ends early. */
 export async function recoverPrefix(source: Source): Promise<Recovered & Pick<SalvageReport, 'damagedJournal'>> {
   try {
-    return (await source.recover()) ?? Promise.reject(missingDatabase(source.settings));
+    return (await source.recover()) ?? Promise.reject(await missingDatabase(source.settings));
   } catch (error) {
     if (!isDamage(error)) throw error;
     if (!(await source.isUnchanged())) throw supersededError(source.settings.name);
@@ -149,7 +149,7 @@ export async function copySegments(
 /** The values of segments in which a flipped bit was corrected. @throws if the database does not open */
 export async function correctedSegments(source: Source, { repaired }: Corrections): Promise<Map<string, Uint8Array>> {
   const found = await source.recover();
-  if (found === undefined) throw missingDatabase(source.settings);
+  if (found === undefined) throw await missingDatabase(source.settings);
   found.engine.free();
   const { segments, settings } = source;
   const corrected = new Map<string, Uint8Array>();

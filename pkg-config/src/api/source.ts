@@ -37,6 +37,7 @@ import { OpfsStorage } from '../hosts/browser/opfs.js';
 import { FolderReader } from '../hosts/directory/folder-reader.js';
 import type { Corrections } from './correction/corrections.js';
 import { lazyModule } from './lazy-modules.js';
+import { wrongName } from './neighbours.js';
 
 export type Format = StoredFormat<Engine & StoredEngine>;
 export type Recovered = Found<unknown> & { readonly engine: Engine & StoredEngine };
@@ -49,9 +50,10 @@ async function readerOf({ storage, name }: Settings, corrections?: Corrections):
   throw noIndexedDb();
 }
 
-export function missingDatabase({ storage, name }: Settings): StorageError {
+export async function missingDatabase(settings: Settings): Promise<StorageError> {
+  const { storage, name } = settings;
   const place = typeof storage === 'object' && !isStorageAdapter(storage) ? storage.directory : 'the storage';
-  return new StorageError('failed', `${place} has no database named "${name}"`);
+  return (await wrongName(settings)) ?? new StorageError('failed', `${place} has no database named "${name}"`);
 }
 
 /** One reading of a database. A writer may invalidate it at any time, so its results count only once they are validated. */

@@ -127,7 +127,7 @@ test('--archive-restart archives a directory that was rolled back', { timeout: 1
 
 test('restore needs a source and its key, and resumes', async (t) => {
   const { bucket, copy, data } = await places(t);
-  await archived({ data, bucket }, { name: 'other' });
+  await archived({ data: `${data}-other`, bucket }, { name: 'other' });
   await archived({ data, bucket }, { name: 'shop', encryptionKey: KEY }, async (db) => {
     for (let id = 0; id < 20; id += 1) {
       await put(db, id, incompressibleString(200_000, id));
@@ -165,7 +165,7 @@ test('prune moves the window of an idle database, and verify names a damaged val
   await check(archive('prune', '--days', '2'), 0, /idle: deleted/);
   await check(archive('list'), 0, from(now));
 
-  await archived({ data, bucket }, { name: 'broken' });
+  await archived({ data: `${data}-broken`, bucket }, { name: 'broken' });
   const log = (await readdir(bucket, { recursive: true }))
     .filter((name) => /^broken.*log.\w+$/.test(name))
     .sort()

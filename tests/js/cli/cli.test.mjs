@@ -118,15 +118,9 @@ describe('the command', () => {
     const db = await Snowglobe.open({ name: 'shop', storage: { directory: data } });
     await db.createTable(table('Kept'));
     await db.close();
-    for (const [args, tables] of [
-      [['--name', 'shop'], ['Kept']],
-      [[], []],
-    ]) {
-      const server = await startServer('--data', data, ...args);
-      assert.deepEqual((await client(server).listTables()).TableNames, tables);
-      await server.stop();
-      assert.equal(/"snowglobe".*"shop"/.test(server.complaints()), args.length === 0);
-    }
+    const server = await startServer('--data', data, '--name', 'shop');
+    assert.deepEqual((await client(server).listTables()).TableNames, ['Kept']);
+    await server.stop();
   });
 
   test('where nobody has said where the data is to be, it says that it will be gone', async () => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { DirectoryStorage } from 'snowglobe';
 import { readJson } from '../../released/values.mjs';
 import { runCommand } from '../../support/command.mjs';
 import { cli } from '../../support/package.mjs';
@@ -53,7 +54,7 @@ describe('commands with --data', { concurrency: 2 }, () => {
   test('export reads beside an owner without followers, and lists several databases', async (t) => {
     const { open, directory } = sharedDirectory(t);
     await (await open({ name: 'tenants/Acme' })).close();
-    await add(await open({ storage: { directory } }));
+    await add(await open({ storage: await DirectoryStorage.open(directory) }));
     const run = (...args) => runCommand(['export', '--data', directory, '--table', TableName, ...args]);
     assert.match((await run()).stderr, /--name is required.*: shop, tenants\/Acme\n/);
     assert.deepEqual(JSON.parse((await run('--name', 'shop')).stdout), { id: 'n', n: 1 });

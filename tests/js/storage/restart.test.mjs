@@ -121,7 +121,12 @@ for (const [title, make] of Object.entries(stores)) {
   test(`${title}: databases of different names in one store share nothing`, async (t) => {
     const store = await make(t);
     for (const name of ['one', 'one/two', 'two']) {
-      const db = await Snowglobe.open({ name, storage: await store() });
+      // Only the adapter adds a database to a directory.
+      const storage = await store();
+      const db = await Snowglobe.open({
+        name,
+        storage: title === 'a folder' ? await DirectoryStorage.open(storage.directory) : storage,
+      });
       assert.deepEqual((await db.listTables({})).TableNames, [], name);
       await db.createTable({ ...TABLE, TableName: `of-${name.replace('/', '-')}` });
       await db.close();
@@ -304,7 +309,7 @@ test('a snapshot is restored into a storage, where it lives on', async (t) => {
   assert.equal((await everything(again)).scans.table.length, 25, 'the refused one has changed nothing and left no lock');
   await again.close();
   await assert.rejects(Snowglobe.restore(bytes.slice(1), { ...options, name: 'torn' }), Error);
-  await (await Snowglobe.open({ ...options, name: 'torn' })).close();
+  await assert.rejects(Snowglobe.open({ ...options, name: 'torn' }), /no database named "torn", but has "copy"/);
   await assert.rejects(Snowglobe.restore(bytes, { storage: 'disk' }), TypeError);
 });
 

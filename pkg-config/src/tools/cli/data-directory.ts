@@ -189,7 +189,7 @@ function orEmpty(list: () => string[]): string[] {
 /** A command that writes prints its choice, because `open()` and `serve` would use another database. */
 export function defaultName(directory: string, writes: boolean): string {
   const names = databasesIn({ paths, syncFiles }, join(directory, ENTRIES));
-  if (names.length === 0 || existsSync(join(directory, ENTRIES, DEFAULT_NAME))) return DEFAULT_NAME;
+  if (names.length === 0 || names.includes(DEFAULT_NAME)) return DEFAULT_NAME;
   if (names.length > 1)
     throw new UsageError(`--name is required, because ${directory} has several databases: ${names.sort().join(', ')}`);
   if (writes) console.error(`Using the database "${names[0]}", the only one in ${directory}. Pass --name to select another.`);
