@@ -17,11 +17,13 @@ export const streaming = (TableName) => ({
 
 export const write = (db, TableName, id) => db.documentClient().put({ TableName, Item: { id } });
 
-export async function eventIds(db, table) {
+export async function eventIds(db, TableName) {
+  const [{ StreamArn }] = (await db.listStreams({ TableName })).Streams;
   const ids = [];
-  const handler = ({ Records }) => void ids.push(...Records.map(({ eventID }) => eventID));
-  const subscription = db.streams.subscribe(table, handler, { startingPosition: 'TRIM_HORIZON' });
-  await subscription.drained().finally(() => subscription.close());
+  for (const { ShardId } of (await db.describeStream({ StreamArn })).StreamDescription.Shards) {
+    const { ShardIterator } = await db.getShardIterator({ StreamArn, ShardId, ShardIteratorType: 'TRIM_HORIZON' });
+    ids.push(...(await db.getRecords({ ShardIterator })).Records.map(({ eventID }) => eventID));
+  }
   return ids;
 }
 

@@ -78,7 +78,7 @@ inEachBrowser('time slices', (browser) => {
         await page.endOfTask();
         const inFirstTask = seen.length;
         await Promise.all([burst, last]);
-        const copied = (await Snowglobe.restore(await snapshot)).documentClient().get(counter);
+        const copied = (await Snowglobe.restore(await snapshot, { storage: 'memory' })).documentClient().get(counter);
         const values = (await Promise.all([live, read, copied])).map(({ Item }) => Item.n);
         return { inFirstTask, seen, aborted: await aborted, values };
       }, COUNT);

@@ -204,7 +204,7 @@ describe('Snowglobe.lazy()', () => {
     void put(db, 'before');
     const copies = [
       db.fork(),
-      db.snapshot().then(Snowglobe.restore),
+      db.snapshot().then((bytes) => Snowglobe.restore(bytes, { storage: 'memory' })),
       Snowglobe.restore(db.snapshotStream(), { storage: 'memory' }),
     ];
     const subscription = db.streams.subscribe(TableName, ({ Records }) => void seen.push(...Records));

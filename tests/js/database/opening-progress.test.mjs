@@ -32,7 +32,7 @@ async function stored() {
 const OPENINGS = {
   'read on demand': async (options) => Snowglobe.open({ storage: await stored(), ...options }),
   'loaded whole': async (options) => Snowglobe.open({ storage: await stored(), cacheBytes: Infinity, ...options }),
-  'restored in memory': (options) => Snowglobe.restore(snapshot, options),
+  'restored in memory': (options) => Snowglobe.restore(snapshot, { storage: 'memory', ...options }),
 };
 
 for (const [name, open] of Object.entries(OPENINGS)) {

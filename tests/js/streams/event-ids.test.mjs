@@ -34,7 +34,6 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
     await using db = await Snowglobe.open({ storage: adapterOf(store), template });
     await write(db, 'Orders', 1);
     const expected = await eventIds(db, 'Orders');
-    const { LatestStreamArn } = (await db.describeTable({ TableName: 'Orders' })).Table;
     const afterCrash = () => Snowglobe.open({ storage: adapterOf(new Store(new Map(store.values))) });
     for (const copyOf of [
       afterCrash,
@@ -44,7 +43,7 @@ for (const [layout, adapterOf] of Object.entries(LAYOUTS)) {
       () => db.deleteTable({ TableName: 'Orders' }).then(afterCrash),
     ]) {
       await using copy = await copyOf();
-      assert.deepEqual(await eventIds(copy, LatestStreamArn), expected);
+      assert.deepEqual(await eventIds(copy, 'Orders'), expected);
     }
   });
 }

@@ -261,7 +261,7 @@ describe('a former owner', () => {
     assert.equal(response.status, 200);
     assert.equal(await browser.until(counterOf(former)), 7);
     assert.equal((await browser.until(tab.run(() => doc.scan({ TableName: 'Counters' })))).Count, 2);
-    const copy = await browser.until(tab.run(() => Snowglobe.restore(snapshot)));
+    const copy = await browser.until(tab.run(() => Snowglobe.restore(snapshot, { storage: 'memory' })));
     // The former owner's own engine has no such item.
     for (const database of [copy, fork]) {
       assert.ok((await database.getItem({ TableName: 'Counters', Key: { id: { S: 'n' } } })).Item);
@@ -359,7 +359,7 @@ describe('while a leader that is closing waits for its last write', () => {
 
   test("a follower's control method goes to the next leader", async () => {
     const snapshot = await whileClosing((_, { tab, db }) => tab.run(() => db.snapshot()));
-    const copy = await Snowglobe.restore(snapshot);
+    const copy = await Snowglobe.restore(snapshot, { storage: 'memory' });
     assert.equal((await copy.scan({ TableName: 'Counters' })).Count, 1);
     await copy.close();
   });
