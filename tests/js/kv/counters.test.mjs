@@ -1,10 +1,10 @@
-// `tx.increment()`, and the warning about a counter without an expiry. The model has the random cases.
+// `tx.increment()`, and the expiry of counters. The model has the random cases.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { openKv } from 'snowglobe/kv';
-import { keysOf, memoryKv, reordering } from './support.mjs';
+import { betterAuthStorage, keyvStore, openKv, unstorageDriver } from 'snowglobe/kv';
+import { keysOf, memoryKv, reordering, TableName } from './support.mjs';
 
 test('concurrent transactions count once each, without await', async (t) => {
   const { kv } = await memoryKv(t);
@@ -41,9 +41,8 @@ test('increments take effect in call order, with one read', async (t) => {
   assert.deepEqual([await kv.get('a'), await kv.get('b')], [7, undefined]);
 });
 
-test('ttlMs applies only to a new counter, and one that expires before the commit starts again', async (t) => {
+test('ttlMs applies only to a counter without an expiry, and one that expires before the commit starts again', async (t) => {
   const { kv } = await memoryKv(t);
-  t.mock.method(console, 'warn', () => {});
   let now = 1_000;
   t.mock.method(Date, 'now', () => now);
   async function count(key, options, elapsedMs = 0) {
@@ -59,7 +58,7 @@ test('ttlMs applies only to a new counter, and one that expires before the commi
   assert.deepEqual(await count('a'), [3, 1_100]);
   assert.deepEqual(await count('a', { ttlMs: 500 }, 100), [1, 1_600]);
   assert.deepEqual(await count('b'), [1, undefined]);
-  assert.deepEqual(await count('b', { ttlMs: 100 }), [2, undefined]);
+  assert.deepEqual(await count('b', { ttlMs: 100 }), [2, 1_300]);
 });
 
 test('a failed increment rejects its transaction, however the function treats it', async (t) => {
@@ -117,43 +116,86 @@ test('a mistake with an increment rejects its transaction, and stores nothing', 
   assert.deepEqual(await keysOf(kv.scan()), []);
 });
 
-let copies = 0;
-
-/** The warnings of a new copy of the store, which has logged none yet. */
-async function warningsOf(t, use, source = (doc) => doc) {
-  const { openStore, borrow } = await import(`${new URL('../kv.js', import.meta.resolve('snowglobe/kv'))}?${copies++}`);
-  const { doc } = await memoryKv(t);
-  const { mock } = t.mock.method(console, 'warn', () => {});
-  await use(openStore(source(doc), undefined, borrow, Error));
-  mock.restore();
-  return mock.calls.map((call) => call.arguments[0]);
-}
-
 const WINDOW = { ttlMs: 60_000 };
 
-test('an increment with ttlMs warns once about a counter without an expiry, and omits its key', async (t) => {
-  for (const source of [undefined, reordering]) {
-    for (const meet of [
-      (kv, key) => kv.set(key, 0).then(() => kv.increment(key, WINDOW)),
-      (kv, key) => Promise.all([{ by: -1 }, {}, WINDOW].map((options) => kv.increment(key, options))),
-      (kv, key) => kv.set(key, 0).then(() => kv.transaction((tx) => tx.increment(key, WINDOW))),
-    ]) {
-      const warnings = await warningsOf(t, (kv) => meet(kv, 'ada').then(() => meet(kv, 'grace')), source);
-      assert.equal(warnings.length, 1);
-      assert.match(warnings[0], /^snowglobe: increment\(\) ignores ttlMs.*delete\(\)/);
-      assert.doesNotMatch(warnings[0], /ada/);
+for (const [client, source] of Object.entries({ 'a database': (doc) => doc, 'a client that reorders requests': reordering })) {
+  test(`a rate limit ends, however its counter was created, on ${client}`, async (t) => {
+    const { doc } = await memoryKv(t);
+    const kv = openKv(source(doc));
+    t.mock.timers.enable({ apis: ['Date'] });
+    const together = (key, ...calls) => Promise.all(calls.map((options) => kv.increment(key, options)));
+    const histories = {
+      reset: (key) => kv.set(key, 0).then(() => kv.increment(key, WINDOW)),
+      refunded: (key) => together(key, { by: -1 }, {}, WINDOW),
+      twoWindows: (key) => together(key, { by: 0 }, { by: 0 }, WINDOW, { by: 0, ttlMs: 1e9 }),
+      transaction: (key) => kv.set(key, 0).then(() => kv.transaction((tx) => tx.increment(key, WINDOW))),
+      ownWrite: (key) => kv.transaction((tx) => tx.set(key, 0) ?? tx.increment(key, WINDOW)),
+    };
+    for (const [key, history] of Object.entries(histories)) {
+      await history(key);
+      const expiresMs = Date.now() + 60_000;
+      t.mock.timers.tick(59_000);
+      assert.deepEqual(await together(key, WINDOW, {}, WINDOW), [2, 3, 4], key);
+      const { Item } = await doc.get({ TableName, Key: { pk: key, sk: key } });
+      assert.deepEqual([Item.expiresMs, Item.expires], [expiresMs, expiresMs / 1_000], key);
+      t.mock.timers.tick(1_000);
+      assert.equal(await kv.increment(key, WINDOW), 1, key);
     }
-  }
+    await together('visits', {}, {}, {});
+    assert.equal((await kv.entry('visits')).expiresMs, undefined);
+  });
+}
+
+test('a counter that is reset between the requests of an increment still gets its expiry', async (t) => {
+  const { doc, kv } = await memoryKv(t);
+  await kv.set('a', 5);
+  const get = doc.get.bind(doc);
+  t.mock.method(doc, 'get', (input) => get(input).finally(() => kv.set('a', 0)), { times: 1 });
+  t.mock.timers.enable({ apis: ['Date'] });
+  assert.deepEqual([await openKv(doc).increment('a', WINDOW), (await kv.entry('a')).expiresMs], [1, 60_000]);
 });
 
-test('counters that always or never have ttlMs cause no warning', async (t) => {
-  async function use(kv) {
-    for (const [key, options] of Object.entries({ limit: WINDOW, visits: {} })) {
-      await Promise.all([1, -1, 1].map((by) => kv.increment(key, { ...options, by })));
-      await kv.delete(key);
-      await kv.transaction((tx) => [tx.increment(key, options), tx.increment(key, options)]);
-      assert.deepEqual([await kv.increment(key), await kv.increment(key, options)], [3, 4]);
-    }
+test('a hand-written item keeps a valid expiry, and gets none unless it is a counter', async (t) => {
+  const { doc, kv, plant } = await memoryKv(t);
+  t.mock.timers.enable({ apis: ['Date'] });
+  const stored = async () => (await doc.get({ TableName, Key: { pk: 'a', sk: 'a' } })).Item;
+  for (const [item, expiresMs] of [
+    [{ val: 5, expiresMs: 7_000 }, 7_000],
+    [{ val: 5, expiresMs: 'never' }, 60_000],
+    [{ doc: '5' }, 60_000],
+  ]) {
+    await plant('a', item);
+    assert.equal(await kv.increment('a', WINDOW), 6);
+    const after = await stored();
+    assert.deepEqual([after.expiresMs, after.expires], [expiresMs, expiresMs / 1_000]);
   }
-  for (const source of [undefined, reordering]) assert.deepEqual(await warningsOf(t, use, source), []);
+  await plant('a', { val: 1.5 });
+  await assert.rejects(kv.increment('a', WINDOW), TypeError);
+  assert.deepEqual(await stored(), { pk: 'a', sk: 'a', val: 1.5 });
+});
+
+test('a date in ttlMs is rejected, and stores nothing', async (t) => {
+  const { kv } = await memoryKv(t);
+  const options = { ttlMs: Date.now() + 600_000 };
+  for (const call of [
+    () => kv.set('a', 1, options),
+    () => kv.increment('a', options),
+    () => kv.update('a', () => 1, options),
+    () => kv.transaction((tx) => tx.set('a', 1, options)),
+    () => kv.transaction((tx) => tx.increment('a', options)),
+  ])
+    await assert.rejects(call, /^TypeError: ttlMs must be a duration .* not a date$/);
+  assert.deepEqual(await keysOf(kv.scan()), []);
+});
+
+test('drivers clamp a long TTL', async (t) => {
+  const { kv } = await memoryKv(t);
+  t.mock.timers.enable({ apis: ['Date'] });
+  for (const ttl of [2e12, Infinity]) {
+    await unstorageDriver(kv).setItem(ttl, 'a', { ttl });
+    await keyvStore(kv).set(ttl, 'a', ttl);
+    await betterAuthStorage(kv).set(ttl, 'a', ttl);
+    await betterAuthStorage(kv).increment(`count:${ttl}`, ttl);
+  }
+  assert.deepEqual(await Array.fromAsync(kv.scan(), ({ expiresMs }) => expiresMs), Array(8).fill(1e12));
 });

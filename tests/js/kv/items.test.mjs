@@ -50,7 +50,7 @@ test('values round-trip', async (t) => {
   const largest = [nested(200), nested(200, (value) => new Map([[1, value]])), 'é'.repeat(200_000), new Uint8Array(400_000)];
   const key = 'é'.repeat(512);
   for (const value of [...edges, ...largest, ...Array.from({ length: 100 }, () => randomValue(random, 1))]) {
-    await kv.set(key, value, { ttlMs: 1e15 });
+    await kv.set(key, value, { ttlMs: 1e12 });
     assert.deepEqual(await kv.get(key), value);
   }
   await kv.set(key, runInNewContext('({ a: [new Date(1), new Map(), new Set(), Uint8Array.of(1), Object.create(null)] })'));
@@ -78,7 +78,7 @@ test('a hand-written item needs no version', async (t) => {
   const { kv, plant } = await memoryKv(t);
   for (const item of [{ val: 5 }, { doc: '5', version: 1 }, { val: 5, version: '', expiresMs: 'never' }]) {
     await plant('a', item);
-    assert.equal(await kv.increment('a', { ttlMs: 1 }), 6);
+    assert.equal(await kv.increment('a', { ttlMs: 60_000 }), 6);
     await plant('a', item);
     const { version } = await kv.entry('a');
     assert.equal(await kv.set('a', 0, { ifVersion: null }), undefined);

@@ -22,7 +22,7 @@ test('invalid arguments send nothing', async (t) => {
   const { kv, db, sent } = await memoryKv(t);
   for (const key of ['', '\ud800', 1, ['a'], undefined]) await assert.rejects(kv.get(key), /^TypeError: key/);
   await assert.rejects(kv.get('é'.repeat(513)), RangeError);
-  for (const ttlMs of [0, -1, NaN, 1e15 + 1, '1', null]) await assert.rejects(kv.set('a', 1, { ttlMs }), /^TypeError: ttlMs/);
+  for (const ttlMs of [0, -1, NaN, 1e12 + 1, '1', null]) await assert.rejects(kv.set('a', 1, { ttlMs }), /^TypeError: ttlMs/);
   for (const ifVersion of [undefined, '', 1]) await assert.rejects(kv.delete('a', { ifVersion }), /^TypeError: ifVersion/);
   for (const by of [0.5, -0, 2 ** 53, 1n]) await assert.rejects(kv.increment('a', { by }), /^TypeError: by/);
   for (const options of [5, null, { ttl: 1 }]) await assert.rejects(kv.set('a', 1, options), TypeError);
@@ -94,7 +94,7 @@ test('a write that the AWS SDK resends applies once', async (t) => {
   const kv = openKv(DynamoDBDocument.from(new DynamoDBClient({ ...config, requestHandler })));
   await plant('expired', { val: 9, expiresMs: 1 });
   for (const key of ['a', 'expired'])
-    assert.deepEqual([await kv.increment(key), await kv.increment(key, { ttlMs: 1 })], [1, 2]);
+    assert.deepEqual([await kv.increment(key), await kv.increment(key, { ttlMs: 60_000 })], [1, 2]);
   assert.equal(await kv.update('a', (count) => count + 1), 3);
   assert.equal(await kv.set('b', Buffer.of(1), { ifVersion: null }), (await kv.entry('b')).version);
   assert.deepEqual(await kv.get('b'), Uint8Array.of(1));

@@ -37,7 +37,7 @@ export function applyIncrement(entry, by, expiry) {
   const count = entry?.value ?? 0;
   if (!Number.isInteger(count)) return ['TypeError', entry];
   if (!Number.isSafeInteger(count + by)) return ['RangeError', entry];
-  return [count + by, { value: count + by, expiry: entry ? entry.expiry : expiry, isNew: true }];
+  return [count + by, { value: count + by, expiry: entry?.expiry ?? expiry, isNew: true }];
 }
 
 /** The entries after a transaction that runs alone, or undefined if it would have another result. Without a result, any is accepted. */

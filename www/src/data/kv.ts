@@ -9,7 +9,6 @@ import {
   newVersion,
   valueAttribute,
 } from '../../../pkg-config/src/integrations/kv/items.js';
-import { TTL_MS_MAX } from '../../../pkg-config/src/integrations/kv/options.js';
 import { kvTable } from '../../../pkg-config/src/integrations/kv/table.js';
 import { parse } from '../../../pkg-config/src/integrations/kv/tagged-json.js';
 import type { AttributeValue, Item } from '../backend/backend.js';
@@ -149,6 +148,9 @@ function exactNumber(text: string): number {
   throw new Error(`JavaScript would round ${text.slice(0, 40)} to ${number}. Store it as a string`);
 }
 
+/** Above the limit of `ttlMs`, because stored keys can expire this late, and must stay editable. */
+const EXPIRY_AHEAD_MS_MAX = 1e15;
+
 /** An edit of either attribute is an edit of the expiry. */
 function editedExpiry(draft: Item, base: Item): number | undefined {
   const names = ['expiresMs', 'expires'] as const;
@@ -156,7 +158,7 @@ function editedExpiry(draft: Item, base: Item): number | undefined {
   const [name, other] = (edited.length > 0 ? edited : names).filter((one) => draft[one] !== undefined);
   if (name === undefined) return undefined;
   const ms = timeIn(draft[name], name);
-  if (ms === undefined || ms > Date.now() + TTL_MS_MAX)
+  if (ms === undefined || ms > Date.now() + EXPIRY_AHEAD_MS_MAX)
     throw new Error(
       `${kvLabel(name)}: it must be a whole number (N) of ${name === 'expires' ? 'seconds' : 'milliseconds'} since 1970`,
     );

@@ -8,7 +8,7 @@ import type { Kv } from './types.js';
 
 /**
  * The options of the drivers for unstorage, Keyv and Better Auth. A driver imports nothing from its library, and never closes the
- * store. A TTL of 0 means no expiry, and setting a key with a negative TTL deletes it.
+ * store. A TTL of 0 means no expiry, a TTL above 31 years counts as 31 years, and setting a key with a negative TTL deletes it.
  *
  * `clear()` lists the keys with the driver's prefix and then deletes them, so await it before other calls.
  */

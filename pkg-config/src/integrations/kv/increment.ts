@@ -1,6 +1,6 @@
 // `increment()`. Concurrent increments of a key apply in call order, and still share commits: see docs/internals/ownership.md.
-import { counterExpiry, countOf, overflowError, warnIfPermanent } from './counter.js';
-import { type AdditionTarget, type Amount, addition, subtraction } from './expressions.js';
+import { counterExpiry, countOf, overflowError } from './counter.js';
+import { type AdditionTarget, type Amount, addition, hasRegularExpiry, subtraction } from './expressions.js';
 import { entryOf, expiryAfter, type ItemKey, isCount, liveEntry, newVersion, valueAttribute } from './items.js';
 import { read, write } from './requests.js';
 import type { TableClient } from './table-client.js';
@@ -31,17 +31,19 @@ function amountOf(calls: Call[]): Amount {
   return amount;
 }
 
+/** The first call with `ttlMs` leaves an expiry, which the later ones keep. */
+const ttlOf = (calls: Call[]) => calls.find(({ ttlMs }) => ttlMs)?.ttlMs;
+
 const staysSafe = (count: number, { low, high }: Amount) => isCount(count + low) && isCount(count + high);
 
 /** Returns the new count, or `undefined` if the condition fails. */
 async function sendAddition(client: TableClient, Key: ItemKey, calls: Call[], own: string, target: AdditionTarget) {
   const amount = amountOf(calls);
-  const added = await client.send('update', { Key, ...addition(amount, own, target) });
+  const expiresMs = expiryAfter(ttlOf(calls));
+  const added = await client.send('update', { Key, ...addition(amount, own, { ...target, expiresMs }) });
   if (!added) return undefined;
   try {
-    const entry = entryOf<number>(added.Attributes!);
-    for (const { ttlMs } of calls) warnIfPermanent(entry, ttlMs);
-    return entry.value;
+    return entryOf<number>(added.Attributes!).value;
   } catch (error) {
     // A condition cannot tell a hand-written fraction from an integer.
     await client.send('update', { Key, ...subtraction(amount.by, own) });
@@ -52,31 +54,22 @@ async function sendAddition(client: TableClient, Key: ItemKey, calls: Call[], ow
 /**
  * Applies the calls in one write. Returns the last count, or `undefined` if any would overflow.
  * Needs no backoff or limit: it repeats only if the key was created, replaced or removed meanwhile, or expired.
- *
- * @param isLive whether the counter is expected to exist
  */
-async function add(
-  client: TableClient,
-  Key: ItemKey,
-  calls: Call[],
-  own = newVersion(),
-  isLive = false,
-): Promise<number | undefined> {
+async function add(client: TableClient, Key: ItemKey, calls: Call[], own = newVersion()): Promise<number | undefined> {
   const amount = amountOf(calls);
   if (!staysSafe(0, amount)) return undefined;
-  // Only the first can create the counter.
-  const { ttlMs } = calls[0]!;
-  for (let exists = isLive; ;) {
-    const added = await sendAddition(client, Key, calls, own, exists ? {} : { mayCreate: true, expiresMs: expiryAfter(ttlMs) });
+  const ttlMs = ttlOf(calls);
+  for (let isKnownCounter = false; ;) {
+    const added = await sendAddition(client, Key, calls, own, { mayCreate: true, isKnownCounter });
     if (added !== undefined) return added;
     const item = await read(client, Key);
-    // The AWS SDK resent the update.
+    // A proxy or a request handler resent the update.
     if (item?.version === own) return entryOf<number>(item).value;
     const entry = liveEntry(item);
     const count = countOf(Key.sk, entry);
     if (!staysSafe(count, amount)) return undefined;
-    exists = entry !== undefined && item!.val !== undefined;
-    if (exists) continue;
+    isKnownCounter = entry !== undefined && item!.val !== undefined && (!ttlMs || hasRegularExpiry(item!, entry));
+    if (isKnownCounter) continue;
     const sum = count + amount.by;
     if (await write(client, Key, valueAttribute(sum), counterExpiry(entry, ttlMs), entry?.version ?? null)) return sum;
   }
@@ -102,16 +95,16 @@ function sendAfter(client: TableClient, Key: ItemKey, call: Call, own: string, v
  * A round settles at least its first call. The next one sends twice as many as it has settled, so conflicts at most triple the requests.
  */
 async function applyEach(client: TableClient, Key: ItemKey, calls: Call[]): Promise<void> {
-  for (let remaining = calls, size = calls.length, isLive = false; remaining.length > 0;) {
+  for (let remaining = calls, size = calls.length; remaining.length > 0;) {
     const [first, ...followers] = remaining.slice(0, size) as [Call, ...Call[]];
     let version = newVersion();
-    first.count = add(client, Key, [first], version, isLive);
+    first.count = add(client, Key, [first], version);
     for (const call of followers) {
       const own = newVersion();
       sendAfter(client, Key, call, own, version);
       version = own;
     }
-    isLive = (await first.count.catch(() => undefined)) !== undefined;
+    await first.count.catch(() => {});
     const failed = await unapplied(followers);
     remaining = failed.concat(remaining.slice(size));
     size = 2 * (1 + followers.length - failed.length);

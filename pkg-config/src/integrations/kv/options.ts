@@ -4,10 +4,11 @@ import { expect } from './expect.js';
 import { isCount, isWellFormed } from './items.js';
 import { typeName } from './tagged-json.js';
 
-export const TTL_MS_MAX = 1e15;
+/** 31 years. `Date.now()` is larger, so a date in place of a duration is rejected. */
+export const TTL_MS_MAX = 1e12;
 
 const RULES = {
-  ttlMs: [(ms) => typeof ms === 'number' && ms > 0 && ms <= TTL_MS_MAX, 'a positive number up to 1e15'],
+  ttlMs: [(ms) => typeof ms === 'number' && ms > 0 && ms <= TTL_MS_MAX, 'a duration above 0 and up to 1e12, not a date'],
   ifVersion: [(version) => version === null || (isWellFormed(version) && version !== ''), 'a version or null'],
   by: [isCount, 'a safe integer'],
   limit: [(limit) => isCount(limit) && limit > 0, 'a positive integer'],

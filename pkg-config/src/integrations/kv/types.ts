@@ -17,7 +17,7 @@ export interface KvEntry<Value = unknown> {
  * deletes its item later.
  */
 export interface ExpiryOptions {
-  /** The time to live in milliseconds: above 0, and at most 10¹⁵. */
+  /** The time to live in milliseconds: above 0, and at most 10¹², which is 31 years. A date is a TypeError. */
   ttlMs?: number | undefined;
 }
 
@@ -91,9 +91,8 @@ export interface Kv {
   /** Removes and returns the value. Only one of several concurrent callers gets it. */
   take<Value = unknown>(key: string): Promise<Value | undefined>;
   /**
-   * Adds `by` (default: 1) to a counter, and returns the sum. Both are safe integers other than −0. An absent key counts as 0, and
-   * only then does `ttlMs` apply, which makes a fixed window. If a call with `ttlMs` meets a counter without an expiry, it logs a
-   * warning, once for each process or isolate.
+   * Adds `by` (default: 1) to a counter, and returns the sum. Both are safe integers other than −0. An absent key counts as 0.
+   * `ttlMs` gives an expiry to a counter that has none, and never changes one, which makes a fixed window.
    *
    * Concurrent increments share commits. Each has its own stream record, except through the AWS SDK, where several can become one write.
    * A call takes three requests if the key has expired, or if it has `ttlMs` and the counter has no expiry.
