@@ -131,8 +131,8 @@ export function keyvStore(kv: Kv, options?: DriverOptions) {
  * Returns a `secondaryStorage` for Better Auth. TTLs are in seconds. The default prefix is `auth:`. A key that the store rejects, such
  * as a long URL, is stored under a hash.
  *
- * Rate limits are atomic with `rateLimit: { storage: 'secondary-storage' }`. Users and accounts still need Better Auth's `database`
- * option.
+ * Rate limits are atomic with `rateLimit: { storage: 'secondary-storage' }`. **Without Better Auth's `database` option, users and
+ * accounts are lost at a restart:** see docs/reference/key-value.md#with-unstorage-keyv-or-better-auth.
  */
 export function betterAuthStorage(kv: Kv, options?: DriverOptions) {
   const { prefix, stored } = keySpace(kv, options, 'auth:');
