@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { PostgresStorage, Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 import { runModel, UNKNOWN } from '../js/kv/model.mjs';
+import { expectedOutcomes } from '../js/kv/nested-calls.mjs';
 import { patchedStore } from '../js/kv/patched-store.mjs';
 import { serveSite } from '../support/browsers.mjs';
 import { launchShell } from '../support/chromium.mjs';
@@ -98,6 +99,9 @@ describe('workerd', () => {
       worker(await bundleText(SPREAD), ['Spread'], { name: 'spread' }),
       ...['a', 'b'].map((name) => worker(modules, [], { name, durableObjects, r2Buckets: ['R2'] })),
       worker(requests, [], { name: 'requests', durableObjects, compatibilityFlags: ['nodejs_compat'] }),
+      worker(requests, [], { name: 'plain', durableObjects }),
+      worker(requests, [], { name: 'als', durableObjects, compatibilityFlags: ['nodejs_als'] }),
+      worker(requests, [], { name: 'hidden', durableObjects, compatibilityFlags: ['nodejs_compat'] }),
       worker(sections, [], { name: 'sections', durableObjects: withCaller }),
       worker(sharedTurns, [], { name: 'shared-turns', durableObjects }),
       worker(blockedTimers, [], { name: 'blocked-timers', durableObjects: withCaller }),
@@ -152,6 +156,20 @@ describe('workerd', () => {
   test('errors name the binding within env, and a missing table', async () => {
     assert.match(await send('requests/whole'), /^TypeError.*openKv\(env\.KV\)/);
     assert.match(await send('requests/table'), /^ResourceNotFoundException.*'Mine'.*template/);
+  });
+
+  test('a call inside a transaction is rejected, and after an await only with nodejs_compat', async () => {
+    let count = 0;
+    for (const [name, hasContext] of Object.entries({ requests: true, plain: false, als: false })) {
+      assert.deepEqual(await send(`${name}/nested`), expectedOutcomes(hasContext), name);
+      assert.deepEqual(await send(`${name}/connections`), ['TypeError', ++count], name);
+    }
+  });
+
+  test('without AsyncLocalStorage, a request that is terminated inside a function affects no later one', async () => {
+    await send('hidden/hideModules');
+    await assert.rejects(send('hidden/terminateInUpdate/hidden'), /process\.exit/);
+    assert.deepEqual(await send('hidden/nested'), expectedOutcomes(false));
   });
 
   test('a retry waits for no turn of a request that has ended', async () => {
@@ -236,8 +254,11 @@ describe('workerd', () => {
 });
 
 test('Chromium: tabs pass the model on core, watch each other, and keep their values', async (t) => {
-  const body = readFileSync(new URL('../js/kv/perform.mjs', import.meta.url));
-  const site = await serveSite(t, { '/perform.mjs': { body, headers: { 'content-type': 'text/javascript' } } });
+  const scripts = ['/perform.mjs', '/other-caller.mjs', '/nested-calls.mjs'].map((path) => [
+    path,
+    { body: readFileSync(new URL(`../js/kv${path}`, import.meta.url)), headers: { 'content-type': 'text/javascript' } },
+  ]);
+  const site = await serveSite(t, Object.fromEntries(scripts));
   const modules = new Set();
   site.server.on('request', ({ url }) => url.endsWith('.wasm') && modules.add(url));
   const browser = await launchShell();
@@ -264,6 +285,14 @@ test('Chromium: tabs pass the model on core, watch each other, and keep their va
   }
   const clients = [0, 1].map((at) => (call) => send(tabs[at], call));
   await runModel(clients, ROUNDS, { failOver, failovers: scaled(2, 10) });
+  const nested = tabs[1].evaluate(async () => {
+    const [{ openKv }, { nestedCalls }] = await Promise.all([
+      import('/dist/entries/kv-browser.js'),
+      import('/nested-calls.mjs'),
+    ]);
+    return nestedCalls(() => openKv());
+  });
+  assert.deepEqual(await nested, expectedOutcomes(false));
   const watched = tabs[0].evaluate(
     () => new Promise((resolve, reject) => kv.watch('a', (date) => date && resolve(date), reject)),
   );

@@ -1,6 +1,7 @@
 // `connect()` of `snowglobe/connect`: a handle on a database in another thread. It imports nothing of the engine.
 
 import { clearHostTimeout, hostTimeout } from '../base/host-timers.js';
+import { outsideKvContext } from '../base/kv-context.js';
 import { REPLICA_PROBE } from '../base/replica-probe.js';
 import { isWebKit } from '../base/webkit.js';
 import { Handle, type HandleTarget, handleMethods } from '../database/client/handle.js';
@@ -139,7 +140,7 @@ export function connect(port: Port | (() => Port | Promise<Port>), options?: Con
             const json = new TextDecoder().decode(window.current().subarray(0, length));
             if (json !== (last ?? json))
               sync('update', json).then(
-                (status) => handler?.(status),
+                (status) => handler && outsideKvContext(handler, status),
                 () => {},
               );
             last = json;

@@ -1,5 +1,7 @@
 // The event of the option `onRequest`. The client of an endpoint may send any text, which must not reach the operator's metrics.
+
 import { isCore } from './edition.js';
+import { outsideKvContext } from './kv-context.js';
 import { sourceOf, tokensOf } from './statement-tokens.js';
 
 /** A completed request. It has no keys and no attribute values. */
@@ -54,7 +56,7 @@ function tableOfStatement(read: FieldReader): string {
 export async function reportRequest(handler: RequestEventHandler, event: RequestEvent): Promise<void> {
   try {
     // Health checks and preflights name no operation.
-    if (/^\w{1,64}$/.test(event.operation)) await handler(event);
+    if (/^\w{1,64}$/.test(event.operation)) await outsideKvContext(handler, event);
   } catch (error) {
     console.error('snowglobe: onRequest() failed', error);
   }

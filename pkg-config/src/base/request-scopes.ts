@@ -8,7 +8,7 @@ export const PROBES_MAX = 32;
 const SUSPENDED_MS_MAX = 60_000;
 
 /** workerd has no request id, but rejects the use of another request's I/O objects. An unused socket is a cheap one, whose getters throw. */
-function requestProbe(): () => boolean {
+export function requestProbe(): () => boolean {
   const { WebSocketPair } = globalThis as { WebSocketPair?: new () => [WebSocket] };
   try {
     const socket = WebSocketPair && new WebSocketPair()[0];

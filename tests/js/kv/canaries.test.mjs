@@ -40,6 +40,15 @@ const CANARIES = {
   'a forgotten read rejects': ['a forgotten read', /equal/, 'tracked-read', 'onAwait();', 'onAwait(); onResume();'],
   'a spread read rejects': ['a spread read', /equal/, 'tracked-read', 'enumerable: true', 'enumerable: false'],
   'an unused read commits': ['an unused read', /equal/, 'tracked-read', 'this.#tracker = tracker;', '$& tracker.onAwait();'],
+  'a call in a transaction rejects': [
+    'a call in a transaction',
+    /equal/,
+    'store',
+    "guard.run('transaction', fn, tx)",
+    'fn(tx)',
+  ],
+  'a write in an update rejects': ['a call in an update', /equal/, 'store', "guard.run('update', fn, value)", 'fn(value)'],
+  'a read in an update succeeds': ['a call in an update', /equal/, 'call-guard', "access === 'write'", 'true'],
 };
 
 /** In memory, a store that is not deadlocked has a timer, or ends within the current turn of the event loop. */

@@ -5,10 +5,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { openKv } from 'snowglobe/kv';
+import { otherCaller } from './other-caller.mjs';
 import { retried } from './retried.mjs';
 import { keysOf, memoryKv } from './support.mjs';
 
 const NEVER = new Promise(() => {});
+const beside = otherCaller();
 
 /** Resolves once a retry holds the turn of a key, with the function that ends it. The turn does not expire. */
 function holding(t, kv, key, use = () => {}) {
@@ -19,7 +21,7 @@ function holding(t, kv, key, use = () => {}) {
     const ended = kv.transaction(async (tx) => {
       await use(tx);
       tx.set(key, (await tx.get(key)) ?? 0);
-      if (++runs === 1) await kv.increment(key, { by: 0 });
+      if (++runs === 1) await beside(() => kv.increment(key, { by: 0 }));
       else if (runs === 2) await new Promise((resume) => onHeld(() => resume() ?? ended));
     });
   });
@@ -48,13 +50,13 @@ test('only a retry that writes a common key waits for a turn', async (t) => {
     ),
     start(
       'reader',
-      kv.transaction((tx) => tx.get('a').then(() => kv.increment('a'))),
+      kv.transaction((tx) => tx.get('a').then(() => beside(() => kv.increment('a')))),
     ),
     start(
       'other key',
       kv.transaction(async (tx) => {
         await tx.get('settings');
-        if (!(await tx.get('b'))) await kv.set('b', 1);
+        if (!(await tx.get('b'))) await beside(() => kv.set('b', 1));
         tx.set('b', 2);
       }),
     ),
@@ -87,18 +89,10 @@ test('the second run of a reader takes one request', async (t) => {
   const other = openKv(db);
   const values = await kv.transaction(async (tx) => {
     const read = await Promise.all([tx.get('a'), tx.entry('absent')]);
-    await other.increment('a');
+    await beside(() => other.increment('a'));
     return read;
   });
   assert.deepEqual([values, sent.join(' ')], [[1, undefined], 'GetItem GetItem TransactGetItems TransactGetItems']);
-});
-
-test('a helper that pays through the store pays at each run', async (t) => {
-  const { kv } = await memoryKv(t);
-  await kv.set('credit', 100);
-  const pay = () => kv.transaction(async (tx) => tx.set('credit', (await tx.get('credit')) - 1));
-  await kv.transaction((tx) => tx.get('credit').then(pay));
-  assert.equal(await kv.get('credit'), 98);
 });
 
 test('a reader of more than 4 MB is validated instead', async (t) => {
@@ -108,7 +102,7 @@ test('a reader of more than 4 MB is validated instead', async (t) => {
   let runs = 0;
   const count = await kv.transaction(async (tx) => {
     const [seen] = await Promise.all(['count', ...keys].map(tx.get));
-    if (++runs < 3) await kv.increment('count');
+    if (++runs < 3) await beside(() => kv.increment('count'));
     return seen;
   });
   assert.deepEqual([runs, count], [3, 2]);
@@ -123,7 +117,7 @@ test('a reader whose snapshot is cancelled is validated instead, and then gets a
   const seen = [];
   await openKv(doc).transaction(async (tx) => {
     seen.push(await tx.get('a'));
-    await kv.increment('a');
+    await beside(() => kv.increment('a'));
   });
   assert.deepEqual([seen, requests], [[undefined, 1, 2], 4]);
 });

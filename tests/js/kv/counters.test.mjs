@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { betterAuthStorage, keyvStore, openKv, unstorageDriver } from 'snowglobe/kv';
+import { otherCaller } from './other-caller.mjs';
 import { keysOf, memoryKv, reordering, TableName } from './support.mjs';
 
 test('concurrent transactions count once each, without await', async (t) => {
@@ -87,9 +88,10 @@ test('a failed increment rejects its transaction, however the function treats it
 test('a failure on a value that has been replaced is retried', async (t) => {
   const { kv } = await memoryKv(t);
   const ifVersion = await kv.set('a', 'text');
+  const beside = otherCaller();
   await kv.transaction(async (tx) => {
     tx.increment('a');
-    await kv.set('a', 1, { ifVersion });
+    await beside(() => kv.set('a', 1, { ifVersion }));
   });
   assert.equal(await kv.get('a'), 2);
 });

@@ -11,7 +11,7 @@ const add = (key) => ({ method: 'add', key });
 const increment = (key) => ({ method: 'increment', key });
 const set = (key) => ({ method: 'set', key, value: 1 });
 const transaction = (steps) => ({ method: 'transaction', steps });
-/** Another transaction, which commits while this function runs. */
+/** Another caller's transaction, which commits while this function runs. */
 const nested = (steps, runs) => ({ method: 'nested', steps, runs });
 
 const shuffled = ({ next }, list) =>
@@ -105,6 +105,33 @@ const withRead = (method, value, isRejected) => async (random, send, keys) => {
   assert.deepEqual([result === 'TypeError', await stored(send, [keys[1]])], [isRejected, [isRejected ? 0 : count]]);
 };
 
+const WRITES = ['set', 'delete', 'take', 'increment', 'update', 'transaction'];
+/** A call on the store itself. It precedes the first `await`, where every host detects it. */
+const misuse = ({ pick }, methods, key) => ({ method: 'misuse', value: pick(methods), key });
+
+async function callInTransaction(random, send, [key, paid]) {
+  await send(set(paid));
+  const steps = [misuse(random, [...WRITES, 'get', 'entry'], paid), add(key), nested([add(key)], [1, 1])];
+  const { refused } = await send(transaction(steps));
+  assert.deepEqual(
+    [refused, await stored(send, [key, paid])],
+    [
+      [true, true],
+      [2, 1],
+    ],
+  );
+}
+
+/** The update stores whether the call was rejected. */
+async function callInUpdate(random, send, [key, paid]) {
+  await send(set(paid));
+  const isRefused = (methods) => send({ method: 'update', key, inner: misuse(random, methods, paid) });
+  assert.deepEqual(
+    [await isRefused(WRITES), await isRefused(['get', 'entry']), await stored(send, [paid])],
+    [true, false, [1]],
+  );
+}
+
 const PROGRESS_ROUNDS = {
   'a hot key': hotKey,
   'limited seats': limitedSeats,
@@ -118,6 +145,8 @@ const PROGRESS_ROUNDS = {
   'an unused read': withRead('ignore', 'get', false),
   'a forgotten increment': withRead('forget', 'increment', true),
   'an unused increment': withRead('ignore', 'increment', false),
+  'a call in a transaction': callInTransaction,
+  'a call in an update': callInUpdate,
 };
 
 /** @param send executes a call on one store */

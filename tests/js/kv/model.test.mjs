@@ -13,6 +13,7 @@ import { openKv as openClient } from 'snowglobe/kv/client';
 import { scaled } from '../../support/scale.mjs';
 import { runModel, UNKNOWN } from './model.mjs';
 import { CONFLICTS } from './model-transactions.mjs';
+import { otherCaller } from './other-caller.mjs';
 import { perform } from './perform.mjs';
 import { conflicting, memoryKv, reordering, temporaryDirectory } from './support.mjs';
 
@@ -157,8 +158,10 @@ const canaries = {
         (key, { by }) =>
           tx.increment(key, { by }),
     ),
-  'an increment that commits outside its transaction': (kv) =>
-    withIncrement(kv, () => (key, options) => kv.increment(key, options).catch(() => {})),
+  'an increment that commits outside its transaction': (kv) => {
+    const beside = otherCaller();
+    return withIncrement(kv, () => (key, options) => beside(() => kv.increment(key, options)).catch(() => {}));
+  },
   'a transaction that drops the check of a key that it only reads': (_, db) => withActions(db, unchecked(/^ConditionCheck/)),
   'a transaction that drops the check of an absent key': (_, db) => withActions(db, unchecked(/attribute_not_exists/)),
   'a transaction that drops the check of a key that it writes': (_, db) => withActions(db, unchecked(/^Put version/)),
@@ -169,6 +172,16 @@ const canaries = {
   'a take that is not atomic': (kv) => ({ take: (key) => kv.get(key).finally(() => kv.delete(key)) }),
   'a set that ignores its condition': (kv) => ({ set: (key, value, { ttlMs }) => kv.set(key, value, { ttlMs }) }),
   'a counter that never expires': (kv) => ({ increment: (key, { by }) => kv.increment(key, { by }) }),
+  'an increment that gives no expiry to an existing counter': (_, db) => {
+    const doc = db.documentClient();
+    const update = doc.update.bind(doc);
+    doc.update = (input) => {
+      if (!input.ConditionExpression.includes('attribute_not_exists(expiresMs)')) return update(input);
+      const { ':expiresMs': _ms, ':expires': _seconds, ...ExpressionAttributeValues } = input.ExpressionAttributeValues;
+      return update({ ...input, UpdateExpression: 'ADD val :by SET version = :own', ExpressionAttributeValues });
+    };
+    return openKv(doc);
+  },
 };
 // Only the first seed is known to catch them.
 for (const [name, patch] of Object.entries(process.env.FIRST_SEED ? {} : canaries)) {

@@ -1,5 +1,7 @@
 // Executes one call of the model, or a `sequence` of calls that do not await each other, on a store, on any host. Calls and results are JSON.
 
+import { otherCaller } from './other-caller.mjs';
+
 export const realNow = Date.now;
 let offsetMs = 0;
 Date.now = () => realNow() + offsetMs;
@@ -11,6 +13,15 @@ const UNAWAITED = {
   ignore() {},
 };
 
+/** Calls a method of the store inside one of its functions. Returns whether the store has rejected that. */
+function misuse(kv, method, key) {
+  const args = { set: [key, -1], update: [key, () => -1], transaction: [(tx) => tx.set(key, -1)] }[method] ?? [key];
+  return kv[method](...args).then(
+    () => false,
+    (error) => /^TypeError.*Use tx/.test(error) || Promise.reject(error),
+  );
+}
+
 /** The length of the longest chain of transactions, each of which ended before the last attempt of the next one began. */
 let consecutive = 0;
 
@@ -19,9 +30,10 @@ let consecutive = 0;
  * its awaited increments. `position` is the transaction's place in a chain of consecutive commits.
  */
 async function transact(kv, steps) {
-  const attempts = [];
+  const [attempts, refused] = [[], []];
   let [sums, position] = [];
   const thrown = new Error('thrown by the model');
+  const beside = otherCaller();
   const run = async (tx) => {
     const reads = [];
     attempts.push(reads);
@@ -42,7 +54,8 @@ async function transact(kv, steps) {
       } else if (method === 'increment' && isAwaited) sums.push(await tx.increment(key, options));
       else if (method === 'increment') tx.increment(key, options);
       else if (method === 'wait') await new Promise((resolve) => setTimeout(resolve));
-      else if (method === 'nested') await transact(kv, inner);
+      else if (method === 'nested') await beside(() => transact(kv, inner));
+      else if (method === 'misuse') refused.push(await misuse(kv, value, key));
       else if (method in UNAWAITED) UNAWAITED[method](tx[value](key));
       else tx[method](key, value, options);
     }
@@ -51,16 +64,17 @@ async function transact(kv, steps) {
   const failure = /^Cannot increment/.test(error?.message) ? error.name : undefined;
   if (error && error !== thrown && !failure) throw error;
   consecutive = Math.max(consecutive, position);
-  return { attempts, sums, position, hasThrown: error === thrown, failure };
+  return { attempts, refused, sums, position, hasThrown: error === thrown, failure };
 }
 
-export async function perform(kv, { method, key, value, options, isAsync, steps, sequence, aheadMs }) {
+export async function perform(kv, { method, key, value, options, isAsync, steps, sequence, aheadMs, inner }) {
   if (sequence) return Promise.all(sequence.map((call) => perform(kv, { ...call, aheadMs })));
   const append = (old) => (Array.isArray(old) ? [...old, value] : [value]);
   offsetMs = aheadMs ?? offsetMs;
   try {
     if (method === 'transaction') return await transact(kv, steps);
     if (method === 'set') return (await kv.set(key, value, options)) ?? null;
+    if (inner) return await kv.update(key, () => misuse(kv, inner.value, inner.key));
     if (method === 'update') return await kv.update(key, isAsync ? async (old) => append(await old) : append, options);
     if (method !== 'list' && method !== 'scan') return (await kv[method](key, options)) ?? null;
     const entries = [];

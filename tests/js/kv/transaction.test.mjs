@@ -3,10 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
 import { MemoryStorage } from 'snowglobe';
 import { KvConflictError, openKv } from 'snowglobe/kv';
+import { otherCaller } from './other-caller.mjs';
 import { keysOf, memoryKv, reordering, temporaryDirectory } from './support.mjs';
 
 const failure = (name, members) => Object.assign(new Error(name), { name, ...members });
@@ -162,6 +164,8 @@ test('a forgotten check, a spread read and the loser of a race reject only a tra
     (tx) => Object.assign({}, tx.entry('user')),
     (tx) => (tx.get('funds') ?? 0) + 30,
     (tx) => tx.get('funds') < 500,
+    (tx) => `orders/${tx.get('id')}`,
+    (tx) => ['orders', tx.entry('id')].join('/'),
     (tx) => Promise.race([tx.get('fast'), tx.get('slow')]),
   ]) {
     await store.transaction(mistake);
@@ -210,6 +214,7 @@ test('a read that nothing uses, or that has ended, is no mistake', async (t) => 
     (tx) => void tx.get('a'),
     (tx) => void tx.get('a').catch(() => {}),
     (tx) => void JSON.stringify(tx.get('a')),
+    (tx) => void inspect(tx.get('a')),
     (tx) => ({ later: tx.get('a') }),
     (tx) => tx.get('a'),
     (tx) => tx.get('a').finally(() => {}),
@@ -257,13 +262,14 @@ test('an unreadable item throws, and can be replaced', async (t) => {
   assert.equal(await kv.get('a'), 1);
 });
 
-test('calls on the store conflict with it, and it gives up after 50 attempts', async (t) => {
+test('other calls conflict with it, and it gives up after 50 attempts', async (t) => {
   const { kv } = await memoryKv(t);
   noBackoff(t);
-  const fn = afterWriting('b', 1, (tx) => tx.get('a').then(() => kv.increment('a')));
+  const beside = otherCaller();
+  const fn = afterWriting('b', 1, (tx) => tx.get('a').then(() => beside(() => kv.increment('a'))));
   await assert.rejects(
     kv.transaction(fn),
-    (error) => error instanceof KvConflictError && /50 attempts conflicted.*ran at every attempt/.test(error.message),
+    (error) => error instanceof KvConflictError && /50 attempts conflicted.*ran each time/.test(error.message),
   );
   assert.deepEqual([await kv.get('a'), await kv.get('b')], [50, undefined]);
 });

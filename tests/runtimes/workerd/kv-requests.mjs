@@ -1,7 +1,9 @@
 // Requests that share a module-level store, and end while they have calls in its queue. The path names a case and a key.
 
 import { env } from 'cloudflare:workers';
+import { connect } from 'snowglobe/cloudflare/client';
 import { openKv } from 'snowglobe/kv';
+import { nestedCalls } from '../../js/kv/nested-calls.mjs';
 import { retried } from '../../js/kv/retried.mjs';
 
 const kv = openKv(env.KV);
@@ -48,6 +50,20 @@ const cases = {
     const results = await Promise.all([kv.get(key), kv.increment(`${key}:count`), kv.scan(key).next(), ...calls]);
     return results.slice(0, 2);
   },
+  nested: () => nestedCalls(() => openKv(env.KV)),
+  /** Only the first is the store's own database. */
+  connections: () =>
+    Promise.all(
+      ['snowglobe', 'tenant'].map((name) =>
+        kv.transaction(() => openKv(connect(env.KV, name)).increment('connections')).catch(({ name }) => name),
+      ),
+    ),
+  /** Like a Worker without `nodejs_compat`, but it can terminate a request. It must precede the first transaction. */
+  hideModules() {
+    process.getBuiltinModule = undefined;
+    return null;
+  },
+
   close: () => kv.close().then(() => null),
   whole: () => openKv(env).get('a').catch(String),
   table: () => openKv(env.KV, { table: 'Mine' }).get('a').catch(String),

@@ -4,6 +4,7 @@ import './counted-timers.mjs';
 import { DurableObject } from 'cloudflare:workers';
 import { connect } from 'snowglobe/cloudflare/client';
 import { kvTable, openKv } from 'snowglobe/kv';
+import { otherCaller } from '../../js/kv/other-caller.mjs';
 import { retried } from '../../js/kv/retried.mjs';
 
 /** A namespace whose RPCs pass through `wrap`, which gets the frame, and the function that delivers it. */
@@ -29,6 +30,15 @@ export class Caller extends DurableObject {
   #kv = openKv(this.env.KV);
 
   #append = (key, suffix) => this.#kv.update(key, (text = '') => text + suffix);
+
+  /** An update whose first attempt conflicts. */
+  #conflicting(key) {
+    const beside = otherCaller();
+    return this.#kv.update(key, async (text) => {
+      if (text === undefined) await beside(() => openKv(this.env.KV).set(key, 'a'));
+      return `${text}b`;
+    });
+  }
 
   #within(section, work) {
     if (section === 'none') return work();
@@ -96,12 +106,7 @@ export class Caller extends DurableObject {
     const key = `conflict:${section}`;
     const outside = this.#append(key, 'c');
     setTimeout(() => {});
-    const inside = await this.#within(section, () =>
-      this.#kv.update(key, async (text) => {
-        if (text === undefined) await openKv(this.env.KV).set(key, 'a');
-        return `${text}b`;
-      }),
-    );
+    const inside = await this.#within(section, () => this.#conflicting(key));
     return [inside, await outside];
   }
 
@@ -145,13 +150,7 @@ export class Caller extends DurableObject {
     });
     setTimeout(() => {});
     const before = setTimeout.calls;
-    const results = await this.#within(section, async () => [
-      await this.#kv.update(key, async (text) => {
-        if (text === undefined) await openKv(this.env.KV).set(key, 'a');
-        return `${text}b`;
-      }),
-      await openKv(failing).get(key),
-    ]);
+    const results = await this.#within(section, async () => [await this.#conflicting(key), await openKv(failing).get(key)]);
     return [...results, setTimeout.calls - before];
   }
 

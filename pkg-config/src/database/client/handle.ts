@@ -2,6 +2,7 @@
 
 import { binaryBytes } from '../../base/codec/binary.js';
 import { hostMicrotask } from '../../base/host-timers.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 import { isTransient } from '../../base/transient.js';
 import type { DatabaseOptions } from '../options/options.js';
 import { checkHandler, type StorageEventHandler } from '../owner/storage-events.js';
@@ -128,7 +129,8 @@ export class Handle<Database extends HandleTarget> {
     const register = ({ db, events: { latest } }: Opened<Database>): void => {
       stop = db.on(event, handler);
       // The outage began before the database was open here.
-      if (event === 'storage' && latest.state !== 'saved') hostMicrotask(() => (handler as StorageEventHandler)(latest));
+      if (event === 'storage' && latest.state !== 'saved')
+        hostMicrotask(() => outsideKvContext(handler as StorageEventHandler, latest));
     };
     this.registrations.add(register);
     return () => {

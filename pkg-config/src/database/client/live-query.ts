@@ -1,6 +1,7 @@
 // `db.live()` and `doc.live()`: deliver the result of a query initially and after every change.
 
 import { hostMicrotask } from '../../base/host-timers.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 import type { Caller, Operation } from './caller.js';
 
 /** The result of a live Query or Scan. */
@@ -94,7 +95,7 @@ function replace(list: unknown[], at: number, removed: number, items: readonly u
 /** Calls a handler. Its exceptions are reported as uncaught, and do not end the query. */
 function tell<Told>(handler: (told: Told) => void, told: Told): void {
   try {
-    handler(told);
+    outsideKvContext(handler, told);
   } catch (error) {
     hostMicrotask(() => {
       throw error;

@@ -2,6 +2,7 @@
 // biome-ignore-all lint/style/noRestrictedGlobals: this client runs without a database.
 
 import { backoffMs } from '../../base/backoff.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 import type { Attributes } from '../../base/types/document.js';
 import { untrackedTimeout } from '../../base/zones.js';
 import type { LiveErrorHandler, LiveHandler, LiveItem, LiveItems } from '../client/live-query.js';
@@ -130,7 +131,7 @@ export function followLive<Item = Attributes>(
   };
   const fail = (error: Error): void => {
     stop();
-    failed(error);
+    outsideKvContext(failed, error);
   };
   const retry = (): void => {
     disconnect();
@@ -160,7 +161,7 @@ export function followLive<Item = Attributes>(
         fail(error as Error);
         return;
       }
-      handler(result.value() as LiveItems<Item>);
+      outsideKvContext(handler, result.value() as LiveItems<Item>);
     };
     opened.onclose = ({ code, reason }) => {
       if (own !== attempt) return;

@@ -1,5 +1,7 @@
 // Tells what becomes of a database's storage: to handlers, or to the host's log where there are none.
+
 import { hostMicrotask } from '../../base/host-timers.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 import type { StorageErrorReason } from '../../base/storage-error.js';
 
 /** A change in the health of a database's storage. */
@@ -44,7 +46,7 @@ export class StorageEvents {
   on(event: 'storage', handler: StorageEventHandler): () => void {
     checkHandler(event, handler);
     // Wrapped, so that a function that is given twice is called twice, and removed once.
-    const listener: StorageEventHandler = (told) => handler(told);
+    const listener: StorageEventHandler = (told) => outsideKvContext(handler, told);
     this.#handlers.add(listener);
     return () => {
       this.#handlers.delete(listener);

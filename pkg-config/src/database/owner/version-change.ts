@@ -1,5 +1,7 @@
 // The `versionchange` event: another tab, worker or caller upgrades or deletes the database, which closes it here.
+
 import { hostMicrotask } from '../../base/host-timers.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 
 /** Reports that an upgrade or a deletion has closed the database. The fields are those of IndexedDB's event. */
 export interface VersionChangeEvent {
@@ -27,7 +29,7 @@ export class VersionChangeSignal {
   /** @throws TypeError for anything but a function */
   on(handler: VersionChangeHandler): () => void {
     if (typeof handler !== 'function') throw new TypeError('on() expects a handler function');
-    const call = (): void => hostMicrotask(() => this.#handlers.has(call) && handler(this.event!));
+    const call = (): void => hostMicrotask(() => this.#handlers.has(call) && outsideKvContext(handler, this.event!));
     this.#handlers.add(call);
     if (this.event !== undefined) this.notify(call);
     return () => {

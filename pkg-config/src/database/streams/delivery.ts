@@ -3,6 +3,7 @@
 
 import { backoffMs } from '../../base/backoff.js';
 import { DatabaseClosedError } from '../../base/errors.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 
 /** A batch that was discarded after its retries, in the format that Lambda sends to an on-failure destination. */
 export interface FailedBatch<Item> {
@@ -160,7 +161,10 @@ interface Outcome {
 
 async function attempt<Item>(batch: readonly Delivered<Item>[], options: DeliveryOptions<Item>): Promise<Outcome> {
   try {
-    const answer: unknown = await options.invoke(batch.map((one) => one.item));
+    const answer: unknown = await outsideKvContext(
+      options.invoke,
+      batch.map((one) => one.item),
+    );
     return options.reportBatchItemFailures ? reported(batch, answer) : { handled: batch.length, isWhole: false };
   } catch (error) {
     return { handled: 0, isWhole: true, hasThrown: true, error };
@@ -190,8 +194,8 @@ async function giveUp<Item>(
 ): Promise<void> {
   const first = batch[0];
   const last = batch[batch.length - 1];
-  if (first === undefined || last === undefined) return;
-  await options.onFailure?.({
+  if (first === undefined || last === undefined || options.onFailure === undefined) return;
+  await outsideKvContext(options.onFailure, {
     requestContext: {
       requestId: first.eventId.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5'),
       functionArn: functionArn(origin.streamArn, options.functionName),

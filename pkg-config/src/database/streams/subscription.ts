@@ -7,6 +7,7 @@ import { DatabaseClosedError, EngineFailedError } from '../../base/errors.js';
 import { failureCodeOf } from '../../base/failure-code.js';
 // biome-ignore lint/style/noRestrictedImports: retries belong to the subscriber, which may be in another thread.
 import { hostMicrotask, hostTimeout } from '../../base/host-timers.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 import type { StorageError } from '../../base/storage-error.js';
 import { type Feed, type FeedShard, firstOf, isHorizon, positionOf, sequenceNumberBefore } from '../../base/types/feed.js';
 import type { ChangeRecord, GetRecordsOutput } from '../../base/types/streams.js';
@@ -651,7 +652,7 @@ export class StreamSubscription {
     }
     for (let isFirst = true; !this.stopped; isFirst = false) {
       try {
-        await this.plan.onGap?.({ TableName: reading.feed.table });
+        await (this.plan.onGap && outsideKvContext(this.plan.onGap, { TableName: reading.feed.table }));
         break;
       } catch (error) {
         if (isFirst) console.error('snowglobe: onGap has failed, and will be retried', error);

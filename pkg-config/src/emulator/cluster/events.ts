@@ -2,6 +2,7 @@
 
 import { DatabaseClosedError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 import type { Backend, EventLog } from '../../database/engine/backend.js';
 import type { ClusterTarget } from './targets.js';
 
@@ -221,7 +222,7 @@ export class ClusterEvents {
 async function callHandler(handler: Handler, note: ClusterEvent): Promise<void> {
   try {
     // It may be an async function.
-    await handler(note);
+    await outsideKvContext(handler, note);
   } catch (error) {
     // The last events are delivered while the database closes, when a handler's requests are rejected through no fault of its own.
     if (error instanceof DatabaseClosedError) return;

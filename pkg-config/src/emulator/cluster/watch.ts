@@ -3,6 +3,7 @@
 
 import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { clearHostTimeout, elapsedMs, hostMicrotask, hostTimeout } from '../../base/host-timers.js';
+import { outsideKvContext } from '../../base/kv-context.js';
 import type { PartitionDescription } from '../../base/types/cluster.js';
 import type { Backend } from '../../database/engine/backend.js';
 import type { ClusterEvent } from './events.js';
@@ -282,7 +283,7 @@ function summed(traffic: ClusterTraffic[]): ClusterTraffic[] {
 /** A handler's error is reported as uncaught. */
 function deliver({ handler }: Watcher, view: ClusterView): void {
   try {
-    handler(view);
+    outsideKvContext(handler, view);
   } catch (error) {
     hostMicrotask(() => {
       throw error;

@@ -131,6 +131,11 @@ export class ObjectChannel implements RequestChannel {
     this.#router = router;
   }
 
+  /** By it, `snowglobe/kv` recognises two stores on one database. */
+  get databaseAddress(): readonly unknown[] {
+    return this.#router.address;
+  }
+
   get limit(): number {
     return area.limit;
   }

@@ -69,6 +69,11 @@ export class Router {
     this.#stubOptions = stubOptions(options);
   }
 
+  /** Equal for all connections to one database. */
+  get address(): readonly unknown[] {
+    return [this.#namespace, this.#name];
+  }
+
   /** The id of the root of another database in the namespace. */
   idOf(name: string): string {
     return String(this.#namespace.idFromName(name));

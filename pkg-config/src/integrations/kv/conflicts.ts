@@ -6,8 +6,8 @@ export const ATTEMPTS = 50;
 export const BACKOFF_MS_MAX = 480;
 
 /**
- * Every attempt of an `update()` or a `transaction()` conflicted with another write. It stored none of its own writes, but calls on the
- * store inside its function ran at every attempt. If the function makes no such call, you can retry it.
+ * Every attempt of an `update()` or a `transaction()` conflicted with another write. It stored none of its writes, so you can retry
+ * it, unless its function has side effects.
  */
 export class KvConflictError extends Error {
   override readonly name = 'KvConflictError';
@@ -18,9 +18,7 @@ export class KvConflictError extends Error {
 }
 
 export const conflictError = (action: string) =>
-  new KvConflictError(
-    `Cannot ${action}: ${ATTEMPTS} attempts conflicted. Any calls on the store inside the function ran at every attempt`,
-  );
+  new KvConflictError(`Cannot ${action}: ${ATTEMPTS} attempts conflicted. The function ran each time, with any side effects`);
 
 /** Waits after a number of failed attempts. Resolves to `false` without waiting if a timer might never fire. */
 export const backOff = (attempts: number) => retryDelay(Math.random() * Math.min(4 ** attempts, BACKOFF_MS_MAX));

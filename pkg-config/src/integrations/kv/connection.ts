@@ -17,6 +17,17 @@ export const hasMethod = (source: unknown, name: string): boolean => typeof Obje
 export const isClientSource = (source: unknown): boolean =>
   !hasMethod(source, 'prepare') && (hasMethod(source, 'documentClient') || hasMethod(source, 'query'));
 
+const clientOf = (source: unknown) =>
+  (source as { documentClient?(): DocumentClient }).documentClient?.() ?? (source as DocumentClient);
+
+/** Identifies the database of a source. AWS's document clients share the configuration of their client. */
+export function clientAddress(source: unknown): readonly unknown[] {
+  if (!isClientSource(source)) return [{}];
+  const doc = clientOf(source);
+  const channel = doc['native']?.['backend'];
+  return Object(channel).databaseAddress ?? [channel ?? doc.config ?? doc];
+}
+
 /** A function in `wrapNumbers` can make numbers indistinguishable from strings. The result shares the client's middleware. */
 function withPlainNumbers(doc: DocumentClient): DocumentClient {
   const { config, middlewareStack } = doc;

@@ -1,5 +1,6 @@
 // The sources that only `snowglobe/kv` accepts: options of a database, and Durable Object bindings.
 import type { OpenOptions, Snowglobe } from '../../api/snowglobe.js';
+import type { Address } from './call-guard.js';
 import { borrow, hasMethod, isClientSource, type Opener } from './connection.js';
 import { expect } from './expect.js';
 import { openStore } from './store.js';
@@ -26,6 +27,16 @@ function storageOf({ storage = 'auto', durability }: OpenOptions): OpenOptions['
   return isDefault && durability !== 'relaxed' ? { ...Object(storage), followers: true } : storage;
 }
 
+/** Identifies the database of a binding or of options. A binding has the address of its connection. */
+function hostAddress(source: unknown = {}): Address | undefined {
+  if (hasMethod(source, 'idFromName')) return [source, 'snowglobe'];
+  if (isClientSource(source)) return undefined;
+  const { storage = 'auto', name = 'snowglobe' } = Object(source);
+  if (storage === 'memory') return [{}];
+  const place = hasMethod(storage, 'get') ? storage : (storage?.directory ?? storage);
+  return [place === 'auto' ? 'indexeddb' : place, name];
+}
+
 type Owned = ReturnType<typeof Snowglobe.lazy>;
 
 function closedWarning(name: string, newVersion: number | null): string {
@@ -48,7 +59,7 @@ export function openOnHost(
     const { name = 'snowglobe' } = Object(source);
     db.on('versionchange', ({ newVersion }) => watchers.size > 0 || console.warn(closedWarning(name, newVersion)));
   });
-  const store = openStore(source, options, opener, ClosedError);
+  const store = openStore(source, options, opener, ClosedError, hostAddress(source));
   const { watch } = store;
   store.watch = (key, handler, onError) => {
     if (owned === undefined || typeof onError !== 'function') return watch(key, handler, onError);

@@ -1,6 +1,8 @@
 // The methods of a key-value store.
 
-import type { Opener } from './connection.js';
+import { outsideKvContext } from '../../base/kv-context.js';
+import { type Address, callGuard } from './call-guard.js';
+import { clientAddress, type Opener } from './connection.js';
 import { expect } from './expect.js';
 import { increment } from './increment.js';
 import { checkPrefix, entryOf, expiryAfter, groupOf, type Item, isLive, itemKey, liveEntry, valueAttribute } from './items.js';
@@ -47,7 +49,8 @@ async function* iterate<Result>(client: TableClient, prefix: string, convert: (i
     // No key precedes the prefix, and DynamoDB rejects a start key that leaves an empty range.
     if (reverse && ExclusiveStartKey?.sk === prefix) return client.check();
     const position = { ...(ExclusiveStartKey && { ExclusiveStartKey }), ...(Limit < PAGE_ITEMS_MAX && { Limit }) };
-    const page = (await client.send(group ? 'query' : 'scan', { ...selection, ...position, ConsistentRead: true }))!;
+    const request = (input: object) => client.send(group ? 'query' : 'scan', input);
+    const page = (await outsideKvContext(request, { ...selection, ...position, ConsistentRead: true }))!;
     for (const item of page.Items!) {
       // No key addresses an item in the wrong partition.
       if (!isLive(item) || item.pk !== (group ?? groupOf(item.sk) ?? item.sk)) continue;
@@ -59,26 +62,33 @@ async function* iterate<Result>(client: TableClient, prefix: string, convert: (i
   } while (ExclusiveStartKey);
 }
 
+/** @param database identifies the database of a source that is no client */
 export function openStore(
   source: unknown,
   options: KvOptions | undefined,
   open: Opener,
   ClosedError: new () => Error,
+  database?: Address,
 ): TransactionalKv {
   const { table = kvTable.TableName } = checked(options, 'table');
   const client = tableClient(table, () => open(source, table), ClosedError);
   const lock = retryLocks();
+  let address: Address | undefined;
+  const guard = callGuard(() => (address ??= [table, ...(database ?? clientAddress(source))]));
   // A stack trace has ten frames, so a further function between a method and its request would hide the caller.
   const store: Store = {
     async get(key) {
+      guard.check('get', 'read');
       const Key = itemKey(key);
       return liveEntry<never>(await client.enqueue(Key, 'read', () => read(client, Key)))?.value;
     },
     async entry(key) {
+      guard.check('entry', 'read');
       const Key = itemKey(key);
       return liveEntry(await client.enqueue(Key, 'read', () => read(client, Key)));
     },
     async set(key: string, value: unknown, options?: ExpiryOptions & ConditionOptions) {
+      guard.check('set', 'write');
       const { ttlMs, ifVersion } = checked(options, 'ttlMs', 'ifVersion');
       const Key = itemKey(key);
       const attribute = valueAttribute(value);
@@ -87,30 +97,35 @@ export function openStore(
       ) as Promise<string>;
     },
     async delete(key, options) {
+      guard.check('delete', 'write');
       const { ifVersion } = checked(options, 'ifVersion');
       const Key = itemKey(key);
       return isLive(await client.enqueue(Key, 'write', () => remove(client, Key, ifVersion)));
     },
     async take(key, options?: unknown) {
+      guard.check('take', 'write');
       // Other arguments are ignored, as from `keys.map(kv.take)`.
       expectNoCondition(options, 'use delete() for a condition');
       const Key = itemKey(key);
       return liveEntry<never>(await client.enqueue(Key, 'write', () => remove(client, Key)))?.value;
     },
     async increment(key, options) {
+      guard.check('increment', 'write');
       const { by = 1, ttlMs } = checked(options, 'by', 'ttlMs');
       return increment(client, itemKey(key), by, ttlMs);
     },
     async update(key, fn, options) {
+      guard.check('update', 'write');
       const Key = itemKey(key);
       const { ttlMs } = checked(options, 'ttlMs');
       expectFunction('fn', fn);
-      return update(client, Key, fn, ttlMs);
+      return update(client, Key, (value) => guard.run('update', fn, value as never), ttlMs);
     },
     async transaction(fn, options?: unknown) {
+      const isInUpdate = guard.check('transaction', 'read');
       expectFunction('fn', fn);
       expect(options === undefined, 'options', 'omitted');
-      return transaction(client, lock, fn);
+      return transaction(client, lock, (tx) => guard.run('transaction', fn, tx), isInUpdate);
     },
     list: (prefix, options = {}) => iterate(client, prefix, entryOf<never>, options),
     async *scan(prefix = '', options?: unknown) {

@@ -1,4 +1,5 @@
 // Sends the requests of one store, and owns its connection, its queues and its watchers.
+import { outsideKvContext } from '../../base/kv-context.js';
 import { untrackedTimeout } from '../../base/zones.js';
 import type { DocumentClient } from '../../database/client/document-client.js';
 import { callQueues } from './call-queues.js';
@@ -116,7 +117,7 @@ export function tableClient(TableName: string, open: () => Connection | Promise<
       if (!watchers.has(stop)) return;
       stop();
       if (!onError) throw error;
-      onError(explained(error, TableName));
+      outsideKvContext(onError, explained(error, TableName));
     };
     const expireAt = (expiresMs: number) => {
       const recheck = () => (Date.now() < expiresMs ? expireAt(expiresMs) : deliver({}));

@@ -5,7 +5,7 @@ export interface ReadTracker {
   onAwait(): void;
   /** That code is about to continue, with the value or an error. */
   onResume(): void;
-  /** The promise was spread, or was an operand, in place of its value. */
+  /** The promise was spread, or was an operand or part of a string, in place of its value. */
   onMisuse(): void;
 }
 
@@ -29,10 +29,16 @@ export class TrackedRead<Value> extends Promise<Value> {
     Object.defineProperty(this, SPREAD, { enumerable: true, get: tracker.onMisuse });
   }
 
-  /** Arithmetic and comparisons call it. Template strings and JSON do not, so a read can still be logged. */
+  /** Arithmetic and comparisons call it. JSON and `console.log()` do not, so a read can still be logged. */
   override valueOf(): this {
     this.#tracker.onMisuse();
     return this;
+  }
+
+  /** Template strings call it, as in a key. */
+  override toString(): string {
+    this.#tracker.onMisuse();
+    return super.toString();
   }
 
   // biome-ignore lint/suspicious/noThenProperty: it is a promise
@@ -46,15 +52,5 @@ export class TrackedRead<Value> extends Promise<Value> {
     onAwait();
     super.then(onResume, onResume);
     return super.then(onValue, onError);
-  }
-}
-
-/** The result of an increment. It often becomes part of a key, so a template string counts as a use too. */
-export class TrackedSum extends TrackedRead<number> {
-  static override readonly name = 'Promise';
-
-  override toString(): string {
-    this.valueOf();
-    return super.toString();
   }
 }

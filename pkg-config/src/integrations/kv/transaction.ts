@@ -1,4 +1,6 @@
 // `transaction()`: ordinary reads, and one TransactWriteItems on the condition that they are still current. See docs/internals/ownership.md.
+import { outsideKvContext } from '../../base/kv-context.js';
+import { nestedCallError } from './call-guard.js';
 import { ATTEMPTS, backOff, conflictError } from './conflicts.js';
 import { counterExpiry, countOf, overflowError } from './counter.js';
 import { expect } from './expect.js';
@@ -19,7 +21,7 @@ import { checked, expectNoCondition } from './options.js';
 import { read } from './requests.js';
 import type { RetryLock } from './retry-locks.js';
 import type { TableClient } from './table-client.js';
-import { type ReadTracker, TrackedRead, TrackedSum } from './tracked-read.js';
+import { type ReadTracker, TrackedRead } from './tracked-read.js';
 import type { CountingKvTransaction } from './types.js';
 
 const KEYS_MAX = 100;
@@ -91,7 +93,7 @@ async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: Count
     // A later call may replace them meanwhile.
     const { write, sum } = access;
     if (sum) await sum;
-    if (!write) access.read ??= load(access);
+    if (!write) access.read ??= outsideKvContext(load, access);
     const item = write ? ifLive(write.Item) : await access.read;
     return item && entryOf<never>(item);
   }
@@ -123,7 +125,7 @@ async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: Count
         });
         Object.assign(access, { write, sum });
         sums.push(sum);
-        const tracked = new TrackedSum(sum, tracker);
+        const tracked = new TrackedRead(sum, tracker);
         // The transaction reports the failure, so an unused result is no unhandled rejection.
         tracked.catch(() => {});
         return tracked;
@@ -164,10 +166,12 @@ async function snapshotOf(client: TableClient, reads: Access[]): Promise<Snapsho
   return output ? new Map(reads.map(({ Key }, at) => [Key.sk, ifLive(output.Responses![at]?.Item)])) : undefined;
 }
 
+/** @param isInUpdate set if the function of an `update()` has called it, which must not write */
 export async function transaction<Result>(
   client: TableClient,
   lock: RetryLock,
   fn: (tx: CountingKvTransaction) => Result | PromiseLike<Result>,
+  isInUpdate: boolean,
 ) {
   // Those of the latest attempt, which prepare the next one.
   let reads: Access[] = [];
@@ -191,6 +195,7 @@ export async function transaction<Result>(
       const accesses = [...attempt.accesses.values()];
       reads = accesses.filter(({ read }) => read);
       writes = accesses.filter(({ write }) => write && hasReturned);
+      if (isInUpdate && writes.length > 0) throw nestedCallError('transaction', 'update');
       // A failed read ends the transaction, even if the function has caught its error.
       await Promise.all(reads.map(({ read }) => read));
       const isIncomplete = writes.length > 0 && attempt.unawaitedReads > 0;

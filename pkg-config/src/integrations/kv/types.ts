@@ -52,7 +52,7 @@ export interface ListOptions {
  * Calls reject with these errors:
  *
  * - `TypeError`: a key is empty, is not a string or has a lone surrogate; an option is unknown or invalid; a value cannot be stored;
- *   or a read found an invalid item.
+ *   a read found an invalid item; or the call is inside the function of `transaction()`, or is a write inside that of `update()`.
  * - `RangeError`: a key or a value exceeds its size limit.
  * - `ResourceNotFoundException`: the table is missing. Create it from `kvTable`.
  * - `DatabaseClosedError`: the store is closed, or the database that it opened was upgraded or deleted elsewhere. Open another store.
@@ -103,7 +103,7 @@ export interface Kv {
   /**
    * Stores and returns the result of `fn`, which is retried after a conflicting write. Without `ttlMs`, the key keeps its expiry. If
    * `fn` returns a promise, later calls on the key and `close()` do not wait for the update. If `fn` throws, the call rejects with
-   * that error, and stores nothing.
+   * that error, and stores nothing. `fn` may read the store, but its writes reject: see docs/reference/key-value.md#calls-inside-a-function.
    *
    * Each attempt takes two requests. The backoff between attempts has jitter, and is below 500 ms.
    *
@@ -148,8 +148,8 @@ export interface Kv {
  * has ended, are a `TypeError`. If such a late call precedes the commit, the transaction rejects too.
  *
  * A transaction that writes also rejects with that `TypeError`, and stores nothing, if other code still waits for one of its reads when
- * the function returns, or if it has spread a read or calculated with it, in place of the value. That includes a read that is still pending after
- * `Promise.race()`, or after a rejected `Promise.all()`. A read that nothing uses is no error.
+ * the function returns, or if it has spread a read, calculated with it or converted it to a string. That includes a read that is still
+ * pending after `Promise.race()`, or after a rejected `Promise.all()`. A read that nothing uses is no error.
  */
 export interface KvTransaction extends Pick<Kv, 'get' | 'entry'> {
   /** Replaces the value and its expiry at the commit. `ttlMs` counts from this call. The last write to a key wins. */
@@ -174,7 +174,8 @@ export interface CountingKvTransaction extends KvTransaction {
 export interface TransactionalKv extends Kv {
   /**
    * Runs `fn`, stores all its writes or none, and returns its result. Transactions are serializable, including their reads of absent
-   * keys. Calls on the store itself inside `fn`, including a nested `transaction()`, are not part of it: they take effect at every attempt.
+   * keys. Inside `fn`, the store's own reads and writes reject with a `TypeError`, except `list()` and `scan()`. Some hosts detect them only
+   * before the first `await`: see docs/reference/key-value.md#calls-inside-a-function.
    *
    * If a key that `fn` has read changes or expires before the commit, `fn` runs again, with the backoff of `update()`. Such an attempt
    * can see values from different instants, but its result or error is discarded. Otherwise, an error of `fn` rejects the call, and

@@ -1,7 +1,9 @@
 // `db.sync` and the event `sync`. They convert plain values, and call the replica's owner, which may be another tab.
+
 import { expect, isRecord, rejectUnknown } from '../../../base/checks.js';
 import { NumberValue } from '../../../base/codec/number-value.js';
 import { hostMicrotask } from '../../../base/host-timers.js';
+import { outsideKvContext } from '../../../base/kv-context.js';
 import type { Attributes } from '../../../base/types/document.js';
 import type { Backend } from '../../../database/engine/backend.js';
 import { SYNC_STATUS } from '../../../database/engine/replica-hooks.js';
@@ -206,7 +208,7 @@ export function onStatus(backend: Backend, handler: (status: SyncStatus) => void
       const json = new TextDecoder().decode(window.current().subarray(address, address + length));
       return () => {
         // An error of a handler is its own, and is reported as uncaught.
-        if (json !== (last ?? json)) hostMicrotask(() => isOpen && handler(plainStatus(JSON.parse(json))));
+        if (json !== (last ?? json)) hostMicrotask(() => isOpen && outsideKvContext(handler, plainStatus(JSON.parse(json))));
         last = json;
       };
     },

@@ -1,6 +1,8 @@
 // The sync server: checks its options, authenticates messages and dispatches them. See docs/internals/sync.md.
+
 import { bodyBytesMax } from '../../../base/bytes.js';
 import { expect, isRecord, rejectUnknown } from '../../../base/checks.js';
+import { outsideKvContext } from '../../../base/kv-context.js';
 import { MESSAGE_BYTES_MAX, PROTOCOL, type SyncResponse } from '../protocol.js';
 import { malformed, RequestError, unauthorized, unavailable } from './errors.js';
 import { Log } from './log.js';
@@ -123,7 +125,7 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
   }
 
   const onCommit: InternalServer['onCommit'] = (handler) => {
-    const listener = async (partitions: readonly Partition[]) => handler(partitions);
+    const listener = async (partitions: readonly Partition[]) => outsideKvContext(handler, partitions);
     listeners.add(listener);
     return () => void listeners.delete(listener);
   };
