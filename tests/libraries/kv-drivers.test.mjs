@@ -1,8 +1,13 @@
 // The drivers of `snowglobe/kv`, through their libraries.
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
+import AWS from 'aws-sdk';
 import { betterAuth } from 'better-auth';
 import { memoryAdapter } from 'better-auth/adapters/memory';
 import Keyv5 from 'keyv';
@@ -10,6 +15,7 @@ import Keyv6 from 'keyv-6';
 import { betterAuthStorage, keyvStore, openKv, unstorageDriver } from 'snowglobe/kv';
 import { createStorage } from 'unstorage';
 import { collect, keysOf, memoryKv, temporaryDirectory } from '../js/kv/support.mjs';
+import { filesOf, page } from '../support/manual.mjs';
 
 for (const [prefix, listing] of [
   [undefined, 'Scan'],
@@ -111,6 +117,39 @@ test('a session of Better Auth survives a restart, until the user signs out', as
   assert.equal((await session()).user.name, 'Ada');
   await send('sign-out', { cookie, body: {} });
   assert.equal(await session(), null);
+});
+
+test("the manual's recipe for Better Auth keeps an account across a restart", async () => {
+  const { 'auth.mjs': recipe } = filesOf(await page('reference/key-value'));
+  const directory = temporaryDirectory();
+  const body = JSON.stringify({ name: 'Ada', email: 'ada@example.com', password: 'a long password' });
+  const env = {
+    ...process.env,
+    BETTER_AUTH_SECRET: 'a secret of this test: 9f2c7e1b5d8a4036',
+    BETTER_AUTH_URL: 'http://localhost',
+  };
+  async function userAfter(method) {
+    // Its imports resolve from this folder, and its paths from the directory.
+    const program = `process.chdir(${JSON.stringify(directory)})
+      ${recipe}
+      console.log((await auth.api.${method}({ body: ${body} })).user.id)
+      await kv.close()`;
+    const options = { cwd: import.meta.dirname, env };
+    return (await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program], options)).stdout;
+  }
+  const id = await userAfter('signUpEmail');
+  assert.match(id, /^\w+\n$/);
+  assert.equal(await userAfter('signInEmail'), id);
+});
+
+test('a DocumentClient of version 2 of the AWS SDK is rejected, because it would send nothing', async (t) => {
+  const server = createServer(assert.fail).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const endpoint = `http://127.0.0.1:${server.address().port}`;
+  const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
+  const client = new AWS.DynamoDB.DocumentClient({ region: 'local-1', credentials, endpoint });
+  await assert.rejects(openKv(client).set('a', 1), /^TypeError.*version 3/);
 });
 
 test("Better Auth's storage hands out a token once, and stores none that has expired", async (t) => {

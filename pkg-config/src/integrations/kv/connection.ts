@@ -1,6 +1,7 @@
 // Turns the source of a store into a document client.
 import { REPLICA_PROBE, type ReplicaProbe } from '../../base/replica-probe.js';
 import type { DocumentClient } from '../../database/client/document-client.js';
+import { withoutResending } from './sdk-writes.js';
 
 export interface Connection {
   readonly doc: DocumentClient;
@@ -41,9 +42,12 @@ function withPlainNumbers(doc: DocumentClient): DocumentClient {
 /** Uses a database or a client that the caller owns. A replica is rejected, because two of them could take the same value. */
 export function borrow(source: unknown): Connection | Promise<Connection> {
   if (!isClientSource(source)) throw new TypeError('openKv() expects a database, a KvObject connection or a DynamoDBDocument');
-  const doc = withPlainNumbers(
-    (source as { documentClient?(): DocumentClient }).documentClient?.() ?? (source as DocumentClient),
-  );
+  const given = clientOf(source);
+  // Its methods return requests that nothing has sent.
+  if (!given['native'] && hasMethod(Object(given).service, 'makeRequest'))
+    throw new TypeError('openKv() expects a DynamoDBDocument of version 3 of the AWS SDK, not a DocumentClient of version 2');
+  const plain = withPlainNumbers(given);
+  const doc = !given['native'] && hasMethod(given.config, 'maxAttempts') ? withoutResending(plain) : plain;
   const probe: ReplicaProbe | undefined = Object(doc['native']?.['backend'])[REPLICA_PROBE];
   return (
     probe?.().then(

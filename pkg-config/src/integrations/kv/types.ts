@@ -61,12 +61,9 @@ export interface ListOptions {
  * On AWS, a write that meets a transaction has no effect, and the store resends it with the backoff of `update()`. A Snowglobe database
  * rejects it with `TransactionConflictException`, which happens only under simulated latency, or if a shard keeps a lock too long.
  *
- * The store never resends a request that may have been applied, but the AWS SDK does unless it has `maxAttempts: 1`. If the first
- * attempt was applied:
- *
- * - `set()`, `update()` and `increment()` recognise their own version, and apply once. If another write intervened, they can apply
- *   twice, and a conditional `set()` can report a failure.
- * - `take()` and `delete()` report that the key was absent. If another write intervened, they can remove the newer value.
+ * The store never resends a single write that may have been applied, and keeps the AWS SDK from doing so. The SDK still retries its reads,
+ * commits and throttled writes. If a wrapper binds the methods of a client that retries, the store cannot intervene, so its single writes
+ * are a `TypeError`.
  */
 export interface Kv {
   /** Returns the value, or `undefined` if the key is absent. */
@@ -214,7 +211,7 @@ export interface KvOptions {
 
 /**
  * A database, handle, connection, document client, or `DynamoDBDocument` of the AWS SDK, with any marshalling options. A sync replica
- * is a TypeError, because two offline replicas could take the same value.
+ * is a TypeError, because two offline replicas could take the same value. So is a `DocumentClient` of version 2 of the SDK.
  */
 export type ClientSource =
   { documentClient(): unknown } | Record<'get' | 'put' | 'update' | 'delete' | 'query' | 'scan', (...args: never[]) => unknown>;
