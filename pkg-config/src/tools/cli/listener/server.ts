@@ -6,9 +6,10 @@ import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 import { crc32 } from '../../../base/checksum.js';
 import type { HttpResponse } from '../../../database/client/http.js';
-import { type BodyReply, json } from '../../server/messages.js';
+import { type BodyReply, json, type Reply } from '../../server/messages.js';
 import { isLoopback } from '../../server/origins.js';
 import { type Endpoint, type RouteOptions, Router } from '../../server/routes.js';
+import { BodyBudget } from './body-budget.js';
 import { acceptQueued, closeAfterClient, closeServer, rejectMalformed } from './closing.js';
 import { consoleFiles } from './console-files.js';
 import { EventStreams } from './event-stream.js';
@@ -66,12 +67,13 @@ export async function startServer(
   const address = server.address() as AddressInfo;
   const router = routesFor(isLoopback(address.address));
   const streams = new EventStreams();
+  const budget = new BodyBudget();
   /** Set by a stop. It resolves when the port closes. */
   let stopping: Promise<void> | undefined;
   server.on('request', (request, response) => {
     // It follows the last response of its connection, so its client would never learn its outcome.
     if (request.socket.writableEnded) return;
-    handleRequest(router, streams, request, response, () => stopping).catch((error: unknown) => fail(response, error));
+    handleRequest(router, streams, budget, request, response, () => stopping).catch((error: unknown) => fail(response, error));
   });
   return {
     url: `http://${urlHost(host)}:${address.port}`,
@@ -111,18 +113,28 @@ function listenError(error: NodeJS.ErrnoException, port: number, host: string): 
 async function handleRequest(
   router: Routes,
   streams: EventStreams,
+  budget: BodyBudget,
   request: IncomingMessage,
   response: ServerResponse,
   stopping: () => Promise<void> | undefined,
 ): Promise<void> {
   const { method = 'GET', url: path = '/', socket } = request;
   const sourceIp = socket.remoteAddress;
-  const body = await readBody(request);
+  const body = await readBody(request, budget);
   // The client disconnected during its request.
   if (body === undefined) return;
-  if (stopping()) await stopping();
   const host = request.headers.host || localHost(socket);
-  const reply = await router.answer({ method, path, host, headers: headersOf(request), body: body.bytes, sourceIp });
+  let reply: Reply;
+  try {
+    if (stopping()) await stopping();
+    reply =
+      body.rejection === undefined
+        ? await router.answer({ method, path, host, headers: headersOf(request), body: body.bytes, sourceIp })
+        : json(503, { __type: 'com.amazon.coral.service#ServiceUnavailable', message: body.rejection });
+  } finally {
+    // Before the response is sent, so that a client that does not read it holds none of the budget.
+    body.claim?.release();
+  }
   if ('subscribe' in reply) return streams.open(response, reply);
   const sent = 'api' in reply ? await encoded(request, reply.api) : reply;
   // The rest of a body that was too long may still be arriving, and a request in flight during shutdown is the last on its connection.
