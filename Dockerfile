@@ -29,4 +29,4 @@ RUN mkdir /data && chown node /data
 USER node
 WORKDIR /home/node
 EXPOSE 8000
-ENTRYPOINT ["snowglobe", "serve", "--private", "--host", "0.0.0.0"]
+ENTRYPOINT ["snowglobe", "serve", "--host", "0.0.0.0"]

@@ -20,7 +20,7 @@ await main(async () => {
   // Nobody wants to wait for the last tenth of speed before the first look.
   await build(buildKind(values, 'quick'));
   const place = values.data ? ['--data', values.data] : ['--memory'];
-  const cli = [join(pkg, 'dist', 'cli.js'), 'serve', '--port', port, '--control', '--private', ...place];
+  const cli = [join(pkg, 'dist', 'cli.js'), 'serve', '--port', port, '--control', ...place];
   return become(process.execPath, cli, {
     cwd: process.cwd(),
     intercept: LISTENING,

@@ -1,13 +1,14 @@
 # A server without a volume: a new container restores the database from its bucket. See docs/preview/disposable-server.md.
 # This is a preview. Run one container at a time: overlapping deployments need a shared store.
 #
-#   ARCHIVE=s3://my-backups/shop docker compose -f disposable.yaml up --wait
+#   SNOWGLOBE_ACCESS_KEY=app:$SECRET ARCHIVE=s3://my-backups/shop docker compose -f disposable.yaml up --wait
 services:
   dynamodb:
     build: ../..
     command: ["--data", "/data", "--archive", "${ARCHIVE:?set it to s3://BUCKET/PREFIX}", "--restore-if-empty"]
-    # Passed on from your shell, if they are set.
     environment:
+      - SNOWGLOBE_ACCESS_KEY=${SNOWGLOBE_ACCESS_KEY:?set it to ID:SECRET}
+      # Passed on from your shell, if they are set.
       - AWS_REGION
       - AWS_ACCESS_KEY_ID
       - AWS_SECRET_ACCESS_KEY

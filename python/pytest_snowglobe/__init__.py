@@ -30,6 +30,7 @@ from ._routing import Router
 __all__ = ["Fault", "Faults", "ShakeError", "ShakeWarning", "Snowglobe", "SnowglobeError"]
 
 _REGION = "us-east-1"
+_SERVER_KEYS = re.compile(r"SNOWGLOBE_(SECRET_)?ACCESS_KEY")
 _CREDENTIALS = re.compile(r"AWS_(ACCESS_KEY_ID|PROFILE|WEB_IDENTITY|CONTAINER_CREDENTIALS)")
 _ALLOW_AWS = "do not redirect DynamoDB requests that are addressed to AWS"
 _NODE_REQUIRED = "pytest-snowglobe needs Node.js 26 or later on PATH"
@@ -54,7 +55,7 @@ def _start_server(config: pytest.Config) -> str:
     if node is None:
         raise pytest.UsageError(f"{_NODE_REQUIRED}. To disable it, pass -p no:snowglobe.")
     launcher = Path(__file__).with_name("server") / "launch.mjs"
-    options = ["--port=0", "--memory", "--control", "--private", "--max-forks=10000"]
+    options = ["--port=0", "--memory", "--control", "--max-forks=10000"]
     if account := config.getini("snowglobe_account"):
         if not re.fullmatch(r"[0-9]{12}", str(account)):
             raise pytest.UsageError(f"snowglobe_account must have 12 digits, but is {account!r}")
@@ -65,7 +66,7 @@ def _start_server(config: pytest.Config) -> str:
         server = subprocess.Popen(
             [node, launcher, "serve", *options, f"--region={_REGION}", "--console=none"],
             # Tests sign with any key, also in an environment that has a real server's.
-            env={name: text for name, text in os.environ.items() if name != "SNOWGLOBE_ACCESS_KEY"},
+            env={name: text for name, text in os.environ.items() if not _SERVER_KEYS.match(name)},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=log,

@@ -1,11 +1,11 @@
-// The console of a server that was started with `--private` and access keys: every route needs a key.
+// The console of a server that was started with access keys: every route needs a key.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { open, serve } from './support/console.mjs';
 
 test('the page asks for a key, and then watches, measures and controls the region with it', async (t) => {
-  const server = await serve(t, '--memory', '--private', '--control', '--access-key', 'KEY:sécret');
+  const server = await serve(t, '--memory', '--control', '--access-key', 'KEY:sécret');
   const credentials = { accessKeyId: 'KEY', secretAccessKey: 'sécret' };
   await new DynamoDB({ endpoint: server.endpoint, region: 'local-1', credentials }).createTable({
     TableName: 'Order',

@@ -124,7 +124,7 @@ test('no view writes by itself, and destructive actions send only their own oper
 });
 
 test('without fault injection, it opens on the tables and offers no faults', async (t) => {
-  const from = await startServer('--memory', '--private');
+  const from = await startServer('--memory');
   t.after(() => from.stop());
   await documentsOf(from).send(new CreateTableCommand(moviesTable));
   const page = await open('', { from });

@@ -12,7 +12,7 @@ describe('the version 2 SDK in a page', () => {
   let server;
   let browser;
   before(async () => {
-    server = await startServer('--memory');
+    server = await startServer('--memory', '--cors', '*');
     browser = await launchLightChromium();
   });
   after(async () => {

@@ -27,17 +27,17 @@ const livePath = (query) => `/_snowglobe/live?${new URLSearchParams({ query: JSO
 const call = (path, ...given) => ({ method: 'POST', path, body: JSON.stringify(given) });
 
 /**
- * A request for each route. `open` says when it needs no key: `always`, `by default`, or `never`. `service` is set if it is signed. `isOfTable`
+ * A request for each route. `open` says when it needs no key: `always`, `if not private`, or `never`. `service` is set if it is signed. `isOfTable`
  * is set if the response has a table's data or changes the table.
  */
 const ROUTES = {
   DynamoDB: { ...SCAN, open: 'never', service: 'dynamodb', isOfTable: true },
-  '/_snowglobe/cluster': { path: '/_snowglobe/cluster', open: 'by default' },
-  '/_snowglobe/cluster/*': { ...call('/_snowglobe/cluster/contributors', TableName), open: 'by default', isOfTable: true },
+  '/_snowglobe/cluster': { path: '/_snowglobe/cluster', open: 'if not private' },
+  '/_snowglobe/cluster/*': { ...call('/_snowglobe/cluster/contributors', TableName), open: 'if not private', isOfTable: true },
   // Policies are the fork's own, and are tested below.
   '/db/*': { ...SCAN, path: '/db/a', open: 'never', service: 'dynamodb' },
-  '/_snowglobe/db/*': { ...call('/_snowglobe/db/a/cluster/contributors', TableName), open: 'by default' },
-  '/_snowglobe/watch': { path: '/_snowglobe/watch', open: 'by default' },
+  '/_snowglobe/db/*': { ...call('/_snowglobe/db/a/cluster/contributors', TableName), open: 'if not private' },
+  '/_snowglobe/watch': { path: '/_snowglobe/watch', open: 'if not private' },
   // Its policy is tested below: the denial is an event.
   '/_snowglobe/live': { path: livePath({ TableName }), open: 'never' },
   '/_snowglobe/buckets': { path: '/_snowglobe/buckets', open: 'never' },
@@ -52,8 +52,8 @@ const ROUTES = {
   '/_snowglobe/requests': { path: '/_snowglobe/requests', open: 'never' },
   '/_snowglobe/status': { path: '/_snowglobe/status', open: 'never' },
   '/metrics': { path: '/metrics', open: 'never' },
-  '/_snowglobe/metrics/*': { ...call('/_snowglobe/metrics/snapshot'), open: 'by default' },
-  CloudWatch: { ...operation('GraniteServiceVersion20100801.ListMetrics', {}), open: 'by default', service: 'monitoring' },
+  '/_snowglobe/metrics/*': { ...call('/_snowglobe/metrics/snapshot'), open: 'if not private' },
+  CloudWatch: { ...operation('GraniteServiceVersion20100801.ListMetrics', {}), open: 'if not private', service: 'monitoring' },
   'Application Auto Scaling': {
     ...scaling('RegisterScalableTarget', { ...TARGET, MinCapacity: 1, MaxCapacity: 9 }),
     open: 'never',
@@ -123,11 +123,11 @@ test('these tests have a request for every route', async (t) => {
 describe('access keys', () => {
   for (const isPrivate of [false, true]) {
     test(
-      isPrivate ? 'with --private, every route but the health check needs one' : 'by default, some routes need none',
+      isPrivate ? 'by default, every route but the health check needs one' : 'with --no-private, some routes need none',
       async (t) => {
-        const { url, withKey } = await served(t, { private: isPrivate });
+        const { url, withKey } = await served(t, isPrivate ? {} : { private: false });
         for (const [name, route] of Object.entries(ROUTES)) {
-          const isOpen = route.open === 'always' || (route.open === 'by default' && !isPrivate);
+          const isOpen = route.open === 'always' || (route.open === 'if not private' && !isPrivate);
           for (const { status } of [await send(url, route), await withKey(route, { ...KEY, secretAccessKey: 'wrong' })]) {
             assert.ok((isOpen ? [200] : [400, 401]).includes(status), `${name}: ${status}`);
           }
@@ -139,7 +139,7 @@ describe('access keys', () => {
   }
 
   test("AWS's clients of CloudWatch sign with one, and other callers send it by HTTP Basic", async (t) => {
-    const { url } = await served(t, { private: true });
+    const { url } = await served(t);
     const client = (credentials) => new CloudWatch({ endpoint: url, region: 'local-1', credentials, maxAttempts: 1 });
     assert.ok((await client({ ...KEY }).listMetrics({})).Metrics.length > 0);
     await assert.rejects(client({ ...KEY, secretAccessKey: 'wrong' }).listMetrics({}), { name: /InvalidSignature/ });
@@ -162,7 +162,7 @@ describe('access keys', () => {
 
 describe('resource policies', () => {
   test('the current one decides on every route of a table', async (t) => {
-    const { db, url, withKey } = await served(t);
+    const { db, url, withKey } = await served(t, { private: false });
     const ofTable = Object.entries(ROUTES).filter(([, { isOfTable }]) => isOfTable);
     for (const [name, route] of ofTable) assert.equal((await withKey(route)).status, 200, name);
     await db.putResourcePolicy(denying(ARN, 'dynamodb:*'));
@@ -269,13 +269,13 @@ describe('resource policies', () => {
 
 describe('origins', () => {
   const PREFLIGHT = { method: 'OPTIONS', headers: { 'access-control-request-method': 'POST' } };
-  const LOOPBACK = ['http://localhost:5173', 'https://127.0.0.1', 'http://[::1]:3000'];
+  const LOOPBACK = ['http://localhost:5173', 'https://127.0.0.1', 'http://[::1]:3000', 'http://shop.localhost:3000'];
   const OTHERS = [FOREIGN, 'null', 'http://localhost.other.example', 'https://app.example:8443'];
 
   for (const [flags, options, allowed, rejected] of [
-    ['--private', { private: true }, LOOPBACK, OTHERS],
+    ['no option', {}, LOOPBACK, OTHERS],
     ['--cors', { cors: ['https://app.example'] }, ['https://app.example'], [...LOOPBACK, ...OTHERS]],
-    ['--private and --cors', { private: true, cors: [FOREIGN] }, [FOREIGN], LOOPBACK],
+    ['--no-private and --cors', { private: false, cors: [FOREIGN] }, [FOREIGN], LOOPBACK],
   ]) {
     test(`with ${flags}, other origins get 403 on every route`, async (t) => {
       const { url } = await served(t, options, null);
@@ -294,15 +294,44 @@ describe('origins', () => {
     });
   }
 
-  test('with --private, routes below /_snowglobe/ need a loopback host name, and API calls without an origin do not', async (t) => {
-    const { url } = await served(t, { private: true }, null);
+  test('without keys, /metrics and routes below /_snowglobe/ need a loopback host name, and API calls without an origin do not', async (t) => {
+    const { url } = await served(t, {}, null);
     const host = 'other.example:8000';
     for (const [name, route] of Object.entries(ROUTES)) {
       const { status } = await send(url, withHeaders(route, { host }));
-      assert.equal(status, name.startsWith('/_snowglobe/') || name === '/db/*' ? 403 : 200, name);
+      assert.equal(status, name.startsWith('/_snowglobe/') || name === '/db/*' || name === '/metrics' ? 403 : 200, name);
     }
     // A site that has rebound its name to this machine is same-origin.
     assert.equal((await send(url, withHeaders(SCAN, { host, origin: `http://${host}` }))).status, 403);
+  });
+
+  test('a monitor at another host name reads /metrics with a key, or from a server that is not private', async (t) => {
+    const scrape = withHeaders(ROUTES['/metrics'], { host: 'host.docker.internal:8000' });
+    const { url, withKey } = await served(t);
+    assert.deepEqual([(await send(url, scrape)).status, (await withKey(scrape)).status], [401, 200]);
+    assert.equal((await send((await served(t, { private: false }, null)).url, scrape)).status, 200);
+  });
+
+  test("in a container without keys, internal host names have every route, and a website's name shows no items", async (t) => {
+    const { db, options } = await served(t, {}, null);
+    const rejected = async (host, more) => {
+      const router = new Router(db.httpEndpoint(), { ...options, ...more }, false);
+      const names = [];
+      for (const [name, { method = 'GET', path, headers, body = '' }] of Object.entries(ROUTES)) {
+        const request = { method, path, headers: { ...headers, host }, body: Buffer.from(body), sourceIp: '172.17.0.1' };
+        if ((await router.answer(request)).status === 403) names.push(name);
+      }
+      router.close();
+      return names;
+    };
+    const localOnly = ['/_snowglobe/cluster/*', '/db/*', '/_snowglobe/db/*'];
+    for (const name of ['dynamodb', 'my_db', 'localhost', '10.0.0.7', 'host.docker.internal', 'db.shop.svc.cluster.local'])
+      assert.deepEqual(await rejected(`${name}:8000`), localOnly, name);
+    assert.deepEqual(
+      (await rejected('site.example:8000')).filter((name) => !localOnly.includes(name)),
+      ['cluster', 'watch', 'live', 'buckets', 'requests'].map((name) => `/_snowglobe/${name}`),
+    );
+    assert.deepEqual(await rejected('site.example:8000', { cors: ['http://site.example:8000'] }), localOnly);
   });
 });
 
@@ -319,17 +348,22 @@ describe('the command', () => {
     return [...server.said().slice(1), server.complaints()].join('\n');
   }
 
-  test('by default it serves every origin, and warns once about a foreign one', async () => {
-    const text = await output([], async (from) => {
-      for (const origin of ['http://localhost:5173', FOREIGN, 'https://third.example']) {
-        const { status, headers } = await from(origin);
-        assert.deepEqual([status, headers['access-control-allow-origin']], [200, '*']);
-      }
-    });
-    assert.match(text, /^snowglobe: received a cross-origin request from https:\/\/other\.example\..*--cors.*--private.*\n$/);
+  test('it rejects a foreign origin, unless it has --no-private', async () => {
+    for (const [flags, expected] of [
+      [[], [403, undefined]],
+      [['--private'], [403, undefined]],
+      [['--no-private'], [200, '*']],
+    ]) {
+      const text = await output(flags, async (from) => {
+        const { status, headers } = await from(FOREIGN);
+        assert.deepEqual([status, headers['access-control-allow-origin']], expected, `${flags}`);
+        assert.equal((await from('http://localhost:5173')).status, 200);
+      });
+      assert.equal(text, '');
+    }
   });
 
-  test('--cors takes a list, and * for the default without its warning', async () => {
+  test('--cors takes a list, and * for all origins', async () => {
     const listed = await output(
       ['--cors', 'https://A.example:443/, capacitor://localhost', '--cors', FOREIGN],
       async (from) => {
@@ -338,7 +372,7 @@ describe('the command', () => {
         assert.match((await from('https://third.example')).text, /--cors https:\/\/third\.example/);
       },
     );
-    const all = await output(['--private', '--cors', '*'], async (from) => assert.equal((await from(FOREIGN)).status, 200));
+    const all = await output(['--cors', '*'], async (from) => assert.equal((await from(FOREIGN)).status, 200));
     assert.equal(listed + all, '');
     for (const wrong of ['', 'app.example', 'https://app.example/path', 'https://*.example']) {
       const { code, stderr } = await runWarmCommand(['serve', '--port', '0', '--cors', wrong]);
@@ -347,7 +381,7 @@ describe('the command', () => {
   });
 
   test('rehearse --record presents its key to a private server', async (t) => {
-    const server = await startServer('--memory', '--private', '--access-key', 'KEY:secret');
+    const server = await startServer('--memory', '--access-key', 'KEY:secret');
     t.after(() => server.stop());
     const credentials = { accessKeyId: 'KEY', secretAccessKey: 'secret' };
     const client = new DynamoDB({ endpoint: server.endpoint, region: 'local-1', credentials });
@@ -358,13 +392,13 @@ describe('the command', () => {
     assert.match(String(stdout), /"request": "put"/, String(stderr));
   });
 
-  test('with keys, it lists the routes that need none', async () => {
+  test('with keys and --no-private, it lists the routes that need none', async () => {
     const keys = ['--control', '--access-key', 'KEY:secret'];
-    const open = Object.keys(ROUTES).filter((name) => ROUTES[name].open === 'by default');
+    const open = Object.keys(ROUTES).filter((name) => ROUTES[name].open === 'if not private');
     assert.equal(
-      await output(keys),
-      `These routes need no access key: ${open.join(', ')}. --private requires one on all of them.\n`,
+      await output([...keys, '--no-private']),
+      `With --no-private, these routes need no access key: ${open.join(', ')}\n`,
     );
-    assert.equal(await output([...keys, '--private']), '');
+    assert.equal(await output(keys), '');
   });
 });

@@ -281,7 +281,7 @@ withExchanges('targets and headers', (region) => {
     const answer = await region.exchange({
       method: 'OPTIONS',
       headers: {
-        origin: 'http://example.test',
+        origin: 'http://localhost:5173',
         'access-control-request-method': 'POST',
         'access-control-request-headers':
           'amz-sdk-invocation-id,amz-sdk-request,authorization,content-type,x-amz-target,x-amz-user-agent',

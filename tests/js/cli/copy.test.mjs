@@ -238,12 +238,13 @@ test('--read-units keeps pages small', async () => {
 test('the keys of --to and of the source are their own; those of the source may come from a profile', async () => {
   const [from, to] = [
     await startServer(
+      '--memory',
       '--access-key',
       'READER:reader-secret',
       '--template',
       join(root, 'tests/js/fixtures/cdk.out/Shop.template.json'),
     ),
-    await startServer('--access-key', 'WRITER:writer-secret'),
+    await startServer('--memory', '--access-key', 'WRITER:writer-secret'),
   ];
   const profile = join(folder, 'credentials');
   await writeFile(profile, '[shop]\naws_access_key_id = READER\naws_secret_access_key = reader-secret\n');

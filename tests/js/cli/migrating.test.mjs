@@ -47,21 +47,24 @@ async function withServer(flags, use) {
 describe('flags', () => {
   test('each means what an option of serve means', () => {
     for (const [theirs, ours] of [
-      ['-sharedDb -disableTelemetry', ''],
+      ['-sharedDb -disableTelemetry -inMemory', '--memory'],
       ['-inMemory -port 9', '--memory --port 9'],
       ['--inMemory --sharedDb -port=9', '--memory --port 9'],
       ['-Xmx1G -Djava.library.path=./DynamoDBLocal_lib -jar DynamoDBLocal.jar -dbPath ./a=b', '--data ./a=b'],
-      ['-delayTransientStatuses', '--transient-states'],
-      ['-cors *', '--cors *'],
-      ['-cors https://a.example,localhost:3000', '--cors https://a.example,http://localhost:3000,https://localhost:3000'],
-      ['-cors=a.example', '--cors http://a.example,https://a.example'],
+      ['-inMemory -delayTransientStatuses', '--memory --transient-states'],
+      ['-inMemory -cors *', '--memory --cors *'],
+      [
+        '-inMemory -cors https://a.example,localhost:3000',
+        '--memory --cors https://a.example,http://localhost:3000,https://localhost:3000',
+      ],
+      ['-inMemory -cors=a.example', '--memory --cors http://a.example,https://a.example'],
       ['--path=db --createTableMs 0 --deleteTableMs=0 --updateTableMs 0 --maxItemSizeKb 400', '--data db'],
       ['-help', '--help'],
       ['-version', '--version'],
     ]) {
       assert.deepEqual(parse(theirs), parse(ours), theirs);
     }
-    assert.deepEqual(parse('-delayTransientStatuses').open.cluster, { transientStates: true });
+    assert.deepEqual(parse('-inMemory -delayTransientStatuses').open.cluster, { transientStates: true });
     assert.deepEqual(parse('--createTableMs 1 --deleteTableMs 3').tableDelays, {
       CreateTable: 1,
       UpdateTable: 0,
@@ -172,7 +175,7 @@ describe('separate databases', () => {
 
   test('each key and region has one, up to the limit, also after a crash', async (t) => {
     const data = await temporary(t);
-    const flags = ['--separate-databases', '--data', data, '--private'];
+    const flags = ['--separate-databases', '--data', data];
     const identities = [
       ['key', 'us-east-1'],
       ['KEY', 'us-east-1'],
@@ -250,27 +253,25 @@ test("the Dockerfile's last stage serves the Compose example", async (t) => {
   const rooted = (text) => text.replace(/(?<=^| )\/(?=opt|usr|data)/g, `${root}/`);
   const stage = (await read('Dockerfile')).split(/^FROM .*$/m).at(-1);
   const steps = (instruction) => [...stage.matchAll(new RegExp(`^${instruction} (.*)$`, 'gm'))].map(([, text]) => text);
-  const { command, volumes, healthcheck } = loadYaml(await read('examples/compose/compose.yaml')).services.dynamodb;
+  const { command, environment, volumes, healthcheck } = loadYaml(await read('examples/compose/compose.yaml')).services
+    .dynamodb;
   await mkdir(rooted('/usr/local/bin'), { recursive: true });
   await cp(packageRoot, rooted(steps('COPY')[0].split(' ').at(-1)), { recursive: true });
   for (const step of steps('RUN')) await run('sh', ['-c', rooted(step).replace('chown node', `chown ${process.getuid()}`)]);
 
-  const [program, ...flags] = [
-    ...JSON.parse(steps('ENTRYPOINT')[0]),
-    ...command.map(rooted),
-    '--host',
-    '127.0.0.1',
-    '--port',
-    '0',
-  ];
+  const [program, ...flags] = [...JSON.parse(steps('ENTRYPOINT')[0]), ...command.map(rooted), '--port', '0'];
   const env = { PATH: [rooted('/usr/local/bin'), dirname(process.execPath)].join(delimiter) };
-  const child = spawn(program, flags, { cwd: root, env, stdio: ['ignore', 'pipe', 'inherit'] });
+  await assert.rejects(run(program, flags, { cwd: root, env }), { code: 2, stderr: /'0\.0\.0\.0' requires an access key/ });
+  assert.deepEqual(await readdir(rooted('/data')), []);
+  env[environment[0].split('=')[0]] = 'key:secret';
+  const child = spawn(program, [...flags, '--host', '127.0.0.1'], { cwd: root, env, stdio: ['ignore', 'pipe', 'inherit'] });
   t.after(() => child.kill());
   const closed = once(child, 'close');
   const [endpoint] = /http:\S+/.exec((await Promise.race([once(child.stdout, 'data'), closed]))[0]);
   const [, checker, ...check] = healthcheck.test.map((word) => word.replace(`http://127.0.0.1:${steps('EXPOSE')}`, endpoint));
   assert.ok(check.join().includes(endpoint));
   await run(checker, check, { env });
+  await assert.rejects(tables({ endpoint }, 'stranger'), { name: 'UnrecognizedClientException' });
   await client({ endpoint }).createTable(fruit);
   child.kill('SIGTERM');
   assert.deepEqual(await closed, [0, null]);

@@ -305,7 +305,7 @@ describe('the HTTP edge', () => {
   });
 
   test('a preflight allows every header that AWS’s clients send', async () => {
-    const origin = 'http://page.example';
+    const origin = 'http://localhost:5173';
     const answer = await ask({ method: 'OPTIONS', headers: { origin, 'access-control-request-method': 'POST' } });
     assert.equal(answer.status, 200);
     const allowed = answer.headers.get('access-control-allow-headers').split(',');
@@ -325,7 +325,7 @@ describe('the HTTP edge', () => {
     ]) {
       assert.ok(allowed.includes(name), name);
     }
-    assert.equal(answer.headers.get('access-control-allow-origin'), '*');
+    assert.equal(answer.headers.get('access-control-allow-origin'), origin);
     const exposed = await ask({ headers: headersOf('ListTables', { origin }), body: '{}' });
     assert.match(exposed.headers.get('access-control-expose-headers'), /x-amzn-requestid.*x-amz-crc32/);
   });

@@ -26,7 +26,7 @@ async function importRecipe(t, file, remote = '', local = '') {
 }
 
 test('the Lambda recipe applies its rules and delivers direct writes', async (t) => {
-  const { endpoint, stop } = await startServer('--private', '--memory');
+  const { endpoint, stop } = await startServer('--memory');
   t.after(() => stop());
   const credentials = { accessKeyId: 'dummy', secretAccessKey: 'dummy' };
   const config = { endpoint, region: 'local-1', credentials, defaultsMode: 'standard' };

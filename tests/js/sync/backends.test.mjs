@@ -54,7 +54,7 @@ const BACKENDS = {
   },
 
   async 'the AWS SDK against snowglobe serve'(t, options) {
-    const { endpoint, stop } = await startServer('--private', '--memory');
+    const { endpoint, stop } = await startServer('--memory');
     const credentials = { accessKeyId: 'dummy', secretAccessKey: 'dummy' };
     const config = { endpoint, region: 'local-1', credentials, defaultsMode: 'standard' };
     const [db, streams] = [new DynamoDB(config), new DynamoDBStreams(config)];

@@ -10,7 +10,7 @@ import { readEvents, watchByFetch, watchStream } from './stream.js';
 /** Makes the endpoint omit its HTTP Basic challenge, for which the browser would open a password dialog. The page has its own form. */
 const NO_CHALLENGE = { 'x-requested-with': 'fetch' };
 
-/** True if the endpoint needs a key on every route: it was started with `--private` and access keys. */
+/** True if the endpoint needs a key on every route: it was started with access keys, and without `--no-private`. */
 let isPrivate = false;
 
 /** The endpoint that served this page. */

@@ -5,13 +5,14 @@ import { bodyBytesMax, joined } from '../../base/bytes.js';
 import { Decoder } from '../../base/codec/decoder.js';
 import { Tag } from '../../base/codec/layout.js';
 import { FlatWriter } from '../../base/codec/writer.js';
-import { isPageBuild } from '../../base/edition.js';
+import { hasEngine, isPageBuild } from '../../base/edition.js';
 import { AbortError } from '../../base/errors.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import type { Backend, EncodedResponse, RequestChannel, ResponseReader } from '../engine/backend.js';
 import { Pending } from '../engine/pending.js';
 import type { Settings } from '../options/options.js';
 import { type AbortSignalLike, onAbort, whenFree } from './caller.js';
+import { originRejection } from './foreign-origin.js';
 import type { Observer } from './observer.js';
 import { isReadinessCheck, isReady, readinessResponse } from './readiness.js';
 
@@ -320,11 +321,16 @@ export async function answerFetch(endpoint: Exchanger, input: Request | string |
   const headers = Object.fromEntries(request.headers);
   // A request that has not crossed a network has no `Host`, although its signature covers it.
   if ('authorization' in headers) headers['host'] ??= url.host;
-  const body = await webBody(request);
-  const response = await endpoint.exchange(
-    { method: request.method, path: url.pathname + url.search, protocol: url.protocol, host: url.host, headers, body },
-    request.signal,
-  );
+  // A database in a page receives no requests of other sites.
+  const isFromPage = !(isPageBuild && hasEngine) && 'origin' in headers;
+  const rejection = isFromPage ? await originRejection(endpoint, headers, url, request.signal) : undefined;
+  const { protocol, host } = url;
+  const response =
+    rejection ??
+    (await endpoint.exchange(
+      { method: request.method, path: url.pathname + url.search, protocol, host, headers, body: await webBody(request) },
+      request.signal,
+    ));
   const hasBody = response.status !== 204 && response.status !== 304 && request.method !== 'HEAD';
   return new Response(hasBody ? response.body : null, { status: response.status, headers: response.headers });
 }

@@ -111,7 +111,10 @@ export class ObjectConnection {
     return sdkClientConfig({ region: REGION, credentials: undefined }, this.requestHandler());
   }
 
-  /** Handles a web request in DynamoDB's protocol. If the object has `credentials`, the request must be signed. Otherwise it has full access. */
+  /**
+   * Handles a web request in DynamoDB's protocol. If the object has `credentials`, the request must be signed. Otherwise it has full
+   * access, unless its `Origin` is neither loopback nor its own.
+   */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
     return answerFetch(withStatusRoute({ exchange: (request, signal) => this.#exchange(request, signal) }, this), input, init);
   }

@@ -3,6 +3,8 @@
 import { UsageError } from './usage.js';
 
 const VARIABLE = 'SNOWGLOBE_ACCESS_KEY';
+/** Names that suggest themselves, as from AWS's variables. */
+const MISNAMED = [`${VARIABLE}_ID`, `${VARIABLE}S`, 'SNOWGLOBE_SECRET_ACCESS_KEY'];
 
 export type AccessKey = [id: string, secret: string];
 
@@ -17,8 +19,9 @@ function parseAccessKey(text: string, origin = '--access-key'): AccessKey {
 export function readAccessKeys(flags: string | string[] | undefined): AccessKey[] | undefined {
   if (flags !== undefined) return [flags].flat().map((flag) => parseAccessKey(flag));
   const text = process.env[VARIABLE]?.trim();
-  if (text === undefined && `${VARIABLE}_ID` in process.env)
-    console.warn(`snowglobe: ${VARIABLE}_ID is ignored: set ${VARIABLE} to ID:SECRET`);
+  const misnamed = text === undefined ? MISNAMED.find((name) => name in process.env) : undefined;
+  if (misnamed !== undefined)
+    throw new UsageError(`${misnamed} is not a variable of Snowglobe: set ${VARIABLE} to ID:SECRET instead`);
   // A secret that failed to load must not result in an open server.
   if (text === '') throw new UsageError(`${VARIABLE} is empty: set it to ID:SECRET, or unset it`);
   return text?.split(/\s*[,\n]\s*/).map((key) => parseAccessKey(key, `Each key in ${VARIABLE}`));

@@ -10,6 +10,7 @@ import { Forks } from './forks/forks.js';
 import { readKeys } from './keys.js';
 import { serve } from './listener/server.js';
 import { damageLog } from './serve/damage-log.js';
+import { checkExposure } from './serve/exposure.js';
 import { foreignDataWarnings } from './serve/foreign-data.js';
 import { type Command, parseCommand } from './serve/options.js';
 import { SeparateDatabases } from './serve/separate-databases.js';
@@ -22,6 +23,7 @@ const EXIT_MS = 500;
 export async function serveDatabase(args: string[]): Promise<'help' | 'version' | undefined> {
   const command = parseCommand(args);
   if (typeof command === 'string') return command;
+  await checkExposure(command);
   if (command.directory !== undefined)
     for (const warning of await foreignDataWarnings(command.directory)) console.error(`snowglobe: ${warning}`);
   const databases = new Databases({ ...command, open: await openOptions(command) });
@@ -55,7 +57,6 @@ async function run(command: Command, databases: Databases): Promise<void> {
     buckets: command.buckets,
     private: command.private,
     cors: command.cors,
-    onForeignOrigin: warnOfOrigin,
   });
   const signalled = new Promise<void>((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve());
@@ -64,7 +65,7 @@ async function run(command: Command, databases: Databases): Promise<void> {
   if (command.isStorageDefault)
     lines.push('The data is in memory and is lost when this process exits; use --data DIR to persist it.');
   if (server.openRoutes.length > 0) {
-    lines.push(`These routes need no access key: ${server.openRoutes.join(', ')}. --private requires one on all of them.`);
+    lines.push(`With --no-private, these routes need no access key: ${server.openRoutes.join(', ')}`);
   }
   // In one write, so that a program that waits for the first line has the others too.
   console.log(lines.join('\n'));
@@ -73,13 +74,6 @@ async function run(command: Command, databases: Databases): Promise<void> {
   // Requests that a shake has delayed would keep their connections open.
   await Promise.all([server.stop(), databases.forks?.close()]);
   if (closedBy) throw closedBy;
-}
-
-function warnOfOrigin(origin: string): void {
-  console.error(
-    `snowglobe: received a cross-origin request from ${origin}. Any website can use this database: ` +
-      '--cors ORIGINS allows only the listed origins, and --private only loopback origins.',
-  );
 }
 
 /** The databases that a command serves. */

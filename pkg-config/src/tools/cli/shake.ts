@@ -53,7 +53,7 @@ export async function shakeCommand(args: string[]): Promise<void> {
   const origin = await Snowglobe.open({ storage: 'memory', region: REGION, seed: command.options.seed });
   for (const template of command.templates) await origin.createFrom(template, { parameters: command.parameters });
   const forks = new Forks({ origin, max: 256, endpointOf });
-  const server = await serve(origin.httpEndpoint(), { port: 0, forks, private: true });
+  const server = await serve(origin.httpEndpoint(), { port: 0, forks });
   for (const signal of SIGNALS) process.on(signal, () => processes.interrupt(signal));
   try {
     const hasPassed = await search(command, forks.get(NAME), processes, environment(server.url + forkPath + NAME));

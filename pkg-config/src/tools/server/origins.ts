@@ -1,52 +1,73 @@
 // Which web pages may use the server. A browser sends any page's request to it, but names the page in `Origin`, and in `Host` the name
 // under which the page has reached this machine. A site that rebinds its own name to this machine is same-origin, so `Host` matters too.
+import { hostOfOrigin, isLoopbackHost } from '../../database/client/foreign-origin.js';
+import { statusPath } from '../../database/client/status-route.js';
 import type { ServerRequest } from './messages.js';
 
 const LOOPBACK_ADDRESS = /^(?:::ffff:)?127\.|^::1$/;
-const LOOPBACK_HOST = /^(?:localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?$/i;
 const IP_HOST = /^(?:\d+(?:\.\d+){3}|\[[\da-f:.]+\])(?::\d+)?$/i;
+/** Names that no website can own: those of one label, as in Docker Compose, and those that public DNS does not delegate. */
+const INTERNAL_HOST = /^(?:[\w-]+|[\w.-]+\.(?:internal|local|svc))(?::\d+)?$/i;
 
 /** The prefix of the routes that are not AWS's. */
 export const ownPrefix = '/_snowglobe/';
+export const prometheusPath = '/metrics';
 
 export function isLoopback(address: string): boolean {
   return LOOPBACK_ADDRESS.test(address);
 }
 
 export interface OriginOptions {
-  /** The origins whose pages may send requests; `*` allows all. By default all may, and with `private` those on loopback. */
+  /** The origins whose pages may send requests; `*` allows all. By default, those on loopback may. */
   cors?: readonly string[] | undefined;
+  /** If false, all origins may unless `cors` lists some, any host name is served, and some routes need no key. Default: true. */
   private?: boolean | undefined;
-  /** Called at the first request from a foreign origin that is served only because no origins were configured. */
-  onForeignOrigin?: ((origin: string) => void) | undefined;
 }
 
 /** The checks that apply to every route. */
 export class OriginGuard {
   readonly #options: OriginOptions;
+  readonly #isBoundToLoopback: boolean;
   readonly #checksHost: boolean;
-  #hasWarned = false;
 
-  constructor(options: OriginOptions, isBoundToLoopback: boolean) {
+  constructor(options: OriginOptions, isBoundToLoopback: boolean, hasKeys: boolean) {
     this.#options = options;
-    this.#checksHost = options.private === true && isBoundToLoopback;
+    this.#isBoundToLoopback = isBoundToLoopback;
+    // A site that has rebound its name has no key.
+    this.#checksHost = options.private !== false && !hasKeys;
   }
 
   /** Why a request is rejected; undefined if it is not. */
-  rejection({ path, headers: { host = '', origin } }: ServerRequest): string | undefined {
-    if (this.#checksHost && path.startsWith(ownPrefix) && !LOOPBACK_HOST.test(host)) {
-      return `With --private, ${ownPrefix} is served at 127.0.0.1 or localhost, not at '${host}'`;
-    }
-    if (origin === undefined) return undefined;
-    const site = /^https?:\/\/(.*)$/.exec(origin)?.[1] ?? '';
+  rejection(request: ServerRequest): string | undefined {
+    return (this.#checksHost ? this.#hostRejection(request) : undefined) ?? this.#originRejection(request);
+  }
+
+  /** A same-origin GET has no `Origin`, so only its `Host` shows a site that has rebound its name. */
+  #hostRejection({ method, path, headers: { host = '' } }: ServerRequest): string | undefined {
+    if (!(path.startsWith(ownPrefix) || path === prometheusPath) || isLoopbackHost(host)) return undefined;
+    const [route] = path.split('?');
+    if (this.#isBoundToLoopback) return `Without an access key, ${route} is served at 127.0.0.1 or localhost, not at '${host}'`;
+    // A container's port may be published on loopback. Monitors use any name, and their routes show no items.
+    if (method !== 'GET' || route === prometheusPath || route === statusPath) return undefined;
+    const isListed = this.#options.cors?.some((origin) => origin === '*' || hostOfOrigin(origin) === host);
+    if (isListed || IP_HOST.test(host) || INTERNAL_HOST.test(host)) return undefined;
+    return `Without an access key, ${route} is not served at '${host}'. To allow it, start the server with --cors http://${host}`;
+  }
+
+  #originRejection({ headers: { host = '', origin } }: ServerRequest): string | undefined {
+    if (origin === undefined || !this.#isRestricted) return undefined;
+    const site = hostOfOrigin(origin);
     // The server's own pages, under a name that no other site can rebind.
-    if (site === host && (LOOPBACK_HOST.test(host) || IP_HOST.test(host))) return undefined;
-    const { cors, onForeignOrigin } = this.#options;
-    if (cors === undefined ? LOOPBACK_HOST.test(site) : cors.includes(origin) || cors.includes('*')) return undefined;
-    if (this.#isRestricted) return `The origin ${origin} is not allowed. To allow it, start the server with --cors ${origin}`;
-    if (!this.#hasWarned) onForeignOrigin?.(origin);
-    this.#hasWarned = true;
-    return undefined;
+    if (site === host && (isLoopbackHost(host) || IP_HOST.test(host))) return undefined;
+    if (this.#options.cors?.includes(origin) ?? isLoopbackHost(site)) return undefined;
+    return `The origin ${origin} is not allowed. To allow it, start the server with --cors ${origin}`;
+  }
+
+  /** The headers that keep other origins from framing the console, where they could make the user click. */
+  get framingHeaders(): Record<string, string> {
+    if (!this.#isRestricted) return {};
+    const allowed = this.#options.cors ?? ['http://localhost:*', 'http://127.0.0.1:*'];
+    return { 'content-security-policy': `frame-ancestors 'self' ${allowed.join(' ')}` };
   }
 
   /** Replaces the engine's wildcard in a response's headers with the origin that was allowed. */
@@ -58,21 +79,21 @@ export class OriginGuard {
 
   get #isRestricted(): boolean {
     const { cors } = this.#options;
-    return cors === undefined ? this.#options.private === true : !cors.includes('*');
+    return cors === undefined ? this.#options.private !== false : !cors.includes('*');
   }
 }
 
 /** Why a request may not use a route for programs on this machine and the server's own pages; undefined if it may. */
 export function localRejection({ sourceIp = '', headers: { host = '', origin } }: ServerRequest): string | undefined {
   if (!isLoopback(sourceIp)) return 'Only programs on the same machine may control the cluster';
-  if (!LOOPBACK_HOST.test(host)) return `The cluster can only be controlled at 127.0.0.1 or localhost, not at '${host}'`;
+  if (!isLoopbackHost(host)) return `The cluster can only be controlled at 127.0.0.1 or localhost, not at '${host}'`;
   if (origin !== undefined && origin !== `http://${host}`) return 'Cross-origin requests may not control the cluster';
   return undefined;
 }
 
 /** The same for a route that other machines may use too. */
 export function sameOriginRejection({ sourceIp = '', headers: { host = '', origin } }: ServerRequest): string | undefined {
-  if (isLoopback(sourceIp) && !LOOPBACK_HOST.test(host)) {
+  if (isLoopback(sourceIp) && !isLoopbackHost(host)) {
     return `The cluster can only be watched at 127.0.0.1 or localhost, not at '${host}'`;
   }
   const isOwn = origin === undefined || origin === `http://${host}` || origin === `https://${host}`;

@@ -15,7 +15,7 @@ import { controlFork, exchangeWithFork, forkControlPath, forkPath, type ServedFo
 import { type LiveDatabase, LiveQueries, livePath } from './live.js';
 import { type BodyReply, errorIn, json, type Reply, type ServerRequest, validationError } from './messages.js';
 import { answerCloudWatch, answerMethod, answerPrometheus, isCloudWatch, methodsPath, rejectCloudWatch } from './metrics.js';
-import { localRejection, OriginGuard, type OriginOptions, sameOriginRejection } from './origins.js';
+import { localRejection, OriginGuard, type OriginOptions, prometheusPath, sameOriginRejection } from './origins.js';
 import { type PastDatabase, PastEndpoint, pastPath } from './past.js';
 import { answerRequests, requestsPath } from './request-log.js';
 import { answerStatus } from './status.js';
@@ -70,7 +70,7 @@ export interface Route {
   readonly name: string;
   matches(request: ServerRequest): boolean;
   /**
-   * When a database with access keys requires one: `always`, only with `private`, or `never`. With `signature`, the engine verifies the
+   * When a database with access keys requires one: `always`, unless `private` is false, or `never`. With `signature`, the engine verifies the
    * request when the handler passes it on.
    */
   readonly key: 'always' | 'private' | 'never' | 'signature';
@@ -92,7 +92,7 @@ const get =
     method === 'GET' && path === wanted;
 
 /** The first route that matches handles a request. */
-function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint | undefined): Route[] {
+function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint | undefined, origins: OriginGuard): Route[] {
   const { control: controlled, watch: watched, forks, metrics, status, scaled, buckets, files } = options;
   const live = options.live && new LiveQueries(options.live, options.onInternalError);
   const api = async (request: ServerRequest): Promise<Reply> => ({
@@ -181,7 +181,7 @@ function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint 
       restriction: sameOriginRejection,
       handle: () => answerStatus(status),
     },
-    metrics && { name: '/metrics', matches: get('/metrics'), key: 'always', handle: () => answerPrometheus(metrics) },
+    metrics && { name: prometheusPath, matches: get(prometheusPath), key: 'always', handle: () => answerPrometheus(metrics) },
     metrics && {
       name: `${methodsPath}*`,
       matches: ({ path }) => path.startsWith(methodsPath),
@@ -218,7 +218,10 @@ function routesOf(endpoint: Endpoint, options: RouteOptions, past: PastEndpoint 
       name: 'Health check and console',
       matches: ({ method }) => method === 'GET' || method === 'HEAD',
       key: 'never',
-      handle: async (request) => (await files?.(request)) ?? api(request),
+      handle: async (request) => {
+        const file = await files?.(request);
+        return file ? { ...file, headers: { ...file.headers, ...origins.framingHeaders } } : api(request);
+      },
     },
     // Operations at other paths, GetCallerIdentity of STS, DescribeKey of KMS, and preflights.
     { name: 'Other requests', matches: () => true, key: 'signature', handle: api },
@@ -239,12 +242,12 @@ export class Router {
   constructor(endpoint: Endpoint, options: RouteOptions, isBoundToLoopback: boolean) {
     this.#endpoint = endpoint;
     this.#options = options;
-    this.#origins = new OriginGuard(options, isBoundToLoopback);
+    this.#origins = new OriginGuard(options, isBoundToLoopback, options.credentials !== undefined);
     this.#past = options.past && new PastEndpoint(options.past);
-    this.routes = routesOf(endpoint, options, this.#past);
+    this.routes = routesOf(endpoint, options, this.#past, this.#origins);
   }
 
-  /** The routes that need no key although the database has keys, and that `private` would protect. */
+  /** The routes that need no key although the database has keys, because `private` is false. */
   get openRoutes(): string[] {
     return this.routes.filter((route) => this.#isKeyOptional(route)).map(({ name }) => name);
   }
@@ -297,7 +300,7 @@ export class Router {
   }
 
   #isKeyOptional({ key }: Route): boolean {
-    return key === 'private' && this.#options.credentials !== undefined && this.#options.private !== true;
+    return key === 'private' && this.#options.credentials !== undefined && this.#options.private === false;
   }
 }
 

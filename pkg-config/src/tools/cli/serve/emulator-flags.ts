@@ -36,6 +36,15 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
 /** System properties and heap sizes, which precede `-jar`. */
 const JVM_OPTION = /^-(?:D\w+(?:\.\w+)+=.*|Xm[sx]\d+[kmg]?)$/i;
 
+/** The flags that show a command line of DynamoDB Local, except those that choose its storage. */
+const DYNAMODB_LOCAL_FLAG =
+  /^(?:-port|-cors|--?(?:sharedDb|delayTransientStatuses|optimizeDbBeforeStartup|disableTelemetry|jar))(?==|$)/;
+
+/** The first flag of DynamoDB Local, which stores its data by default. */
+export function dynamoDbLocalFlag(args: readonly string[]): string | undefined {
+  return args.map((arg) => DYNAMODB_LOCAL_FLAG.exec(arg)?.[0]).find((flag) => flag !== undefined);
+}
+
 /** Calls `parse` with the options that the flags stand for. Its errors name the flags as they were given. */
 export function withEmulatorFlags<Result>(args: readonly string[], parse: (args: string[]) => Result): Result {
   const spellings = new Map<string, string>();

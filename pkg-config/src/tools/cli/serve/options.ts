@@ -12,7 +12,14 @@ import { accessTopic, archiveTopic, encryptionTopic } from '../help-topics.js';
 import { keyHelp, keyOptions } from '../keys.js';
 import { bundledConsole } from '../listener/console-files.js';
 import { assignment, integer, UsageError } from '../usage.js';
-import { checkDynaliteOptions, emulatorHelp, emulatorOptions, tableDelaysOf, withEmulatorFlags } from './emulator-flags.js';
+import {
+  checkDynaliteOptions,
+  dynamoDbLocalFlag,
+  emulatorHelp,
+  emulatorOptions,
+  tableDelaysOf,
+  withEmulatorFlags,
+} from './emulator-flags.js';
 import type { SeparateOptions } from './separate-databases.js';
 
 export const serveHelp = `Usage: snowglobe serve [options]
@@ -41,7 +48,8 @@ Other clients must send AWS's headers, such as 'content-type: application/x-amz-
                           (a preview: overlapping deployments need a shared store)
   --no-archive            do not warn that --data had an archive
   --read-timeout-ms N     deadline of a storage read or write (default 30000)
-  --memory                keep the database in memory (the default without --data)
+  --memory                keep the database in memory; the default, unless there is --name, an access key
+                          or a flag of DynamoDB Local
   --region NAME           region in ARNs, for requests that specify none (default local-1)
   --account ID            account in ARNs, 12 digits
   --regions A,B           serve multiple regions; requests are routed by the region in their signature
@@ -61,9 +69,11 @@ Other clients must send AWS's headers, such as 'content-type: application/x-amz-
   --parameter NAME=VALUE  set a template parameter (repeatable)
   --buckets DIR           use each subdirectory as an S3 bucket for import and export
   --access-key ID:SECRET  require requests to be signed with this key (repeatable; default $SNOWGLOBE_ACCESS_KEY)
-  --private               allow only loopback origins, and validate the Host header;
-                          with --access-key, require a key on every route
-  --cors ORIGINS          allow only these origins: https://a.example,http://localhost:5173 (repeatable)
+  --no-access-key         serve --data without a key on an address other than loopback
+  --cors ORIGINS          allow web pages of these origins instead of those on loopback:
+                          https://a.example,http://localhost:5173 (repeatable)
+  --private               reject other websites, and require any access key on every route (the default)
+  --no-private            allow every origin and host name, and serve the cluster's routes and CloudWatch without a key
   --verbose               log the time, operation and status of each API request
   -h, --help              show this help
   -v, --version           show the package version
@@ -78,6 +88,8 @@ ${encryptionTopic}`;
 
 const EXCLUSIVE = [
   ['memory', 'data'],
+  ['private', 'no-private'],
+  ['access-key', 'no-access-key'],
   ['archive', 'no-archive'],
   ['archive-replaces', 'restore-if-empty'],
   ['archive', 'memory'],
@@ -130,6 +142,8 @@ export interface Command {
   readonly control: boolean;
   readonly maxForks: number;
   readonly private: boolean;
+  /** Set by --no-access-key. */
+  readonly waivesAccessKey: boolean;
   /** The allowed origins; undefined for the default. */
   readonly cors: string[] | undefined;
   /** The seed for fault injection; undefined if it is off. */
@@ -144,7 +158,18 @@ export interface Command {
 
 /** @throws UsageError, or an error of `parseArgs` */
 export function parseCommand(args: string[]): Command | 'help' | 'version' {
-  return withEmulatorFlags(args, parse);
+  const command = withEmulatorFlags(args, parse);
+  if (typeof command !== 'string' && command.isStorageDefault) checkDefaultStorage(command.open, dynamoDbLocalFlag(args));
+  return command;
+}
+
+/** A name, a key and DynamoDB Local's flags all suggest that the data should be kept, so memory must be a choice. */
+function checkDefaultStorage({ name, credentials }: OpenOptions, emulatorFlag: string | undefined): void {
+  if (emulatorFlag !== undefined)
+    throw new UsageError(`${emulatorFlag} requires -dbPath DIR to keep the data, or -inMemory to lose it at exit`);
+  if (name === undefined && credentials === undefined) return;
+  const cause = name === undefined ? 'An access key' : '--name';
+  throw new UsageError(`${cause} requires --data DIR to keep the data, or --memory to lose it at exit`);
 }
 
 function parse(args: string[]): Command | 'help' | 'version' {
@@ -191,7 +216,9 @@ function parse(args: string[]): Command | 'help' | 'version' {
       parameter: { type: 'string', multiple: true, default: [] },
       buckets: { type: 'string' },
       'access-key': { type: 'string', multiple: true },
-      private: { type: 'boolean', default: false },
+      'no-access-key': { type: 'boolean', default: false },
+      private: { type: 'boolean' },
+      'no-private': { type: 'boolean' },
       cors: { type: 'string', multiple: true },
       help: { type: 'boolean', short: 'h', default: false },
       version: { type: 'boolean', short: 'v', default: false },
@@ -239,6 +266,8 @@ function parse(args: string[]): Command | 'help' | 'version' {
       return directory === undefined ? undefined : { directory };
     };
   const accessKeys = readAccessKeys(values['access-key']);
+  if (accessKeys !== undefined && values['no-access-key'])
+    throw new UsageError('SNOWGLOBE_ACCESS_KEY and --no-access-key are mutually exclusive');
   if (accessKeys !== undefined) open.credentials = Object.fromEntries(accessKeys);
   return {
     open,
@@ -256,7 +285,8 @@ function parse(args: string[]): Command | 'help' | 'version' {
     console: consoleFolder(values.console),
     control: values.control,
     maxForks: integer('--max-forks', values['max-forks'] ?? '256', 10_000, 1),
-    private: values.private,
+    private: values['no-private'] !== true,
+    waivesAccessKey: values['no-access-key'],
     cors: values.cors?.flatMap((list) => list.split(',')).map(origin),
     faults: values.faults === undefined ? undefined : integer('--faults', values.faults, Number.MAX_SAFE_INTEGER),
     templates: values.template,
