@@ -10,7 +10,7 @@ import { Snowglobe } from 'snowglobe';
 import { Forks } from '../../../target/js/tools/cli/forks/forks.js';
 import { serve } from '../../../target/js/tools/cli/listener/server.js';
 import { startServer } from '../../support/server.mjs';
-import { fruit, KEY, operation, send, withHeaders } from '../access/support.mjs';
+import { BASIC, fruit, KEY, operation, send, withHeaders } from '../access/support.mjs';
 
 const TableName = 'fruit';
 const Key = { id: { S: 'fig' } };
@@ -21,7 +21,11 @@ function forkAt(url, name, config) {
   const options = { endpoint: `${url}/db/${name}`, region: 'local-1', credentials: { ...KEY }, maxAttempts: 1, ...config };
   const client = new DynamoDB(options);
   const call = async (method, ...given) => {
-    const response = await fetch(`${url}/_snowglobe/db/${name}/${method}`, { method: 'POST', body: JSON.stringify(given) });
+    const response = await fetch(`${url}/_snowglobe/db/${name}/${method}`, {
+      method: 'POST',
+      headers: BASIC,
+      body: JSON.stringify(given),
+    });
     const result = await response.json();
     if (!response.ok) throw new Error(`${response.status} ${result.message}`);
     return result;
