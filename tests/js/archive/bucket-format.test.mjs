@@ -273,13 +273,14 @@ test('an upload that is repeated continues, and other batches are a conflict', a
   await assert.rejects(shard.startChain(), { reason: 'taken' });
 });
 
-test('an empty, half-restored or abandoned incarnation does not hide an earlier one', async (t) => {
+test('an empty or half-restored incarnation does not hide an earlier one, and overlapping ones are ambiguous', async (t) => {
   const warn = t.mock.method(console, 'warn', () => {});
   let now = 0;
   t.mock.method(Date, 'now', () => ++now);
   const { bucket } = memoryBucket();
   const [lost, next] = [await rootOf(bucket, 0), await rootOf(bucket, 100)];
-  const chosen = async (at) => (await findRestorePoint(bucket, 'shop', { at })).archive.id.incarnation;
+  const chosen = async (at, incarnation) =>
+    (await findRestorePoint(bucket, 'shop', { at, incarnation })).archive.id.incarnation;
   lost.commit(10);
   await lost.upload();
   assert.equal(await chosen(), lost.id.incarnation);
@@ -293,16 +294,19 @@ test('an empty, half-restored or abandoned incarnation does not hide an earlier 
     warn.mock.calls.at(-1).arguments[0],
     new RegExp(`Restoring ${next.id.incarnation}, and not ${lost.id.incarnation}`),
   );
+  now = 140;
   lost.commit(140);
   await lost.upload();
-  assert.deepEqual(
-    [await chosen(135), await chosen(145), await chosen()],
-    [next, lost, lost].map(({ id }) => id.incarnation),
-  );
+  assert.equal(await chosen(125), lost.id.incarnation);
+  for (const at of [135, 145, undefined]) await assert.rejects(chosen(at), /several histories/);
   lost.commit(150);
   await lost.upload();
   await bucket.put(logKey(lost.id, 3), Uint8Array.of(0));
-  await assert.rejects(chosen(), { key: logKey(lost.id, 3), latestRestorableTime: new Date(140) });
+  await assert.rejects(chosen(), /several histories/);
+  await assert.rejects(chosen(undefined, lost.id.incarnation), {
+    key: logKey(lost.id, 3),
+    latestRestorableTime: new Date(140),
+  });
   await assert.rejects(findRestorePoint(bucket, 'sho'), { name: 'ResourceNotFoundException' });
 });
 

@@ -14,9 +14,9 @@ import { mapBucket } from './operations-support.mjs';
 const TableName = 'Secrets';
 const Item = { id: { S: 'a' } };
 
-async function open(t, storage, options) {
+async function open(t, storage, options, replaces) {
   const directory = mkdtempSync(join(tmpdir(), 'snowglobe-backups-'));
-  const db = await Snowglobe.open({ storage: { directory }, archive: { storage }, ...options });
+  const db = await Snowglobe.open({ storage: { directory }, archive: { storage, replaces }, ...options });
   t.after(() => db.close().finally(() => rmSync(directory, { recursive: true })));
   await db.createTable({
     TableName,
@@ -34,15 +34,20 @@ for (const clock of ['real', 'virtual']) {
     await lost.putItem({ TableName, Item });
     const { BackupArn } = (await lost.createBackup({ TableName, BackupName: 'backup' })).BackupDetails;
     await lost.deleteItem({ TableName, Key: Item });
+    await lost.flushArchive();
+    const { incarnation } = (await lost.status()).archive;
     await lost.close();
     assert.ok(!Buffer.concat([...bucket.values.values()]).includes(TableName));
-    const db = await open(t, bucket, options);
+    const db = await open(t, bucket, options, incarnation);
     await db.restoreTableFromBackup({ BackupArn, TargetTableName: 'Restored' });
     while ((await db.describeTable({ TableName: 'Restored' })).Table.TableStatus !== 'ACTIVE') await setTimeout(10);
     assert.deepEqual((await db.scan({ TableName: 'Restored' })).Items, [Item]);
 
     t.mock.method(console, 'warn', () => {});
-    const keyless = await open(t, bucket);
+    await db.flushArchive();
+    const replaced = (await db.status()).archive.incarnation;
+    await db.close();
+    const keyless = await open(t, bucket, {}, replaced);
     assert.deepEqual((await keyless.listBackups({})).BackupSummaries, []);
     await assert.rejects(keyless.describeBackup({ BackupArn }), /encrypted/);
   });

@@ -55,7 +55,7 @@ const small = await archived(20);
 const large = await archived(5, {}, { text: 'x'.repeat(150_000) });
 const firstRound = Array.from({ length: 20 }, (_, id) => order(id));
 
-for (const [name, layout] of [['memory', () => undefined], ['directory', newDirectory], ...Object.entries(LAYOUTS)]) {
+for (const [name, layout] of [['memory', () => 'memory'], ['directory', newDirectory], ...Object.entries(LAYOUTS)]) {
   test(`restores the latest state and an earlier one: ${name}`, async () => {
     const { archive, items, times } = small;
     await restored({ archive: { storage: archive } }, { storage: layout(new Store()) }, (db) => assertOrders(db, items));

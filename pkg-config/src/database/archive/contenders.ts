@@ -60,9 +60,16 @@ async function hadItems({ archive }: History, at: number, rule: TimeOptions): Pr
   return choice === undefined || hasData(choice);
 }
 
-/** Those with items that nothing had replaced by then, or else the last of each line. `redundant` are unchanged copies of these. */
-export async function contendersAt(all: readonly History[], at: number, rule: TimeOptions) {
+interface Contest {
+  readonly contenders: History[];
+  /** Their unchanged copies. */
+  readonly redundant: History[];
+}
+
+/** Those with items that nothing had replaced by then, or else the last of each line. */
+export async function contendersAt(all: readonly History[], at: number, rule: TimeOptions): Promise<Contest> {
   const filled = all.filter(({ hasItems, incarnation }) => hasItems && createdAt(incarnation) <= at);
+  if (filled.length < 2) return { contenders: filled, redundant: [] };
   const withItems = async (histories: History[]): Promise<History[]> => {
     const had = at === LATEST ? undefined : await mapConcurrently(histories, (history) => hadItems(history, at, rule));
     return histories.filter((_, index) => had?.[index] ?? true);
