@@ -66,9 +66,19 @@ function keysOf({ steps, key, result }) {
   return (steps.at(-1).method === 'throw' ? steps.filter(isStoredRead) : steps).map((step) => step.key);
 }
 
+/** A transaction that throws discards its writes, and a failed increment is such an error. */
+function onlyReads({ method, steps, result }, key) {
+  if (!steps) return method === 'get';
+  return result.hasThrown || result.failure || steps.every((step) => step.key !== key || step.method === 'entry');
+}
+
 /** A transaction has no place among later calls, and neither has an update whose function returns a promise. */
 const mustFollow = (call, earlier) =>
-  earlier.sender === call.sender && !earlier.isAsync && !earlier.steps && keysOf(call).includes(earlier.key);
+  earlier.sender === call.sender &&
+  !earlier.isAsync &&
+  !earlier.steps &&
+  keysOf(call).includes(earlier.key) &&
+  !(earlier.isUnorderedRead && onlyReads(call, earlier.key));
 
 /** The entries that can remain after the calls, in any order that gives their results. */
 function outcomes(entries, calls) {
@@ -144,9 +154,11 @@ async function checkListings({ pick }, send, entries, label) {
  * @param clients functions that each run `perform()` on a store of the same empty database
  * @param failOver ends the database's owner during the rounds that it gets, and resolves when all clients work again
  * @param mayOvertake set if calls that wait for a transaction's lock keep no order
+ * @param reordersReads set if the client keeps no order among requests, so that consecutive reads of a key have none
  * @param hasLocks set if a commit that meets another one on a key is cancelled
  */
-export async function runModel(clients, rounds, { failOver, failovers = 0, mayOvertake = false, hasLocks = mayOvertake } = {}) {
+export async function runModel(clients, rounds, options = {}) {
+  const { failOver, failovers = 0, mayOvertake = false, hasLocks = mayOvertake, reordersReads = false } = options;
   const reached = new Set();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const random = generator(seed);
@@ -162,6 +174,7 @@ export async function runModel(clients, rounds, { failOver, failovers = 0, mayOv
       const hasTransactions = random.below(5) < 2 || hasFailover;
       const keys = [...new Set(Array.from({ length: hasTransactions ? 3 : 1 }, () => random.pick(KEYS)))];
       const planned = hasTransactions ? planTransactions(random, keys, history, entries) : planCalls(random, keys[0], history);
+      if (reordersReads) for (const call of planned) call.isUnorderedRead = call.method === 'get';
       const racing = race(random, send, planned, !(hasTransactions && mayOvertake));
       const [calls] = await Promise.all([racing, hasFailover && failOver(random)]);
       const before = Object.fromEntries(keys.map((key) => [key, entries.get(key)]));

@@ -101,7 +101,7 @@ test('on the AWS SDK with any marshalling options', async (t) => {
 
 test('on clients that reorder requests', async (t) => {
   const { doc } = await memoryKv(t);
-  await run(t, [openClient(reordering(doc)), openClient(reordering(doc))], scaled(200, 400));
+  await run(t, [openClient(reordering(doc)), openClient(reordering(doc))], scaled(200, 400), { reordersReads: true });
 });
 
 test('on a slow network, where writes meet the locks of transactions', async (t) => {

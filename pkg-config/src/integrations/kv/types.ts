@@ -43,8 +43,8 @@ export interface ListOptions {
  *
  * The order holds for one result of `openKv()`, and a listing sees the calls that precede its iteration. In a Worker, it holds within
  * each request: no request waits for another, so they can share a store, up to the number in docs/reference/limits.md#durable-objects.
- * On AWS, each write to a key waits for the response to the previous one. Elsewhere, the database's exceptions apply:
- * docs/reference/guarantees.md#request-order.
+ * On AWS, each write to a key waits for the response to the previous call, but consecutive reads run concurrently, in any order.
+ * Elsewhere, the database's exceptions apply: docs/reference/guarantees.md#request-order.
  *
  * Inside a Durable Object's `blockConcurrencyWhile()` or `transaction()`, Cloudflare holds back the responses to calls that began outside.
  * Calls inside then overtake them, and all stay atomic. `close()` cannot wait for them either, so they finish after the section.
