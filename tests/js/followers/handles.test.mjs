@@ -21,7 +21,7 @@ describe('handles of one directory', { concurrency: true }, () => {
     await Promise.all([first.close(), second.close()]);
     assert.deepEqual(await Promise.all(writes), upTo(200));
     await third.close();
-    assert.deepEqual(readdirSync(directory), ['entries', 'entries.tmp']);
+    assert.deepEqual(readdirSync(directory), ['JOURNAL.new', 'entries', 'entries.tmp']);
   });
 
   test('close() during a takeover leaves the directory unlocked', async (t) => {

@@ -25,7 +25,10 @@ function filesOf({ storage }, kind) {
 }
 
 const closeMarkers = (options) => filesOf(options, 'manifest').filter((file) => file.includes('/00000000-'));
-const forgetClose = (options) => closeMarkers(options).forEach((file) => void rmSync(file));
+const forgetClose = (options) =>
+  [...closeMarkers(options), join(options.storage.directory, 'JOURNAL.new')].forEach(
+    (file) => void rmSync(file, { force: true }),
+  );
 const edit = (file, change) => writeFileSync(file, change(readFileSync(file)));
 const zeroStart = (file) => edit(file, (bytes) => bytes.fill(0, 0, Math.min(SECTOR_BYTES, bytes.length)));
 
