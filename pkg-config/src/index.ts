@@ -26,6 +26,7 @@ installEngine(async () => {
 export type { SalvageReport, StorageJob, StorageProblem, StorageStats } from './api/maintenance.js';
 export { type PostgresClient, PostgresStorage, type PostgresStorageOptions } from './api/postgres-storage.js';
 export { Regions } from './api/regions.js';
+export type { SnapshotOptions } from './api/snapshot-writer.js';
 export {
   type ConnectedSnowglobe,
   type CreateFromOptions,

@@ -65,7 +65,7 @@ for (const storage of [{ directory }, pairs]) {
   const seen = await read(db);
   expected ??= { release, isEncrypted: encrypts, ...seen };
   assert.deepEqual({ ...expected, ...seen }, expected);
-  if (storage === pairs) await writeFile(join(place, 'snapshot'), await db.snapshot());
+  if (storage === pairs) await writeFile(join(place, 'snapshot'), await db.snapshot({ plaintext: true }));
   await db.close();
 }
 await rm(join(directory, 'LOCK'), { force: true });

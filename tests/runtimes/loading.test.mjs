@@ -73,7 +73,7 @@ async function useEverything({ MemoryStorage, Snowglobe }, definition) {
   });
   await finished(async () => (await db.describeImport({ ImportArn })).ImportTableDescription.ImportStatus);
   const imported = (await doc.scan({ TableName: 'Imported' })).Items;
-  const copy = await Snowglobe.restore(await db.snapshot(), { storage: 'memory' });
+  const copy = await Snowglobe.restore(await db.snapshot(), { storage: 'memory', encryptionKey: options.encryptionKey });
   const restored = (await copy.listTables()).TableNames;
   await Promise.all([db.close(), copy.close()]);
 

@@ -8,10 +8,12 @@ import { Handle, type HandleTarget, handleMethods } from '../database/client/han
 import type { Opened, Opener } from '../database/client/lazy-channel.js';
 import { defineOperations, type Operations } from '../database/client/operations.js';
 import { SYNC_STATUS } from '../database/engine/replica-hooks.js';
+import { earlierOwnerError, isEncryptedSnapshot } from '../database/storage/encryption/snapshot-header.js';
 import { type ConnectOptions, connect as openConnection } from '../hosts/remote/connection.js';
 import { randomId } from '../hosts/remote/protocol.js';
 import { RestartableWorker } from '../hosts/remote/restartable-worker.js';
 import type { Port } from '../hosts/remote/transport.js';
+import type { SnapshotOptions } from './snapshot-writer.js';
 import type { Snowglobe } from './snowglobe.js';
 import type { DatabaseStatus } from './status/types.js';
 
@@ -41,6 +43,7 @@ const unreachable = (): DatabaseStatus => ({
 });
 
 interface Target extends HandleTarget {
+  snapshot(options?: SnapshotOptions): Promise<Uint8Array>;
   status(): Promise<DatabaseStatus>;
   sync(method: string, argument: unknown): Promise<unknown>;
 }
@@ -152,9 +155,16 @@ export function connect(port: Port | (() => Port | Promise<Port>), options?: Con
         close();
       };
     };
+    const snapshot = async (given?: SnapshotOptions): Promise<Uint8Array> => {
+      const bytes = await backend.control('database.snapshot', [given || {}], () => new Uint8Array());
+      const needsKey = given?.encryptionKey || (connection.options['encryptionKey'] && !given?.plaintext);
+      if (needsKey && !isEncryptedSnapshot(bytes)) throw earlierOwnerError();
+      return bytes;
+    };
     const db: Target = {
       sync,
       ...Object.fromEntries(methods),
+      snapshot,
       on: (event: 'storage' | 'versionchange' | 'sync', handler: () => void) =>
         event === 'versionchange' ? versionChange.on(handler) : event === 'sync' ? onSync(handler) : events.on(event, handler),
       close: () => disconnect().finally(() => worker?.terminate?.()),

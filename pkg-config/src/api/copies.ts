@@ -138,8 +138,15 @@ export async function pastOf(session: Session, ms: number, isPermanent: boolean,
   return { local: isLazy ? pinnedAtClose(session, engine) : await session.holdStorage(() => pinned(session, engine)), clock };
 }
 
-/** Takes a snapshot. Its chunks are read on demand, and `end` releases it. */
-async function beginSnapshot(session: Session) {
+/** A snapshot whose chunks are read on demand. */
+export interface SnapshotChunks {
+  /** Empty after the last. */
+  readonly next: () => Promise<Uint8Array>;
+  /** Releases the snapshot. */
+  readonly end: () => void;
+}
+
+export async function beginSnapshot(session: Session): Promise<SnapshotChunks> {
   let first: Uint8Array[] = [];
   const job = await storedCopy(session, (engine) => {
     first = preamblesOf(schemaState(engine));
@@ -148,7 +155,6 @@ async function beginSnapshot(session: Session) {
   const breathe = jobBreather(session.loader?.pauses);
   let isEnded = false;
   return {
-    /** Empty after the last. */
     async next(): Promise<Uint8Array> {
       const chunk = first.shift() ?? (await session.useLoaded(() => (isEnded ? new Uint8Array(0) : job.nextPiece())));
       await breathe(chunk.length);
@@ -161,8 +167,7 @@ async function beginSnapshot(session: Session) {
   };
 }
 
-export async function snapshotOf(session: Session): Promise<Uint8Array> {
-  const { next, end } = await beginSnapshot(session);
+export async function collected({ next, end }: SnapshotChunks): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   try {
     for (let chunk = await next(); chunk.length > 0; chunk = await next()) chunks.push(chunk);
@@ -172,32 +177,6 @@ export async function snapshotOf(session: Session): Promise<Uint8Array> {
   return joined(chunks);
 }
 
-/** The owner of a remote database sends the whole snapshot at once. */
-export function snapshotStreamOf(backend: Backend): ReadableStream<Uint8Array> {
-  const begun = (async () => {
-    const taken = (await backend.control('database.snapshot', [], beginSnapshot)) as
-      | Uint8Array
-      | Awaited<ReturnType<typeof beginSnapshot>>;
-    if ('next' in taken) return taken;
-    const chunks = [taken];
-    return { next: async () => chunks.pop() ?? new Uint8Array(0), end() {} };
-  })();
-  return new ReadableStream({
-    start: () => begun,
-    async pull(controller) {
-      const { next, end } = await begun;
-      const chunk = await next().catch((error) => {
-        end();
-        throw error;
-      });
-      if (chunk.length > 0) return controller.enqueue(chunk);
-      end();
-      controller.close();
-    },
-    cancel: () =>
-      begun.then(
-        ({ end }) => end(),
-        () => {},
-      ),
-  });
-}
+/** The snapshot from which another thread, or the core entry, makes a fork or a view. It is never encrypted. */
+export const plainSnapshot = (backend: Backend): Promise<Uint8Array> =>
+  backend.control('database.snapshot', [], async (session) => collected(await beginSnapshot(session)));

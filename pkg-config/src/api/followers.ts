@@ -119,6 +119,10 @@ class SharedDirectory implements OpenDatabase {
     return this.tab.encryption;
   }
 
+  get masterKey() {
+    return this.tab.masterKey;
+  }
+
   serve(served: Served): void {
     this.backend.mayBeUpgrading = false;
     if (this.backend.isOpen) this.site.watchRemoval();

@@ -18,6 +18,7 @@ import type { StreamSubscription } from '../database/streams/subscription.js';
 import type { Port } from '../hosts/remote/transport.js';
 import { lazyModule } from './lazy-modules.js';
 import { type ControlObjects, missingControls } from './missing-controls.js';
+import type { SnapshotOptions } from './snapshot-writer.js';
 import type { OpenOptions, Snowglobe } from './snowglobe.js';
 
 const DEADLOCK = 'Inside upgrade, use its first argument: requests on the handle wait until the upgrade has ended';
@@ -177,10 +178,11 @@ export class LazyDatabase extends Handle<Snowglobe> {
     };
   }
 
-  snapshotStream(): ReadableStream<Uint8Array> {
+  snapshotStream(given?: SnapshotOptions): ReadableStream<Uint8Array> {
+    const options = withOwnBytes(given);
     const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
     this.channel
-      .invoke((db) => db.snapshotStream().pipeTo(writable))
+      .invoke((db) => db.snapshotStream(options).pipeTo(writable))
       .catch((error) => writable.abort(error))
       .catch(() => {});
     return readable;

@@ -45,6 +45,10 @@ export interface OpenDatabase {
   changeKey?(key: MasterKey): Promise<void>;
   /** Set while an encrypted database is loaded in this thread. */
   readonly encryption?: EncryptedStorage | undefined;
+  /** The current key of a tab or a follower, which may have changed since the opening. */
+  readonly masterKey?: MasterKey | undefined;
+  /** Set for a connection to an encrypted database, and for its forks. */
+  readonly hasRemoteKey?: boolean | undefined;
   /** Set with `readOnly`, where the engine does not count the journal. */
   readonly journalBytes?: number;
   /** Set if the host has more to report than the backend. */
@@ -111,7 +115,7 @@ export async function openInMemory(settings: Settings): Promise<LocalDatabase> {
   return inMemory(module, new module.Engine(engineOptions(settings)));
 }
 
-export function rejectKey({ encryptionKey }: Settings): void {
+function rejectKey({ encryptionKey }: Settings): void {
   if (encryptionKey === undefined) return;
   throw new TypeError('encryptionKey cannot be used with a database in memory: set storage, or omit the key');
 }

@@ -7,9 +7,11 @@ import { jobBreather } from '../database/engine/breathers.js';
 import type { Engine, EngineModule, SnapshotReader } from '../database/engine/engine.js';
 import type { SchemaState } from '../database/engine/schema-policy.js';
 import { newerVersionError, setSchemaState } from '../database/engine/schema-version.js';
-import { restoredEngineOptions, type Settings, storedEngineOptions } from '../database/options/options.js';
+import { masterKeys, restoredEngineOptions, type Settings, storedEngineOptions } from '../database/options/options.js';
 import { locationAt, Segments } from '../database/owner/segments.js';
 import type { StorageAdapter } from '../database/storage/adapter.js';
+import { isEncryptedSnapshot } from '../database/storage/encryption/snapshot-header.js';
+import { lazyModule } from './lazy-modules.js';
 import { PREAMBLES_BYTES_MAX, splitSnapshot } from './snapshot-preamble.js';
 
 /** The result of `db.snapshot()` or `db.snapshotStream()`, or any other stream of those bytes. */
@@ -36,12 +38,24 @@ async function* boundedChunks(source: SnapshotSource): AsyncGenerator<Uint8Array
     if (bytes === undefined) throw new TypeError(`Snowglobe.restore() expects a stream of bytes, not of ${typeof chunk}s`);
     if (start !== undefined) {
       bytes = start.length === 0 ? bytes : joined([start, bytes]);
-      start = bytes.length < PREAMBLES_BYTES_MAX ? bytes.slice() : undefined;
+      start = bytes.length < PREAMBLES_BYTES_MAX ? new Uint8Array(bytes) : undefined;
       if (start !== undefined) continue;
     }
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES);
   }
   if (start !== undefined) yield start;
+}
+
+/** Likewise, but decrypted. */
+async function* plainChunks(source: SnapshotSource, settings: Settings): AsyncGenerator<Uint8Array> {
+  const chunks = boundedChunks(source);
+  let isFirst = true;
+  for await (const chunk of chunks) {
+    if (isFirst && isEncryptedSnapshot(chunk))
+      return yield* (await lazyModule('encryption')).decryptSnapshot(chunk, chunks, masterKeys(settings));
+    isFirst = false;
+    yield chunk;
+  }
 }
 
 /** Stores the segments of a restore ahead of its first checkpoint. */
@@ -73,7 +87,7 @@ class SegmentWriter {
 /**
  * `openStorage` is absent for a database in memory. It is called only for a large snapshot, and must always return the same storage.
  *
- * @throws SnapshotError if the bytes are not a complete snapshot
+ * @throws SnapshotError if the bytes are not a complete snapshot; StorageError `key`
  */
 export async function readSnapshot(
   module: EngineModule,
@@ -87,7 +101,7 @@ export async function readSnapshot(
   const breathe = jobBreather(settings.host.pauses);
   try {
     let schema: SchemaState | undefined;
-    for await (let chunk of boundedChunks(source)) {
+    for await (let chunk of plainChunks(source, settings)) {
       if (schema === undefined) {
         ({ schema, body: chunk } = splitSnapshot(chunk));
         const { name, version = schema.target } = settings;

@@ -56,7 +56,7 @@ import { nextOwnerId } from '../hosts/remote/protocol.js';
 import { DatabaseServer, type Served } from '../hosts/remote/server.js';
 import { isPort, type Port } from '../hosts/remote/transport.js';
 import { runLocalBackups } from './backups.js';
-import { type Copy, forkEngine, forkOf, pastOf, shareStorage, snapshotOf, snapshotStreamOf } from './copies.js';
+import { type Copy, forkEngine, forkOf, pastOf, plainSnapshot, shareStorage } from './copies.js';
 import { isHeldTablesQuery, readHeldTables } from './held-ttl.js';
 import { LazyDatabase } from './lazy.js';
 import { lazyModule } from './lazy-modules.js';
@@ -82,6 +82,7 @@ import {
 import { Regions } from './regions.js';
 import { defaultStorage, missingStorage, settingsOf } from './settings.js';
 import type { SnapshotSource } from './snapshot-reader.js';
+import { currentKey, type SnapshotOptions, snapshotBytes, snapshotStream } from './snapshot-writer.js';
 import { stalledJobWatcher } from './stalled-jobs.js';
 import type { DatabaseStatus } from './status/types.js';
 import { runTransfers } from './transfers.js';
@@ -224,10 +225,11 @@ export class Snowglobe {
         return this.flush();
       },
       flushArchive: (options: { restart?: boolean }) => this.flushArchive(options),
-      snapshot: () => this.snapshot(),
+      // Without options, it is for a fork.
+      snapshot: (options?: SnapshotOptions) => (options ? this.snapshot(options) : plainSnapshot(backend)),
       at: async (ms: number, options?: TimeOptions) => {
         const past = await this.at(ms, options);
-        return past.snapshot().finally(() => past.close());
+        return plainSnapshot(past.backend).finally(() => past.close());
       },
       changeKey: (key: EncryptionKey) => this.changeKey(key),
       verify: () => this.verify(),
@@ -344,7 +346,8 @@ export class Snowglobe {
    * and `upgrade` apply.
    *
    * A snapshot is given as bytes, a stream or an async iterable, and its target must not exist. An interruption leaves the whole
-   * database or none, and {@link Snowglobe.delete} removes the remains.
+   * database or none, and {@link Snowglobe.delete} removes the remains. An encrypted snapshot needs its key in `encryptionKey`, also
+   * with `storage: 'memory'`. The first key of a list encrypts the restored database.
    *
    * With an {@link ArchiveSource}, the target must have no items. After an interruption, the same call resumes.
    *
@@ -506,7 +509,8 @@ export class Snowglobe {
     const connection = await connect(port, settingsOf({ storage: 'memory' }), options);
     const { backend } = connection;
     Object.assign(backend, { [REPLICA_PROBE]: async () => backend.control('database.sync', ['status'], () => {}) });
-    return new Snowglobe(connection, settingsOf(inheritedOptions(connection.options))) as ConnectedSnowglobe;
+    const opened = { ...connection, hasRemoteKey: connection.options['encryptionKey'] !== undefined };
+    return new Snowglobe(opened, settingsOf(inheritedOptions(connection.options))) as ConnectedSnowglobe;
   }
 
   /**
@@ -523,7 +527,7 @@ export class Snowglobe {
    */
   async fork(): Promise<Snowglobe> {
     this.shards?.checkMethod('fork');
-    return this.openCopy(await (isCore ? this.snapshot() : this.backend.control('database.snapshot', [], forkOf)));
+    return this.openCopy(await (isCore ? plainSnapshot(this.backend) : this.backend.control('database.snapshot', [], forkOf)));
   }
 
   /** Opens a copy in memory. The owner of a remote database sends a snapshot in its place. */
@@ -532,7 +536,8 @@ export class Snowglobe {
       ...this.settings,
       storage: 'memory',
       archive: undefined,
-      encryptionKey: undefined,
+      // For its snapshots.
+      encryptionKey: currentKey(this.opened, this.settings),
       version: undefined,
       isFork: true,
       replica: undefined,
@@ -541,7 +546,8 @@ export class Snowglobe {
     if ('local' in copy) return new Snowglobe(withSession(copy.local, settings, copy.clock), settings);
     const now = isCore || this.backend.hasCoreOwner ? this.backend.time() : this.cluster.describe().now;
     const { restoreDatabase } = await lazyModule('storing');
-    const restored = new Snowglobe(await restoreDatabase(settings, undefined, copy), settings);
+    const opened = await restoreDatabase(settings, undefined, copy);
+    const restored = new Snowglobe({ ...opened, hasRemoteKey: this.opened.hasRemoteKey }, settings);
     // A virtual clock with a start time restarts there.
     if (isVirtual(settings.clock)) restored.session.advanceTo(now);
     return restored;
@@ -594,23 +600,27 @@ export class Snowglobe {
   }
 
   /**
-   * Returns the whole database as unencrypted bytes, for {@link Snowglobe.restore}.
+   * Returns the whole database as bytes, for {@link Snowglobe.restore}. If it is encrypted, or a fork or a view of an encrypted one, they
+   * are encrypted with its current key.
    *
    * A snapshot has one region's tables, items, streams, tags, policies, settings and schema version. It omits backups, PITR history
    * and its setting, other replicas, named subscriptions, Contributor Insights counts, burst capacity and idempotency tokens.
+   *
+   * @throws TypeError without an option, if the database's key is a `CryptoKey` that is not extractable; Error if a persistent database
+   * has never had a table or a version
    */
-  async snapshot(): Promise<Uint8Array> {
+  async snapshot(options: SnapshotOptions = {}): Promise<Uint8Array> {
     this.shards?.checkMethod('snapshot');
-    return this.backend.control('database.snapshot', [], snapshotOf);
+    return snapshotBytes(this.opened, this.settings, options);
   }
 
   /**
    * Returns the bytes of {@link Snowglobe.snapshot} as a stream, so that the database need not fit in memory. This call takes the
    * snapshot, and writes continue. Read the stream to its end or cancel it: until then, the storage retains the data that it needs.
    */
-  snapshotStream(): ReadableStream<Uint8Array> {
+  snapshotStream(options: SnapshotOptions = {}): ReadableStream<Uint8Array> {
     this.shards?.checkMethod('snapshotStream');
-    return snapshotStreamOf(this.backend);
+    return snapshotStream(this.opened, this.settings, options);
   }
 
   /**

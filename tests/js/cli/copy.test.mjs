@@ -103,6 +103,16 @@ const idsOf = async (region, TableName = 'shop-orders') => {
 };
 const all = Array.from({ length: ITEMS }, (_, id) => id);
 
+test('a file is encrypted if there is a key', async () => {
+  const [file, keyFile, encryptionKey] = [join(folder, 'secret.snapshot'), join(folder, 'secret.key'), Buffer.alloc(32, 7)];
+  await writeFile(keyFile, encryptionKey.toString('hex'));
+  const { code } = await copy(['shop-orders', '--file', file, '--key-file', keyFile, '--limit', '2']);
+  assert.equal(code, 0);
+  await assert.rejects(Snowglobe.restore(await readFile(file), { storage: 'memory' }), { reason: 'key' });
+  await using made = await Snowglobe.restore(await readFile(file), { storage: 'memory', encryptionKey });
+  assert.equal((await idsOf(made)).length, 2);
+});
+
 test('a table is the same in a folder, and the source is only read', async () => {
   const data = join(folder, 'data');
   const result = await copy(['shop-*', '--data', data]);

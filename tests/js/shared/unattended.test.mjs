@@ -38,7 +38,7 @@ test('a full store opens, exports, compacts and deletes, and then accepts writes
   const { store, a, b, items, events } = await filled(t, options);
   const late = await store.open(t, options);
   late.db.on('storage', () => {});
-  const db = await Snowglobe.restore(await late.db.snapshot(), { storage: 'memory' });
+  const db = await Snowglobe.restore(await late.db.snapshot(), { storage: 'memory', encryptionKey: options.encryptionKey });
   assert.equal(await count({ db }).finally(() => db.close()), items);
   await late.db.compact();
   assert.ok(store.keys('reserve').length > 0);

@@ -171,7 +171,11 @@ test('a database of a release without a reserve opens and exports, and is writab
   const reopen = async () =>
     Snowglobe.open({ ...OPTIONS, ...(isEncrypted && { encryptionKey: ENCRYPTION_KEY }), storage: await open() });
   const reader = await reopen();
-  const copy = await Snowglobe.restore(await reader.snapshot(), { ...OPTIONS, storage: 'memory' });
+  const copy = await Snowglobe.restore(await reader.snapshot(), {
+    ...OPTIONS,
+    encryptionKey: ENCRYPTION_KEY,
+    storage: 'memory',
+  });
   for (const db of [reader, copy]) assert.deepEqual((await read(db).finally(() => db.close())).tables, tables);
 
   const db = await reopen();

@@ -159,7 +159,10 @@ for (const [name, storageOf, options] of [
     assert.deepEqual(await versions(db, { TableName: 'Restored', IndexName: 'byKind' }), all(0));
     assert.deepEqual(await db.verify(), []);
 
-    const copies = [await db.fork(), await Snowglobe.restore(await db.snapshot(), { storage: 'memory' })];
+    const copies = [
+      await db.fork(),
+      await Snowglobe.restore(await db.snapshot(), { storage: 'memory', encryptionKey: options?.encryptionKey }),
+    ];
     for (const table of [TableName, 'Restored']) await db.deleteTable({ TableName: table });
     await db.deleteBackup({ BackupArn });
     await db.compact();

@@ -43,7 +43,7 @@ for (const [title, adapterOf, keys] of VARIANTS) {
     await assert.rejects(reading(options), MISSING);
     await fill({ ...options, storage: adapterOf(store) }, 20, 2);
     await reading(options, async (db) => {
-      const [fork, restored] = [await db.fork(), await Snowglobe.restore(await db.snapshot(), { storage: 'memory' })];
+      const [fork, restored] = [await db.fork(), await Snowglobe.restore(await db.snapshot(), { storage: 'memory', ...keys })];
       await put(fork, 22);
       assert.deepEqual(
         [await ids(db), await ids(restored), await ids(fork), await db.verify()],
@@ -212,7 +212,7 @@ test('every kind of write is rejected', async () => {
       () => Snowglobe.openRegions(['eu-west-1'], { storage, readOnly: true }),
       () => Snowglobe.open({ storage, readOnly: 'yes' }),
       () => reading({ storage: 'opfs' }),
-      () => reading({}),
+      () => reading({ storage: 'memory' }),
     ]) {
       await assert.rejects(call, { name: 'TypeError', message: /readOnly/ });
     }

@@ -35,6 +35,8 @@ export const handleMethods = [
 /** Copies bytes, because a caller may erase a key as soon as the call returns. */
 export function withOwnBytes<Value>(value: Value): Value {
   if (Array.isArray(value)) return value.map(withOwnBytes) as Value;
+  const { encryptionKey } = Object(value);
+  if (encryptionKey) return { ...value, encryptionKey: withOwnBytes(encryptionKey) };
   const bytes = binaryBytes(Object(value));
   return bytes === undefined ? value : (new Uint8Array(bytes) as Value);
 }

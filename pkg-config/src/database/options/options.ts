@@ -669,7 +669,8 @@ export function checkedKey(key: EncryptionKey, name = 'encryptionKey'): MasterKe
   const bytes = isRecord(key) ? binaryBytes(key) : undefined;
   const invalid = bytes === undefined ? describeInvalidKey(key) : bytes.length !== 32 && `${bytes.length} bytes`;
   if (invalid) throw new TypeError(`${name} is ${invalid}; it must be 32 bytes, or a CryptoKey for AES-GCM`);
-  return bytes?.slice() ?? (key as CryptoKey);
+  // The caller may erase its key, and a Buffer's `slice()` makes no copy.
+  return bytes ? new Uint8Array(bytes) : (key as CryptoKey);
 }
 
 /** Describes an unusable key; false if it is usable. */

@@ -26,7 +26,7 @@ Rerun the same command to resume an interrupted copy. Table names can contain '*
   --key-file FILE         ${keyHelp}
   --to URL                copy to this endpoint, such as http://127.0.0.1:8000, but not to AWS
   --access-key ID:SECRET  credentials for --to, if it requires them (default $SNOWGLOBE_ACCESS_KEY)
-  --file FILE             write a snapshot for Snowglobe.restore()
+  --file FILE             write a snapshot for Snowglobe.restore(), encrypted if there is a key
   --region NAME           source region (default AWS_REGION)
   --limit N               maximum number of items to copy per table
   --filter TEXT           copy only matching items: "year > 2000 and begins_with(title, 'The')"
@@ -75,7 +75,7 @@ export async function copyTables(args: string[]): Promise<void> {
   }
   if (keys !== undefined && (filter !== undefined || limit !== undefined))
     throw new UsageError('--keys cannot be combined with --filter or --limit');
-  if (data === undefined && values['key-file'] !== undefined) throw new UsageError('--key-file requires --data');
+  if (to !== undefined && values['key-file'] !== undefined) throw new UsageError('--key-file requires --data or --file');
   const units = values['read-units'];
   const options: CopyOptions = {
     limit: limit === undefined ? Number.POSITIVE_INFINITY : integer('--limit', limit, Number.MAX_SAFE_INTEGER, 1),
@@ -130,7 +130,7 @@ async function openTarget(source: EndpointClient, destination: Destination): Pro
   if (to === undefined) {
     return LocalClient.open({
       storage: { directory: data ?? stagingDirectory(file!) },
-      ...(data !== undefined && (await readKeys(destination))),
+      ...(await readKeys(destination)),
       compression: !destination['no-compression'],
       ...(name === undefined ? {} : { name }),
     });

@@ -32,6 +32,7 @@ import { databaseKey, KeyStore, type Survey } from './key-store.js';
 import type { MasterKey, UnwrappedKey } from './wrapped-key.js';
 
 export { databaseKey } from './key-store.js';
+export { decryptSnapshot, encryptSnapshot } from './snapshot-cipher.js';
 export { correctKey, unwrapWithAny } from './wrapped-key.js';
 export type { MasterKey, Survey };
 export const correctValue = (isCore ? undefined : correction.correctValue) as typeof correction.correctValue;

@@ -270,6 +270,10 @@ export class Tab {
     return this.backend.local?.encryption;
   }
 
+  get masterKey(): MasterKey | undefined {
+    return this.#keys.encryptionKey;
+  }
+
   /** Changes the key as the leader. */
   async changeKey(key: MasterKey): Promise<void> {
     const { encryption } = this;
