@@ -43,7 +43,7 @@ describe('handles of one directory', { concurrency: true }, () => {
     await alone.close();
     await add(await open());
     await assert.rejects(open({ storage: { directory } }), busy);
-    await assert.rejects(open({ name: 'other' }), busy);
+    await assert.rejects(open({ name: 'other' }), { reason: 'failed', message: /no database named "other", but has "shop"/ });
     await assert.rejects(add(await open({ readOnly: true })), { name: 'AccessDeniedException' });
   });
 
