@@ -104,7 +104,7 @@ describe('pytest-snowglobe', { concurrency: 2 }, () => {
   test('without Node, it says what is missing', async (t) => {
     const { code, output } = await start(t, PYTEST, { PATH: folder }).ended;
     assert.equal(code, 4);
-    assert.match(output, /needs Node\.js 20\.11 or later on PATH/);
+    assert.match(output, /needs Node\.js 26 or later on PATH/);
   });
 
   test('under `snowglobe shake`, it reports the lines to the command', async (t) => {

@@ -444,7 +444,7 @@ export class Snowglobe {
 
   /**
    * Returns a handler for servers that parse HTTP themselves: its `exchange(request, signal?)` takes an `HttpRequest`, and
-   * resolves with an `HttpResponse`. Most servers can use `db.fetch()` instead.
+   * resolves with an `HttpResponse`. It does not check `Origin`. Most servers can use `db.fetch()` instead.
    */
   httpEndpoint(): HttpEndpoint {
     return this.endpoint;
@@ -515,7 +515,8 @@ export class Snowglobe {
 
   /**
    * Handles a Fetch API request in DynamoDB's protocol: `export default { fetch: (request) => db.fetch(request) }`. Without the
-   * option `credentials`, every caller has full access. The response has no `content-length` header.
+   * option `credentials`, every program has full access, and a request whose `Origin` is neither loopback nor its own gets 403.
+   * The response has no `content-length` header.
    */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
     return answerFetch(isCore ? this.endpoint : withStatusRoute(this.endpoint, this), input, init);

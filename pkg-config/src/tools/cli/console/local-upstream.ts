@@ -22,7 +22,7 @@ function errorReply(error: unknown): BodyReply {
 }
 
 const NEEDS_OWNER =
-  "Changes need write permission on the directory, and a running application with followers. Without one, use 'snowglobe serve --private --data DIR --name NAME'.";
+  "Changes need write permission on the directory, and a running application with followers. Without one, use 'snowglobe serve --data DIR --name NAME'.";
 
 export class LocalUpstream implements ProxyTarget {
   constructor(private readonly directory: DataDirectory) {}

@@ -104,7 +104,8 @@ function readStream(request: IncomingMessage, budget: BodyBudget): Promise<Conte
           // A body that has arrived can only be waiting for its decompression.
           received: () => (request.complete ? Number.POSITIVE_INFINITY : length),
           buffered: length,
-          resume: () => body.resume(),
+          // Deno decompresses without yielding, so a queue of compressed bodies would otherwise hold up all other requests.
+          resume: () => setTimeout(() => body.resume()),
           reject: (rejection) => settle({ bytes: new Uint8Array(0), rejection }),
         });
       }

@@ -39,8 +39,15 @@ const gzipBytesMin = 4_096;
 
 const gzip = promisify(zlib.gzip);
 
-/** Node's own checksum is ten times as fast as the engine's. Node before 20.15 has none. */
-const checksum: typeof crc32 = zlib.crc32 ?? crc32;
+/** The runtime's own checksum is ten times as fast as the engine's. In Deno 2.1, it throws. */
+const checksum = ((): typeof crc32 => {
+  try {
+    zlib.crc32(new Uint8Array(0));
+    return zlib.crc32;
+  } catch {
+    return crc32;
+  }
+})();
 
 type Routes = Pick<Router, 'answer'> & Partial<Pick<Router, 'openRoutes' | 'close'>>;
 
