@@ -122,7 +122,14 @@ test('a killed server is restored from the bucket alone', OPTIONS, async (t) => 
   await setKeys(NEW_KEY);
 
   assert.match(await output('archive', 'verify', '--key-file', keyFile), /No problems found/);
-  const latest = await restore('latest');
+  // The server does not start on its empty disk, and its error has the command that restores it.
+  const { message } = await serve('latest').then(assert.fail, (error) => error);
+  const [, command] = /^ {2}(?:npx )?snowglobe restore (.+)$/m.exec(message);
+  assert.ok(!message.includes(CREDENTIALS.secretAccessKey) && command.startsWith(ARCHIVE.join(' ')), message);
+  const wrongSecret = { AWS_SECRET_ACCESS_KEY: 'wrong' };
+  const refused = await runCommand(['serve', '--port', '0', ...place('denied'), '--name', 'new', ...ARCHIVE], wrongSecret);
+  assert.match(`${refused.code} ${refused.stderr}`, /^1 .*was not created.*403/s);
+  const latest = await restore('latest', ...command.split(' '));
   audit(latest, ACCOUNTS + 1);
   assertTransfersAt(latest.time, latest);
   const earlier = await restore('earlier', '--from', 'snowglobe', '--at', new Date(badAt - 1_000).toISOString());
