@@ -147,7 +147,10 @@ export type ProgressHandler = (progress: Progress) => void;
 
 /** The options of a database, apart from its schema. All are optional. */
 export interface DatabaseOptions {
-  /** Identifies the database within its storage, which can hold several; default `'snowglobe'`. */
+  /**
+   * Identifies the database within its storage, which can hold several; default `'snowglobe'`. With `{ directory }`, a new name is an error
+   * if the directory has other databases.
+   */
   name?: string;
   /**
    * Where the data is stored: `'memory'`, `'indexeddb'`, `'opfs'`, `{ directory }`, `{ directory, followers: true }` or an

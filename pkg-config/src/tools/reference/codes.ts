@@ -50,8 +50,8 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
       'Reopen the database, and load your data again. On PostgreSQL, `lazy()` and `openKv()` continue once their data is restored.',
   },
   failed: {
-    meaning: 'The storage has failed for any other reason, including a timeout.',
-    remedy: 'Resolve the error in `cause`, and retry.',
+    meaning: 'The storage has failed for any other reason, including a timeout. Or a directory has no database of that `name`.',
+    remedy: 'Resolve the error in the message or in `cause`, and retry.',
   },
 };
 
