@@ -14,7 +14,7 @@ use snowglobe::value::vector::{self, Distance, Query, SearchVector};
 
 /// What everything below comes to. It changes when what is generated from a seed, the layout or the snapshot format changes:
 /// such a change breaks people's replays, so it must be meant.
-const FINGERPRINT: u32 = 0x8251_9b02;
+const FINGERPRINT: u32 = 0x180a_f0c1;
 
 const TABLE: &str = r#"{"TableName": "Order", "BillingMode": "PAY_PER_REQUEST",
     "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}, {"AttributeName": "n", "AttributeType": "N"}],
