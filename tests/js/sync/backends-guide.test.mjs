@@ -20,7 +20,7 @@ async function importRecipe(t, file, remote = '', local = '') {
   // Within the checkout, so that its imports resolve.
   const folder = await mkdtemp(join(import.meta.dirname, '..', '.examples-'));
   t.after(() => rm(folder, { recursive: true }));
-  await writeFile(join(folder, file), code.replace(remote, local));
+  await writeFile(join(folder, file), code.replace(remote, local).replace("'indexeddb'", "'memory'"));
   await writeFile(join(folder, 'tables.mjs'), `export const template = ${JSON.stringify([TASKS])}`);
   return import(pathToFileURL(join(folder, file)));
 }
