@@ -305,6 +305,14 @@ describe('origins', () => {
     assert.equal((await send(url, withHeaders(SCAN, { host, origin: `http://${host}` }))).status, 403);
   });
 
+  test("with keys, the server's own pages work under any host name, and still need a key", async (t) => {
+    const { url, withKey } = await served(t);
+    const own = { host: 'db.example', origin: 'https://db.example' };
+    assert.equal((await withKey(withHeaders(ROUTES['/metrics'], own))).status, 200);
+    assert.equal((await send(url, withHeaders(ROUTES['/metrics'], own))).status, 401);
+    assert.equal((await send(url, withHeaders(SCAN, own))).status, 400);
+  });
+
   test('a monitor at another host name reads /metrics with a key, or from a server that is not private', async (t) => {
     const scrape = withHeaders(ROUTES['/metrics'], { host: 'host.docker.internal:8000' });
     const { url, withKey } = await served(t);

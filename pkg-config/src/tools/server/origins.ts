@@ -28,18 +28,19 @@ export interface OriginOptions {
 export class OriginGuard {
   readonly #options: OriginOptions;
   readonly #isBoundToLoopback: boolean;
-  readonly #checksHost: boolean;
+  readonly #hasKeys: boolean;
 
   constructor(options: OriginOptions, isBoundToLoopback: boolean, hasKeys: boolean) {
     this.#options = options;
     this.#isBoundToLoopback = isBoundToLoopback;
-    // A site that has rebound its name has no key.
-    this.#checksHost = options.private !== false && !hasKeys;
+    this.#hasKeys = hasKeys;
   }
 
   /** Why a request is rejected; undefined if it is not. */
   rejection(request: ServerRequest): string | undefined {
-    return (this.#checksHost ? this.#hostRejection(request) : undefined) ?? this.#originRejection(request);
+    // A site that has rebound its name has no key.
+    const checksHost = this.#options.private !== false && !this.#hasKeys;
+    return (checksHost ? this.#hostRejection(request) : undefined) ?? this.#originRejection(request);
   }
 
   /** A same-origin GET has no `Origin`, so only its `Host` shows a site that has rebound its name. */
@@ -57,8 +58,8 @@ export class OriginGuard {
   #originRejection({ headers: { host = '', origin } }: ServerRequest): string | undefined {
     if (origin === undefined || !this.#isRestricted) return undefined;
     const site = hostOfOrigin(origin);
-    // The server's own pages, under a name that no other site can rebind.
-    if (site === host && (isLoopbackHost(host) || IP_HOST.test(host))) return undefined;
+    // The server's own pages, unless another site could rebind its name to this machine and use it without a key.
+    if (site === host && (this.#hasKeys || isLoopbackHost(host) || IP_HOST.test(host))) return undefined;
     if (this.#options.cors?.includes(origin) ?? isLoopbackHost(site)) return undefined;
     return `The origin ${origin} is not allowed. To allow it, start the server with --cors ${origin}`;
   }
