@@ -17,7 +17,7 @@ const { DurableObjectStorage, Snowglobe } = await load('index.js');
 const build = { ...currentBuild, ObjectHost: { start() {} }, watchRemovals() {} };
 
 export default class OwnClass extends Deployment {
-  static seeds = scaled([0, 2, 3], 8);
+  static seeds = scaled([0, 2, 3, 7], 8);
   /** 143 evicts the engine between the start of a journal write and that of a checkpoint. In 172, the reload for a TTL fails. */
   static regressionSeeds = [143, 172];
   /** In 479174, a session notifies its watchers before it has noticed the eviction of its engine. */
