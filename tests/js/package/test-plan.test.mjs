@@ -75,7 +75,7 @@ test('.ci/run, and the Linux jobs of the workflow, run both parts', () => {
     [...script.replace('npm run test:browser', 'npm test -- browser').replace(NAMED_SUITES, '').matchAll(COMMAND)].map(
       ([, command, flag, names]) => planOf(command ?? flag ?? (names ? 'all' : 'quick'), names?.split(' ')),
     );
-  const [linux] = read('.github/workflows/ci.yml').split(/^ {2}node:$/m);
+  const [linux] = read('.github/workflows/ci.yml').split(/^ {2}foreign:$/m);
   assert.deepEqual(testsOf(...plansIn(read('.ci/run'))), testsOf(before, extended));
   assert.deepEqual(testsOf(...plansIn(linux)), testsOf(quick, extended, gradual));
 });
