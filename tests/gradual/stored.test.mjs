@@ -22,6 +22,10 @@ const STORAGES = {
   'a shared store': () => new Store().adapter(),
 };
 
+/** 0.8.0 derives other event IDs for a stream of this release. */
+const comparable = (state, writer, reader) =>
+  writer === 'new' && reader === 'old' ? JSON.stringify(state, (key, value) => (key === 'eventID' ? undefined : value)) : state;
+
 for (const [kind, newStorage] of Object.entries(STORAGES)) {
   describe(kind, () => {
     for (const [writer, reader] of ORDERS) {
@@ -38,7 +42,8 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
           await first.close();
           for (const release of [reader, writer]) {
             const db = await open(t, release, options);
-            assert.deepEqual([await read(db), await db.verify()], [expected, []], release);
+            assert.deepEqual(comparable(await read(db), writer, release), comparable(expected, writer, release), release);
+            assert.deepEqual(await db.verify(), []);
             await db.compact();
             await db.close();
           }
@@ -150,7 +155,8 @@ for (const [writer, reader] of ORDERS) {
     await change(origin);
     const db = await (await importRelease(reader)).Snowglobe.restore(await origin.snapshot(), options);
     t.after(() => db.close());
-    assert.deepEqual([await db.version(), await read(db)], [3, await read(origin)]);
+    assert.equal(await db.version(), 3);
+    assert.deepEqual(comparable(await read(db), writer, reader), comparable(await read(origin), writer, reader));
   });
 }
 
