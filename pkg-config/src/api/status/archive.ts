@@ -105,19 +105,17 @@ function checkGaps(report: Report, { gap }: ShippingStatus, { loss }: ArchiveVer
   }
 }
 
-/** Another check reports a failing storage. */
-const hadArchive = (storage: StorageAdapter, name: string): Promise<boolean> =>
-  withTimeout(CHECK_TIMEOUT_MS, getValue(storage, archiveKey(name))).then(Boolean, () => false);
-
 async function checkDropped(report: Report, storage: StorageAdapter | undefined, { name }: Settings): Promise<void> {
-  if (!storage || !(await hadArchive(storage, name))) return;
+  // Another check reports a failing storage.
+  if (!storage || !(await withTimeout(CHECK_TIMEOUT_MS, getValue(storage, archiveKey(name))).catch(() => {}))) return;
   const action = 'Pass the option archive again. If this is intended, pass archive: false, or --no-archive';
   report.add('warning', 'archiveOff', 'The database had an archive, but was opened without it', action);
 }
 
 /** For an opening without the option. It is not an error, because that would stop the rollback of a release that has added it. */
 export async function warnIfDropped(storage: StorageAdapter, { name }: Settings): Promise<void> {
-  if (!(await hadArchive(storage, name))) return;
+  // The storage has its own deadline, and the opening does not depend on this read.
+  if (!(await getValue(storage, archiveKey(name)).catch(() => {}))) return;
   warnOnce(
     `the database "${name}" had an archive, but is open without it. Its writes are not backed up until it is opened with its archive, ` +
       'which may get a gap. If the application needs none, give it archive: false, or --no-archive',
