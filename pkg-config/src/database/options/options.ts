@@ -145,7 +145,7 @@ export interface Progress {
  */
 export type ProgressHandler = (progress: Progress) => void;
 
-/** The options of a database, apart from its schema. All are optional. */
+/** The options of a database, apart from its schema. Only `storage` is required, outside browsers. */
 export interface DatabaseOptions {
   /**
    * Identifies the database within its storage, which can hold several; default `'snowglobe'`. With `{ directory }`, a new name is an error
@@ -154,7 +154,7 @@ export interface DatabaseOptions {
   name?: string;
   /**
    * Where the data is stored: `'memory'`, `'indexeddb'`, `'opfs'`, `{ directory }`, `{ directory, followers: true }` or an
-   * adapter. The default, `'auto'`, is IndexedDB in browsers and **memory elsewhere**.
+   * adapter. The default, `'auto'`, is IndexedDB in browsers, and an error elsewhere.
    */
   storage?: StorageOption;
   /**
