@@ -41,7 +41,7 @@ type Owned = ReturnType<typeof Snowglobe.lazy>;
 
 function closedWarning(name: string, newVersion: number | null): string {
   const reason = newVersion === null ? 'deleted' : `upgraded to version ${newVersion}`;
-  const advice = newVersion === null ? '' : '. A new store with a name of its own, openKv({ name }), shares no database';
+  const advice = newVersion === null ? '' : '. A new store with its own directory or name shares no database';
   return `snowglobe: the key-value store was closed because its database '${name}' is being ${reason}. Call openKv() again, or reload${advice}`;
 }
 
