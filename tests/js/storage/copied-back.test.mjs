@@ -134,6 +134,18 @@ test('a record without its database is rejected, unless the archive is to restor
   assert.deepEqual(await read({ archive }), ['a']);
 });
 
+test('a record without its database does not prevent the restore that the opening recommends', async (t) => {
+  const { directory, options, parent, open, read, write } = site(t);
+  const archive = { storage: { directory: join(parent, 'archive') } };
+  await write('a', { archive });
+  rmSync(join(directory, 'entries'), { recursive: true });
+  await assert.rejects(open({ archive }), { reason: 'taken', message: /snowglobe restore/ });
+  await assert.rejects(Snowglobe.restore({ archive, at: new Date(1e12) }, options), { name: 'InvalidRestoreTimeException' });
+  await assert.rejects(open(), MIXED);
+  await (await Snowglobe.restore({ archive }, { ...options, archive })).close();
+  assert.deepEqual(await read({ archive }), ['a']);
+});
+
 test('an unreadable record counts as absent, and is replaced', async (t) => {
   for (const text of ['', '{"put":[],"delete":[],"clo', '{"closed":{"snowglobe":[1]}}', '{"closed":null}']) {
     const { read, record } = await copiedBack(t);
