@@ -26,10 +26,14 @@ function wrongNameError(directory: string, name: string, names: readonly string[
   );
 }
 
-/** Regions share a directory with any database but the one that they would appear to continue. */
-function unconvertedError(directory: string, region: string, names: readonly string[]): StorageError | undefined {
+/** Regions share a directory with any database but the one that they would appear to continue, and regions of another name. */
+function newRegionError(directory: string, region: string, names: readonly string[]): StorageError | undefined {
   const name = region.replace(/@[^@]*$/, '');
-  if (!names.includes(name) || names.some((other) => other.startsWith(`${name}@`))) return undefined;
+  if (names.some((other) => other.startsWith(`${name}@`))) return undefined;
+  if (!names.includes(name)) {
+    const withRegions = new Set(names.flatMap((other) => /^(.+)@[a-z\d-]+$/s.exec(other)?.[1] ?? []));
+    return withRegions.size > 0 ? wrongNameError(directory, name, [...withRegions]) : undefined;
+  }
   return new StorageError(
     'failed',
     `the database "${name}" in ${directory} has no regions, so they would be empty. ` +
@@ -51,7 +55,7 @@ export async function rejectNewName(
   if (names.length === 0 || !(await isEmpty())) return;
   // Only `openRegions()` and `restoreIfEmpty` pass the folder that they have opened, and regions have no archive.
   const isRegion = isStorageAdapter(storage) && archive === undefined;
-  const error = isRegion ? unconvertedError(root, name, names) : wrongNameError(root, name, names);
+  const error = isRegion ? newRegionError(root, name, names) : wrongNameError(root, name, names);
   if (error !== undefined) throw error;
 }
 

@@ -141,6 +141,27 @@ test('regions join other databases, but not the one whose name they have', async
   await regions.close();
 });
 
+test('regions with a forgotten or mistyped name fail beside other regions', async (t) => {
+  const { directory, storage, files } = setUp(t);
+  const use = async (name, names = ['us-east-1', 'eu-west-1'], more = {}) => {
+    const regions = await Snowglobe.openRegions(names, { name, storage, ...more });
+    const db = regions.get(names[0]);
+    if ((await db.listTables({})).TableNames.length === 0) await db.createFrom(template);
+    return add(db).finally(() => regions.close());
+  };
+  await use('shop');
+  await use('shop', ['eu-west-1']);
+  const before = files();
+  await assert.rejects(use(), wrongName('snowglobe', '"shop"'));
+  await assert.rejects(use('shpo'), wrongName('shpo', '"shop"'));
+  assert.deepEqual(files(), before);
+  assert.equal(await use('shop', ['us-east-1', 'eu-west-1', 'us-west-2']), 2);
+
+  await use('blog', undefined, { storage: await DirectoryStorage.open(directory) });
+  assert.equal(await use('blog'), 2);
+  await assert.rejects(use(), wrongName('snowglobe', '"blog", "shop"'));
+});
+
 test('the commands list the names, and ignore a deleted database', async (t) => {
   const { parent, directory, storage, use } = setUp(t);
   await use();
