@@ -472,7 +472,7 @@ export class Snowglobe {
     this.backend.check();
     const server = new DatabaseServer(this.served(), port, {
       owner: nextOwnerId(),
-      options: sharedOptions(this.settings, undefined),
+      options: { ...sharedOptions(this.settings, undefined), ...(this.opened.hasRemoteKey && { encryptionKey: 'a key' }) },
       hasFailover: false,
       setFrozen: this.opened.setFrozen,
       restartable: this.opened.restartable,

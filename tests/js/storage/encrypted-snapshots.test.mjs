@@ -189,3 +189,17 @@ test('invalid options are rejected, and no message shows a key', async (t) => {
     await assert.rejects(bytesOf(db.snapshotStream(options)), isSafe);
   }
 });
+
+for (const encryptionKey of [KEY, undefined]) {
+  test(`${encryptionKey ? 'encrypted' : 'plain'}: a connection that is served again knows whether its forks need a key`, async (t) => {
+    const db = await HANDLES['Snowglobe.connect()'](t, { template: ID_TABLE, encryptionKey });
+    await putSecret(db);
+    for (const served of [db, closed(t, await db.fork())]) {
+      await using relayed = await Snowglobe.connect(portOf(t, served));
+      await using fork = await relayed.fork();
+      if (encryptionKey) await assert.rejects(fork.snapshot(), { name: 'TypeError', message: /key is in another thread/ });
+      else await assertSnapshot(await fork.snapshot(), undefined);
+      if (served === db) await assertSnapshot(await relayed.snapshot(), encryptionKey);
+    }
+  });
+}
