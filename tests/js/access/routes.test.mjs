@@ -272,6 +272,13 @@ describe('origins', () => {
   const LOOPBACK = ['http://localhost:5173', 'https://127.0.0.1', 'http://[::1]:3000', 'http://shop.localhost:3000'];
   const OTHERS = [FOREIGN, 'null', 'http://localhost.other.example', 'https://app.example:8443'];
 
+  test('the rejection recommends only a value that --cors accepts', async (t) => {
+    const { url } = await served(t, {}, null);
+    const advice = async (origin) => (await fetch(url, { headers: { origin } })).text();
+    for (const origin of [FOREIGN, 'capacitor://localhost']) assert.ok((await advice(origin)).includes(`--cors ${origin}"`));
+    for (const origin of ['null', 'file://']) assert.match(await advice(origin), /Serve the page over HTTP.*--cors '\*'/);
+  });
+
   for (const [flags, options, allowed, rejected] of [
     ['no option', {}, LOOPBACK, OTHERS],
     ['--cors', { cors: ['https://app.example'] }, ['https://app.example'], [...LOOPBACK, ...OTHERS]],

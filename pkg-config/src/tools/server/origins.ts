@@ -61,7 +61,11 @@ export class OriginGuard {
     // The server's own pages, unless another site could rebind its name to this machine and use it without a key.
     if (site === host && (this.#hasKeys || isLoopbackHost(host) || IP_HOST.test(host))) return undefined;
     if (this.#options.cors?.includes(origin) ?? isLoopbackHost(site)) return undefined;
-    return `The origin ${origin} is not allowed. To allow it, start the server with --cors ${origin}`;
+    // Any site can send `null`, so `--cors` takes only origins with a host.
+    const remedy = /:\/\/./.test(origin)
+      ? `To allow it, start the server with --cors ${origin}`
+      : "Serve the page over HTTP, or set an access key and allow every origin with --cors '*'";
+    return `The origin ${origin} is not allowed. ${remedy}`;
   }
 
   /** The headers that keep other origins from framing the console, where they could make the user click. */
