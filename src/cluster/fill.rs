@@ -74,6 +74,13 @@ impl Command {
     }
 }
 
+/// Whether a restore of the whole database would overwrite anything.
+pub fn has_items(cluster: &Cluster) -> bool {
+    let is_filled =
+        |table: &Table| table.restoring.is_some() || cluster.snapshot(table, Source::Table).counts().items > 0;
+    !tables(cluster, |table| !table.blocks_requests() && is_filled(table)).is_empty()
+}
+
 /// The error for a target that has items.
 pub fn not_empty() -> Error {
     Error::invalid(BackupFault::TargetHasItems)
@@ -127,9 +134,7 @@ fn release(cluster: &mut Cluster, table: &Table) {
 
 fn begin(cluster: &mut Cluster, fill: Fill, archived: &[Table]) -> Result<(), Error> {
     if fill.scope == FillScope::Database {
-        let has_items =
-            |table: &Table| table.restoring.is_some() || cluster.snapshot(table, Source::Table).counts().items > 0;
-        if !tables(cluster, |table| !table.blocks_requests() && has_items(table)).is_empty() {
+        if has_items(cluster) {
             return Err(not_empty());
         }
         for table in tables(cluster, Table::blocks_requests) {

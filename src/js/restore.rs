@@ -1,11 +1,18 @@
 //! The exports for restore jobs (`pkg-config/src/database/archive/restore-target.ts`). Their rows and commands are operations of `Engine::call`.
 
 use super::engine::Engine;
+use crate::cluster::fill;
 use crate::executor::restore::batch_bounds;
 use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]
 impl Engine {
+    /// See [`fill::has_items`].
+    #[wasm_bindgen(js_name = hasItems)]
+    pub fn has_items(&self) -> bool {
+        fill::has_items(self.database.region.cluster())
+    }
+
     /// The offsets that divide a piece into requests; `undefined` if it is malformed.
     #[wasm_bindgen(js_name = restoreBounds)]
     pub fn restore_bounds(&self, piece: &[u8]) -> Option<Vec<usize>> {

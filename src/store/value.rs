@@ -12,7 +12,8 @@ const MAGIC: &[u8; 8] = b"SNOWGLOB";
 pub const FORMAT_VERSION_MIN: u16 = 3;
 /// An encrypted value. The host decrypts it: it holds one of another version.
 const FORMAT_VERSION_ENCRYPTED: u16 = 5;
-/// The format that this build writes. Its fields are tagged, so new features need no new version.
+/// The format that this build writes. Its fields are tagged, so new features need no new version. The host uses 11 to 13, and 14
+/// differs from 10 in one bit, so the next one is 15.
 pub const FORMAT_VERSION: u16 = 10;
 
 /// Bytes of the header.
