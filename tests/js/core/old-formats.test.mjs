@@ -11,6 +11,9 @@ const { TableName } = NOTES;
 const OPTIONS = { name: 'old', clock: 'virtual' };
 const VALUE_HEADER_BYTES = 12;
 const BATCH_HEADER_BYTES = 20;
+const STREAM = 6;
+/** The ID of a stream's table, which its event IDs include. Earlier formats lack it. */
+const STREAM_FIELD_BYTES = 18;
 
 const concat = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
 const u32 = (value) => Buffer.from(Uint32Array.of(value).buffer);
@@ -45,7 +48,7 @@ function positional(content) {
   while (at < content.length) {
     const [kind, length] = [(number() - 1) / 2, number()];
     assert.ok(kind <= 12, `format 3 has no record ${kind}`);
-    records.push([kind], content.subarray(at, at + length));
+    records.push([kind], content.subarray(at, at + length - (kind === STREAM ? STREAM_FIELD_BYTES : 0)));
     at += length;
   }
   return concat(...records);
@@ -73,7 +76,7 @@ async function state(db) {
   const [{ ShardId }] = (await db.describeStream({ StreamArn: Table.LatestStreamArn })).StreamDescription.Shards;
   const start = { StreamArn: Table.LatestStreamArn, ShardId, ShardIteratorType: 'TRIM_HORIZON' };
   const { Records } = await db.getRecords({ ShardIterator: (await db.getShardIterator(start)).ShardIterator });
-  return [Table.TableId, (await db.scan({ TableName })).Items, Records];
+  return [Table.TableId, (await db.scan({ TableName })).Items, Records.map(({ eventID: _, ...record }) => record)];
 }
 
 async function written() {
