@@ -115,7 +115,7 @@ test('stores on one table of one database count as one', async (t) => {
     () => (stores.length % 2 ? db : db.documentClient()),
     () => lazy,
     () => DynamoDBDocument.from(sdk),
-    () => ({ storage: { directory } }),
+    () => ({ storage: { directory: stores.length % 2 ? directory : `${directory}/.` } }),
   ]) {
     const open = () => stores[stores.push(openKv(source())) - 1];
     assert.deepEqual(await nestedCalls(open), expectedOutcomes(true));

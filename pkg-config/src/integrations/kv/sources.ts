@@ -1,5 +1,6 @@
 // The sources that only `snowglobe/kv` accepts: options of a database, and Durable Object bindings.
 import type { OpenOptions, Snowglobe } from '../../api/snowglobe.js';
+import { absolutePath } from '../../base/paths.js';
 import type { Address } from './call-guard.js';
 import { borrow, hasMethod, isClientSource, type Opener } from './connection.js';
 import { expect } from './expect.js';
@@ -33,7 +34,8 @@ function hostAddress(source: unknown = {}): Address | undefined {
   if (isClientSource(source)) return undefined;
   const { storage = 'auto', name = 'snowglobe' } = Object(source);
   if (storage === 'memory') return [{}];
-  const place = hasMethod(storage, 'get') ? storage : (storage?.directory ?? storage);
+  const isDirectory = !hasMethod(storage, 'get') && typeof storage?.directory === 'string';
+  const place = isDirectory ? absolutePath(storage.directory) : storage;
   return [place === 'auto' ? 'indexeddb' : place, name];
 }
 
