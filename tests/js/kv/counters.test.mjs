@@ -186,7 +186,7 @@ test('a date in ttlMs is rejected, and stores nothing', async (t) => {
     () => kv.transaction((tx) => tx.set('a', 1, options)),
     () => kv.transaction((tx) => tx.increment('a', options)),
   ])
-    await assert.rejects(call, /^TypeError: ttlMs must be a duration .* not a date$/);
+    await assert.rejects(call, /^TypeError: ttlMs must be a number of milliseconds .* not a date$/);
   assert.deepEqual(await keysOf(kv.scan()), []);
 });
 

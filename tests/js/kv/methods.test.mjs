@@ -259,3 +259,12 @@ test('the client entry has the same exports, and no engine', async (t) => {
   printSize(t, 'kv/client, Brotli', bytes);
   assert.ok(bytes <= 11 * 1_024, `${bytes} bytes`);
 });
+
+test('a Temporal value is rejected with a way to store it', async () => {
+  const kv = openKv({ storage: 'memory' });
+  const at = Temporal.Now.instant();
+  await assert.rejects(kv.set('a', { at }), /value.at: it is of type Instant. Store its toJSON\(\)/);
+  await kv.set('a', { at: at.toJSON() });
+  assert.ok(at.equals((await kv.get('a')).at));
+  await kv.close();
+});

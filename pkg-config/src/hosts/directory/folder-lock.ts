@@ -73,7 +73,7 @@ export interface Claim {
 }
 
 const SHARING_ADVICE =
-  'To share it, all handles need storage: { directory, followers: true }, one name and compatible releases';
+  'To share it, all handles need storage: { directory, followers: true } or --followers, one name and compatible releases';
 
 /** The lock interface of an open directory. */
 export type DirectoryLock = Omit<FolderLock, 'outlastLease'>;

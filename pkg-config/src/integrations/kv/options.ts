@@ -8,7 +8,10 @@ import { typeName } from './tagged-json.js';
 export const TTL_MS_MAX = 1e12;
 
 const RULES = {
-  ttlMs: [(ms) => typeof ms === 'number' && ms > 0 && ms <= TTL_MS_MAX, 'a duration above 0 and up to 1e12, not a date'],
+  ttlMs: [
+    (ms) => typeof ms === 'number' && ms > 0 && ms <= TTL_MS_MAX,
+    'a number of milliseconds above 0 and up to 1e12, not a date',
+  ],
   ifVersion: [(version) => version === null || (isWellFormed(version) && version !== ''), 'a version or null'],
   by: [isCount, 'a safe integer'],
   limit: [(limit) => isCount(limit) && limit > 0, 'a positive integer'],

@@ -81,7 +81,10 @@ export function stringify(root: unknown): string {
     else if (type === 'Set') container(value, type, '{"$set":[', value as Set<unknown>, ']}');
     else if (type === 'Map') container(value, type, '{"$map":[', value as Map<unknown, unknown>, ']}');
     else if (isPlainObject(value)) container(value, type, '{', Object.entries(value), '}');
-    else reject(`of type ${(value as object).constructor?.name || type}`);
+    else
+      reject(
+        `of type ${(value as object).constructor?.name || type}${'toJSON' in Object(value) ? '. Store its toJSON()' : ''}`,
+      );
   }
   write(root);
   return json;

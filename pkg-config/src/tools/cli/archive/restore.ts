@@ -84,7 +84,9 @@ export async function restoreCommand(args: string[]): Promise<void> {
   await db.close();
   console.log(`Restored ${state} to ${data}`);
   if (name !== from) console.log(`Its name is now "${name}". Open it with that name, or restore again with --name.`);
-  console.log('TTL is off in the restored tables. Enable it again with UpdateTimeToLive.');
+  console.log(
+    'TTL is off in the restored tables. If one had it, call UpdateTimeToLive: for openKv(), db.updateTimeToLive(kvTable).',
+  );
 }
 
 /** An object's ID, or the name of its tenant, would be an unexpected name in a directory. */
