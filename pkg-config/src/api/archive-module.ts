@@ -22,7 +22,7 @@ export { erase, eraseShard, prune } from '../database/archive/retention.js';
 export { Shipper } from '../database/archive/shipper.js';
 export { supersededKey } from '../database/archive/shipping-state.js';
 export { listSources } from '../database/archive/sources.js';
-export { admitCreation } from './archive-creation.js';
+export { admitCreation, admitUnused } from './archive-creation.js';
 export { openOrRestore } from './disposable/open.js';
 export { markCleanClose } from './disposable/sync-reload.js';
 export { openBucket, openObjectBucket };

@@ -48,6 +48,50 @@ describe('a lost directory', () => {
     });
   }
 
+  test('does not open after a script without the option has created its tables, until it is restored', async (t) => {
+    const site = await setUp(t);
+    const incarnation = await site.closed('data', 3);
+    await rm(site.pathOf('data'), { recursive: true });
+    await site.withoutArchive('data', 0);
+    for (const _ of [1, 2]) await assert.rejects(site.open('data'), MISSING);
+    await (await site.restore('data', { incarnation }, { archive: false, template: undefined })).close();
+    const db = await site.open('data');
+    await site.write(db);
+    assert.deepEqual([await countOf(db), await codes(db), await site.count()], [4, [], 4]);
+  });
+
+  test('is not assumed of a database that has items, or that is archived already', async (t) => {
+    const bucket = new MemoryBucket();
+    const site = await setUp(t, bucket);
+    await site.withoutArchive('empty', 0);
+    await site.closed('empty', 0);
+    await site.closed('data', 3);
+    await site.withoutArchive('filled', 1);
+    assert.deepEqual(await codes(await site.open('filled')), ['archiveConflict']);
+    breakBucket(bucket, denied);
+    assert.equal(await countOf(await site.open('empty')), 0);
+  });
+
+  test('opens after a restore to a time without items', async (t) => {
+    const site = await setUp(t);
+    const lost = await site.open('lost');
+    const at = await site.write(lost, 0);
+    await site.write(lost);
+    await lost.close();
+    await (await site.restore('data', { at }, { archive: false })).close();
+    assert.equal(await countOf(await site.open('data')), 0);
+  });
+
+  test('cannot take its archive along', async (t) => {
+    const site = await setUp(t);
+    const at = (path) => ({ archive: { storage: { directory: site.pathOf(path) } } });
+    for (const path of ['data', 'data/archive'])
+      await assert.rejects(site.open('data', at(path)), /is inside the database's directory/);
+    await site.closed('data', 1, at('data-archive'));
+    await site.withoutArchive('existing', 1);
+    assert.equal(await countOf(await site.open('existing', at('existing/archive'))), 1);
+  });
+
   test('fails each call of openKv(), which continues after the restore', async (t) => {
     const site = await setUp(t);
     const options = { name: 'kv', storage: { directory: site.pathOf('data') }, archive: { storage: new MemoryBucket() } };
@@ -98,7 +142,7 @@ describe('a lost directory', () => {
   test('with several histories is offered each, and can replace all', async (t) => {
     const site = await setUp(t);
     await site.create('second');
-    const incarnations = [await site.closed('first', 1), await site.closed('second', 2)];
+    const incarnations = [await site.closed('first', 1), await site.closed('second', 2)].sort();
     const error = await refusalOf(site.open('data'));
     assert.deepEqual(error.message.match(/(?<=--incarnation )\S+/g), incarnations);
     await site.closed('data', 1, { replaces: replacesOf(error) });
@@ -173,7 +217,7 @@ describe('a bucket', () => {
   test('that fails does not stop an existing database from getting it, which is critical until its first upload', async (t) => {
     const bucket = new MemoryBucket();
     const site = await setUp(t, bucket);
-    await site.create('data');
+    await site.withoutArchive('data', 1);
     const repair = breakBucket(bucket, denied);
     const db = await site.open('data');
     const severities = async () => (await db.status()).problems.map(({ code, severity }) => `${code} ${severity}`);

@@ -39,8 +39,17 @@ export async function setUp(t, storage) {
     pathOf: (name) => join(root, name),
     pass: (ms) => (offset += ms),
     open: (name, options) => Snowglobe.open(optionsOf(name, options)).then(keep),
-    /** An existing database gets the archive, whatever that has. */
-    create: async (name) => (await site.open(name, { archive: undefined })).close(),
+    /** A database that was created with another bucket gets the archive, whatever that has. */
+    async create(name) {
+      await (
+        await site.open(name, { archive: { storage: { directory: join(root, 'other bucket') } }, template: undefined })
+      ).close();
+    },
+    /** Opens a database as a script without the option does, and puts so many items. */
+    async withoutArchive(name, count) {
+      await using db = await site.open(name, { archive: undefined });
+      for (let n = 0; n < count; n += 1) await db.documentClient().put({ TableName, Item: { id: id++ } });
+    },
     restore: (name, point, options) => Snowglobe.restore({ archive, ...point }, optionsOf(name, options)).then(keep),
     delete: (name) => Snowglobe.delete(optionsOf(name)),
     copy: (from, to) => cp(join(root, from), join(root, to), { recursive: true }),

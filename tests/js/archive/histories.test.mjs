@@ -15,7 +15,7 @@ const { Folder } = await load('hosts/directory/folder.js');
 
 const [OLD_KEY, NEW_KEY] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
 
-describe('a lost database, whose replacement was created without the archive,', () => {
+describe('a lost database, whose replacement was created with another bucket,', () => {
   async function afterLoss(t) {
     const site = await setUp(t);
     const lost = await site.closed('lost', 20);
@@ -459,8 +459,8 @@ test('a restart that damage would keep from finishing is rejected, and the archi
 test('a dropped option is a warning that is logged once, unless it is false', async (t) => {
   const site = await setUp(t);
   const name = 'dropped';
-  await site.create('plain');
-  await site.create('plain');
+  await site.withoutArchive('plain', 0);
+  await site.withoutArchive('plain', 0);
   await site.closed('data', 1, { name });
   for (const [archive, lines] of [
     [false, 0],

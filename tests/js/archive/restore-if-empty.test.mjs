@@ -53,7 +53,7 @@ function interrupted(options) {
 test('an ambiguous archive fails an opening with followers too', async () => {
   const { bucket } = await archived();
   const storage = newDirectory();
-  await using({ storage, template: [ORDERS] });
+  await using({ storage, template: [ORDERS] }, (db) => put(db, order(0)));
   await using({ storage, archive: { storage: bucket } }, (db) => put(db, order(1)));
   const options = optionsOf(bucket, { storage: { ...newDirectory(), followers: true } });
   await assert.rejects(Snowglobe.open(options), { reason: 'taken', message: /ambiguous.*archive choose/ });

@@ -64,7 +64,8 @@ test('with several histories, restore fails and prints the command for each', as
   const { folder, data, bucket, copy } = await places(t);
   await archived({ data, bucket }, {}, (db) => Promise.all([1, 2, 3].map((id) => put(db, id))));
   const second = join(folder, 'second');
-  await (await Snowglobe.open({ storage: { directory: second }, template: ID_TABLE })).close();
+  const unarchived = await Snowglobe.open({ storage: { directory: second }, template: ID_TABLE });
+  await put(unarchived, 9).finally(() => unarchived.close());
   await archived({ data: second, bucket });
   const output = await check(['restore', '--archive', bucket, '--data', copy], 1, /nothing was restored.*several histories/);
   const commands = [...output.matchAll(/^ {2}(?:npx )?snowglobe (.+)$/gm)].map(([, words]) => words);

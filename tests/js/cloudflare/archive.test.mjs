@@ -29,7 +29,9 @@ async function shopOf(members, ids = IDS) {
 }
 
 const restoredIds = async (shop, at, incarnation) =>
-  (await shop.wait(restore({ values: shop.bucket.values, at, incarnation }, (doc) => scanAll(doc, TableName)))).map(({ id }) => id);
+  (await shop.wait(restore({ values: shop.bucket.values, at, incarnation }, (doc) => scanAll(doc, TableName)))).map(
+    ({ id }) => id,
+  );
 const destroy = (shop, options) => shop.inside(shop.stored.at(-1) ?? shop.root, (host) => host.destroy(options));
 const alarms = (shop) => shop.objects.flatMap(({ disk }) => disk.alarm ?? []);
 const numbers = async (shop) => (await shop.settledShards()).map(({ number }) => number).sort((a, b) => a - b);

@@ -448,7 +448,12 @@ test('a named subscription opens after a check of the storage has failed, althou
 describe('the guard', () => {
   function guardOf(host) {
     const lease = new Lease({ workload: new Workload() });
-    return new GuardedStorage(new DurableObjectStorage(host), settingsOf({ name: 'db', storage: 'memory' }), lease, assert.fail);
+    return new GuardedStorage(
+      new DurableObjectStorage(host),
+      settingsOf({ name: 'db', storage: 'memory' }),
+      lease,
+      assert.fail,
+    );
   }
 
   test('does not take concurrent overwrites of the reserve for a rollback', async () => {

@@ -9,6 +9,7 @@ const FAILURE_KEPT_MS = 24 * 3_600_000;
 
 /** See src/js/restore.rs. */
 export interface RestoreEngine extends Engine {
+  hasItems(): boolean;
   restoreBounds(piece: Uint8Array): Uint32Array | undefined;
   unfilledTables(job: number): string[];
 }

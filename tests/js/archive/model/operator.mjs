@@ -1,5 +1,6 @@
 // The operator's steps, and what each means for the histories.
 
+import { ID_TABLE } from '../../../support/storage.mjs';
 import { host } from '../../model/host.mjs';
 import { History, statesAt } from './history.mjs';
 import {
@@ -150,8 +151,12 @@ const STARTS = {
         // An upload that has met the fault is reported until its retry.
         await host.sleep(60_000);
       } else if (refusal) {
-        world.log('  which gets its archive later');
+        world.log('  which gets its archive once it has an item');
         await server.start(false);
+        check((await create(world, server)) !== undefined, 'conflict: a database without items opens beside the lost one');
+        await server.start(false);
+        await server.db.createTable({ ...ID_TABLE, TableName: 'Script' });
+        await server.db.documentClient().put({ TableName: 'Script', Item: { id: 0 } });
         await server.start();
       }
       await fill(world, server);
