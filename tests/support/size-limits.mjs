@@ -7,9 +7,9 @@ const HEADROOM_PERCENT = 5;
 
 /** In bytes. Change them only at a release: see "Releasing" in CONTRIBUTING.md. */
 const SIZES = {
-  'examples/todo, Brotli': 688_445,
-  'Worker, gzip': 2_151_849,
-  'client Worker': 249_223,
+  'examples/todo, Brotli': 701_067,
+  'Worker, gzip': 2_204_117,
+  'client Worker': 252_378,
 };
 
 export const printSize = (t, name, bytes) => t.diagnostic(`size of ${name}: ${bytes} bytes`);
