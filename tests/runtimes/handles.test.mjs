@@ -181,7 +181,7 @@ test('workerd: handles can be created in the global scope', async (t) => {
     entry,
     `import { Snowglobe } from 'snowglobe/core';
     import { connect } from 'snowglobe/connect';
-    const db = Snowglobe.lazy(${OPTIONS});
+    const db = Snowglobe.lazy({ ...${OPTIONS}, storage: 'memory' });
     for (const handle of [db, Snowglobe.lazy({ storage: 'opfs' }), connect(() => new Worker('worker.js'))]) {
       handle.documentClient();
       handle.clientConfig();
