@@ -78,7 +78,7 @@ async function open(method) {
 async function itemOfServer(note) {
   const require = createRequire(join(libraries, 'server.js'));
   const [{ Entity }, { DynamoDBClient }] = [require('electrodb'), require('@aws-sdk/client-dynamodb')];
-  const db = await Snowglobe.open({ template: APP });
+  const db = await Snowglobe.open({ storage: 'memory', template: APP });
   await new Entity(MODEL, { client: new DynamoDBClient(db.clientConfig()), table: 'App' }).put(note).go();
   const { Items } = await db.documentClient().scan({ TableName: 'App' });
   await db.close();
