@@ -19,7 +19,7 @@ export const BUDGETS = {
   hosts: { title: 'workerd, Deno, Bun, servers', minutes: 12 },
   release: { title: 'Release modules and package', minutes: 11 },
   native: { title: 'Native tests and simulators', minutes: 4 },
-  foreign: { title: 'Quick tests on the oldest Node', minutes: 5 },
+  foreign: { title: 'Quick tests on a foreign machine', minutes: 5 },
   setup: { title: 'Set-up', minutes: 12 },
 };
 

@@ -78,7 +78,8 @@ export class NodeTests {
     const failures = nodeFailures(output);
     this.failures.push(...failures);
     const counts = nodeCounts(output);
-    if (code === 0 && hasNodeCounts(output)) return counts;
+    // Node lists a failure of a file's own `after()` hook, but neither counts it nor exits with an error.
+    if (code === 0 && hasNodeCounts(output)) return { ...counts, failed: Math.max(counts.failed, failures.length) };
     if (failures.length === 0) this.failures.push(`${file} exited with code ${code}:\n${output.slice(-OUTPUT_SHOWN)}`);
     return result(code, counts);
   }

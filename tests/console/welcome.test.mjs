@@ -56,7 +56,7 @@ test('the program for the AWS SDK runs as it stands there, and the page notices 
 
 test('the programs for the AWS CLI, boto3 and tests name this endpoint, and keys are none of their text', async (t) => {
   const guarded = await serve(t, '--memory', '--access-key', 'KEY:it is secret');
-  const page = await open('', { from: guarded });
+  const page = await open('', { from: guarded, expected: /status of 401/ });
   await page.getByLabel('Access key ID').fill('KEY');
   await page.getByLabel('Secret access key').fill('it is secret');
   await page.keyboard.press('Enter');

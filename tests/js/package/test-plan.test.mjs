@@ -94,6 +94,14 @@ test('files that fail or crash are counted, and the others still run and are mea
   if (process.platform === 'linux') assert.ok(tests.times.reduce((sum, { cpuMs }) => sum + cpuMs, 0) >= 200);
 });
 
+test("a failure of a file's after() hook is counted", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'snowglobe-plan-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'hook.test.mjs');
+  writeFileSync(file, "import { after, test } from 'node:test'; after(() => Promise.reject(Error('late'))); test(() => {});");
+  assert.equal((await new NodeTests(() => {}).run([file], { NODE_TEST_CONTEXT: undefined })).failed, 1);
+});
+
 test('the files of the SDK share a process, and every file runs once', () => {
   const files = ['tests/js/kv/a.test.mjs', 'tests/js/sdk/b.test.mjs', 'tests/js/sync/c.test.mjs', 'tests/js/sdk/d.test.mjs'];
   const filesOf = ({ args }) => args.filter((arg) => files.includes(arg));
