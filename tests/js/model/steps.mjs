@@ -299,9 +299,10 @@ export const STEPS = {
     run(world, instance) {
       const db = world.random.pick([...instance.databases.values()]);
       const isCancelled = (error) => instance.isClosing && error.name === 'DatabaseClosedError';
-      world.spawn(() =>
-        instance.request('snapshot', () => db.snapshot().catch((error) => isCancelled(error) || Promise.reject(error))),
-      );
+      // Without a lock, an instance that has opened before another one created the tables still has none.
+      const isStale = (error) => world.config.hasLock === false && /has never had a table/.test(error.message);
+      const take = () => db.snapshot().catch((error) => isCancelled(error) || isStale(error) || Promise.reject(error));
+      world.spawn(() => instance.request('snapshot', take));
     },
   },
   manyItems: { weight: 1, needs: 'manyItems', run: manyItems },

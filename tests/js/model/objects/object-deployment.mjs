@@ -55,7 +55,7 @@ export class ObjectDeployment extends Deployment {
   #handler = new StreamHandler(this.world);
   #alarm;
   #checkedDisks = new WeakSet();
-  #encryptionKey = this.world.has.encryptionKey && this.world.newKey();
+  encryptionKey = this.world.has.encryptionKey && this.world.newKey();
 
   steps = {
     batchedCalls: { weight: 4, run: batchedCalls },
@@ -103,7 +103,7 @@ export class ObjectDeployment extends Deployment {
   }
 
   async open(_instance, options) {
-    this.namespace.members.options = { ...options, encryptionKey: this.#encryptionKey };
+    this.namespace.members.options = { ...options, encryptionKey: this.encryptionKey };
     const db = this.namespace.connect();
     if (this.world.table(PRODUCTS) === undefined) await this.#template.register(db);
     return db;

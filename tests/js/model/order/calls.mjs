@@ -292,7 +292,12 @@ export class Calls {
       fork: () => read('fork', {}, ({ db }) => db.fork().then(contentsOf)),
       snapshot: () =>
         read('snapshot', {}, async ({ db, Snowglobe }) =>
-          contentsOf(await Snowglobe.restore(await db.snapshot(), { storage: 'memory', encryptionKey: world.keys[0] })),
+          contentsOf(
+            await Snowglobe.restore(await db.snapshot(), {
+              storage: 'memory',
+              encryptionKey: world.deployment.encryptionKey || world.keys[0],
+            }),
+          ),
         ),
     };
   }
