@@ -50,8 +50,10 @@ test('incarnations without origins are one lineage, for their database and for i
 test('their loss fails an opening, and is critical beside another database', async (t) => {
   const { at } = await unpack(t, HISTORIES.legacy);
   await assert.rejects(Snowglobe.open(at('new')), { reason: 'taken', message: /is missing in/ });
-  await (await Snowglobe.open({ ...at('new'), archive: undefined })).close();
-  assert.deepEqual(await inspect(Snowglobe.open(at('new'))), ['archiveConflict']);
+  const other = await Snowglobe.open({ ...at('new'), archive: undefined });
+  await other.documentClient().put({ TableName: ID_TABLE.TableName, Item: { id: 9 } });
+  await other.close();
+  assert.deepEqual(await inspect(Snowglobe.open(at('new'))), [9, 'archiveConflict']);
 });
 
 test('origins, endings, names and a stored verdict keep their meaning', async (t) => {
