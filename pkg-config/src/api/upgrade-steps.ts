@@ -3,7 +3,7 @@
 import { isPageBuild } from '../base/edition.js';
 import type { Backend } from '../database/engine/backend.js';
 import type { Engine } from '../database/engine/engine.js';
-import { isIncomplete } from '../database/engine/schema-policy.js';
+import { isIncomplete, type SchemaState } from '../database/engine/schema-policy.js';
 import { newerVersionError, schemaState, setSchemaState } from '../database/engine/schema-version.js';
 import type { StoredEngine } from '../database/engine/stored-format.js';
 import type { Lease } from '../database/shared-log/lease.js';
@@ -14,6 +14,8 @@ export interface UpgradeSteps {
   readonly name: string;
   readonly version: number;
   readonly lease?: Lease | undefined;
+  /** The option `atomicUpgrade`. */
+  readonly isAtomic: boolean;
   /** Calls the application's `upgrade`, if it has one. */
   readonly upgrade: (() => unknown) | undefined;
   /** The argument is that of `schemaPolicy()`. */
@@ -25,6 +27,7 @@ export interface UpgradeSteps {
 /** @throws what a step throws; StorageError `newer` */
 export async function runUpgrade(steps: UpgradeSteps): Promise<void> {
   const { backend, name, version, lease, upgrade } = steps;
+  await backend.control('database.version', [], (session) => checkIncomplete(session.use(schemaState), steps));
   let stopMarking: (() => void) | undefined;
   if (upgrade !== undefined) {
     // An earlier attempt may have deleted a table that it redefines.
@@ -40,6 +43,15 @@ export async function runUpgrade(steps: UpgradeSteps): Promise<void> {
   await steps.applyTemplate(false);
   await storeVersion(backend, name, version);
   stopMarking?.();
+}
+
+/** `atomicUpgrade: false`, or a release up to 0.8.0, may have left some items converted. Such steps are idempotent, so they run again. */
+function checkIncomplete(stored: SchemaState, { name, version, upgrade, isAtomic }: UpgradeSteps): void {
+  if (!isIncomplete(stored) || stored.target > version) return;
+  const finding = `database "${name}" has an incomplete upgrade to version ${stored.target}`;
+  if (upgrade === undefined)
+    throw new Error(`The ${finding}. Pass the upgrade that completes it, or an empty function to accept the data as it is`);
+  if (isAtomic) console.warn(`snowglobe: the ${finding}, so upgrade runs on partly converted data`);
 }
 
 /** An upgrading tab is the leader or is disconnected, so this never runs elsewhere. */

@@ -39,6 +39,18 @@ export interface CompactionProgress {
   unmerged: string | undefined;
 }
 
+/** A single owner's atomic upgrade, whose changes are private until one root commits them. Closing the persistence discards them. */
+export interface UpgradeAttempt {
+  /** True from {@link begin} until that root is stored, and so for good after a failure. */
+  readonly isActive: boolean;
+  /** The database's date at {@link begin}. */
+  readonly begunAt: number;
+  /** Stores the current state, to which a failure returns. */
+  begin(): Promise<void>;
+  /** If it rejects, the root may still be stored. */
+  publish(): Promise<void>;
+}
+
 /** Stores a session's database. No member is optional, so that a wrapper cannot omit one. */
 export interface SessionPersistence {
   /** Called after anything that may have changed the database. `needsCheckpoint`: a backfill has produced data to store. */
@@ -69,7 +81,7 @@ export interface SessionPersistence {
   readonly damagedCheckpoints: readonly Error[];
   /** False if the first write migrates an earlier format, or takes the database over from another process. */
   readonly mayWriteUnasked: boolean;
-  /** Resolves once the current state is stored. */
+  /** Resolves once the current state is stored. In an attempt it stores nothing, because that state commits with the attempt. */
   save(): Promise<void>;
   /** Migrates the stored data to the current format, merges its runs, and deletes what is obsolete. With `progress`, it takes one slice. */
   compact(progress?: CompactionProgress): Promise<void>;
@@ -79,6 +91,8 @@ export interface SessionPersistence {
   readonly jobs: Jobs;
   /** For `status()`: see owner/checkpoint-retry.ts. Undefined if the database is read-only. */
   readonly checkpointRetry: { readonly isDue: boolean; runIfDue(): Promise<void> | undefined } | undefined;
+  /** Undefined in a shared store, and if the database is read-only. */
+  readonly attempt: UpgradeAttempt | undefined;
   /** Set with the option `archive`. */
   readonly shipper: Shipping | undefined;
   /** The session fills them in. */

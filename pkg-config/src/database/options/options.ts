@@ -275,11 +275,20 @@ export interface SchemaOptions<Database> {
    */
   version?: number;
   /**
-   * Migrates the data to `version`, once for all tabs, after the template was applied. `fromVersion` is 0 for a new database. It is not
-   * a transaction: if it fails or is interrupted, its writes stay, and it runs again from the same version. Until it has returned, TTL
-   * deletes nothing, and the template enables no TTL.
+   * Migrates the data to `version`, once for all tabs, after the template was applied. `fromVersion` is 0 for a new database. It is
+   * all or nothing: after an error or a crash, the database has its old version and items. So a write inside it is not durable until the
+   * opening has succeeded. Until it has returned, TTL deletes nothing, and the template enables no TTL.
+   *
+   * @remarks The storage needs room for the old and the new data together. Inside it, `flush()`, `flushArchive()`, `compact()`,
+   * `changeKey()` and backups to an archive are rejected.
    */
   upgrade?: (db: Database, fromVersion: number) => unknown;
+  /**
+   * With `false`, each write of `upgrade` is stored at once, and needs no room for a second copy. After an error or a crash those writes
+   * stay, lower versions cannot open the database, and `upgrade` runs again from the same version. So its steps must be idempotent.
+   * A shared store with `upgrade` requires `false`. The default is `true`.
+   */
+  atomicUpgrade?: boolean;
 }
 
 /** Validated options with all defaults applied. */
@@ -337,6 +346,7 @@ export interface Settings {
   /** Set for the result of `fork()` or `at()`. */
   readonly isFork?: boolean;
   readonly upgrade: ((db: object, fromVersion: number) => unknown) | undefined;
+  readonly atomicUpgrade: boolean;
 }
 
 /** The part of `openReplica()` in opening its database. */
@@ -377,6 +387,7 @@ export const OPTION_NAMES = [
   'template',
   'version',
   'upgrade',
+  'atomicUpgrade',
 ];
 const CLUSTER_OPTION_NAMES = ['zones', 'network', 'throttling', 'transientStates', 'thresholds'];
 
@@ -468,14 +479,16 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
   };
 }
 
-function schemaOf({ template, version, upgrade }: SchemaOptions<never>): Pick<Settings, keyof SchemaOptions<never>> {
+function schemaOf(options: SchemaOptions<never>): Pick<Settings, keyof SchemaOptions<never>> {
+  const { template, version, upgrade, atomicUpgrade = true } = options;
   const isTemplate = typeof template === 'string' || (typeof template === 'object' && template !== null);
   const isResolved = isTemplate && !(template instanceof Promise);
   expect(template === undefined || isResolved, 'template', template, 'an object, a JSON or YAML string, or a path');
   expect(version === undefined || (Number.isSafeInteger(version) && version > 0), 'version', version, 'a positive integer');
   expect(upgrade === undefined || typeof upgrade === 'function', 'upgrade', upgrade, 'a function');
   expect(upgrade === undefined || version !== undefined, 'version', version, 'a positive integer if there is an upgrade');
-  return { template, version, upgrade: upgrade as Settings['upgrade'] };
+  expect(typeof atomicUpgrade === 'boolean', 'atomicUpgrade', atomicUpgrade, 'true or false');
+  return { template, version, upgrade: upgrade as Settings['upgrade'], atomicUpgrade };
 }
 
 export const hasSchema = ({ template, version }: Settings): boolean => template !== undefined || version !== undefined;

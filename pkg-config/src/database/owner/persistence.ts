@@ -98,6 +98,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   readonly hooks = noHooks();
   readonly jobs: Jobs;
   readonly checkpointRetry: CheckpointRetry;
+  readonly attempt: SessionPersistence['attempt'];
 
   readonly #host: Host;
   readonly #storage: StorageAdapter;

@@ -28,6 +28,7 @@ export const supersededError = (database: string): StorageError =>
 
 export class ReadOnlyPersistence implements SessionPersistence {
   readonly mayWriteUnasked = false;
+  readonly attempt = undefined;
   readonly shipper = undefined;
   readonly checkpointRetry = undefined;
   readonly hooks = noHooks();

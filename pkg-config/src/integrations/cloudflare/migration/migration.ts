@@ -197,6 +197,7 @@ export class Migration {
         backend: attempt.backend,
         name: database.settings.name,
         version,
+        isAtomic: false,
         upgrade: upgrade && (() => this.#withDatabase(attempt, (db) => upgrade(db, fromVersion))),
         // Without `upgrade`, the load has held nothing back.
         applyTemplate: async (awaitsUpgrade) => upgrade && this.#applyTemplate(attempt, awaitsUpgrade),
