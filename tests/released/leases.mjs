@@ -17,5 +17,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     await db.documentClient().put({ TableName, Item: { id: 'a' } });
     await subscription.drained();
   };
-  await (await Snowglobe.open({ storage: store.adapter(), template: TABLE, version: 1, upgrade })).close();
+  await (
+    await Snowglobe.open({ storage: store.adapter(), template: TABLE, version: 1, atomicUpgrade: false, upgrade })
+  ).close();
 }

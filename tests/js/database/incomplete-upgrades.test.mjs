@@ -1,4 +1,5 @@
-// An upgrade that has changed data and has not completed locks lower versions out. tests/js/tabs/upgrades.test.mjs has the tabs.
+// With `atomicUpgrade: false`, an upgrade that has changed data and has not completed locks lower versions out.
+// tests/js/tabs/upgrades.test.mjs has the tabs.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,18 +9,19 @@ import { AppendingStorage, CrashingStorage } from '../../support/storage.mjs';
 import { ADAPTERS } from './adapters.mjs';
 
 const FAILURE = new Error('the upgrade fails');
+const DEFAULTS = { template: NOTES, atomicUpgrade: false };
 const NEWER = { name: 'StorageError', reason: 'newer', message: /has an incomplete upgrade to version/ };
 
 /** Opens and closes a database. Returns the `fromVersion` of its upgrade, if that ran, and its ids. */
 async function visit(options, open = Snowglobe.open) {
   const runs = [];
-  const db = await open({ storage: 'memory', template: NOTES, ...options, upgrade: (_, from) => void runs.push(from) });
+  const db = await open({ ...DEFAULTS, storage: 'memory', ...options, upgrade: (_, from) => void runs.push(from) });
   return [...runs, ...(await ids(db).finally(() => db.close()))];
 }
 
 function failUpgrade(options, work) {
   const upgrade = (db) => work(db).then(() => Promise.reject(FAILURE));
-  return assert.rejects(Snowglobe.open({ template: NOTES, ...options, upgrade }), FAILURE);
+  return assert.rejects(Snowglobe.open({ ...DEFAULTS, ...options, upgrade }), FAILURE);
 }
 
 function sharedStore() {
@@ -50,7 +52,39 @@ for (const [kind, create] of Object.entries({ ...ADAPTERS, 'a shared store': sha
     assert.deepEqual(await visit({ storage, version: 4 }), [1, 'half', 'more']);
     assert.deepEqual(await visit({ storage, version: 5 }), [4, 'half', 'more']);
   });
+
+  test(`${kind}: a version without an upgrade does not hide an incomplete one, but an empty function does`, async (t) => {
+    const storage = await create(t);
+    await visit({ storage, version: 1 });
+    await failUpgrade({ storage, version: 2 }, (db) => put(db, 'half'));
+    const message =
+      /^The database "snowglobe" has an incomplete upgrade to version 2\. Pass the upgrade .* or an empty function/;
+    // The second attempt shows that the first has stored nothing.
+    for (const version of [2, 2, 3]) await assert.rejects(Snowglobe.open({ storage, version }), { message });
+    await assert.rejects(Snowglobe.open({ storage, version: 1 }), NEWER);
+    assert.deepEqual(await visit({ storage, version: 2 }), [1, 'half']);
+    for (const version of [2, 3]) {
+      await using db = await Snowglobe.open({ storage, version });
+      assert.equal(await db.version(), version);
+    }
+  });
 }
+
+test('a shared store with an upgrade requires atomicUpgrade: false, also if none is due', async () => {
+  const storage = sharedStore();
+  const options = { storage, template: NOTES, version: 1, upgrade: (db) => put(db, 'a') };
+  const error = { name: 'TypeError', message: /^An upgrade cannot be atomic in a shared store\. Pass atomicUpgrade: false/ };
+  await using source = await Snowglobe.open({ ...options, storage: 'memory' });
+  await assert.rejects(Snowglobe.restore(await source.snapshot(), options), error);
+  await assert.rejects(Snowglobe.open(options), error);
+  assert.deepEqual(await visit({ storage, version: 1 }), [0]);
+  for (const atomicUpgrade of [undefined, true]) await assert.rejects(Snowglobe.open({ ...options, atomicUpgrade }), error);
+  await assert.rejects(Snowglobe.lazy(options).ready(), error);
+  for (const allowed of [{ atomicUpgrade: false }, { readOnly: true }, { upgrade: undefined }]) {
+    await using db = await Snowglobe.open({ ...options, ...allowed });
+    assert.equal(await db.version(), 1);
+  }
+});
 
 test('a write that executes after the upgrade has thrown, or a deleted table, is a change', async () => {
   for (const work of [async (db) => void put(db, 'late'), (db) => db.deleteTable({ TableName: 'Notes' })]) {
@@ -80,7 +114,7 @@ test('after a crash at any write of an upgrade, the old version opens exactly if
     await visit({ ...options, storage: old, version: 1 });
     for (let failAt = 1, isDone = false; !isDone; failAt += 1) {
       const crashing = old.recover({ failAt, tear: 'nothing' });
-      const opened = await Snowglobe.open({ ...options, storage: crashing, version: 2, upgrade }).catch(() => {});
+      const opened = await Snowglobe.open({ ...DEFAULTS, ...options, storage: crashing, version: 2, upgrade }).catch(() => {});
       isDone = !crashing.dead;
       const reopen = (version) => visit({ ...options, storage: crashing.recover(), version });
       const found = await reopen(2);

@@ -30,7 +30,13 @@ class Application {
   }
 
   open(options) {
-    return Snowglobe.open({ storage: this.storage(), clock: () => this.now, template: expiring(), ...options });
+    return Snowglobe.open({
+      storage: this.storage(),
+      clock: () => this.now,
+      template: expiring(),
+      atomicUpgrade: false,
+      ...options,
+    });
   }
 
   async visit(options, use = () => {}) {
@@ -114,14 +120,14 @@ for (const [kind, storage] of Object.entries({ 'one owner': single, 'a shared st
       assert.deepEqual([code, severity, others], ['ttlOff', 'warning', []]);
       assert.match(action, /version: 1 /);
     }
-    assert.deepEqual([await problems({ version: 1 }), await problems({})], [[], []]);
+    assert.deepEqual([await problems({ version: 1, upgrade() {} }), await problems({})], [[], []]);
   });
 
-  test(`${kind}: an opening with the target and no upgrade ends the pause`, async (t) => {
+  test(`${kind}: an opening with the target and an empty upgrade ends the pause`, async (t) => {
     const app = new Application(t, storage());
     await app.visit({}, (db) => app.fill(db));
     await assert.rejects(app.open({ version: 1, upgrade: writeAndFail }), FAILURE);
-    await app.visit({ version: 1 });
+    await app.visit({ version: 1, upgrade() {} });
     assert.deepEqual([await app.visit({}, (db) => app.sweep(db)), app.warnings], [[], []]);
   });
 

@@ -199,6 +199,7 @@ test('invalid options are rejected before the storage is touched', async () => {
     [{ upgrade() {} }, /^version is undefined/],
     [{ version: 1, upgrade: 'x' }, /^upgrade is 'x'/],
     ...[null, 5, () => {}, Promise.resolve(NOTES)].map((template) => [{ template }, /^template is/]),
+    [{ atomicUpgrade: 0 }, /^atomicUpgrade is 0/],
     [{ template: { Table: 1 } }, /A template must have/],
     [{ persistentStorage: 'yes' }, /^persistentStorage is 'yes'/],
   ];

@@ -54,7 +54,7 @@ export async function raceUpgrades(world, fate = world.random.pick(FATES)) {
           .update({ TableName, Key, UpdateExpression, ExpressionAttributeValues: { ':none': [], ':run': [run] } });
       }
     };
-    return contender.open({ version: 1, upgrade });
+    return contender.open({ version: 1, atomicUpgrade: false, upgrade });
   };
   const outcomes = await Promise.allSettled(contenders(world).map(open));
   const opened = outcomes.flatMap(({ value }) => value ?? []);

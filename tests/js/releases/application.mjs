@@ -125,4 +125,6 @@ function upgradeOf({ release, failsAt, attempts }, pause, interrupt) {
 
 /** The options `version` and `upgrade` of a turn. A repair has neither. */
 export const versioningOf = (turn, pause, interrupt) =>
-  turn.action === 'repair' ? {} : { version: turn.release.version, upgrade: upgradeOf(turn, pause, interrupt) };
+  turn.action === 'repair'
+    ? {}
+    : { version: turn.release.version, atomicUpgrade: false, upgrade: upgradeOf(turn, pause, interrupt) };

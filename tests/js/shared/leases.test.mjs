@@ -47,14 +47,14 @@ for (const travelMs of [100, 300, 500]) {
     await db.documentClient().delete({ TableName, Key: { id: 'deleted' } });
     await db.close();
     const failing = (upgraded) => put(upgraded, 'upgraded').then(() => Promise.reject(new Error('a defect')));
-    await assert.rejects(open({ template, version: 2, upgrade: failing }), /a defect/);
+    await assert.rejects(open({ template, version: 2, atomicUpgrade: false, upgrade: failing }), /a defect/);
     // A due cleanup precedes the rejection, and the TTL timer may fire between its steps.
     host.moveClock(25 * 3_600_000);
     store.travelMs = () => travelMs;
     await assert.rejects(open({ template, version: 1 }), { reason: 'newer' });
     let found;
     const upgrade = async (upgraded) => (found = await upgraded.documentClient().scan({ TableName }));
-    await (await open({ template, version: 2, upgrade })).close();
+    await (await open({ template, version: 2, atomicUpgrade: false, upgrade })).close();
     assert.deepEqual(found.Items.map(({ id }) => id).sort(), ['expired', 'upgraded']);
   });
 }
@@ -69,7 +69,7 @@ simulate('a failed upgrade locks out the previous version only if it has changed
       await use?.(upgraded);
       throw new Error('it fails');
     };
-    return assert.rejects(open({ version: 2, upgrade }), /it fails/);
+    return assert.rejects(open({ version: 2, atomicUpgrade: false, upgrade }), /it fails/);
   };
   await fail();
   await (await open({ version: 1 })).close();
@@ -87,7 +87,13 @@ simulate('an upgrade completes although each commit takes longer than a lease', 
     await host.sleep(16_000);
     return create(key, value);
   };
-  const db = await Snowglobe.open({ storage, template: TABLE, version: 1, upgrade: (upgraded) => put(upgraded, 'a') });
+  const db = await Snowglobe.open({
+    storage,
+    template: TABLE,
+    version: 1,
+    atomicUpgrade: false,
+    upgrade: (upgraded) => put(upgraded, 'a'),
+  });
   assert.deepEqual([await db.version(), (await db.scan({ TableName })).Count], [1, 1]);
   await db.close();
 });
@@ -142,7 +148,7 @@ for (const [ageMs, waitMs] of [
     const [start, waits, db] = [host.elapsed, [], await open()];
     const note = () => void waits.push(host.elapsed - start);
     const [upgraded] = await Promise.all([
-      open({ version: 1, upgrade: note }),
+      open({ version: 1, atomicUpgrade: false, upgrade: note }),
       db.streams.subscribe(TableName, note, EXCLUSIVE).drained(),
     ]);
     assert.equal(waits.filter((ms) => ms >= waitMs && ms < waitMs + 3_000).length, 2, `${waits}`);

@@ -171,7 +171,10 @@ simulate('writes that are rejected leave the queue', async ({ instances }) => {
 
 simulate('an upgrade completes beside steady writers', async ({ open, instances }) => {
   const writers = await instances(4);
-  const [ms] = await Promise.all([timed(() => open({ version: 2, upgrade() {} })), writeFor(1_500, writers)]);
+  const [ms] = await Promise.all([
+    timed(() => open({ version: 2, atomicUpgrade: false, upgrade() {} })),
+    writeFor(1_500, writers),
+  ]);
   atMost(ms, 750);
 });
 

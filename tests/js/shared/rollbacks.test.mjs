@@ -71,7 +71,7 @@ async function undoneUpgrade({ lazy, savepoint }, upgrade) {
   await first.close();
   const rollBack = savepoint();
   let isRolledBack = false;
-  const db = lazy({ version: 2, upgrade: (db) => isRolledBack && upgrade(db) });
+  const db = lazy({ version: 2, atomicUpgrade: false, upgrade: (db) => isRolledBack && upgrade(db) });
   await idsOf(db);
   const subscribed = subscribe(db);
   await put(db, 2);

@@ -48,7 +48,7 @@ for (const [name, options, expected] of [
   ['does not wait for an index that its template lacks', {}, ['CREATING']],
   ['waits for an index of its template', { template: indexed(ADDED) }, ['ACTIVE']],
   ['adds its own index after the running backfill', { template: indexed(OTHER) }, ['ACTIVE', 'ACTIVE']],
-  ['waits for all indexes after its upgrade', { version: 1, upgrade() {} }, ['ACTIVE']],
+  ['waits for all indexes after its upgrade', { version: 1, atomicUpgrade: false, upgrade() {} }, ['ACTIVE']],
 ]) {
   test(`an opening ${name}`, async () => {
     const found = backfillingStore().then((store) => visit(store, options, statuses));

@@ -48,10 +48,10 @@ simulate('an upgrade keeps its lease while its writes wait for merges', async (s
   let rival;
   const upgrade = async (db) => {
     upgraders.push('first');
-    rival = open(store, { version: 2, upgrade: () => void upgraders.push('rival') });
+    rival = open(store, { version: 2, atomicUpgrade: false, upgrade: () => void upgraders.push('rival') });
     await write(db, 250);
   };
-  await Promise.all([await open(store, { storage, version: 2, upgrade }), await rival].map(kill));
+  await Promise.all([await open(store, { storage, version: 2, atomicUpgrade: false, upgrade }), await rival].map(kill));
   assert.deepEqual(upgraders, ['first']);
   assert.ok(host.elapsed - began > 20_000, 'the upgrade outlasts a lease');
 });

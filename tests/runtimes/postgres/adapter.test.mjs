@@ -604,7 +604,7 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     await server.run('pg_dump', '--schema=continued', '-Fc', '-f', 'dump', server.url());
     const template = [kvTable, { ...kvTable, TableName: 'Added' }];
     const upgrade = (db) => openKv(db).increment('upgrades');
-    const { db, kv, events } = lazy(t, storage, { template, version: 2, upgrade, staleMs: 0 });
+    const { db, kv, events } = lazy(t, storage, { template, version: 2, atomicUpgrade: false, upgrade, staleMs: 0 });
     await kv.set('key', 2);
     const final = await open(t, storage, { version: 2 });
     let changed;

@@ -81,7 +81,14 @@ const commands = {
     const upgrade = async () => {
       while (joint.callers < count) await scheduler.wait(5);
     };
-    const other = await Snowglobe.open({ name, storage: new R2Storage(env.BUCKET), template, version: 1, upgrade });
+    const other = await Snowglobe.open({
+      name,
+      storage: new R2Storage(env.BUCKET),
+      template,
+      version: 1,
+      atomicUpgrade: false,
+      upgrade,
+    });
     await other.documentClient().put({ TableName: 'Things', Item: { id: 'a' } });
     return joint.instances.add(other.backend.clock).size;
   },
