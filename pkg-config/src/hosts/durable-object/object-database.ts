@@ -61,6 +61,12 @@ export class ObjectDatabase implements EngineSource {
   beforeLoad: (() => Promise<void>) | undefined;
   /** Called after each load, before the requests that wait for it. `isUnchanged` says that it has the data of the previous engine. */
   onLoad: ((session: Session, isUnchanged: boolean) => Promise<void>) | undefined;
+  /**
+   * Called when an engine is unloaded in an atomic upgrade. The rest of that upgrade must not reach the next engine, which would store it.
+   * It may be called inside a call of the engine.
+   */
+  onAttemptLost = (reason: Error): void =>
+    void this.#end(new Error(`the upgrade was interrupted, because ${reason.message}`, { cause: reason })).catch(() => {});
   /** Counts the calls of {@link discard}. */
   discards = 0;
   /** Counts the engines that have left an interrupted wasm instance. */
@@ -280,6 +286,7 @@ export class ObjectDatabase implements EngineSource {
     const loaded = this.#loaded;
     if (loaded === undefined) return;
     const { guard, persistence, lease } = loaded;
+    const wasInAttempt = persistence.attempt?.isActive;
     this.#loaded = this.#overflow = undefined;
     this.#isShardFailing = false;
     registry.revoke(lease);
@@ -290,6 +297,17 @@ export class ObjectDatabase implements EngineSource {
     void persistence.abandon(reason);
     if (!lease.wasSaved) this.fault = reason.message;
     this.backend.unload(reason);
+    if (wasInAttempt) this.onAttemptLost(reason);
+  }
+
+  /** Deletes what a failed atomic upgrade has written, and frees its engine. It never rejects. */
+  async discardAttempt(): Promise<void> {
+    if (isCore) return;
+    const loaded = this.#current;
+    const attempt = loaded?.persistence.attempt;
+    if (!attempt?.isActive) return;
+    await loaded!.persistence.close();
+    if (loaded === this.#loaded) this.#unload(new EvictedError());
   }
 
   /** Keeps the deadline of stored work, which would otherwise wait for the next request. The next engine takes it over. */

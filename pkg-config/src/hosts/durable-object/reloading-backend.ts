@@ -71,6 +71,8 @@ export class ReloadingBackend extends SwitchingBackend {
    * end the wait with `resume` or `fail`, but not synchronously.
    */
   hold: Hold | undefined;
+  /** The same for the control methods that can wait. */
+  holdControl: ((task: ControlTask, resume: () => void, fail: (error: Error) => void) => (() => void) | undefined) | undefined;
   /** Called before each request is executed. They must not use the backend synchronously. */
   readonly requestListeners = new Set<(request: EncodedRequest) => void>();
   readonly #source: EngineSource;
@@ -245,15 +247,10 @@ export class ReloadingBackend extends SwitchingBackend {
   }
 
   #run(session: Session, task: Task): void {
+    const resume = () => this.dispatch(task, true);
+    const fail = (error: Error) => task.pending.reject(error);
     const cancel =
-      task.kind === 'request'
-        ? this.hold?.(
-            task.request,
-            () => this.dispatch(task, true),
-            false,
-            (error) => task.pending.reject(error),
-          )
-        : undefined;
+      task.kind === 'request' ? this.hold?.(task.request, resume, false, fail) : this.holdControl?.(task, resume, fail);
     if (cancel !== undefined) {
       task.pending.onCancel = cancel;
       return;
@@ -278,6 +275,17 @@ export class ReloadingBackend extends SwitchingBackend {
     };
     query.close = this.hold?.(query, resume, true, query.subscriber.fail);
     if (query.close === undefined) super.subscribeOn(session, query);
+  }
+
+  /** Lets {@link hold} decide again about the live queries that are open. */
+  reopenLiveQueries(): void {
+    if (isCore) return;
+    for (const query of [...this.liveQueries.values()]) {
+      if (query.close === undefined) continue;
+      query.close();
+      query.close = undefined;
+      this.openLiveQuery(query);
+    }
   }
 
   protected openLiveQuery(query: LiveQuery): void {

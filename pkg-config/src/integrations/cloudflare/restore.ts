@@ -71,7 +71,11 @@ export class ObjectRestores implements ObjectService {
         throw session.serviceError('ResourceInUseException', 400, 'Another restore is running: wait for it, or call destroy()');
       await restores.restoreDatabase(request);
     };
-    const started = this.#lastStart.then(() => this.#host.instance().database.retryIfInterrupted(() => this.#use(start)));
+    const run = () => this.#host.instance().database.retryIfInterrupted(() => this.#use(start));
+    const started = this.#lastStart.then(() => {
+      const { settings, instance } = this.#host;
+      return (settings.archive && instance().migration?.withoutAttempt(run)) ?? run();
+    });
     this.#lastStart = started.catch(() => {});
     await started;
     return NO_BYTES;

@@ -62,6 +62,8 @@ export class StreamTrigger implements ContinuousWork {
   admit = (): Promise<void> | undefined => undefined;
   /** The earliest time, in epoch ms, at which the alarm starts a closed subscription again, as while {@link admit} would reject. */
   restartTime = (): number => 0;
+  /** While it returns true, an upgrade holds its reads back, and no alarm can advance them. */
+  isSuspended = (): boolean => false;
   readonly #storage: ObjectStorage;
   readonly #alarm: SharedAlarm;
   readonly #handler: StreamHandler;
@@ -266,7 +268,8 @@ export class StreamTrigger implements ContinuousWork {
     // It has failed, for example in `onFailure`.
     if (subscription.isClosed) return Math.max(Date.now() + RETRY_MS.max, this.restartTime());
     const retry = [...this.#parked].reduce((first, { until }) => Math.min(first, until), this.#failedReads.nextTime);
-    return Math.min(retry, this.#activity!.isBusy() ? Date.now() + RECOVERY_MS : NEVER);
+    const time = Math.min(retry, this.#activity!.isBusy() ? Date.now() + RECOVERY_MS : NEVER);
+    return this.isSuspended() ? Math.max(time, this.restartTime()) : time;
   }
 
   /** Starts the retries that are due. Resolves when every batch is handled or waits for a retry. */
@@ -275,6 +278,7 @@ export class StreamTrigger implements ContinuousWork {
     for (const { startedAt, reject } of this.#invocations) {
       if (now - startedAt >= TIMEOUT_MS) reject(new Error('onStream() did not return within 15 minutes'));
     }
+    if (this.isSuspended()) return;
     this.restart(backend);
     const due = [...this.#parked].filter(({ until }) => until <= now);
     for (const parked of due) {

@@ -69,6 +69,11 @@ export class TemplateUpgrade implements ContinuousWork {
     if (this.#askRoot === undefined) this.#alarm.require(this.nextTime);
   }
 
+  /** To be called when an atomic upgrade is committed. Without the digest, the next load only applies the template again. */
+  markCommitted(): Promise<void> {
+    return this.#schema.markCommitted().catch(() => {});
+  }
+
   /** Pauses it after a failure. */
   postpone(ms = RETRY_MS.max): void {
     if (this.isFinished) return;

@@ -1,17 +1,19 @@
 // One run of `upgrade`, and the view of the database through which it overtakes the requests that wait for it.
+import { deferred } from '../../../base/deferred.js';
 import { DatabaseClosedError } from '../../../base/errors.js';
 import { hostMicrotask } from '../../../base/host-timers.js';
 import type { Backend, EncodedRequest, ResponseReader } from '../../../database/engine/backend.js';
 import { Pending } from '../../../database/engine/pending.js';
+import type { SchemaState } from '../../../database/engine/schema-policy.js';
 import type { ObjectPauses } from '../../../hosts/durable-object/pauses.js';
 
 /** The cost of a request against the 32 MB of an invocation: a fixed part, and a part for each capacity unit. */
 const COST_BYTES = { request: 12 * 1024, unit: 4 * 1024 };
 
-/** By the bytes of a request or a live query, which the backend passes on unchanged. */
-const owners = new WeakMap<Uint8Array, Attempt>();
+/** By the bytes of a request or a live query, or the arguments of a control method. The backend passes both on unchanged. */
+const owners = new WeakMap<object, Attempt>();
 
-export const attemptOf = ({ bytes }: EncodedRequest): Attempt | undefined => owners.get(bytes);
+export const attemptOf = (bytesOrArgs: object): Attempt | undefined => owners.get(bytesOrArgs);
 
 /** Unlike `Object.create()`, it works with private fields. */
 const withOverrides = <Target extends object>(target: Target, overrides: Partial<Target>): Target =>
@@ -29,6 +31,8 @@ export class Attempt {
   isInUpgrade = false;
   readonly startedAt = Date.now();
   readonly backend: Backend;
+  /** Resolves when it is committed, discarded or lost. */
+  readonly ended = deferred();
   readonly #target: Backend;
   readonly #pauses: ObjectPauses;
   readonly #inFlight = new Set<Promise<unknown>>();
@@ -38,7 +42,12 @@ export class Attempt {
   #pause: Promise<void> | undefined;
   #unpaidBytes = 0;
 
-  constructor(target: Backend, pauses: ObjectPauses) {
+  /** @param base the stored version at its start */
+  constructor(
+    target: Backend,
+    pauses: ObjectPauses,
+    readonly base: SchemaState,
+  ) {
     this.#target = target;
     this.#pauses = pauses;
     this.backend = withOverrides(target, {
@@ -57,8 +66,10 @@ export class Attempt {
           close();
         };
       },
-      control: (name, args, run, onProgress) => {
+      control: (name, shared, run, onProgress) => {
         this.check();
+        const args = [...shared];
+        owners.set(args, this);
         const checked: typeof run = (...given) => {
           this.check();
           return run(...given);

@@ -7,9 +7,10 @@ import { hostMicrotask } from '../../../base/host-timers.js';
 import { storageError } from '../../../base/storage-error.js';
 import type { Backend, EncodedRequest } from '../../../database/engine/backend.js';
 import { blockingJob } from '../../../database/engine/restore-state.js';
-import { type SchemaPolicy, schemaPolicy } from '../../../database/engine/schema-policy.js';
+import { isIncomplete, type SchemaPolicy, schemaPolicy } from '../../../database/engine/schema-policy.js';
 import { schemaState } from '../../../database/engine/schema-version.js';
 import type { Session } from '../../../database/engine/session.js';
+import type { ControlTask } from '../../../database/engine/switching-backend.js';
 import type { Settings } from '../../../database/options/options.js';
 import { putRecord } from '../../../hosts/durable-object/durable-object.js';
 import type { ObjectDatabase } from '../../../hosts/durable-object/object-database.js';
@@ -25,6 +26,11 @@ const KEY = 'snowglobe/upgrade';
 /** The alarms that resume an attempt after a reset. They also keep the object awake, which must end if `upgrade` hangs. */
 const WATCH_MS = { interval: 60_000, total: 15 * 60_000 };
 const ROLLBACK = 'see "Roll back a release" in docs/guide/schema.md';
+/** From so many resets in a row, the upgrade probably exceeds a limit of the host. */
+const RESETS_MAX = 3;
+/** These control methods show no data. */
+const OPEN_CONTROLS = /^database\.(status|storageStats|sleep)$/;
+const RESTORING: Rejection = { message: 'The database is being restored' };
 
 export interface MigrationHost {
   readonly storage: ObjectStorage;
@@ -35,6 +41,8 @@ export interface MigrationHost {
   open(backend: Backend): { close(): Promise<void> };
   /** Adds what the template has and the database lacks. */
   applyTemplate(session: Session, policyOf: PolicySource): Promise<void>;
+  /** Stores the digest of a template that was applied inside the attempt. It never rejects. */
+  markTemplate(): Promise<void>;
   /** Deletes expired items, as a load does. It never rejects. */
   sweep(session: Session): Promise<void>;
   onComplete(): void;
@@ -55,7 +63,11 @@ function isAccessCheck({ operation, bytes }: EncodedRequest): boolean {
 export class Migration {
   readonly #host: MigrationHost;
   readonly #waiters: Waiters;
+  /** Without `upgrade`, only the version changes. */
+  readonly #isAtomic: boolean;
   #attempt: Attempt | undefined;
+  /** The calls of {@link withoutAttempt} that have not ended. */
+  #restores = 0;
   /** The session on which it began. An open live query starts it before {@link attach}. */
   #firstSession: WeakSet<Session> | undefined;
   /** Ends the attempt's part in the stored version. */
@@ -69,12 +81,21 @@ export class Migration {
   constructor(host: MigrationHost) {
     this.#host = host;
     this.#waiters = new Waiters(host.database.pauses);
+    this.#isAtomic = false;
+    host.database.onAttemptLost = (reason) => {
+      // Otherwise it has failed, and is being discarded.
+      if (this.#attempt?.state !== 'running') return;
+      this.#abort({ message: `The upgrade was interrupted, because ${reason.message}. Retry` });
+      // The next load reads them.
+      this.#attempts = this.#failure = undefined;
+    };
   }
 
   /** Follows a new engine, before any request. */
   async attach(session: Session, isUnchanged: boolean): Promise<void> {
     // It would store the version without its earlier writes.
-    if (!isUnchanged && !this.#firstSession?.has(session))
+    const isDiscarding = this.#isAtomic && this.#attempt?.state === 'aborted';
+    if (!isUnchanged && !isDiscarding && !this.#firstSession?.has(session))
       this.#abort({ message: 'The upgrade was interrupted, because the storage has lost some of its writes. Retry' });
     if (this.#attempt !== undefined || this.#isCurrent(session)) return;
     const stored = (await this.#host.storage.get(KEY)) as Attempts | undefined;
@@ -82,8 +103,14 @@ export class Migration {
       this.#attempts = stored?.version === this.#host.version ? stored : undefined;
   }
 
+  /** Whether a new engine continues a running `upgrade`. It never continues an atomic one. */
   get isInUpgrade(): boolean {
-    return this.#attempt?.isInUpgrade === true;
+    return !this.#isAtomic && this.#attempt?.isInUpgrade === true;
+  }
+
+  /** Whether the engine may have changes that only their attempt may see. */
+  get isPrivate(): boolean {
+    return this.#isAtomic && this.#attempt !== undefined;
   }
 
   policyOf(session: Session, awaitsUpgrade = false): SchemaPolicy {
@@ -129,16 +156,52 @@ export class Migration {
   /** See `ReloadingBackend.hold`. It starts the upgrade. */
   hold(request: EncodedRequest, resume: () => void, fail: (error: Error) => void): (() => void) | undefined {
     const { session } = this.#host.database.backend;
-    const owner = attemptOf(request);
+    const owner = attemptOf(request.bytes);
     if (owner?.state === 'aborted') {
       hostMicrotask(() => fail(new DatabaseClosedError()));
       return () => {};
     }
-    // `onStream()` reads at each wake. Its deliveries wait instead.
-    if (owner?.state === 'running' || request.operation === 'GetRecords' || session === undefined) return undefined;
+    if (owner?.state === 'running' || session === undefined) return undefined;
+    // `onStream()` reads at each wake, so that starts no upgrade. Its deliveries do.
+    if (request.operation === 'GetRecords') return this.#holdSubscription(resume);
     if ((this.#attempt === undefined && this.#isCurrent(session)) || isAccessCheck(request)) return undefined;
     const reject = (rejection: Rejection) => hostMicrotask(() => fail(this.#error(rejection)));
     return this.#wait(session, request, { bytes: request.bytes.length, resume, reject }, 'request');
+  }
+
+  /** See `ReloadingBackend.holdControl`. It starts no upgrade. */
+  holdControl(task: ControlTask, resume: () => void, fail: (error: Error) => void): (() => void) | undefined {
+    const { session } = this.#host.database.backend;
+    if (!this.isPrivate || attemptOf(task.args) !== undefined || OPEN_CONTROLS.test(task.name) || session === undefined)
+      return undefined;
+    if (task.name === 'database.version' && this.policyOf(session).stored === 'older') return undefined;
+    if (task.name === 'database.position' || task.name === 'database.streamsAdvanced') return this.#holdSubscription(resume);
+    const reject = (rejection: Rejection) => hostMicrotask(() => fail(this.#error(rejection)));
+    return this.#wait(session, task, { bytes: 0, resume, reject }, 'request');
+  }
+
+  /** An error would end the subscription. So it waits without a limit, and continues in whichever version is stored then. */
+  #holdSubscription(resume: () => void): (() => void) | undefined {
+    if (!this.isPrivate) return undefined;
+    let isCancelled = false;
+    void this.#attempt!.ended.promise.then(() => isCancelled || resume());
+    return () => {
+      isCancelled = true;
+    };
+  }
+
+  /** Runs the start of a restore, which must see the stored data, and store its job. */
+  async withoutAttempt(restore: () => Promise<void>): Promise<void> {
+    if (!this.#isAtomic) return restore();
+    this.#restores += 1;
+    try {
+      const attempt = this.#attempt;
+      if (attempt?.state === 'running') await this.#fail(attempt, new Error('restore() has interrupted it'));
+      else await attempt?.ended.promise;
+      await restore();
+    } finally {
+      this.#restores -= 1;
+    }
   }
 
   /** For other work that needs the upgrade. It rejects as a request does, and is undefined if there is nothing to wait for. */
@@ -168,22 +231,22 @@ export class Migration {
     if (pauses.isInSection) pauses.repeatSyncs();
     if (this.#attempt === undefined) {
       const rejection =
-        this.#newerVersion(session) ?? (this.#retryTime(initiator) > Date.now() ? this.#lastFailure : undefined);
+        (this.#restores > 0 ? RESTORING : this.#newerVersion(session)) ??
+        (this.#retryTime(initiator) > Date.now() ? this.#lastFailure : undefined);
       if (rejection !== undefined) {
         waiter.reject(rejection);
         return () => {};
       }
-      this.#attempt = new Attempt(this.#host.database.backend, pauses);
+      this.#attempt = new Attempt(this.#host.database.backend, pauses, session.use(schemaState));
       this.#firstSession = new WeakSet([session]);
-      void this.#run(this.#attempt, session.use(schemaState).version);
+      void this.#run(this.#attempt);
     }
     return this.#waiters.add(request, waiter);
   }
 
   /** It never rejects. */
-  async #run(attempt: Attempt, fromVersion: number): Promise<void> {
+  async #run(attempt: Attempt): Promise<void> {
     const { database, storage, upgrade, version } = this.#host;
-    const count = (this.#attempts?.count ?? 0) + 1;
     // A restore may begin while the database is empty, and must not get this attempt's version.
     const stopWatching = database.backend.onChange(() => {
       const { session } = database.backend;
@@ -192,44 +255,79 @@ export class Migration {
     this.#stopWatching = stopWatching;
     try {
       const { runUpgrade } = await lazyModule('storing');
-      if (upgrade !== undefined) await this.#storeAttempt(attempt, count);
+      if (upgrade !== undefined) await this.#storeAttempt(attempt);
+      // A restore can bring an earlier version into an engine that has some.
+      if (this.#isAtomic) database.backend.reopenLiveQueries();
       await runUpgrade({
+        isAtomic: this.#isAtomic,
         backend: attempt.backend,
         name: database.settings.name,
         version,
-        isAtomic: false,
-        upgrade: upgrade && (() => this.#withDatabase(attempt, (db) => upgrade(db, fromVersion))),
+        upgrade: upgrade && (() => this.#withDatabase(attempt, (db) => upgrade(db, attempt.base.version))),
         // Without `upgrade`, the load has held nothing back.
         applyTemplate: async (awaitsUpgrade) => upgrade && this.#applyTemplate(attempt, awaitsUpgrade),
         onMarking: (stopMarking) => (this.#stopWatching = () => [stopWatching(), stopMarking()]),
       });
       attempt.check();
+      await this.#host.markTemplate();
       if (upgrade !== undefined) await storage.delete(KEY).catch(() => {});
       const { session } = database.backend;
       if (session?.isOpen) await this.#host.sweep(session);
       attempt.check();
       attempt.state = 'completed';
-      this.#attempts = this.#failure = undefined;
-      this.#end();
-      this.#host.onComplete();
+      this.#complete();
     } catch (cause) {
-      if (this.#attempt !== attempt) return;
-      attempt.abort();
+      if (this.#attempt !== attempt || attempt.state === 'aborted') return;
       console.error(`snowglobe: the upgrade to version ${version} has failed`, cause);
-      // Those requests may still change data, which has to lock out lower versions.
-      await attempt.settled();
-      if (this.#attempt !== attempt) return;
-      this.#attempts = attemptsOf(version, count);
-      this.#failure = { cause, time: Date.now() };
-      this.#end(this.#lastFailure);
+      await this.#fail(attempt, cause);
     }
   }
 
+  #complete(): void {
+    this.#attempts = this.#failure = undefined;
+    this.#end();
+    this.#host.onComplete();
+  }
+
+  /** It never rejects. */
+  async #fail(attempt: Attempt, cause: unknown): Promise<void> {
+    const { storage, version } = this.#host;
+    attempt.abort();
+    // Those requests may still change data, which has to lock out lower versions. A discard ends them.
+    const isCommitted = this.#isAtomic ? await this.#discard(attempt) : await attempt.settled().then(() => false);
+    const attempts = attemptsOf(version, this.#count);
+    // The stored record counts this attempt as a reset.
+    if (this.#isAtomic && this.#attempt === attempt)
+      await (isCommitted ? storage.delete(KEY) : putRecord(storage, KEY, attempts)).catch(() => {});
+    if (this.#attempt !== attempt) return;
+    if (isCommitted) return this.#complete();
+    this.#attempts = attempts;
+    this.#failure = { cause, time: Date.now() };
+    this.#end(this.#lastFailure);
+  }
+
+  /** Returns to the stored state. Resolves with whether that has the new version, as it may after a failed write of the root. */
+  async #discard(attempt: Attempt): Promise<boolean> {
+    const { database } = this.#host;
+    await database.discardAttempt();
+    let isCommitted = false;
+    const check = () => (isCommitted = this.#isCurrent(database.backend.session!));
+    // After `destroy()`, a load would create a database. If it fails, the next request repeats it.
+    if (this.#attempt === attempt) await database.whenReady(check).catch(() => {});
+    return isCommitted;
+  }
+
+  /** The number of the running attempt. */
+  get #count(): number {
+    return (this.#attempts?.count ?? 0) + 1;
+  }
+
   /** Nothing else survives a reset, as at the CPU limit. */
-  async #storeAttempt(attempt: Attempt, count: number): Promise<void> {
+  async #storeAttempt(attempt: Attempt): Promise<void> {
     const { database, storage, version } = this.#host;
     attempt.check();
-    await putRecord(storage, KEY, attemptsOf(version, count))
+    const resets = this.#isAtomic ? (this.#attempts?.resets ?? 0) + 1 : 0;
+    await putRecord(storage, KEY, attemptsOf(version, this.#count, resets))
       .then(() => database.pauses.sync(storage))
       .catch((error) => {
         const cause = storageError('the Durable Object', error);
@@ -266,11 +364,12 @@ export class Migration {
 
   #end(rejection?: Rejection): void {
     this.#stopWatching?.();
+    this.#attempt?.ended.resolve();
     this.#attempt = this.#stopWatching = undefined;
     this.#waiters.end(rejection);
   }
 
-  #abort(rejection: Rejection = { message: 'The database is being restored' }): void {
+  #abort(rejection = RESTORING): void {
     this.#attempt?.abort();
     this.#end(rejection);
   }
@@ -291,6 +390,7 @@ export class Migration {
   addProblems(report: Report, session: Session): void {
     if (this.#attempt === undefined && this.#isCurrent(session)) return;
     const newer = this.#newerVersion(session);
+    const resets = this.#isAtomic ? (this.#attempts?.resets ?? 0) : 0;
     if (newer !== undefined)
       report.add(
         'critical',
@@ -298,12 +398,24 @@ export class Migration {
         newer.message,
         `Deploy at least that version, with its template and steps: ${ROLLBACK}`,
       );
-    else if (this.#attempts !== undefined) {
+    else if (resets >= RESETS_MAX) {
+      report.add(
+        'critical',
+        'upgradeFailed',
+        `The upgrade to version ${this.#host.version} was interrupted ${resets} times in a row. It may exceed a limit of the object`,
+        'Deploy the previous release, or migrate in pages (see "Without a pause" in docs/guide/schema.md), ' +
+          'or make the steps idempotent and return atomicUpgrade: false from options()',
+      );
+    } else if (this.#attempts !== undefined) {
+      // A running attempt marks its engine as incomplete.
+      const isIntact = this.#isAtomic && !isIncomplete(this.#attempt?.base ?? session.use(schemaState));
       report.add(
         'critical',
         'upgradeFailed',
         this.#error(this.#lastFailure).message,
-        `Correct upgrade(), and keep version and the template: ${ROLLBACK}`,
+        isIntact
+          ? 'It has changed nothing. Correct upgrade(), or deploy the previous release'
+          : `Correct upgrade(), and keep version and the template: ${ROLLBACK}`,
       );
     }
     if (this.#attempt !== undefined)

@@ -15,6 +15,8 @@ export interface Attempts {
   readonly count: number;
   /** For a request, in epoch milliseconds. */
   readonly retryAt: number;
+  /** The last atomic attempts in a row that have not thrown, and so were lost with their object or its engine. Absent if none. */
+  readonly resets?: number;
 }
 
 const waitMs = (initiator: Initiator, count: number): number => (count === 1 ? 0 : backoffMs(RETRY_MS[initiator], count - 2));
@@ -25,10 +27,11 @@ export function storageWaitMs(error: unknown): number {
   return storageCause(error, 'failed') ? RETRY_MS.request.max : 0;
 }
 
-export const attemptsOf = (version: number, count: number): Attempts => ({
+export const attemptsOf = (version: number, count: number, resets = 0): Attempts => ({
   version,
   count,
   retryAt: Date.now() + waitMs('request', count),
+  ...(resets > 0 && { resets }),
 });
 
 /** From when `initiator` may start the next attempt, in epoch milliseconds. */
