@@ -35,15 +35,17 @@ async function exempt(db) {
 class Tenant extends Shop {
   attempts = 0;
 
-  static async create(members) {
+  static async create({ atomicUpgrade = true, ...members } = {}) {
     const tenant = new Tenant({ splitBytes: undefined, options: { version: 1 }, ...members });
+    tenant.atomicUpgrade = atomicUpgrade;
     await tenant.put(IDS, { ttl: inDays(5) });
     await tenant.root.advance(2 * DAY_MS);
     return tenant;
   }
 
   release(version, upgrade, template = this.members.template) {
-    return this.deploy({ template, options: { version, upgrade: upgrade && ((db) => ++this.attempts && upgrade(db)) } });
+    const counted = upgrade && ((db) => ++this.attempts && upgrade(db));
+    return this.deploy({ template, options: { version, upgrade: counted, atomicUpgrade: this.atomicUpgrade } });
   }
 
   async ids() {
@@ -62,8 +64,9 @@ class Tenant extends Shop {
   }
 }
 
-for (const [kind, upgrade, expired] of [
+for (const [kind, upgrade, expired, atomicUpgrade] of [
   ['its upgrade', exempt, [1, 2, 3]],
+  ['a slow upgrade', (db) => sleep(200_000).then(() => exempt(db)), [1, 2, 3]],
   [
     'a slow upgrade that loses its engine',
     (db) =>
@@ -74,13 +77,14 @@ for (const [kind, upgrade, expired] of [
         ),
       ),
     [1, 2, 3],
+    false,
   ],
   ['a version without an upgrade', undefined, IDS],
 ]) {
   test(`the items of an idle tenant expire after ${kind}, and then its alarms end`, async () => {
     const removed = [];
     const onStream = ({ Records }) => void removed.push(...Records.filter(({ eventName }) => eventName === 'REMOVE'));
-    const tenant = await Tenant.create({ onStream });
+    const tenant = await Tenant.create({ onStream, atomicUpgrade });
     await tenant.release(2, upgrade);
     await tenant.wait(tenant.db.status());
     assert.equal((await tenant.day()).attempts, 0);
@@ -116,7 +120,7 @@ test('a new TTL follows the upgrade, and the first request sees no expired item'
 for (const isComplete of [true, false]) {
   test(`a rollback brings back no TTL, index or table (the upgrade is complete: ${isComplete})`, async () => {
     const template = [INDEXED, { ...PLAIN, TableName: 'Removed' }];
-    const tenant = await Tenant.create({ template });
+    const tenant = await Tenant.create({ template, atomicUpgrade: isComplete });
     const upgrade = async (db) => {
       await disable(db);
       await db.updateTable({ TableName, GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: 'ByGroup' } }] });
@@ -163,7 +167,7 @@ for (const [state, attempts, begin] of [
 }
 
 test("a failing upgrade's own stream records repeat it hourly, and a request after five minutes", async () => {
-  const tenant = await Tenant.create({ template: WITHOUT_TTL, onStream() {} });
+  const tenant = await Tenant.create({ atomicUpgrade: false, template: WITHOUT_TTL, onStream() {} });
   await tenant.release(2, writeAndFail);
   await assert.rejects(tenant.ids(), /a defect/);
   await tenant.day();
@@ -187,7 +191,7 @@ test('while the storage rejects writes, a due expiry is retried every five minut
 });
 
 test('a table that the upgrade has deleted stays so through evictions of the engine', async () => {
-  const tenant = await Tenant.create();
+  const tenant = await Tenant.create({ atomicUpgrade: false });
   await tenant.release(2, async (db) => {
     await db.deleteTable({ TableName });
     for (const _ of range(0, 2)) {
@@ -234,7 +238,7 @@ test('a restored tenant reports its TTL until that is enabled, and a later templ
 });
 
 test('without a version, a partly upgraded tenant keeps its expired items, and does not wake for them', async () => {
-  const tenant = await Tenant.create();
+  const tenant = await Tenant.create({ atomicUpgrade: false });
   await tenant.release(2, writeAndFail);
   await assert.rejects(tenant.ids(), /a defect/);
   await tenant.release(undefined);
@@ -248,7 +252,7 @@ test('without a version, a partly upgraded tenant keeps its expired items, and d
 });
 
 test('without a version, the status of a partly upgraded tenant reports its expired items', async () => {
-  const tenant = await Tenant.create();
+  const tenant = await Tenant.create({ atomicUpgrade: false });
   const problems = async () => (await tenant.wait(tenant.db.status())).problems;
   await tenant.release(2, writeAndFail);
   await assert.rejects(tenant.ids(), /a defect/);
@@ -263,7 +267,7 @@ test('without a version, the status of a partly upgraded tenant reports its expi
 });
 
 test('a spread database sweeps despite the incomplete upgrade of its past', async () => {
-  const tenant = await Tenant.create();
+  const tenant = await Tenant.create({ atomicUpgrade: false });
   await tenant.release(2, writeAndFail);
   await assert.rejects(tenant.ids(), /a defect/);
   await tenant.deploy({ splitBytes: SPLIT_BYTES, options: {} });
@@ -274,7 +278,7 @@ test('a spread database sweeps despite the incomplete upgrade of its past', asyn
 test('onGap waits for a failing upgrade, as a delivery does', async () => {
   let gaps = 0;
   const onGap = () => void ++gaps;
-  const tenant = await Tenant.create({ template: WITHOUT_TTL, onStream() {}, stream: { onGap } });
+  const tenant = await Tenant.create({ atomicUpgrade: false, template: WITHOUT_TTL, onStream() {}, stream: { onGap } });
   await tenant.put(IDS);
   await tenant.untilAsleep();
   await tenant.release(2, writeAndFail);
