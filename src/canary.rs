@@ -122,6 +122,16 @@ pub enum Canary {
     CollectListedSegment,
     /// A fork shares its bases with its origin.
     ForkSharesBases,
+    /// The changes of an attempt count as stored, so its engine can be kept for the next opening.
+    AttemptCountsAsSaved,
+    /// An attempt begins without a batch of its epoch.
+    AttemptWithoutBatch,
+    /// Each staged checkpoint has a number of its own.
+    AttemptTakesCheckpointNumbers,
+    /// The batches of an attempt take numbers.
+    AttemptTakesBatchNumbers,
+    /// The segments of an attempt are deleted although its root may be stored.
+    DiscardAfterRoot,
 }
 
 #[cfg(not(target_arch = "wasm32"))]

@@ -7,7 +7,7 @@
 //! | Module | Responsibility |
 //! |---|---|
 //! | `protocol` | jobs, actions, outcomes and events |
-//! | `writer` | commits, retries and outages |
+//! | `writer` | commits, retries, outages and attempts |
 //! | `maintenance` | checkpoints and garbage collection |
 //! | `buffer` | the limits of the journal |
 //! | `merger` | merges, and the throttling of writers |
@@ -33,13 +33,14 @@ mod space;
 mod writer;
 
 pub use protocol::{
-    Action, Batches, Event, Failure, Id, Job, JournalSize, Layout, Outcome, Output, Ownership, ResponseKind, Retained,
-    RootId, StorageOptions, Violation, Wait,
+    Action, AttemptState, Batches, Event, Failure, Id, Job, JournalSize, Layout, Outcome, Output, Ownership,
+    ResponseKind, Retained, RootId, StorageOptions, Violation, Wait,
 };
 
 pub use crate::executor::{Freshness, Patience};
 pub use shared::Shortage;
 
+use crate::canary::{Canary, is_in};
 use crate::cluster::{ImageVersion, Ticket, paging};
 use crate::error::Error;
 use crate::executor::{CallResult, Completed, Request, Response};
@@ -154,9 +155,15 @@ impl Database {
         }
     }
 
-    /// Whether the current state is stored.
+    /// Whether the current state is stored. That of an attempt is not.
     pub fn is_saved(&mut self) -> bool {
-        self.parts().is_ok_and(|(writer, contents)| writer.is_saved(&contents))
+        (self.attempt_state() == AttemptState::None || is_in(Canary::AttemptCountsAsSaved))
+            && self.parts().is_ok_and(|(writer, contents)| writer.is_saved(&contents))
+    }
+
+    /// See [`Job::Attempt`].
+    pub fn attempt_state(&self) -> AttemptState {
+        (self.writer.as_ref()).map_or(AttemptState::None, |writer| writer.attempt_state())
     }
 
     /// Runs a request on the region, or on its fallback during a storage outage. The response must not be sent before

@@ -37,6 +37,8 @@ pub(super) struct Outbox {
     roots: Vec<(RootId, Vec<SegmentName>)>,
     /// The generation of the last root that is.
     current: Option<u64>,
+    /// During an attempt: the last batch of its base.
+    base: Option<u64>,
 }
 
 impl Outbox {
@@ -52,7 +54,23 @@ impl Outbox {
             last_written: None,
             roots: options.root.map(|root| (root, listed())).into_iter().collect(),
             current: options.root.map(|root| root.generation),
+            base: None,
         }
+    }
+
+    /// From now on, only a root that commits may follow on what is stored. So the checks of deletions retain all of that.
+    pub fn begin_attempt(&mut self) {
+        self.base = Some(self.stored);
+    }
+
+    /// Whether the root of the attempt may be stored.
+    pub fn may_have_published(&self) -> bool {
+        (self.roots.last().zip(self.base)).is_some_and(|((root, _), base)| root.batch > base)
+    }
+
+    /// Ends the attempt if that root is stored, and returns whether it is.
+    pub fn end_attempt(&mut self) -> bool {
+        self.base.take_if(|base| self.stored > *base).is_some()
     }
 
     pub fn new_id(&mut self) -> Id {
@@ -81,6 +99,10 @@ impl Outbox {
             listed.last() == self.last_written.as_ref(),
             "no segment is written between a catalog and its root",
         )?;
+        ensure(
+            self.base.is_none_or(|base| commits && root.batch == base + 1),
+            "the root of an attempt follows its base",
+        )?;
         if commits {
             ensure(root.batch > self.sent, "a root that commits has a new batch number")?;
             self.sent = root.batch;
@@ -107,6 +129,11 @@ impl Outbox {
     }
 
     fn check(&mut self, action: &Action) -> Result<Effect, Violation> {
+        let changes_base = matches!(
+            action,
+            Action::Commit { .. } | Action::Unload { .. } | Action::Reserve { .. }
+        );
+        ensure(self.base.is_none() || !changes_base, "an attempt retains its base")?;
         match action {
             Action::Commit {
                 batches: Some(batches), ..

@@ -109,6 +109,30 @@ pub enum Job {
     Probe,
     /// Stores all changes in one action that waits for no other, because the page runs no further task. Nothing can wait for it.
     Unload,
+    /// Stores the current state, and then begins an *attempt*: nothing is stored until it is published. A single owner's only.
+    /// Compactions and cleanups wait for its end, and closing discards it.
+    Attempt,
+    /// Commits the attempt by one root, and deletes all earlier ones.
+    Publish,
+    /// Stops a database in an attempt for good, and deletes the attempt's segments unless its root may be stored.
+    Discard,
+}
+
+/// The state of an [attempt](Job::Attempt).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AttemptState {
+    /// There is none, or its root is stored.
+    None,
+    /// The state before it is being stored.
+    Beginning,
+    /// It takes changes.
+    Running,
+    /// Its root is not known to be stored yet.
+    Publishing,
+    /// The database has stopped, and the storage has the state before it.
+    Failed,
+    /// The database has stopped, and its root may be stored. Recovery decides.
+    InDoubt,
 }
 
 /// The batches from `first` to `last`, to be stored all or none.
@@ -220,11 +244,14 @@ impl Failure {
 pub enum Event {
     /// A commit is durable. That ends an outage.
     Committed { job: Id },
+    /// A job of an attempt has ended. Nothing has become durable.
+    Staged { job: Id },
     /// A job has failed.
     Rejected { job: Id },
     /// Writes are rejected until a [`Job::Commit`] succeeds, or for good.
     Outage { is_final: bool },
     /// A checkpoint is stored, and its garbage deleted. If it `is_unfinished`, it has left merges or plaintext to another one.
+    /// In a running attempt, it has no root.
     Checkpointed { job: Option<Id>, is_unfinished: bool },
     /// A checkpoint that commits nothing has failed. Nothing is lost, but the journal grows.
     CheckpointFailed,

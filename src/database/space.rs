@@ -63,6 +63,8 @@ pub(super) struct Space {
     pub phase: Phase,
     /// Set while a page unloads.
     pub is_unloading: bool,
+    /// An attempt needs no reserve, because a full storage just fails it. It leaves that of its base alone.
+    pub is_in_attempt: bool,
     /// The segments of this checkpoint and later ones were written by the current reclamation.
     pub first_checkpoint: u64,
     /// The free space that merges need.
@@ -209,7 +211,7 @@ impl Space {
     /// Takes a write that has failed for lack of space. Returns whether it is worth repeating once the reserve is released.
     pub fn note_exhaustion(&mut self) -> bool {
         let has_reclaimable = self.held + self.stored > 0 || self.resizing.is_some();
-        if self.is_enabled && has_reclaimable && self.may_reclaim && !self.is_reclaiming() {
+        if self.is_enabled && has_reclaimable && self.may_reclaim && !self.is_reclaiming() && !self.is_in_attempt {
             self.phase = Phase::Releasing;
         }
         self.phase == Phase::Releasing
@@ -222,7 +224,7 @@ impl Space {
 
     /// Whether the storage is full, or has just been.
     pub fn is_scarce(&self) -> bool {
-        self.is_full || self.phase != Phase::Idle
+        self.is_full && !self.is_in_attempt || self.phase != Phase::Idle
     }
 
     fn step_bytes(&self) -> u64 {
@@ -393,7 +395,7 @@ impl Space {
             self.is_blocking = self.is_blocking && region.has_queued_deletion();
         }
         self.has_written |= self.is_needed(region);
-        if !self.is_enabled || self.resizing.is_some() {
+        if !self.is_enabled || self.resizing.is_some() || self.is_in_attempt {
             return Ok(());
         }
         let is_active = is_working && self.has_written && (!self.is_suspended || self.is_full);
@@ -545,13 +547,13 @@ impl Space {
             batch_bytes: (self.batch_segments * self.segment_bytes)
                 .min(region.executor.memory().limit_bytes() / BATCH_MEMORY_SHARE)
                 .max(BATCH_BYTES_MIN),
-            credit: if self.is_suspended {
+            credit: if self.is_suspended || self.is_in_attempt {
                 UNLIMITED
             } else {
                 self.credit(region).max(self.grace.unwrap_or(i64::MIN))
             },
             margin: 2 * self.headroom().cast_signed(),
-            is_full: self.is_full,
+            is_full: self.is_full && !self.is_in_attempt,
             is_paused: self.phase != Phase::Idle,
             admits_deletions: self.admits_deletions(is_merging),
             is_flushing,

@@ -2,6 +2,8 @@
 //!
 //! A commit that fails may have reached the storage, so it is retried before anything follows it. Until then, writes are rejected.
 
+mod attempt;
+
 use super::maintenance::Maintenance;
 use super::merger::Goal;
 use super::outbox::Outbox;
@@ -18,6 +20,7 @@ use crate::replica::{Canary, is_in};
 use crate::store::records::{RecordWriter, Tally};
 use crate::store::{compressed, group};
 use crate::time::Time;
+use attempt::Attempt;
 
 /// A loop of reads never yields to the event loop, and would starve a commit. So after this many have overtaken it, one yields. If the
 /// host cannot yield, it waits for the commit.
@@ -92,6 +95,7 @@ pub(super) struct Writer {
     converts: bool,
     unloads: Vec<(Id, Position)>,
     overtaking_reads: u32,
+    attempt: Attempt,
 }
 
 impl Writer {
@@ -124,6 +128,7 @@ impl Writer {
             converts: is_foreign && is_shared,
             unloads: Vec::new(),
             overtaking_reads: 0,
+            attempt: Attempt::None,
         }
     }
 
@@ -133,7 +138,7 @@ impl Writer {
 
     /// Without a lock, a cleanup would take the database over, so none is due before this process has written.
     pub fn cleanup_due(&self) -> Option<Time> {
-        self.maintenance.debt.due().filter(|_| self.is_established())
+        (self.maintenance.debt.due()).filter(|_| self.is_established() && self.attempt == Attempt::None)
     }
 
     fn is_established(&self) -> bool {
@@ -158,7 +163,7 @@ impl Writer {
 
     pub fn is_due(&self, contents: &Contents<'_>) -> bool {
         let needs_batch = self.has_unstored_batch() || !self.is_saved(contents) || !self.maintenance.debt.is_recorded();
-        self.next.is_some() || needs_batch || self.maintenance.is_requested()
+        self.next.is_some() || needs_batch || self.lacks_base_batch() || self.maintenance.is_requested()
     }
 
     fn has_unstored_batch(&self) -> bool {
@@ -207,6 +212,9 @@ impl Writer {
         response: Freshness,
         is_behind: bool,
     ) -> Option<Wait> {
+        if let Some(wait) = self.pace_attempt(kind) {
+            return Some(wait);
+        }
         let must_be_current = kind != ResponseKind::State && !response.may_be_stale;
         if self.health != Health::Working && self.ownership != Ownership::Shared {
             // A request that began before the outage has seen unstored changes.
@@ -276,7 +284,13 @@ impl Writer {
             Job::Checkpoint if self.epoch.is_none() => {}
             Job::Checkpoint => self.maintenance.request_checkpoint(),
             Job::Trim => self.maintenance.request_trim(contents.region, &mut self.out),
-            Job::Close => self.maintenance.close(contents.region),
+            Job::Close => {
+                self.discard(contents);
+                self.maintenance.close(contents.region);
+            }
+            Job::Attempt => return self.begin_attempt().map(Some),
+            Job::Publish => return self.publish().map(Some),
+            Job::Discard => return Ok(self.discard(contents)),
             Job::Unload => self.unload(contents)?,
         }
         Ok(None)
@@ -285,7 +299,7 @@ impl Writer {
     fn unload(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
         self.maintenance.space.is_unloading = true;
         let is_possible = self.ownership == Ownership::Locked && !matches!(self.health, Health::Lost(_));
-        if !is_possible || self.is_saved(contents) || self.needs_rewrite(contents) {
+        if !is_possible || self.attempt.is_private() || self.is_saved(contents) || self.needs_rewrite(contents) {
             return Ok(());
         }
         let value = self.take_batch(contents, false)?;
@@ -317,7 +331,7 @@ impl Writer {
             });
             self.next = None;
         }
-        Ok(is_due || self.maintenance.is_busy() || !self.out.is_empty())
+        Ok(is_due || self.maintenance.is_busy() || self.attempt.is_deleting() || !self.out.is_empty())
     }
 
     fn step_budgets(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
@@ -327,6 +341,9 @@ impl Writer {
         }
         let is_committing = matches!(self.stage(), Some(Stage::Retrying(..) | Stage::Writing(..)));
         (self.maintenance).step_space(contents, self.health == Health::Working, is_committing, &mut self.out)?;
+        if self.attempt != Attempt::None {
+            self.step_attempt(contents)?;
+        }
         self.publish_limits(contents.region);
         Ok(())
     }
@@ -418,7 +435,7 @@ impl Writer {
             return self.begin_rewrite(contents);
         }
         let is_required = match self.ownership {
-            Ownership::Locked => false,
+            Ownership::Locked => self.lacks_base_batch(),
             // A claimed epoch without a batch would leave later openings in doubt.
             Ownership::Fenced => !self.has_batch,
             // The other instances reload for the batch, and then expect the checkpoint.
@@ -436,6 +453,9 @@ impl Writer {
         if commit.may_checkpoint {
             self.maintenance
                 .start_if_due(contents, self.taken.batch, batches.is_some(), &mut self.out)?;
+        }
+        if self.maintenance.is_staging {
+            return Ok(Stage::Ready);
         }
         let job = Some(commit.job);
         Ok(Stage::Writing(
@@ -468,10 +488,17 @@ impl Writer {
         if !has_changed && !is_required {
             return Ok(None);
         }
-        self.has_batch = true;
-        self.taken.batch += 1;
         let mut batch = records.into_bytes();
         let bytes = batch.len() as u64;
+        // Nothing stores it, so it takes no number and no value of the journal.
+        if self.maintenance.is_staging {
+            self.taken.batch += u64::from(is_in(Canary::AttemptTakesBatchNumbers));
+            self.maintenance.note_batch(bytes, 0, tally);
+            self.maintenance.note_append();
+            return Ok(Some(Vec::new()));
+        }
+        self.has_batch = true;
+        self.taken.batch += 1;
         if paging::pager(contents.region.cluster()).is_some_and(|pager| pager.compresses.get()) {
             compressed::compress(&mut batch, group::ROOM_BYTES);
         }
@@ -515,7 +542,8 @@ impl Writer {
         contents.journal.mark_persisted(contents.region);
         self.mark_taken(contents);
         // The gap in the journal keeps recovery from taking an earlier root for this one.
-        self.taken.batch += u64::from(!is_in(Canary::RewriteWithoutNumber));
+        self.maintenance.is_staging &= self.attempt != Attempt::Publishing;
+        self.taken.batch += u64::from(!self.maintenance.is_staging && !is_in(Canary::RewriteWithoutNumber));
         self.maintenance.start_commit(contents, self.taken.batch, mode)?;
         Ok(Stage::Rewriting)
     }
@@ -547,6 +575,9 @@ impl Writer {
         }
         self.out.complete(id, !matches!(outcome, Outcome::Failed(..)))?;
         self.maintenance.space.is_unloading = false;
+        if self.complete_in_attempt(contents, id, &outcome)? {
+            return Ok(());
+        }
         if self.maintenance.space.is_own(id) {
             self.complete_reserve(contents, outcome);
             return Ok(());
@@ -598,6 +629,7 @@ impl Writer {
             }
             (_, Some(_), None) => return Err(Violation("an outcome fits its action")),
         }
+        self.note_publication(contents);
         Ok(())
     }
 
@@ -635,8 +667,10 @@ impl Writer {
             Health::Working => {}
         }
         (self.health, self.overtaking_reads) = (Health::Working, 0);
-        if let Some(commit) = self.commit.take() {
-            self.out.emit(Event::Committed { job: commit.job });
+        match self.commit.take() {
+            Some(Commit { job, .. }) if self.maintenance.is_staging => self.out.emit(Event::Staged { job }),
+            Some(Commit { job, .. }) => self.out.emit(Event::Committed { job }),
+            None => {}
         }
     }
 
@@ -644,6 +678,7 @@ impl Writer {
         if let Some(Commit { job, .. }) = self.commit.take() {
             self.out.emit(Event::Rejected { job });
         }
+        self.cancel_beginning();
     }
 
     #[cold]
@@ -665,8 +700,11 @@ impl Writer {
             self.reject_commit();
         } else if failure.is_final() && self.ownership != Ownership::Shared {
             self.fail(contents, failure, reason);
-        } else if !was_discarding && !retries {
+        } else if !was_discarding && !retries && !matches!(self.attempt, Attempt::Failed(_)) {
             self.out.emit(Event::CheckpointFailed);
+            if self.maintenance.lacks_base_root() || self.maintenance.is_checkpointing() {
+                self.cancel_beginning();
+            }
             if failure == Failure::Full {
                 self.maintenance.discard_output();
             }
@@ -675,7 +713,9 @@ impl Writer {
 
     /// Begins or prolongs an outage.
     pub fn fail(&mut self, contents: &mut Contents<'_>, failure: Failure, reason: String) {
-        if self.ownership == Ownership::Shared {
+        if self.fail_attempt(contents, failure, &reason) {
+            self.out.emit(Event::Outage { is_final: true });
+        } else if self.ownership == Ownership::Shared {
             // Its successor serves the requests. A checkpoint of stored batches continues.
             self.health = Health::Lost(failure);
         } else if !matches!(self.health, Health::Lost(_)) {
@@ -695,6 +735,10 @@ impl Writer {
                 self.maintenance.halt();
             }
         }
+        self.reject_waiting();
+    }
+
+    fn reject_waiting(&mut self) {
         self.maintenance.reject_compaction(&mut self.out);
         // These changes may be stored by the retry, but nothing waits for that.
         if let Some(job) = self.next.take() {

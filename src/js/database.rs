@@ -39,6 +39,19 @@ pub enum JobKind {
     Reclaim = "reclaim",
     Probe = "probe",
     Unload = "unload",
+    Attempt = "attempt",
+    Publish = "publish",
+    Discard = "discard",
+}
+
+#[wasm_bindgen]
+pub enum AttemptState {
+    None = "none",
+    Beginning = "beginning",
+    Running = "running",
+    Publishing = "publishing",
+    Failed = "failed",
+    InDoubt = "inDoubt",
 }
 
 #[wasm_bindgen]
@@ -179,6 +192,18 @@ impl Engine {
         self.database.is_saved()
     }
 
+    #[wasm_bindgen(js_name = attemptState)]
+    pub fn attempt_state(&self) -> AttemptState {
+        match self.database.attempt_state() {
+            database::AttemptState::None => AttemptState::None,
+            database::AttemptState::Beginning => AttemptState::Beginning,
+            database::AttemptState::Running => AttemptState::Running,
+            database::AttemptState::Publishing => AttemptState::Publishing,
+            database::AttemptState::Failed => AttemptState::Failed,
+            database::AttemptState::InDoubt => AttemptState::InDoubt,
+        }
+    }
+
     /// Four times the job, plus 2 to yield, plus 1 for an ownership check; -1 if the response must not be sent.
     /// An object would slow down every request.
     pub fn awaits(&mut self, kind: ResponseKind, is_behind: bool) -> Result<f64, JsValue> {
@@ -209,6 +234,9 @@ impl Engine {
             JobKind::Reclaim => Job::Reclaim,
             JobKind::Probe => Job::Probe,
             JobKind::Unload => Job::Unload,
+            JobKind::Attempt => Job::Attempt,
+            JobKind::Publish => Job::Publish,
+            JobKind::Discard => Job::Discard,
             JobKind::__Invalid => Err(UNKNOWN_NAME)?,
         };
         Ok(self.database.request(job)?.unwrap_or(0) as f64)

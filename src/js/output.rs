@@ -23,6 +23,7 @@ pub enum OutputKind {
     Space = "space",
     Unblocked = "unblocked",
     Committed = "committed",
+    Staged = "staged",
     Rejected = "rejected",
     Outage = "outage",
     Checkpointed = "checkpointed",
@@ -50,6 +51,7 @@ pub(super) fn to_js(output: &Output, decoder: &OutputDecoder) -> JsValue {
         Output::Event(event) => {
             let (kind, job, flag) = match *event {
                 Event::Committed { job } => (OutputKind::Committed, job, false),
+                Event::Staged { job } => (OutputKind::Staged, job, false),
                 Event::Rejected { job } => (OutputKind::Rejected, job, false),
                 Event::Outage { is_final } => (OutputKind::Outage, 0, is_final),
                 Event::Checkpointed { job, is_unfinished } => {

@@ -3,6 +3,7 @@
 //! A segment is garbage once no retained root lists it and nothing in this process reads it. Each catalogue lists the stored segments that
 //! it does not use, so the next owner finds them without listing the storage.
 
+use crate::canary::{Canary, is_in};
 use crate::features::Feature;
 use crate::ordered::OrderedMap;
 use crate::runs::{Location, Segment, SegmentName};
@@ -201,6 +202,19 @@ impl Inventory {
             .filter(|known| !(Feature::Backups.is_built() && (1..=self.held).contains(&known.location.name.checkpoint)))
             .filter(move |known| known.listed < Some(self.oldest) && !is_read(known));
         garbage.map(|known| known.location)
+    }
+
+    /// The values that were written after the last root that may be stored, even if this process reads them.
+    pub fn unpublished(&self) -> Vec<Location> {
+        let is_later = |known: &&Known| match is_in(Canary::DiscardAfterRoot) {
+            true => known.location.name.checkpoint > self.current,
+            false => known.location.name.checkpoint > self.latest && known.listed.is_none(),
+        };
+        self.entries
+            .values()
+            .filter(is_later)
+            .map(|known| known.location)
+            .collect()
     }
 
     /// Forgets values that were deleted.

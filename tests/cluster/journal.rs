@@ -101,7 +101,7 @@ impl Owner {
                     continue;
                 }
                 CheckpointStep::Yield => continue,
-                CheckpointStep::Load | CheckpointStep::Commit => break,
+                CheckpointStep::Load | CheckpointStep::Commit | CheckpointStep::Staged => break,
             };
             assert!(
                 self.store.segments.insert(location.name, value).is_none(),

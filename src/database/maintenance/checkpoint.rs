@@ -116,7 +116,10 @@ impl Maintenance {
             contents.journal.inventory.revert_encryption();
         }
         let options = self.checkpoint_options(mode);
-        let checkpoint = contents.journal.begin_checkpoint(contents.region, options);
+        let mut checkpoint = (contents.journal.begin_checkpoint(contents.region, options)).map_err(unencodable)?;
+        if self.is_staging {
+            checkpoint.stage();
+        }
         let ending = Ending {
             reclaims: self.space.is_reclaiming() || self.space.has_shortage,
             drops: self.is_drop_due(),
@@ -142,7 +145,7 @@ impl Maintenance {
             (self.spare, self.may_have_orphans, self.merger.is_compaction_unfinished) = (None, true, false);
         }
         self.running = Some(Running {
-            checkpoint: checkpoint.map_err(unencodable)?,
+            checkpoint,
             purpose,
             replaced: std::mem::take(&mut self.buffer.size),
             batch_bytes,
@@ -298,6 +301,7 @@ impl Maintenance {
             }
             (Err(Corrupt::Unreadable), _) => return Ok(Some((Step::Flush, Action::ReportUnreadable))),
             (Err(cause), _) => return Err(unencodable(cause)),
+            (Ok(CheckpointStep::Staged), _) => return self.finish(contents).map(|()| None),
             (Ok(CheckpointStep::Commit), Some(root)) => root.clone(),
             (Ok(CheckpointStep::Commit), None) => {
                 let last = self.current.map_or(0, |current| current.generation);
@@ -321,20 +325,20 @@ impl Maintenance {
         )))
     }
 
-    /// Continues from the checkpoint, whose root is stored.
+    /// Continues from the checkpoint, whose root is stored unless it is staged.
     pub(super) fn finish(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
         let Some(Running {
             mut checkpoint,
             purpose,
             mut ending,
-            root: Some((root, _)),
+            root,
             ..
         }) = self.running.take()
         else {
             return Err(Violation("an outcome fits its action"));
         };
         let keeps_previous = purpose == Purpose::Routine;
-        ending.is_unfinished |= checkpoint.is_unfinished();
+        ending.is_unfinished = root.is_some() && (ending.is_unfinished || checkpoint.is_unfinished());
         self.losses = std::mem::take(&mut checkpoint.losses);
         (contents.journal).finish_checkpoint(checkpoint, keeps_previous, contents.region, contents.fallback);
         contents.region.executor.gate.failed_flushes = 0;
@@ -348,8 +352,10 @@ impl Maintenance {
         if ending.merged > 0 {
             self.space.note_step(contents.region, ending.merged);
         }
-        let previous = self.current.replace(root);
-        self.spare = keeps_previous.then_some(previous);
+        if let Some((root, _)) = root {
+            let previous = self.current.replace(root);
+            self.spare = keeps_previous.then_some(previous);
+        }
         self.move_compaction(Compaction::Writing, Compaction::Deleting);
         (self.cleanup, self.occasion) = (Cleanup::List, Occasion::Root(ending));
         Ok(())

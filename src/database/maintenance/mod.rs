@@ -61,6 +61,8 @@ pub(super) struct Maintenance {
     pub garbage_limit: Option<u64>,
     /// In a shared store: the steps by which the merges of the current root are behind.
     pub merge_lag: u64,
+    /// Whether new checkpoints are those of an attempt, which have no catalog and no root.
+    pub is_staging: bool,
     options: StorageOptions,
     epoch: u64,
     /// The journal after `checkpointed`.
@@ -115,6 +117,7 @@ impl Maintenance {
             is_collection_due: false,
             garbage_limit: None,
             merge_lag: 0,
+            is_staging: false,
             goal: Goal::Compact,
             may_drop: false,
             buffer: Buffer::new(&options, region, journal),
@@ -225,6 +228,27 @@ impl Maintenance {
         self.has_work() && (self.running.is_some() || !self.is_shared())
     }
 
+    /// Whether an attempt needs a root of this owner first. Data of an earlier layout has no runs to build on. Without a lock, a late root
+    /// of an earlier owner would take the attempt's checkpoint number, and so hide its leftovers.
+    pub fn lacks_base_root(&self) -> bool {
+        let StorageOptions {
+            ownership,
+            layout,
+            root,
+            ..
+        } = self.options;
+        self.current == root && (ownership == Ownership::Fenced || layout != Layout::Segments)
+    }
+
+    /// Whether no checkpoint, deletion or change of the reserve is incomplete.
+    pub fn is_settled(&self) -> bool {
+        !self.is_checkpointing() && !self.has_work() && !self.space.is_busy()
+    }
+
+    pub fn begin_attempt(&mut self) {
+        (self.is_staging, self.space.is_in_attempt, self.is_overdue) = (true, true, false);
+    }
+
     pub fn halt(&mut self) {
         self.is_halted = true;
     }
@@ -294,6 +318,10 @@ impl Maintenance {
                 // The leftovers of earlier owners may not have been listed yet.
                 self.may_have_orphans &= self.occasion == Occasion::Released;
                 self.is_collection_due = false;
+                // After a staged checkpoint, only segments are obsolete.
+                if self.is_staging && matches!(self.occasion, Occasion::Root(_)) {
+                    return Ok(Some((Step::ListGarbage, Action::ListGarbage { retained: None })));
+                }
                 // Without a root, a snapshot of format 2 would look like an orphan.
                 let retained = (!commits || self.current.is_some()).then(|| self.retained());
                 (Step::ListGarbage, Action::ListGarbage { retained })

@@ -39,6 +39,7 @@ impl Maintenance {
         matches!(self.compaction, Some((_, Compaction::Requested)))
             && self.running.is_none()
             && self.space.phase == Phase::Idle
+            && !self.is_staging
     }
 
     pub(super) fn is_drop_due(&self) -> bool {
@@ -96,7 +97,7 @@ impl Maintenance {
     pub(super) fn note_surplus(&mut self, inventory: &Inventory, has_merged: bool, out: &mut Outbox) {
         let bytes = inventory.superseded_bytes();
         let is_large = SURPLUS_SHARE * bytes > inventory.listed_bytes() && self.buffer.load(2 * bytes, 0) > 0;
-        self.has_surplus = has_merged && is_large && !self.is_shared() && self.running.is_none();
+        self.has_surplus = has_merged && is_large && !self.is_shared() && self.running.is_none() && !self.is_staging;
         if self.has_surplus && self.options.has_timers {
             out.emit(Event::TrimDue);
         } else {

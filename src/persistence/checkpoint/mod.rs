@@ -111,6 +111,8 @@ pub enum CheckpointStep {
     Flushed(Vec<FlushedTree>),
     /// Store the root.
     Commit,
+    /// Its segments are stored, and it gets no root: see [`Checkpoint::stage`].
+    Staged,
 }
 
 /// A tree of a checkpoint, for merges to work on.
@@ -148,6 +150,7 @@ pub struct Checkpoint {
     done: usize,
     slice: Slice,
     is_sealed: bool,
+    is_staged: bool,
     /// New segments, oldest first. They are stored late, because a merge may consume them first.
     fresh: VecDeque<Weak<Segment>>,
     /// The segments to store once the work is done.
@@ -273,6 +276,7 @@ impl Journal {
             done: 0,
             slice: Slice::default(),
             is_sealed: false,
+            is_staged: false,
             fresh: VecDeque::new(),
             unstored: Vec::new(),
             writing: None,
@@ -284,7 +288,7 @@ impl Journal {
         })
     }
 
-    /// Moves the region to a checkpoint whose root is stored. With `keeps_previous`, the checkpoint before it is retained.
+    /// Moves the region to a checkpoint whose root is stored, or that is staged. With `keeps_previous`, the checkpoint before it is retained.
     pub fn finish_checkpoint(
         &mut self,
         checkpoint: Checkpoint,
@@ -292,11 +296,18 @@ impl Journal {
         region: &mut Region,
         fallback: &mut Fallback,
     ) {
-        self.inventory.finish_root(keeps_previous);
+        if !checkpoint.is_staged {
+            self.inventory.finish_root(keeps_previous);
+        } else if is_in(Canary::AttemptTakesCheckpointNumbers) {
+            self.inventory.begin_catalogue();
+            self.inventory.begin_root();
+        }
         if checkpoint.options.mode == Mode::Salvage {
             return;
         }
-        self.catalogue_bytes = checkpoint.catalogue.map_or(0, |(location, _)| location.bytes as usize);
+        self.catalogue_bytes = checkpoint
+            .catalogue
+            .map_or(self.catalogue_bytes, |(location, _)| location.bytes as usize);
         let Checkpoint {
             tables,
             streams,
@@ -351,6 +362,7 @@ impl Checkpoint {
         match loaded {
             Err(Unread::Miss) => Ok(CheckpointStep::Load),
             Err(Unread::Failed) => Err(Corrupt::Unreadable),
+            Ok(None) if self.is_sealed && self.is_staged => Ok(CheckpointStep::Staged),
             Ok(None) if self.is_sealed => self.write_catalogue(inventory),
             Ok(None) if std::mem::take(&mut self.slice).is_over(&self.pager) => Ok(CheckpointStep::Yield),
             Ok(None) => {
@@ -372,6 +384,11 @@ impl Checkpoint {
         self.tables.iter_mut().for_each(TableJob::seal);
         self.tokens.trees().for_each(TreeJob::seal);
         self.is_sealed = true;
+    }
+
+    /// Makes it end without a catalog and a root. It encrypts no stored segment, because the plaintext would stay.
+    pub fn stage(&mut self) {
+        (self.is_staged, self.encryptable) = (true, 0);
     }
 
     /// Leaves the plaintext beyond so many segments to later checkpoints.

@@ -475,7 +475,7 @@ impl Node {
                 Output::Event(Event::Checkpointed { job, is_unfinished }) => {
                     process.is_compacted |= job.is_some() && !is_unfinished;
                 }
-                Output::Event(Event::Rejected { .. } | Event::CheckpointFailed) => {}
+                Output::Event(Event::Staged { .. } | Event::Rejected { .. } | Event::CheckpointFailed) => {}
             }
             output = self.next_output()?;
         }
