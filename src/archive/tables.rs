@@ -11,7 +11,7 @@ use std::rc::Rc;
 
 /// Whether a restore reads a source's subscriptions: the application's, the schema version, and the state that `restoreIfEmpty` needs.
 fn is_restored(source: &str) -> bool {
-    !source.starts_with('#') || ["#version", "#upgrade", "#restored", "#server"].contains(&source)
+    !source.starts_with('#') || ["#version", "#upgrade", "#restored", "#server", "#template-ttl"].contains(&source)
 }
 
 /// Whether a record changes the [`Tables`] of a log.

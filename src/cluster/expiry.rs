@@ -2,7 +2,7 @@
 
 use super::Cluster;
 use super::consumers::ttl::Sweeper;
-use super::runtime::SweepState;
+use super::runtime::{SweepState, ttl_setting};
 use crate::time::{Span, Time};
 use std::fmt::Write;
 
@@ -17,17 +17,34 @@ pub fn next_sweep(cluster: &Cluster) -> Option<Time> {
     cluster.consumers.sweepers.iter().filter_map(Sweeper::deadline).min()
 }
 
-/// Begins or ends a pause of all sweeps. Its end makes the next step delete the items that are overdue.
-pub fn allow_sweeps(cluster: &mut Cluster, is_allowed: bool) {
+/// Begins or ends a pause of all sweeps, and replaces the tables whose sweeps stay paused in either case. The pause of a table ends with
+/// its current TTL setting. The end of a pause makes the next step delete the items that are overdue.
+pub fn allow_sweeps(cluster: &mut Cluster, is_allowed: bool, except: &[String]) {
+    let catalog = cluster.latest_catalog();
+    let paused = except
+        .iter()
+        .filter_map(|name| ttl_setting(catalog.get(name)?))
+        .collect();
+    let former = std::mem::replace(&mut cluster.runtime.paused_ttl, paused);
+    let mut has_resumed = former
+        .iter()
+        .any(|setting| !cluster.runtime.paused_ttl.contains(setting));
     match (cluster.runtime.sweeps, is_allowed) {
         (SweepState::Allowed, false) => cluster.runtime.sweeps = SweepState::Paused,
         (SweepState::Paused | SweepState::Overdue, false) => {}
         (SweepState::Allowed | SweepState::Paused, true) => cluster.runtime.sweeps = SweepState::Allowed,
-        (SweepState::Overdue, true) => {
-            cluster.runtime.sweeps = SweepState::Allowed;
-            sweep_now(cluster);
-        }
+        (SweepState::Overdue, true) => (cluster.runtime.sweeps, has_resumed) = (SweepState::Allowed, true),
     }
+    if has_resumed {
+        sweep_now(cluster);
+    }
+}
+
+/// The tables that [`allow_sweeps`] has excepted, and whose TTL has not changed since.
+pub fn paused_tables(cluster: &Cluster) -> Vec<String> {
+    let tables = cluster.latest_catalog().after(None);
+    let paused = tables.filter(|table| cluster.runtime.is_ttl_paused(table));
+    paused.map(|table| table.name.as_str().to_owned()).collect()
 }
 
 /// See [`allow_sweeps`].

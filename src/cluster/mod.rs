@@ -81,7 +81,9 @@ pub use consumers::stream::{RETENTION, ShardChain, has_expired, retained_from};
 pub use consumers::ttl::SWEEP_STEP;
 pub use contributors::{CONTRIBUTORS_MAX, Contributions, Contributor};
 pub use counters::Counters;
-pub use expiry::{allow_sweeps, limit_sweeps, next_sweep, set_ttl_lag, sweep_now, sweep_state, take_ttl_writes};
+pub use expiry::{
+    allow_sweeps, limit_sweeps, next_sweep, paused_tables, set_ttl_lag, sweep_now, sweep_state, take_ttl_writes,
+};
 pub use faults::{SplitError, UnknownTarget};
 pub use inspect::Inspector;
 pub use inspect::describe::{Description, PartitionDescription, ReplicaDescription};

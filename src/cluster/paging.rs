@@ -535,7 +535,7 @@ pub fn rebase(cluster: &mut Cluster, rebase: &Rebase) {
 /// The incomplete backfills of stored rows, and the TTL sweeps that are behind.
 pub fn jobs(cluster: &Cluster) -> Vec<JobStatus> {
     let mut jobs = cluster.admin.backfills(&cluster.runtime);
-    for sweep in (cluster.consumers.sweepers.iter()).filter_map(|sweeper| sweeper.status(cluster.date())) {
+    for sweep in (cluster.consumers.sweepers.iter()).filter_map(|sweeper| sweeper.status(&cluster.runtime)) {
         match jobs
             .iter_mut()
             .find(|job| job.kind == sweep.kind && job.table == sweep.table)

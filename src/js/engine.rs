@@ -114,6 +114,8 @@ pub struct Engine {
     pub(super) memory: Rc<Memory>,
     /// See [`EngineOptions::version`]. A copy has none.
     pub(super) wanted_version: Option<f64>,
+    /// See [`EngineOptions::declared_ttl`]. A copy has none.
+    pub(super) declared_ttl: Option<String>,
 }
 
 #[wasm_bindgen]
@@ -134,6 +136,7 @@ impl Engine {
     pub(super) fn opened(region: Region, memory: Rc<Memory>, options: &EngineOptions) -> Engine {
         let mut engine = Engine::around(region, memory, options.edge(), options.seed);
         engine.wanted_version = options.version;
+        engine.declared_ttl.clone_from(&options.declared_ttl);
         engine
     }
 
@@ -153,6 +156,7 @@ impl Engine {
             response: Vec::new(),
             memory,
             wanted_version: None,
+            declared_ttl: None,
         }
     }
 

@@ -40,6 +40,8 @@ pub struct EngineOptions {
     segment_bytes: Option<u32>,
     compresses: Option<bool>,
     numbers_by_date: Option<bool>,
+    /// The TTL attributes of the application's template. Only the package reads it.
+    pub declared_ttl: Option<String>,
     /// The application's option `version`, or -1 if it has none. Absent for a fork or a shard, which never pause their sweeps.
     pub version: Option<f64>,
     /// See [`Memory::new`].

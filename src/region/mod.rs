@@ -154,7 +154,7 @@ impl Region {
             }
         };
         cluster.set_heartbeat(options.heartbeat);
-        crate::cluster::allow_sweeps(&mut cluster, !options.pauses_sweeps);
+        crate::cluster::allow_sweeps(&mut cluster, !options.pauses_sweeps, &[]);
         Region::around(Executor::new(cluster, options.origin, options.seed, options.memory))
     }
 

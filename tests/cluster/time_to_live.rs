@@ -3,7 +3,7 @@
 use super::door::{Door, START, TABLE, network};
 use super::streams::{said, streaming_table};
 use serde_json::json;
-use snowglobe::cluster::{SweepState, allow_sweeps, sweep_now, sweep_state};
+use snowglobe::cluster::{SweepState, allow_sweeps, paused_tables, sweep_now, sweep_state};
 use snowglobe::region::{Region, RegionOptions};
 use snowglobe::request::Operation;
 use snowglobe::store::snapshot::{SnapshotReader, SnapshotWriter};
@@ -74,11 +74,39 @@ fn a_pause_keeps_expired_items_without_a_timer_and_its_end_deletes_them() {
     assert_eq!(sweep_state(door.region.cluster()), SweepState::Overdue);
     assert_eq!((door.scan_count(None), door.region.next_deadline()), (2, None));
     door.put_expiring(2, 7_200);
-    allow_sweeps(door.region.cluster_mut(), true);
+    allow_sweeps(door.region.cluster_mut(), true, &[]);
     door.advance_ms(0);
     assert_eq!(door.scan_count(None), 1);
     door.advance_ms(HOUR_MS);
     assert_eq!(door.scan_count(None), 0);
+}
+
+#[test]
+fn an_excepted_table_keeps_its_items_until_it_is_allowed_or_its_ttl_changes() {
+    for changes_ttl in [false, true] {
+        let mut door = Door::new(RegionOptions::default());
+        door.ok(Operation::CreateTable, TABLE);
+        door.ok(Operation::UpdateTimeToLive, ENABLE);
+        door.put_expiring(1, 10);
+        allow_sweeps(door.region.cluster_mut(), true, &["Things".into(), "Missing".into()]);
+        door.advance_ms(HOUR_MS);
+        assert_eq!(sweep_now(door.region.cluster_mut()), None);
+        assert_eq!((door.scan_count(None), door.region.next_deadline()), (1, None));
+        assert_eq!(paused_tables(door.region.cluster()), ["Things"]);
+        if changes_ttl {
+            door.ok(Operation::UpdateTimeToLive, DISABLE);
+            door.advance_ms(HOUR_MS);
+            door.ok(Operation::UpdateTimeToLive, ENABLE);
+            door.advance_ms(5_000);
+        } else {
+            allow_sweeps(door.region.cluster_mut(), true, &[]);
+            door.advance_ms(0);
+        }
+        assert_eq!(
+            (door.scan_count(None), paused_tables(door.region.cluster()).len()),
+            (0, 0)
+        );
+    }
 }
 
 #[test]

@@ -21,6 +21,7 @@ use crate::metrics::Metrics;
 use crate::replica::{HEARTBEAT, Timing};
 use crate::runs::ClockStep;
 use crate::store::token::Tokens;
+use crate::table::{Table, TableId};
 use crate::time::{Calendar, CallersClock, Span, Time};
 use budget::{CallKind, WorkBudget};
 use clock_steps::ClockSteps;
@@ -70,6 +71,8 @@ pub struct Runtime {
     /// How long TTL keeps an item after it has expired.
     pub ttl_lag: Span,
     pub sweeps: SweepState,
+    /// The [`ttl_setting`]s whose sweepers do nothing.
+    pub paused_ttl: Vec<(TableId, u64)>,
     /// Set in a shard.
     pub expiry_filter: Option<Rc<dyn ExpiryFilter>>,
     /// Number of changes to the network and its faults.
@@ -95,10 +98,15 @@ pub enum SweepState {
     Overdue,
 }
 
+/// Identifies a table's TTL setting.
+pub fn ttl_setting(table: &Table) -> Option<(TableId, u64)> {
+    Some((table.id, table.time_to_live.as_ref()?.changed_ms))
+}
+
 /// Protects rows from TTL. A later sweep tries them again.
 pub trait ExpiryFilter: std::fmt::Debug {
     /// Whether an expired row may be deleted now.
-    fn may_delete(&self, table: crate::table::TableId, key: &crate::table::RowKey) -> bool;
+    fn may_delete(&self, table: TableId, key: &crate::table::RowKey) -> bool;
 }
 
 /// A message that is delivered before time advances.
@@ -176,6 +184,7 @@ impl Runtime {
             numbers_by_date: false,
             ttl_lag: Span::ZERO,
             sweeps: SweepState::Allowed,
+            paused_ttl: Vec::new(),
             expiry_filter: None,
             network_changes: 0,
             random: Random::new(seed, Purpose::Network),
@@ -200,6 +209,10 @@ impl Runtime {
     }
     pub fn budget(&mut self) -> &mut WorkBudget {
         &mut self.budget
+    }
+
+    pub fn is_ttl_paused(&self, table: &Table) -> bool {
+        ttl_setting(table).is_some_and(|setting| self.paused_ttl.contains(&setting))
     }
 
     pub fn now(&self) -> Time {

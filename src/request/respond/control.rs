@@ -1,11 +1,11 @@
 //! Answers of the table operations and of those about the region.
 
 use super::TableMember;
-use super::describe::TableDescription;
+use super::describe::{Shown, TableDescription, describe};
 use super::encode;
 use crate::error::Error;
 use crate::limits;
-use crate::table::Origin;
+use crate::table::{Origin, Table, TableStatistics};
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -15,6 +15,15 @@ struct TableAnswer<'a> {
     table: Option<&'a TableDescription<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     table_description: Option<&'a TableDescription<'a>>,
+}
+
+/// The response of DescribeTable, without item counts.
+///
+/// # Errors
+/// None that a table can cause.
+pub fn answer_definition(defined: &Table, origin: &Origin) -> Result<Vec<u8>, Error> {
+    let description = describe(defined, &TableStatistics::default(), origin, Shown::Whole);
+    table(&description, TableMember::Table)
 }
 
 /// The answer that is a table's description.

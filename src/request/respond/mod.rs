@@ -29,7 +29,9 @@ pub use annotation::{
 pub use backup::{BackupStatus, answer_backup, answer_backups};
 pub use batch::{BatchGetReply, BatchWriteReply, SentWrite, UnprocessedBlock, WriteShape};
 pub use capacity::Detail;
-pub use control::{answer_endpoints, answer_global_tables, answer_limits, answer_tables, endpoints_at};
+pub use control::{
+    answer_definition, answer_endpoints, answer_global_tables, answer_limits, answer_tables, endpoints_at,
+};
 pub use describe::Shown;
 pub use item::{GetReply, Returned, WriteReply};
 pub use kinesis::{KinesisAnswer, answer_destination, answer_destinations};

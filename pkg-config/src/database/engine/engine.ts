@@ -161,9 +161,13 @@ export interface Engine {
   sweep(): number;
   /** The time of the next sweep, or NaN. Unlike {@link sweep}, it changes nothing. */
   nextSweep(): number;
-  /** These four are in src/js/upgrades.rs. */
+  /** These eight are in src/js/upgrades.rs. */
   wantedVersion(): number;
-  allowSweeps(isAllowed: boolean): void;
+  declaredTtl(): string | undefined;
+  allowSweeps(isAllowed: boolean, except?: string[]): void;
+  pausedTables(): string[];
+  ttlTables(): string[];
+  describeTable(table: string): string | undefined;
   isSweepOverdue(): boolean;
   ttlChangeableAt(table: string): number;
   setNetwork(options: unknown): void;

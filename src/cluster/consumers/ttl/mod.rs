@@ -118,8 +118,8 @@ impl Sweeper {
     }
 
     /// Its status, while items may be overdue.
-    pub fn status(&self, now: Time) -> Option<JobStatus> {
-        self.has_expired(now).then(|| JobStatus {
+    pub fn status(&self, runtime: &Runtime) -> Option<JobStatus> {
+        (self.has_expired(runtime.date()) && !runtime.is_ttl_paused(&self.table)).then(|| JobStatus {
             kind: JobKind::Ttl,
             table: self.table.name.to_string(),
             index: None,
@@ -158,6 +158,7 @@ impl Sweeper {
             Message::Reply(reply) => self.on_reply(reply, out),
             Message::Control(ControlMessage::GoOn) => self.continue_backfill(out),
             Message::Control(ControlMessage::Tick) if self.deadline.is_none_or(|deadline| deadline > out.now()) => {}
+            Message::Control(ControlMessage::Tick) if out.is_ttl_paused(&self.table) => self.deadline = None,
             // A damaged block must not delay the other items, so only sweeps that delete nothing back off.
             Message::Control(ControlMessage::Tick) if !self.backoff.is_due(out.now().micros()) && !self.has_deleted => {
                 self.deadline = None;
@@ -355,7 +356,7 @@ impl Sweeper {
     /// Returns its deadline.
     pub(super) fn expedite(&mut self, out: &mut Runtime) -> Option<Time> {
         let (own, now) = (ActorId::Sweeper(self.id), out.now());
-        let has_expired = out.sweeps != SweepState::Overdue && self.has_expired(out.date());
+        let has_expired = !self.is_idle(out) && self.has_expired(out.date());
         self.deadline = has_expired.then_some(now);
         if has_expired {
             out.set_timer(own, Span::ZERO, ControlMessage::Tick.into());
@@ -408,13 +409,18 @@ impl Sweeper {
         count
     }
 
+    /// Whether it sets no timer until a pause ends.
+    fn is_idle(&self, out: &Runtime) -> bool {
+        out.sweeps == SweepState::Overdue || out.is_ttl_paused(&self.table)
+    }
+
     /// Sets a timer for the earliest expiry, unless an earlier one is set.
     fn arm_timer(&mut self, out: &mut Runtime) {
         self.arm_timer_after(out.now(), out);
     }
 
     fn arm_timer_after(&mut self, time: Time, out: &mut Runtime) {
-        if out.sweeps == SweepState::Overdue {
+        if self.is_idle(out) {
             return;
         }
         let Some(first) = self.queue.earliest(out.date()) else {
