@@ -40,7 +40,7 @@ for (const followers of [true, false]) {
       await openKv(db).set('migrated', true);
       throw new Error('the upgrade fails');
     }
-    await assert.rejects(run({ version: 1, upgrade }), /the upgrade fails/);
-    assert.deepEqual([await run(), await run(), await run({ version: 1 })], [11, 16, 6]);
+    await assert.rejects(run({ version: 1, upgrade, atomicUpgrade: false }), /the upgrade fails/);
+    assert.deepEqual([await run(), await run(), await run({ version: 1, upgrade() {} })], [11, 16, 6]);
   });
 }
