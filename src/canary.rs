@@ -120,6 +120,20 @@ pub enum Canary {
     BackfillSkipsRow,
     /// The last segment of a catalog counts as garbage.
     CollectListedSegment,
+    /// An instance of a shared store journals no old image of a row that another one may be flushing.
+    ExpectNoCheckpoint,
+    /// Merges run jointly although one of them has passed damage.
+    JoinAfterDamage,
+    /// A side run extends the output of an incomplete merge above it.
+    ExtendMergingRun,
+    /// A checkpoint that leaves plaintext counts as the last one.
+    ForgetPlaintext,
+    /// Only merges encrypt existing segments.
+    EncryptOnlyByMerges,
+    /// A tree that a full storage has skipped counts as erased.
+    ForgetSkippedTree,
+    /// A tree that retains a damaged segment counts as erased.
+    ForgetRetainedRun,
     /// A fork shares its bases with its origin.
     ForkSharesBases,
     /// The changes of an attempt count as stored, so its engine can be kept for the next opening.

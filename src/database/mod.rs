@@ -112,7 +112,7 @@ impl Database {
             pager.compresses.set(false);
             pager.is_encrypted.set(true);
         }
-        if options.ownership != Ownership::Locked || options.has_newer_root {
+        if options.ownership != Ownership::Locked && !is_in(Canary::ExpectNoCheckpoint) || options.has_newer_root {
             self.journal.expect_checkpoint();
         }
         self.region.executor.mark_persisted();

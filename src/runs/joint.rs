@@ -7,6 +7,7 @@ use super::merge::{ENTRY_COST_BYTES, Merge};
 use super::tiers::{FANOUT, Tier};
 use super::versions::{Trees, Versions};
 use super::{Entry, Pager, Run, RunWriter, Runs, Slice, Sums, Unread, read_all};
+use crate::canary::{Canary, is_in};
 use crate::probe::{Limit, limit, reached};
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
@@ -71,7 +72,7 @@ impl Tier {
 
     /// Whether it is one run whose keys all precede `position`.
     fn ends_before(&self, position: &OrderedBytes) -> bool {
-        self.inputs.is_empty()
+        (self.inputs.is_empty() || is_in(Canary::ExtendMergingRun))
             && self.output.bounds.is_none()
             && self.output.segments().last().is_some_and(|last| last.last < *position)
     }
@@ -80,6 +81,9 @@ impl Tier {
 /// Adds the side runs of a step that began at `position` to the tiers above its merge, which start at `first`. As far as possible they
 /// extend those of earlier steps, so that the number of runs does not grow with the steps.
 pub(super) fn add_side_runs(tiers: &mut Vec<Tier>, first: usize, runs: &[Run], position: &OrderedBytes) {
+    reached("side run below a merge of newer runs", || {
+        !runs.is_empty() && tiers.iter().skip(first).any(|tier| !tier.inputs.is_empty())
+    });
     for (at, run) in (first..).zip(runs) {
         match tiers.get_mut(at).filter(|tier| tier.ends_before(position)) {
             Some(tier) => {
@@ -105,7 +109,8 @@ impl Merge {
     /// Whether the merge of another tree can join this one, once both are at one position: they share an input, and have met no damage.
     pub fn is_related(&self, other: &Merge) -> bool {
         let has_bounds = (self.tier.inputs.iter().chain(&other.tier.inputs)).any(|run| run.bounds.is_some());
-        !has_bounds && self.steps().iter().any(|step| step.tier.shares_input(&other.tier))
+        (!has_bounds || is_in(Canary::JoinAfterDamage))
+            && self.steps().iter().any(|step| step.tier.shares_input(&other.tier))
     }
 
     /// Before it runs: advances the step of a related merge with this one, if that is at the same position. Returns whether it does.

@@ -8,6 +8,7 @@ mod sharing;
 use super::outbox::Outbox;
 use super::protocol::{Action, Id, Violation};
 use super::space::STEP_SEGMENTS;
+use crate::canary::{Canary, is_in};
 use crate::features::Feature;
 use crate::job::{Backoff, JobKind, JobStatus};
 use crate::persistence::{CheckpointOptions, FlushedTree, Inventory, TreeId};
@@ -198,7 +199,7 @@ impl Merger {
             debt.bytes > 0 || debt.backoff.failures > 0
         });
         (self.trees, self.has_debt, self.goal, self.is_cut_short) = (trees, true, goal, goal == Goal::Deferred);
-        self.has_skipped = self.room.is_some() && self.skip_shared_trees();
+        self.has_skipped = self.room.is_some() && self.skip_shared_trees() && !is_in(Canary::ForgetSkippedTree);
         self.has_forced.set(false);
         self.flushes += 1;
         self.tracks_progress = false;
@@ -286,7 +287,7 @@ impl Merger {
         let is_thorough = matches!(self.goal, Goal::ERASE | Goal::Compact) && !self.has_skipped;
         self.trees.iter().filter_map(|tree| tree.base.upgrade()).all(|base| {
             let runs = base.parts().0;
-            !runs.has_retained()
+            (!runs.has_retained() || is_in(Canary::ForgetRetainedRun))
                 && (is_thorough && base.debt.get().backoff.failures == 0 || !runs.is_obsolete(i64::MAX))
         })
     }
@@ -406,6 +407,11 @@ impl Merger {
             let Some((merge, patience_ms)) = self.plan_tree(tree, false) else {
                 continue;
             };
+            reached("merge of shared runs after a tree has passed damage", || {
+                let shared = self.trees.iter().filter(|tree| tree.is_shared);
+                tree.is_shared
+                    && (shared.filter_map(|tree| tree.base.upgrade())).any(|base| base.parts().0.has_retained())
+            });
             // The small steps of a full storage cut their inputs, which each tree does alone.
             self.merge = match Feature::Backups.is_built() && tree.is_shared && self.room.is_none() {
                 true => self.with_shared_trees(tree, merge),

@@ -433,7 +433,7 @@ impl Checkpoint {
 
     /// The next segment that the catalog needs; `None` once all are stored.
     fn next_unstored(&mut self) -> Option<Rc<Segment>> {
-        let is_encrypted = self.options.is_encrypted;
+        let is_encrypted = self.options.is_encrypted && !is_in(Canary::EncryptOnlyByMerges);
         let is_stored = |segment: &Rc<Segment>| {
             segment
                 .location()
@@ -448,7 +448,7 @@ impl Checkpoint {
                 Some(_) => plaintext.extend((!is_stored(segment)).then(|| Rc::clone(segment))),
             });
             let count = plaintext.len().min(self.encryptable);
-            self.is_unfinished = count < plaintext.len();
+            self.is_unfinished = count < plaintext.len() && !is_in(Canary::ForgetPlaintext);
             reached("stop: segments to encrypt", || self.is_unfinished);
             self.encryptable -= count;
             unstored.extend(plaintext.drain(..count));

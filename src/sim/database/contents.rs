@@ -19,7 +19,7 @@ use std::rc::Rc;
 pub(super) type Contents = Vec<(TableId, Vec<Row>)>;
 
 /// Repeats a read until it has no miss. It leaves the misses of other readers alone.
-fn read<T>(disk: &Disk, rows: &TableSnapshot, mut read: impl FnMut() -> Result<T, Unread>) -> Checked<T> {
+pub(super) fn read<T>(disk: &Disk, rows: &TableSnapshot, mut read: impl FnMut() -> Result<T, Unread>) -> Checked<T> {
     let mut reader = Reader::default();
     loop {
         let pager = rows.base().map(|base| &base.pager);

@@ -1,6 +1,7 @@
 //! The simulated host of a [`Database`]. It performs one action at a time, so that a crash can fall between any two.
 
 mod archive;
+mod encryption;
 mod late;
 mod live;
 mod responses;
@@ -44,6 +45,8 @@ pub(in crate::sim) struct Node {
     pub has_slow_merges: bool,
     /// With one, each root is audited.
     pub variation: Option<Variation>,
+    /// Whether the next process encrypts, unless the variation decides that.
+    has_key: bool,
     epoch: u64,
     process: Process,
     late: LateWrites,
@@ -54,7 +57,7 @@ pub(in crate::sim) struct Node {
 /// The check that fails if the engine stops itself.
 pub(super) const VIOLATION: &str = "a storage invariant is violated";
 /// The epoch of all batches in a shared store.
-const SHARED_EPOCH: u64 = 1;
+pub(super) const SHARED_EPOCH: u64 = 1;
 
 /// What a crash loses.
 #[derive(Default)]
@@ -84,6 +87,8 @@ struct Process {
     has_claimed: bool,
     /// Whether the last checkpoint of a compaction has completed it.
     is_compacted: bool,
+    /// The last job that has failed.
+    rejected: Option<Id>,
     live: LiveScans,
 }
 
@@ -137,6 +142,7 @@ impl Node {
             ownership: Ownership::Locked,
             has_slow_merges: false,
             variation,
+            has_key: false,
             epoch: 0,
             process: Process::default(),
             late: LateWrites::default(),
@@ -159,7 +165,7 @@ impl Node {
             ownership: self.ownership,
             epoch: (self.ownership == Ownership::Locked).then_some(self.epoch),
             is_strict: true,
-            is_encrypted: false,
+            is_encrypted: self.has_key,
             // The buffer grows with the cache.
             has_timers: self.has_slow_merges,
             part_bytes: 0,
@@ -475,7 +481,8 @@ impl Node {
                 Output::Event(Event::Checkpointed { job, is_unfinished }) => {
                     process.is_compacted |= job.is_some() && !is_unfinished;
                 }
-                Output::Event(Event::Staged { .. } | Event::Rejected { .. } | Event::CheckpointFailed) => {}
+                Output::Event(Event::Rejected { job }) => process.rejected = Some(job),
+                Output::Event(Event::Staged { .. } | Event::CheckpointFailed) => {}
             }
             output = self.next_output()?;
         }

@@ -4,16 +4,19 @@
 
 mod backups;
 mod damage;
+mod joint;
 mod visits;
 
 pub use backups::run_backups;
 pub use damage::run_damage;
+pub use joint::run_joint;
 pub use visits::run_visits;
 
 use super::client::{self, Response, Sent};
 use super::dice::Dice;
 use super::node::Node;
 use super::report::{Checked, Coverage, Scenario, ensure, finding};
+use super::single_table::check_items;
 use super::timeline::Timeline;
 use super::variation::{Variation, count_states};
 use crate::database::{Job, Ownership};
@@ -26,16 +29,16 @@ use crate::time::Span;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-const TABLE: &str = "Items";
+pub(super) const TABLE: &str = "Items";
 const KEYS: u64 = 1_000;
-const DAY_MS: u64 = 86_400_000;
+pub(super) const DAY_MS: u64 = 86_400_000;
 /// Work that takes more storage actions does not end.
 const ACTIONS_MAX: u64 = 100_000;
 /// The prefix of a payload that identifies it in the storage.
-const MARKER_BYTES: usize = 16;
+pub(super) const MARKER_BYTES: usize = 16;
 
 /// The new payload of each key; `None` deletes the item.
-type Writes = BTreeMap<String, Option<String>>;
+pub(super) type Writes = BTreeMap<String, Option<String>>;
 
 struct Run<'s> {
     scenario: &'s Scenario,
@@ -210,15 +213,8 @@ impl<'s> Run<'s> {
     }
 
     fn stored_obsolete(&self) -> Option<String> {
-        let mut markers: Vec<_> = (self.obsolete.iter())
-            .filter(|payload| !self.backups.iter().any(|backup| backup.has(payload)))
-            .map(|payload| &payload.as_bytes()[..MARKER_BYTES])
-            .collect();
-        markers.sort_unstable();
-        let values = self.node.storage.values();
-        let mut windows = values.iter().flat_map(|value| value.windows(MARKER_BYTES));
-        let found = windows.find(|window| markers.binary_search(window).is_ok())?;
-        Some(String::from_utf8_lossy(found).into_owned())
+        let erasable = (self.obsolete.iter()).filter(|payload| !self.backups.iter().any(|backup| backup.has(payload)));
+        self.node.storage.find(erasable, MARKER_BYTES)
     }
 
     fn accepts_put(&mut self) -> Checked<bool> {
@@ -358,13 +354,7 @@ impl<'s> Run<'s> {
                 self.apply(key, payload);
             }
         }
-        let wrong = (found.keys().chain(self.items.keys())).find(|key| found.get(*key) != self.items.get(*key));
-        ensure!(
-            wrong.is_none(),
-            "an item differs from its last acknowledged write",
-            "{wrong:?}"
-        );
-        Ok(())
+        check_items(&found, &self.items)
     }
 }
 
@@ -376,7 +366,7 @@ fn draw_sizes(dice: &mut Dice) -> Sizes {
 }
 
 /// The payload of each key.
-fn payloads(items: &[Value]) -> BTreeMap<String, String> {
+pub(super) fn payloads(items: &[Value]) -> BTreeMap<String, String> {
     let string = |value: &Value| value["S"].as_str().unwrap_or_default().to_owned();
     items
         .iter()
@@ -384,7 +374,7 @@ fn payloads(items: &[Value]) -> BTreeMap<String, String> {
         .collect()
 }
 
-fn request(key: &str, payload: Option<&str>) -> (Operation, Value) {
+pub(super) fn request(key: &str, payload: Option<&str>) -> (Operation, Value) {
     let Some(payload) = payload else {
         return (
             Operation::DeleteItem,
@@ -395,7 +385,7 @@ fn request(key: &str, payload: Option<&str>) -> (Operation, Value) {
     (Operation::PutItem, json!({"TableName": TABLE, "Item": item}))
 }
 
-fn definition(has_index: bool) -> Value {
+pub(super) fn definition(has_index: bool) -> Value {
     let attribute = |name| json!({"AttributeName": name, "AttributeType": "S"});
     let key = |name| json!([{"AttributeName": name, "KeyType": "HASH"}]);
     let mut table = json!({

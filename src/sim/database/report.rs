@@ -137,6 +137,12 @@ impl Coverage {
         self.0.get(state).copied().unwrap_or(0)
     }
 
+    /// The same with each state counted once.
+    #[must_use]
+    pub fn distinct(&self) -> Coverage {
+        Coverage(self.0.keys().map(|state| (*state, 1)).collect())
+    }
+
     /// Adds the counts of another run.
     pub fn add(&mut self, other: &Coverage) {
         for (state, count) in &other.0 {

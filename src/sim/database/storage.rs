@@ -11,7 +11,7 @@ use crate::store::root::{CataloguePlace, Root};
 use crate::store::{Corrupt, group};
 use crate::time::Time;
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// The writer's term and a number within it.
@@ -37,6 +37,10 @@ impl Disk {
             Rc::default(),
             Rc::default(),
         )
+    }
+
+    pub fn has(&self, name: SegmentName) -> bool {
+        self.0.borrow().contains_key(&name)
     }
 
     /// Flips a bit.
@@ -177,6 +181,8 @@ pub(in crate::sim) struct Storage {
     /// Values with one group each. A group that was retried is there more than once.
     journal: Vec<(ValueKey, Vec<u8>)>,
     pub disk: Disk,
+    /// The segments that were written without a key, including deleted ones.
+    plaintext: BTreeSet<SegmentName>,
     /// The limit of all stored bytes. Without one, the database keeps no reserve.
     pub quota: Option<u64>,
     /// The size of the reserve.
@@ -206,6 +212,7 @@ impl Storage {
                 Rc::new(RefCell::clone(&self.disk.1)),
                 Rc::default(),
             ),
+            plaintext: self.plaintext.clone(),
             quota: self.quota,
             reserve: self.reserve,
             current: self.current.clone(),
@@ -237,6 +244,7 @@ impl Storage {
 
     pub fn put_segment(&mut self, location: Location, value: Vec<u8>) {
         self.record(|recording, _| drop(recording.disk.0.borrow_mut().insert(location.name, value.clone())));
+        self.plaintext.extend((!location.is_encrypted).then_some(location.name));
         let replaced = self.disk.0.borrow_mut().insert(location.name, value);
         assert!(replaced.is_none(), "a segment is never overwritten");
     }
@@ -360,10 +368,27 @@ impl Storage {
         value.len() as u64 <= self.free()
     }
 
-    /// All journal values and segments.
-    pub fn values(&self) -> Vec<Vec<u8>> {
-        let journal = self.journal.iter().map(|(_, value)| value);
-        journal.chain(self.disk.0.borrow().values()).cloned().collect()
+    /// The first `length` bytes of one of these payloads, if a journal value or a segment has them.
+    pub fn find<'p>(&self, payloads: impl IntoIterator<Item = &'p String>, length: usize) -> Option<String> {
+        let mut markers: Vec<_> = (payloads.into_iter().map(|payload| &payload.as_bytes()[..length])).collect();
+        markers.sort_unstable();
+        let segments = self.disk.0.borrow();
+        let values = self.journal.iter().map(|(_, value)| value).chain(segments.values());
+        let mut windows = values.flat_map(|value| value.windows(length));
+        let found = windows.find(|window| markers.binary_search(window).is_ok())?;
+        Some(String::from_utf8_lossy(found).into_owned())
+    }
+
+    /// Checks that no segment is plaintext, and that no journal value or root is left of the storage `before` its encryption.
+    pub fn check_encrypted(&self, before: &Storage) -> Checked {
+        let segment = self.plaintext.iter().find(|name| self.disk.has(**name));
+        let batch = self.journal.iter().find(|value| before.journal.contains(value));
+        let roots = [&self.current, &self.replaced, &self.spare].into_iter().flatten();
+        let root = (roots.map(|(root, _)| root))
+            .find(|root| before.root().is_some_and(|old| root.generation <= old.generation));
+        let left = (segment, batch.map(|(key, _)| key), root);
+        ensure!(left == (None, None, None), "an encryption leaves plaintext", "{left:?}");
+        Ok(())
     }
 
     pub fn recover(&self, options: RegionOptions) -> Result<Recovered, Corrupt> {
