@@ -85,17 +85,19 @@ for (const [kind, newStorage] of Object.entries(STORAGES)) {
       assert.equal((await (await openClient(t, site, { storage })).sync.pending()).length, 1);
     });
 
-    test('old rejects a failed upgrade of new, and opens the completed one', async (t) => {
+    test('old rejects a failed upgrade of new with atomicUpgrade: false, and opens the completed one', async (t) => {
       const options = { storage: newStorage(), template: NOTES };
       await (await open(t, 'old', { ...options, version: 1 })).close();
       const failing = async (db) => {
         await put(db, 'half');
         throw new Error('interrupted');
       };
-      await assert.rejects(open(t, 'new', { ...options, version: 2, upgrade: failing }), /interrupted/);
+      await assert.rejects(open(t, 'new', { ...options, version: 2, atomicUpgrade: false, upgrade: failing }), /interrupted/);
       await assert.rejects(open(t, 'old', { ...options, version: 1 }), { reason: 'newer' });
 
-      await (await open(t, 'new', { ...options, version: 2, upgrade: (db, from) => put(db, `from ${from}`) })).close();
+      await (
+        await open(t, 'new', { ...options, version: 2, atomicUpgrade: false, upgrade: (db, from) => put(db, `from ${from}`) })
+      ).close();
       const db = await open(t, 'old', { ...options, version: 2, upgrade: () => assert.fail('it is upgraded') });
       assert.deepEqual([await db.version(), await ids(db)], [2, ['from 1', 'half']]);
     });

@@ -127,19 +127,16 @@ inAllEngines('tabs of two releases', (browser) => {
     });
   }
 
-  browser.test('old rejects a failed upgrade of new, and opens the completed one', async (t) => {
+  browser.test('old opens its version after a failed upgrade of new, and the completed one', async (t) => {
     const [old, upgrader] = await tabsOf(t, 'old', 'new');
     await assert.rejects(
       upgrader.evaluate(() => db.close().then(() => openAt(2, 'interrupted'))),
       /interrupted/,
     );
     await assertClosed(old, { oldVersion: 1, newVersion: 2 });
-    await assert.rejects(
-      old.evaluate(() => openAt(1)),
-      { reason: 'newer' },
-    );
+    assert.deepEqual(await old.evaluate(() => openAt(1).then(ids)), []);
     await upgrader.evaluate(() => openAt(2).then(() => db.close()));
-    assert.deepEqual(await old.evaluate(() => openAt(2).then(ids)), ['1 to 2', 'interrupted']);
+    assert.deepEqual(await old.evaluate(() => openAt(2).then(ids)), ['1 to 2']);
   });
 
   // WebKitGTK has no OPFS.

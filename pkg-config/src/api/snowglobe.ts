@@ -3,6 +3,7 @@
 import { expect, isRecord, rejectUnknown } from '../base/checks.js';
 import { type Clock, idleClock, isVirtual } from '../base/clock.js';
 import { binaryBytes } from '../base/codec/binary.js';
+import { failed } from '../base/deferred.js';
 import { isCore, isPageBuild } from '../base/edition.js';
 import { missingFeature } from '../base/missing-feature.js';
 import { CWD, workingDirectory } from '../base/paths.js';
@@ -35,6 +36,7 @@ import { schemaVersion, sweepPauseWatcher } from '../database/engine/schema-vers
 import type { Session } from '../database/engine/session.js';
 import type { StoredEngine } from '../database/engine/stored-format.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
+import { inUpgradeError } from '../database/engine/upgrade-errors.js';
 import { checkedKey, type DatabaseOptions, hasSchema, type SchemaOptions, type Settings } from '../database/options/options.js';
 import type { StorageEventHandler } from '../database/owner/storage-events.js';
 import { type VersionChangeHandler, VersionChangeSignal } from '../database/owner/version-change.js';
@@ -86,6 +88,7 @@ import { currentKey, type SnapshotOptions, snapshotBytes, snapshotStream } from 
 import { stalledJobWatcher } from './stalled-jobs.js';
 import type { DatabaseStatus } from './status/types.js';
 import { runTransfers } from './transfers.js';
+import { rejectInUpgrade, upgradingBackends } from './upgrade-guard.js';
 
 type Item = Record<string, AttributeValue>;
 
@@ -687,11 +690,12 @@ export class Snowglobe {
    * Rotates the key of an encrypted database, without rewriting its data. That includes its other tabs, and the regions that were
    * opened with it. After an interruption, either the old or the new key opens them all.
    *
-   * @throws TypeError for an invalid key; Error if the database is not encrypted
+   * @throws TypeError for an invalid key; Error if the database is not encrypted, or inside an atomic `upgrade`
    */
   async changeKey(key: EncryptionKey): Promise<void> {
     this.shards?.checkMethod('changeKey');
     const checked = checkedKey(key);
+    rejectInUpgrade(this.backend, 'changeKey');
     this.backend.check();
     await this.backend.control('database.changeKey', [checked], () => this.opened.changeKey?.(checked));
   }
@@ -711,13 +715,14 @@ export class Snowglobe {
    *
    * With `dropClosedStreams`, it first drops the records of all disabled streams and deleted tables, including unread ones.
    *
-   * @throws if the storage fails a read or a write
+   * @throws if the storage fails a read or a write; Error inside an atomic `upgrade`
    */
   async compact(options: { dropClosedStreams?: boolean } = {}): Promise<void> {
     expect(isRecord(options), 'options', options, 'an object');
     rejectUnknown('option', options, ['dropClosedStreams']);
     const { dropClosedStreams: drops = false } = options;
     expect(typeof drops === 'boolean', 'dropClosedStreams', drops, 'a boolean');
+    rejectInUpgrade(this.backend, 'compact');
     if (drops) await this.dropClosedStreams();
     await (this.shards?.compact() ?? this.backend.control('database.compact', [], compact));
   }
@@ -746,8 +751,13 @@ export class Snowglobe {
     return opened.status?.() ?? databaseStatus({ opened, settings, deliveringSince: deliveringSince(streams) });
   }
 
-  /** Resolves when every acknowledged write is persisted. With `durability: 'relaxed'`, await it or `close()` before exiting. */
+  /**
+   * Resolves when every acknowledged write is persisted. With `durability: 'relaxed'`, await it or `close()` before exiting.
+   *
+   * @throws Error inside an atomic `upgrade`
+   */
   flush(): Promise<void> {
+    if (upgradingBackends.has(this.backend)) return failed(inUpgradeError('db.flush()'));
     return this.backend.flush();
   }
 
@@ -755,7 +765,8 @@ export class Snowglobe {
    * Resolves when every acknowledged write can be restored from the archive. If the archive is damaged or has another history,
    * `restart` uploads a new one beside it, and makes that the database's history. The others stay restorable.
    *
-   * @throws TypeError without the option `archive`; StorageError if an upload fails, with the reason `taken` for another history
+   * @throws TypeError without the option `archive`; StorageError if an upload fails, with the reason `taken` for another history;
+   * Error inside an atomic `upgrade`
    */
   async flushArchive(options: { restart?: boolean } = {}): Promise<void> {
     if (isCore) throw missingFeature('db.flushArchive()');
@@ -763,6 +774,7 @@ export class Snowglobe {
     rejectUnknown('option', options, ['restart']);
     const { restart = false } = options;
     expect(typeof restart === 'boolean', 'restart', restart, 'a boolean');
+    rejectInUpgrade(this.backend, 'flushArchive');
     this.backend.check();
     const flush = async (session: Session): Promise<void> => {
       const shipper = session.persistence?.shipper;
@@ -775,6 +787,7 @@ export class Snowglobe {
   /**
    * Rejects new requests, completes those in flight, persists the last writes and closes the database. It cancels `verify()` and
    * snapshots, and uploads to an archive for up to 5 seconds. If it rejects, the database is closed nevertheless. It is idempotent.
+   * Inside an atomic `upgrade`, it discards the upgrade's writes, and the opening fails.
    */
   close(): Promise<void> {
     if (this.opened.isCloseCancellable) this.closing = undefined;

@@ -1,13 +1,17 @@
 // The steps of a schema upgrade, which are the same on every host. The host decides when they run, and holds requests back meanwhile.
 
 import { isPageBuild } from '../base/edition.js';
+import { isFull } from '../base/storage-error.js';
 import type { Backend } from '../database/engine/backend.js';
 import type { Engine } from '../database/engine/engine.js';
 import { isIncomplete, type SchemaState } from '../database/engine/schema-policy.js';
 import { newerVersionError, schemaState, setSchemaState } from '../database/engine/schema-version.js';
+import type { Session } from '../database/engine/session.js';
 import type { StoredEngine } from '../database/engine/stored-format.js';
+import { noRoomError } from '../database/engine/upgrade-errors.js';
 import type { Lease } from '../database/shared-log/lease.js';
 import { forgetReleasedTables } from './held-ttl.js';
+import { upgradingBackends } from './upgrade-guard.js';
 
 export interface UpgradeSteps {
   readonly backend: Backend;
@@ -24,25 +28,51 @@ export interface UpgradeSteps {
   onMarking?(stop: () => void): void;
 }
 
-/** @throws what a step throws; StorageError `newer` */
+/**
+ * After a failure, the engine may still be in its attempt, and the host has to close or discard it.
+ *
+ * @throws what a step throws; StorageError; Error if an incomplete upgrade would be skipped
+ */
 export async function runUpgrade(steps: UpgradeSteps): Promise<void> {
   const { backend, name, version, lease, upgrade } = steps;
   await backend.control('database.version', [], (session) => checkIncomplete(session.use(schemaState), steps));
-  let stopMarking: (() => void) | undefined;
-  if (upgrade !== undefined) {
-    // An earlier attempt may have deleted a table that it redefines.
-    await steps.applyTemplate(true);
-    const forgetting = !isPageBuild && forgetReleasedTables(backend);
-    if (forgetting) await forgetting;
+  if (upgrade === undefined) return steps.applyTemplate(false).then(() => storeVersion(backend, name, version));
+  // An earlier attempt may have deleted a table that it redefines.
+  await steps.applyTemplate(true);
+  const forgetting = !isPageBuild && forgetReleasedTables(backend);
+  if (forgetting) await forgetting;
+  const convert = async (owner?: Session): Promise<void> => {
     backend.check();
-    stopMarking = markOnChange(backend, version, lease);
+    // An attempt never stores the mark, but a snapshot from inside it has to show it.
+    const stopMarking = markOnChange(backend, version, lease);
     steps.onMarking?.(stopMarking);
     await upgrade();
+    // Marking continues, because a lower version must not sweep the TTL that this enables.
+    await steps.applyTemplate(false);
+    await storeVersion(backend, name, version, owner);
+    stopMarking();
+  };
+  return steps.isAtomic ? inAttempt(backend, convert) : convert();
+}
+
+/** A database in memory needs no attempt, because a failed opening loses it. */
+async function inAttempt(backend: Backend, convert: (owner: Session) => Promise<void>): Promise<void> {
+  let owner: Session | undefined;
+  try {
+    await backend.control('database.flush', [], async (session) => {
+      owner = session;
+      await session.whenExecuted();
+      await session.persistence?.attempt?.begin();
+    });
+    upgradingBackends.add(backend);
+    await convert(owner!);
+  } catch (error) {
+    // A step only sees that its requests are unavailable, and may have thrown anything in response.
+    const failure = owner?.persistence?.attempt?.failure;
+    throw isFull(failure) ? noRoomError(failure) : (failure ?? error);
+  } finally {
+    upgradingBackends.delete(backend);
   }
-  // Marking continues, because a lower version must not sweep the TTL that this enables.
-  await steps.applyTemplate(false);
-  await storeVersion(backend, name, version);
-  stopMarking?.();
 }
 
 /** `atomicUpgrade: false`, or a release up to 0.8.0, may have left some items converted. Such steps are idempotent, so they run again. */
@@ -54,9 +84,11 @@ function checkIncomplete(stored: SchemaState, { name, version, upgrade, isAtomic
   if (isAtomic) console.warn(`snowglobe: the ${finding}, so upgrade runs on partly converted data`);
 }
 
-/** An upgrading tab is the leader or is disconnected, so this never runs elsewhere. */
-async function storeVersion(backend: Backend, name: string, version: number): Promise<void> {
+/** An upgrading tab is the leader or is disconnected, so this never runs elsewhere. `owner` is the session of an attempt. */
+async function storeVersion(backend: Backend, name: string, version: number, owner?: Session): Promise<void> {
   await backend.control('database.flush', [], async (session) => {
+    // Its successor has none of the attempt's changes.
+    owner?.check();
     await session.flush();
     session.change((engine) => {
       // An instance of an earlier release takes no lease, and may have upgraded further.
@@ -64,6 +96,7 @@ async function storeVersion(backend: Backend, name: string, version: number): Pr
       if (stored.target <= version) setSchemaState(engine, { version, target: version });
       else if (isIncomplete(stored)) throw newerVersionError(name, stored, version);
     });
+    await owner?.persistence?.attempt?.publish();
     await session.flush();
   });
 }

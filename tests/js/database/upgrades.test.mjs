@@ -63,13 +63,13 @@ test('an upgrade runs once for each higher version, and a lower version is rejec
   assert.deepEqual(await upgradesOf({ storage, version: 11 }), [10]);
 });
 
-test('an upgrade that throws keeps the version and its writes, and runs again', async () => {
+test('an upgrade that throws changes nothing, and runs again', async () => {
   const storage = new AppendingStorage();
   const failure = new Error('no');
   const upgrade = (db) => put(db, 'partial').then(() => Promise.reject(failure));
   await assert.rejects(Snowglobe.open({ storage, template: NOTES, version: 1, upgrade }), (error) => error === failure);
   assert.deepEqual(await upgradesOf({ storage, version: 1 }), [0]);
-  await using(await Snowglobe.open({ storage }), async (db) => assert.deepEqual(await ids(db), ['partial']));
+  await using(await Snowglobe.open({ storage }), async (db) => assert.deepEqual(await ids(db), []));
 });
 
 test('after a crash at any write, the version is stored only with all writes of its upgrade', async () => {

@@ -95,32 +95,53 @@ for (const end of ['throws', 'is killed', 'freezes']) {
     first.tab.thaw();
     if (end === 'throws') await assert.rejects(browser.until(first), /no$/);
     if (end === 'freezes') await browser.until(first);
-    assert.deepEqual(await second.run(ids), ['first', 'second from 0']);
+    assert.deepEqual(await second.run(ids), ['second from 0']);
   });
 }
 
-scenario('an interrupted upgrade locks lower versions out, as leaders and as followers', async ({ browser, start, open }) => {
-  const absent = [await open({ version: 1 }), await open({})];
-  for (const { tab } of absent) await tab.hide();
-  const { promise: begun, resolve } = withResolvers();
-  const upgrade = async (db) => {
-    resolve(await put(db, 'half'));
-    await sleep(20_000);
-  };
-  const { tab } = start({ version: 2, upgrade });
-  await browser.until(begun);
-  tab.kill();
-  for (const page of absent) {
-    await assert.rejects(open({ version: 1 }), { reason: 'newer' });
-    await page.tab.show();
-    await assert.rejects(page.run(ids), { name: 'DatabaseClosedError' });
-    assert.deepEqual(page.events, [{ oldVersion: 1, newVersion: 2 }]);
-    // Without a version it opens, so the next round has a leader.
-    assert.deepEqual(await (await open({})).run(ids), ['half']);
+scenario('a tab that is left during an upgrade stores nothing of it', async ({ browser, start, open }) => {
+  for (const durability of ['strict', 'relaxed']) {
+    const { promise: begun, resolve } = withResolvers();
+    const upgrade = async (db) => {
+      resolve(await put(db, 'half'));
+      await sleep(20_000);
+    };
+    const { tab } = start({ version: 2, durability, upgrade });
+    await browser.until(begun);
+    await tab.hide();
+    await browser.pass(1_000);
+    tab.kill();
+    const old = await open({ version: 1 });
+    assert.deepEqual(await old.run(ids), []);
+    await old.run((db) => db.close());
   }
-  const next = await open({ version: 2, upgrade: (db, from) => put(db, `from ${from}`) });
-  assert.deepEqual(await next.run(ids), ['from 1', 'half']);
 });
+
+scenario(
+  'with atomicUpgrade: false, an interrupted upgrade locks out lower leaders and followers',
+  async ({ browser, start, open }) => {
+    const absent = [await open({ version: 1 }), await open({})];
+    for (const { tab } of absent) await tab.hide();
+    const { promise: begun, resolve } = withResolvers();
+    const upgrade = async (db) => {
+      resolve(await put(db, 'half'));
+      await sleep(20_000);
+    };
+    const { tab } = start({ version: 2, atomicUpgrade: false, upgrade });
+    await browser.until(begun);
+    tab.kill();
+    for (const page of absent) {
+      await assert.rejects(open({ version: 1 }), { reason: 'newer' });
+      await page.tab.show();
+      await assert.rejects(page.run(ids), { name: 'DatabaseClosedError' });
+      assert.deepEqual(page.events, [{ oldVersion: 1, newVersion: 2 }]);
+      // Without a version it opens, so the next round has a leader.
+      assert.deepEqual(await (await open({})).run(ids), ['half']);
+    }
+    const next = await open({ version: 2, upgrade: (db, from) => put(db, `from ${from}`) });
+    assert.deepEqual(await next.run(ids), ['from 1', 'half']);
+  },
+);
 
 function withResolvers() {
   const result = {};

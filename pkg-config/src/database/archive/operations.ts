@@ -15,6 +15,7 @@ import type {
   UploadJob,
 } from '../engine/backup-jobs.js';
 import type { Session } from '../engine/session.js';
+import { inUpgradeError } from '../engine/upgrade-errors.js';
 import { type Archive, LATEST, stepsSince } from './archive.js';
 import { findBackups, HISTORY, type ListedBackup } from './backup-list.js';
 import { ignoreDamage, isInvalidRestoreTime } from './errors.js';
@@ -113,7 +114,14 @@ export class ArchiveOperation {
     return SUCCESS;
   }
 
+  /** The archive gets nothing of an atomic upgrade before its end, and would silently provide the state before it. */
+  #isInUpgrade(time = Number.POSITIVE_INFINITY): boolean {
+    const attempt = this.#session.persistence?.attempt;
+    return attempt?.isActive === true && time >= attempt.begunAt;
+  }
+
   async #create(ticket: number, table: string): Promise<void> {
+    if (this.#isInUpgrade()) throw inUpgradeError('A backup to the archive');
     const { ItemCount = 0, TableSizeBytes = 0 } = (await this.#host.describeTable(table)) ?? {};
     const cut = await this.#host.flush();
     const archive = await this.#host.archive();
@@ -138,6 +146,7 @@ export class ArchiveOperation {
 
   /** @throws InvalidRestoreTimeException */
   async #pointAt(time: number, isPresent = false): Promise<TablePoint> {
+    if (this.#isInUpgrade(time)) throw inUpgradeError('A restore or an export of the present');
     const archive = await this.#host.archive();
     const pinned = await archive.backupCut(HISTORY);
     const history = pinned !== undefined &&
@@ -157,7 +166,8 @@ export class ArchiveOperation {
   #export(job: ExportJob): Promise<void> {
     const { TableId, ExportTime, StartTime } = JSON.parse(job.description).ExportDescription;
     const time = Math.min(Math.floor(ExportTime) * 1000 + 999, Math.round(StartTime * 1000));
-    const mayRetry = (error: unknown): boolean => this.#session.isOpen && !isInvalidRestoreTime(error);
+    const mayRetry = (error: unknown): boolean =>
+      this.#session.isOpen && !isInvalidRestoreTime(error) && !this.#isInUpgrade(time);
     return this.#host.runExport(job, async (write) => {
       // It may be the cause of the restarts.
       if (this.#session.time() > StartTime * 1000 + DAY_MS) throw new Error('The export has not finished within 24 hours');

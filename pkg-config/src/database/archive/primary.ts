@@ -226,6 +226,8 @@ export class Primary {
   /** Resolves at the end of the next checkpoint, which may have begun already. */
   async checkpoint(): Promise<void> {
     const { persistence } = this.database;
+    // The next root is that of the upgrade, which has no deadline.
+    if (persistence.attempt.isStaging) return persistence.attempt.ended;
     const { error } = this.use(() => persistence.state()) ?? { error: new DatabaseClosedError() };
     if (error !== undefined) throw error;
     this.#checkpointed ??= deferred();

@@ -45,10 +45,14 @@ export interface UpgradeAttempt {
   readonly isActive: boolean;
   /** The database's date at {@link begin}. */
   readonly begunAt: number;
+  /** The storage's error, if that has ended it. */
+  readonly failure: unknown;
   /** Stores the current state, to which a failure returns. */
   begin(): Promise<void>;
   /** If it rejects, the root may still be stored. */
   publish(): Promise<void>;
+  /** Stops the engine for good, and deletes the attempt's segments unless its root was sent. It never rejects. */
+  discard(): Promise<void>;
 }
 
 /** Stores a session's database. No member is optional, so that a wrapper cannot omit one. */

@@ -45,7 +45,11 @@ export type Job =
   | 'cleanup'
   | 'reclaim'
   | 'probe'
-  | 'unload';
+  | 'unload'
+  | 'attempt'
+  | 'publish'
+  | 'discard';
+export type AttemptState = 'none' | 'beginning' | 'running' | 'publishing' | 'failed' | 'inDoubt';
 export type Batches = { first: number; last: number; value: Uint8Array | undefined; checkpointed: number };
 export type Retained = { roots: number[]; batch: number };
 
@@ -67,6 +71,7 @@ export type ActionOf<Kind extends Action['kind']> = Extract<Action, { kind: Kind
 
 export type DatabaseEvent =
   | { kind: 'committed'; job: number }
+  | { kind: 'staged'; job: number }
   | { kind: 'rejected'; job: number }
   | { kind: 'outage'; isFinal: boolean }
   | { kind: 'checkpointed'; job: number; isUnfinished: boolean }
@@ -98,6 +103,7 @@ export interface StoredEngine {
   attach(ownership: 'locked' | 'fenced' | 'shared', layout: 'segments' | 'pages' | 'foreign', options: StorageOptions): boolean;
   revision(): number;
   isSaved(): boolean;
+  attemptState(): AttemptState;
   /** Marks the state as unsaved if only reads have seen a correction of the clock. */
   saveCorrection(mayWriteUnasked: boolean): void;
   /** For `status()`: see src/js/health.rs. */

@@ -3,6 +3,7 @@
 import { type Deferred, deferred, failed } from '../../base/deferred.js';
 import { isPageBuild } from '../../base/edition.js';
 import { messageOf, reasonOf } from '../../base/error-reason.js';
+import { DatabaseClosedError } from '../../base/errors.js';
 import { deadlineTimer } from '../../base/host-timers.js';
 import { nextTurn } from '../../base/next-turn.js';
 import { StorageError } from '../../base/storage-error.js';
@@ -73,7 +74,7 @@ export class Driver {
   #error: unknown;
   #isErrorFinal = false;
   /** The event of the last commit that has ended. */
-  #ended: Extract<DatabaseEvent, { kind: 'committed' | 'rejected' }> | undefined;
+  #ended: Extract<DatabaseEvent, { kind: 'committed' | 'staged' | 'rejected' }> | undefined;
   /** Counts the events. */
   #events = 0;
   #stop: { readonly reason: unknown; readonly drained: Deferred } | undefined;
@@ -117,6 +118,8 @@ export class Driver {
 
   /** Only `unload` starts without {@link begin}. */
   request(job: Job): Promise<void> | undefined {
+    // It rejects the other jobs, although no action has failed.
+    if (job === 'discard' && !this.#isErrorFinal) this.#error = new DatabaseClosedError();
     const done = this.whenDone(this.use((engine) => engine.request(job)));
     if (job === 'unload') this.#poll();
     return done;
@@ -134,7 +137,7 @@ export class Driver {
     if (isPageBuild) return;
     this.begin();
     if (this.#ended?.job !== job) return this.whenDone(job);
-    return this.#ended.kind === 'committed' ? undefined : failed(this.#error);
+    return this.#ended.kind === 'rejected' ? failed(this.#error) : undefined;
   }
 
   /** Reports the failure of an action, or one that belongs to none. */
@@ -191,10 +194,11 @@ export class Driver {
 
   #emit(event: DatabaseEvent): void {
     this.#events += 1;
-    if (!isPageBuild && (event.kind === 'committed' || event.kind === 'rejected')) this.#ended = event;
+    const isDone = event.kind === 'committed' || event.kind === 'staged';
+    if (!isPageBuild && (isDone || event.kind === 'rejected')) this.#ended = event;
     if (event.kind === 'outage') this.#isErrorFinal = event.isFinal;
     else if (event.kind === 'rejected') this.#take(event.job)?.reject(this.#error);
-    else if (event.kind === 'committed' || event.kind === 'checkpointed') this.#take(event.job)?.resolve();
+    else if (isDone || event.kind === 'checkpointed') this.#take(event.job)?.resolve();
     this.listener.onEvent(event, this.#error);
   }
 

@@ -45,6 +45,7 @@ import { release } from './sharing.js';
 import type { StorageEvent } from './storage-events.js';
 import { StorageHealth } from './storage-health.js';
 import { type Lifecycle, UnloadWatcher } from './unload.js';
+import { Attempt } from './upgrade-attempt.js';
 
 /** When a write is acknowledged: after it is persisted (`'strict'`), or immediately (`'relaxed'`). */
 export type Durability = 'strict' | 'relaxed';
@@ -98,7 +99,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   readonly hooks = noHooks();
   readonly jobs: Jobs;
   readonly checkpointRetry: CheckpointRetry;
-  readonly attempt: SessionPersistence['attempt'];
+  readonly attempt: Attempt;
 
   readonly #host: Host;
   readonly #storage: StorageAdapter;
@@ -220,6 +221,11 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       onEvent: (event, error) => this.#onEvent(event, error),
       onProgress: () => this.wake(),
       onFailure: (cause) => this.hooks.onTrap(cause),
+    });
+    this.attempt = new Attempt(this.#driver, {
+      request: (job) => this.#request(job),
+      wake: () => this.wake(),
+      unlessHung: (work) => writes.unlessHung(work),
     });
     this.#writes = writes;
     writes.keepsOutcome = true;
@@ -443,8 +449,9 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     );
   }
 
-  /** Resolves once the state at the time of the call is in the storage. @throws what the storage throws */
+  /** Resolves once the state at the time of the call is in the storage, or in an attempt. @throws what the storage throws */
   async save(): Promise<void> {
+    if (this.attempt.isStaging) return;
     if (this.#closing === undefined) void this.#driver.request('probe');
     // A commit that fails may have begun before this call, which then gets an attempt of its own.
     await this.#request('flush')?.catch(() => this.#request('commit'));
@@ -491,6 +498,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
       .catch((error) => {
         // Behind a fence, a hung write holds no lock, and its callers have had their errors.
         const isHarmless = error === writes.error && !writes.exclusive;
+        if (this.attempt.isStaging) return;
         if (!isHarmless || !(this.#isStrict || this.#driver.use((engine) => engine.isSaved()))) throw error;
       })
       .finally(() => this.#release());
@@ -498,6 +506,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   }
 
   async #finish(): Promise<void> {
+    if (this.attempt.isActive) await this.attempt.discard();
+    if (this.attempt.isActive) return isCore ? undefined : this.#log.observer?.close();
     // A process that has lost the database, and no write with it, has nothing to report.
     if (isTaken(this.#outage?.error) && this.#engine.isSaved()) return;
     const { running } = this.#cleanup.job;
@@ -643,8 +653,10 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   }
 
   #onEvent(event: DatabaseEvent, error: unknown): void {
-    if (!isCore) this.#log.observer?.onEvent(event, error);
+    // The checkpoints of an attempt have no root.
+    if (!isCore && this.attempt.state !== 'running') this.#log.observer?.onEvent(event, error);
     if (event.kind === 'committed') this.#onCommit();
+    else if (event.kind === 'staged') this.#onStaged();
     else if (event.kind === 'outage') this.#onOutage(error, event.isFinal);
     else if (event.kind === 'space') this.#onSpace(event.isFull);
     // The engine may be in the round of a merge.
@@ -669,6 +681,11 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.#needsEarlyCheckpoint = undefined;
     this.#checkpointEnd?.resolve();
     this.#checkpointEnd = undefined;
+  }
+
+  #onStaged(): void {
+    this.#behindSince = Number.POSITIVE_INFINITY;
+    this.hooks.onSettled(this.#outage === undefined);
   }
 
   #onCommit(): void {
@@ -696,6 +713,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     this.#outage = { error, isFinal };
     this.#endPause();
     if (isFinal) {
+      if (this.attempt.isActive) this.attempt.failure ??= error;
       this.jobs.close();
       this.#health.close();
     } else this.#commitRetry.fail(error);

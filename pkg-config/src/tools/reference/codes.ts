@@ -21,7 +21,7 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
   },
   full: {
     meaning: "The disk, the browser's quota or the Durable Object is full.",
-    remedy: '[Free some space](docs/guide/troubleshooting.md#the-storage-is-full).',
+    remedy: '[Free some space](docs/guide/troubleshooting.md#the-storage-is-full). An `upgrade` needs room for the old and the new data together, unless it has `atomicUpgrade: false`.',
   },
   damaged: {
     meaning: 'Stored data is corrupt or incomplete, or a backup was copied over later files.',

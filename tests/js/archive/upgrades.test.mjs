@@ -1,0 +1,83 @@
+// The archive gets an atomic upgrade as one new base, and nothing of a failed one.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { create, FAILURE, multiply, RELEASES, visit, wholeVersion } from '../../support/prices.mjs';
+import { directoryOf } from '../database/adapters.mjs';
+import { Store } from '../shared/store.mjs';
+import { encryptionKey } from '../support/layouts.mjs';
+import { down, Snowglobe } from './shipping-support.mjs';
+
+async function siteOf(t, keys) {
+  const [store, logged, clock] = [new Store(), [], { now: Date.UTC(2031, 0, 1) }];
+  for (const level of ['warn', 'error']) t.mock.method(console, level, (line) => logged.push(line));
+  const bucket = store.adapter();
+  const storage = { directory: await directoryOf(t) };
+  const options = { storage, archive: { storage: bucket }, clock: () => clock.now, ...keys };
+  return {
+    store,
+    bucket,
+    logged,
+    options,
+    /** Returns a time between two periods of writes. */
+    pass() {
+      clock.now += 10_000;
+      return clock.now - 5_000;
+    },
+    open: (release, more, use) => visit(Snowglobe, { ...RELEASES[release], ...options, ...more }, use),
+    async restored(at) {
+      await using db = await Snowglobe.restore({ archive: { storage: store.adapter() }, at }, { storage: 'memory', ...keys });
+      return await wholeVersion(db);
+    },
+  };
+}
+
+async function checkHealthy(db) {
+  await db.flushArchive();
+  assert.deepEqual((await db.status()).problems, []);
+}
+
+for (const [form, keys] of Object.entries({ plain: {}, encrypted: { encryptionKey } })) {
+  test(`${form}: a time inside an attempt restores the old version, and there is no gap`, async (t) => {
+    const { store, logged, options, pass, open, restored } = await siteOf(t, keys);
+    await create(Snowglobe, options);
+    const inside = [];
+    const upgrade = async (db) => {
+      pass();
+      await multiply(db);
+      inside.push(pass());
+      if (inside.length === 1) throw FAILURE;
+    };
+    await assert.rejects(open('new', { upgrade }), FAILURE);
+    await open('old', {}, checkHealthy);
+    assert.equal(await restored(), 1);
+    const bases = store.keys('base').length;
+    await open('new', { upgrade }, checkHealthy);
+    assert.deepEqual([await restored(inside[0]), await restored(inside[1]), await restored()], [1, 1, 2]);
+    assert.deepEqual([store.keys('base').length - bases, logged], [1, []]);
+  });
+}
+
+test('an upgrade needs no bucket, and the archive gets the writes before it afterwards', async (t) => {
+  const { bucket, options, pass, open, restored } = await siteOf(t);
+  await open('old', {}, checkHealthy);
+  bucket.before = down;
+  pass();
+  await create(Snowglobe, options);
+  const before = pass();
+  await assert.rejects(open('failing'), FAILURE);
+  await open('new');
+  bucket.before = undefined;
+  await open('new', {}, checkHealthy);
+  assert.deepEqual([await restored(before), await restored()], [1, 2]);
+});
+
+test('a new database, and one that gets its archive with the upgrade, are archived', async (t) => {
+  for (const isNew of [true, false]) {
+    const { options, logged, open, restored } = await siteOf(t);
+    if (!isNew) await create(Snowglobe, { ...options, archive: undefined });
+    await assert.rejects(open('failing'), FAILURE);
+    await open('new', {}, checkHealthy);
+    assert.deepEqual([await restored(), logged], [2, []]);
+  }
+});
