@@ -95,7 +95,7 @@ export function forkEngine(engine: Engine): Engine {
   const [fork, state] = [engine.fork(), schemaState(engine)];
   if (state.target > 0) setSchemaState(fork, state);
   // No upgrade would end its pause.
-  fork.allowSweeps(true);
+  fork.allowSweeps(true, engine.pausedTables());
   return fork;
 }
 

@@ -7,6 +7,7 @@ import { blockingJob, jobState, storedJobs } from '../database/engine/restore-st
 import { newerVersionError } from '../database/engine/schema-version.js';
 import { hasSchema, masterKeys, type Settings } from '../database/options/options.js';
 import { rejectMissingFeatures } from '../database/template/core-support.js';
+import { declaredTtlOf, storePauses } from '../database/template/ttl.js';
 import { missingKeyError } from '../hosts/browser/tabs/options.js';
 import { lazyModule } from './lazy-modules.js';
 import { Location, outdate } from './locations.js';
@@ -29,6 +30,7 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
   return Location.use(settings, hasSchema(settings), async (location) => {
     const tables = await readTemplate(settings);
     if (isCore) rejectMissingFeatures(tables);
+    if (tables.length > 0) settings.declaredTtl = declaredTtlOf(tables);
     const closeOlder = () => location!.closeOutdated(version!, settings.replica?.user);
     const mayUpgrade = location !== undefined && version !== undefined && !isRestore && !settings.readOnly;
     const isKeyInDoubt = mayUpgrade && (await hasOtherKey(location, settings));
@@ -42,6 +44,7 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
         const resuming = !isCore && !isPageBuild && resumeRestores(settings, handle);
         if (resuming) await resuming;
         if (hasSchema(settings)) await migrate(handle, settings, tables, progress);
+        if (settings.declaredTtl && !settings.readOnly) await storePauses(handle.opened.backend);
         progress?.complete();
       } catch (error) {
         const { opened, db, versionChange } = handle;

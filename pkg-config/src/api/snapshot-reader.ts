@@ -7,6 +7,7 @@ import { jobBreather } from '../database/engine/breathers.js';
 import type { Engine, EngineModule, SnapshotReader } from '../database/engine/engine.js';
 import type { SchemaState } from '../database/engine/schema-policy.js';
 import { newerVersionError, setSchemaState } from '../database/engine/schema-version.js';
+import { markTemplateTtl } from '../database/engine/template-ttl.js';
 import { masterKeys, restoredEngineOptions, type Settings, storedEngineOptions } from '../database/options/options.js';
 import { locationAt, Segments } from '../database/owner/segments.js';
 import type { StorageAdapter } from '../database/storage/adapter.js';
@@ -114,6 +115,8 @@ export async function readSnapshot(
     const complete = job;
     job = undefined;
     const engine = complete.finish();
+    // A snapshot does not say who has enabled a TTL, so a template that lacks it must not lose items to it.
+    if (!settings.isFork) markTemplateTtl(engine, () => true);
     if (schema?.target) setSchemaState(engine, schema);
     return engine;
   } catch (cause) {

@@ -32,7 +32,7 @@ import type { TableTypes, TypedDocumentClient } from '../database/client/typed-c
 import type { Backend } from '../database/engine/backend.js';
 import type { Controls } from '../database/engine/control.js';
 import { type Engine, engineModule } from '../database/engine/engine.js';
-import { schemaVersion, sweepPauseWatcher } from '../database/engine/schema-version.js';
+import { schemaVersion } from '../database/engine/schema-version.js';
 import type { Session } from '../database/engine/session.js';
 import type { StoredEngine } from '../database/engine/stored-format.js';
 import { type Around, worldOf } from '../database/engine/test-hook.js';
@@ -46,6 +46,7 @@ import { deliveringSince, Streams } from '../database/streams/streams.js';
 import { sleep, streamsAdvanced } from '../database/streams/waits.js';
 import type { TemplateTable } from '../database/template/create.js';
 import type { Parameters } from '../database/template/open-names.js';
+import { enableTtl } from '../database/template/ttl.js';
 import { Cluster } from '../emulator/cluster/cluster.js';
 import { type Fault, FaultControls, Faults } from '../emulator/cluster/faults.js';
 import { type AutoscaleOptions, type Autoscaling, autoscaleRequest, autoscalingOf } from '../emulator/metrics/autoscale.js';
@@ -196,11 +197,9 @@ export class Snowglobe {
     this.streams = new Streams(backend, unobserved, this.positions, shards?.checkMethod, opened.mutex);
     const watchJobs = stalledJobWatcher(opened.events);
     const attachReplica = settings.replica?.extend(this);
-    const watchSweeps = sweepPauseWatcher(settings.name);
     backend.onSession((session) => {
       attachReplica?.(session as never);
       watchJobs(session);
-      if (!settings.readOnly && session.isOpen) session.use(watchSweeps);
       if (!isCore) runTransfers(session, settings);
       if (!isCore) runLocalBackups(session, settings);
     });
@@ -243,6 +242,7 @@ export class Snowglobe {
       version: () => this.version(),
       position: (command: PositionCommand) =>
         !isPageBuild && isHeldTablesQuery(command) ? readHeldTables(backend) : this.positions.runForClient(command),
+      enableTtl: (table: string, attribute: string) => enableTtl(backend, table, attribute),
       streamsAdvanced: () => streamsAdvanced(backend),
       sleep: (ms: number) => sleep(backend, ms),
       sync: this.settings.replica?.serve(this) ?? (() => Promise.reject(new TypeError('The database is not a replica'))),
@@ -647,7 +647,8 @@ export class Snowglobe {
     const call = (name: string, input: unknown): Promise<object> => this.run(name, input);
     const cwd = workingDirectory();
     const { createFrom, resolvedTemplate } = await lazyModule('template');
-    return createFrom({ call, wait }, { region, account }, resolvedTemplate(template, cwd), parameters);
+    const target = { call, wait, enableTtl: (table: string, attribute: string) => enableTtl(this.backend, table, attribute) };
+    return createFrom(target, { region, account }, resolvedTemplate(template, cwd), parameters);
   }
 
   /**

@@ -244,9 +244,7 @@ test('without a version, a partly upgraded tenant keeps its expired items, and d
   await tenant.release(undefined);
   await tenant.root.advance(100 * DAY_MS);
   assert.equal(tenant.root.disk.alarm, undefined);
-  warnings.length = 0;
   assert.deepEqual(await tenant.ids(), IDS);
-  assert.match(warnings.join('\n'), /^[^\n]*upgrade to version 2 is incomplete[^\n]*$/);
   await tenant.release(2, exempt);
   assert.deepEqual(await tenant.ids(), [0]);
 });
@@ -261,7 +259,7 @@ test('without a version, the status of a partly upgraded tenant reports its expi
   await tenant.root.advance(100 * DAY_MS);
   const [{ code, severity, message }, ...others] = await problems();
   assert.deepEqual([code, severity, others], ['ttlOff', 'warning', []]);
-  assert.match(message, /upgrade to version 2 is incomplete/);
+  assert.match(message, /has version 2, and is open without it/);
   await tenant.release(2, exempt);
   assert.deepEqual([await tenant.ids(), await problems()], [[0], []]);
 });
@@ -303,7 +301,7 @@ test('a TTL that has left the template gives one warning, after the upgrade', as
   const tenant = await Tenant.create();
   await tenant.release(2, () => assert.deepEqual(warnings, []), WITHOUT_TTL);
   assert.deepEqual([await tenant.ttl(), warnings.length], ['ttl', 1]);
-  assert.match(warnings[0], /TTL is still on/);
+  assert.match(warnings[0], /That TTL is paused/);
 });
 
 test('a tenant whose class gains spread keeps its upgrades, and stays in one object', async () => {

@@ -466,12 +466,12 @@ test('what is no template is refused with the place and the cause', async (t) =>
 test('snowglobe serve --template creates what is missing, and says what differs', async () => {
   const data = join(folder, 'data');
   const file = join(folder, 'served.yaml');
-  const template = (type) => `
+  const template = (type, more = '') => `
 Parameters: { Stage: { Type: String } }
 Resources:
   T:
     Type: AWS::Serverless::SimpleTable
-    Properties: { TableName: !Sub "\${Stage}-t", PrimaryKey: { Name: id, Type: ${type} } }
+    Properties: { TableName: !Sub "\${Stage}-t", PrimaryKey: { Name: id, Type: ${type} }${more} }
 `;
   await writeFile(file, template('String'));
   const options = ['--data', data, '--template', file, '--parameter', 'Stage=dev'];
@@ -485,11 +485,13 @@ Resources:
   await first.stop();
   assert.deepEqual(first.said()[0], 'created dev-t');
   await writeFile(file, template('Number'));
+  await assert.rejects(startServer(...options), /primary key differs .*dev-t, key: id \(S\); in the template: id \(N\)/);
+  await writeFile(file, template('String', ', ProvisionedThroughput: { ReadCapacityUnits: 1, WriteCapacityUnits: 1 }'));
   const second = await startServer(...options);
   await second.stop();
   assert.match(
     second.complaints(),
-    /the table dev-t already exists and differs from the template:\n {2}key: id \(S\); in the template: id \(N\)/,
+    /the table dev-t already exists and differs from the template:\n {2}capacity: on demand; in the template: 1 read/,
   );
   await assert.rejects(
     startServer('--template', file),

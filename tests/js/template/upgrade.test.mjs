@@ -6,7 +6,7 @@ import { ALL, attribute, KEYS_ONLY, key } from '../../support/definitions.mjs';
 import { load } from '../support/compiled.mjs';
 
 const { Snowglobe } = await load('entries/node.js');
-const { lintTemplate, readDefinitions, upgradeTable } = await load('database/template/template.js');
+const { lintTemplate, readDefinitions, upgradeTables } = await load('database/template/template.js');
 
 const TableName = 'Orders';
 const plain = { TableName, BillingMode: 'PAY_PER_REQUEST', AttributeDefinitions: [attribute('id')], KeySchema: [key('id')] };
@@ -41,7 +41,9 @@ async function upgrade(db, template, failsAt) {
     }
     return db[operation[0].toLowerCase() + operation.slice(1)](input);
   };
-  return { result: await upgradeTable({ call, wait: async () => {} }, definition), updates };
+  const policy = { mayApplyTemplate: true, mayEnableTtl: true, mayChangeTables: true };
+  const { rejections, conflicts } = await upgradeTables({ call, wait: async () => {} }, [definition], policy);
+  return { result: { rejections, conflicts }, updates };
 }
 
 const stateOf = async (db, template) => (await db.createFrom(template))[0].state;

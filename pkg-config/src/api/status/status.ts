@@ -13,7 +13,7 @@ import type { TableDefinition } from '../../database/template/definition.js';
 import { storageStats } from '../maintenance.js';
 import type { OpenDatabase } from '../open.js';
 import { checkArchive, checkRestores } from './archive.js';
-import { checkHeldTtl, checkPausedTtl } from './held-ttl.js';
+import { checkHeldTtl } from './held-ttl.js';
 import {
   CHECK_TIMEOUT_MS,
   type Draft,
@@ -26,6 +26,7 @@ import {
 } from './report.js';
 import { checkSharedMaintenance } from './shared-maintenance.js';
 import { hostSpace, objectLayout } from './space.js';
+import { checkDrift, checkPausedTtl } from './template.js';
 import type { DatabaseStatus, ResourceUsage } from './types.js';
 
 const KEEP_KEY = `Keep it in encryptionKey${isCore ? '' : '. Earlier incarnations in an archive may need it: see docs/reference/archive.md#encryption'}`;
@@ -52,8 +53,8 @@ export interface StatusSource {
   readonly syncStream?: { readonly name: string; readonly tables: readonly string[] } | undefined;
   /** Set in any shard but the root. */
   readonly isChild?: boolean;
-  /** Set in a Durable Object, whose wakes do not read an unchanged template. */
-  readonly readTemplate?: () => Promise<readonly TableDefinition[]>;
+  /** Set in a Durable Object. */
+  readonly template?: readonly TableDefinition[];
 }
 
 export async function databaseStatus(source: StatusSource): Promise<DatabaseStatus> {
@@ -120,10 +121,11 @@ export async function inspect(source: StatusSource, session: Session): Promise<R
       'Compare it with your own records. All requests work, and this warning ends when the database is loaded again',
     );
   if (!isCore) checkRestores(report, session);
-  checkPausedTtl(report, session, jobs);
-  const { readTemplate = async () => source.opened.template ?? [] } = source;
+  checkPausedTtl(report, session, jobs, source.settings.readOnly);
+  const { template = source.opened.template ?? [] } = source;
+  if (!source.isChild) checkDrift(report, session, template);
+  if (!isCore && !isPageBuild) checkHeldTtl(report, session, template);
   await Promise.all([
-    !isCore && !isPageBuild && checkHeldTtl(report, session, readTemplate),
     !isCore && !isPageBuild && checkArchive(report, session, source.settings, !source.isChild),
     checkStreams(report, source, session),
     session.persistence && checkStorage(report, source, session),

@@ -52,6 +52,8 @@ export interface StatusProblem {
     | 'archiveOff'
     | 'restoring'
     | 'ttlOff'
+    | 'templateDiffers'
+    | 'keyDiffers'
     | 'upgrading'
     | 'upgradeFailed'
     | 'previousKey';

@@ -22,7 +22,7 @@ import {
   storedJobs,
   unfilledTables,
 } from '../engine/restore-state.js';
-import { setSchemaState } from '../engine/schema-version.js';
+import { setSchemaState, updateSweeps } from '../engine/schema-version.js';
 import type { Session } from '../engine/session.js';
 import { type Job as BackgroundJob, type JobKind, NEVER } from '../jobs/job.js';
 import type { Jobs } from '../jobs/jobs.js';
@@ -315,7 +315,11 @@ export class Restores {
     if (job.request === undefined || this.#tables(job).length === 0) return activate();
     this.#removeObsolete(job);
     this.#adopt(job, reader);
+    if (!isContinuation(job)) return this.aroundActivation(activate);
+    // Its tables get their TTL back, which a template may pause.
+    session.use((engine) => engine.allowSweeps(false, []));
     await this.aroundActivation(activate);
+    session.change(updateSweeps);
   }
 
   /** Stores what the database takes from its source besides the tables. */

@@ -2,6 +2,7 @@
 
 import type { Engine } from '../engine/engine.js';
 import { namesOf, setNames, TTL_OFF } from '../engine/restore-state.js';
+import { TEMPLATE_TTL } from '../engine/template-ttl.js';
 import type { Cut } from './types.js';
 
 const SERVER = '#server';
@@ -26,7 +27,8 @@ export const setServerState = (engine: Engine, state?: ServerState): void => set
 /** Without positions, a subscription reads the new streams from their start, so it also gets the writes that precede `subscribe()`. */
 export function inheritSubscriptions(engine: Engine, subscriptions: readonly [string, string][], { positions }: Cut): void {
   for (const [source, name] of subscriptions) {
-    if (source === TTL_OFF || !source.startsWith('#')) engine.subscriptions('open', source, name, [], []);
+    if (source === TTL_OFF || source === TEMPLATE_TTL || !source.startsWith('#'))
+      engine.subscriptions('open', source, name, [], []);
   }
   const closed: ServerState = `closed ${positions[0]!.group}`;
   const isClean = subscriptions.some(([source, name]) => source === SERVER && name === closed);

@@ -47,6 +47,7 @@ export const controlMethods = {
     'status',
     'version',
     'position',
+    'enableTtl',
     'streamsAdvanced',
     'sleep',
     'sync',

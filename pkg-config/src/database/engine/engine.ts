@@ -164,7 +164,7 @@ export interface Engine {
   /** These eight are in src/js/upgrades.rs. */
   wantedVersion(): number;
   declaredTtl(): string | undefined;
-  allowSweeps(isAllowed: boolean, except?: string[]): void;
+  allowSweeps(isAllowed: boolean, except: string[]): void;
   pausedTables(): string[];
   ttlTables(): string[];
   describeTable(table: string): string | undefined;

@@ -11,11 +11,11 @@ export interface SchemaState {
 export const isIncomplete = ({ version, target }: SchemaState): boolean => target > version;
 
 export interface Opening {
-  /** The option `version`. Without it, only sweeps are held back, and only by an incomplete upgrade. */
+  /** The option `version`. Without it, any database is current, but one that has a version is not maintained. */
   readonly version: number | undefined;
   /** Whether it has an `upgrade`, and that has not returned yet. */
   readonly awaitsUpgrade?: boolean;
-  /** Set on a shared store once it has been current. It then keeps serving beside later releases. */
+  /** Set on a shared store once it has been allowed to sweep. It then continues beside later releases. */
   readonly wasCurrent?: boolean;
 }
 
@@ -28,6 +28,8 @@ export interface SchemaPolicy {
   readonly mayEnableTtl: boolean;
   /** An earlier template would bring back what an upgrade has removed. */
   readonly mayApplyTemplate: boolean;
+  /** Without `version`, the template may be that of any release. So it only creates the missing tables. */
+  readonly mayChangeTables: boolean;
 }
 
 function compare(state: SchemaState, version: number | undefined): SchemaPolicy['stored'] {
@@ -41,11 +43,12 @@ export function schemaPolicy(
   { version, awaitsUpgrade = false, wasCurrent = false }: Opening,
 ): SchemaPolicy {
   const stored = compare(state, version);
-  const mayBeRepair = version === undefined && isIncomplete(state);
+  const lacksVersion = version === undefined && state.target > 0;
   return {
     stored,
-    maySweep: (stored === 'current' && !mayBeRepair) || (stored === 'newer' && wasCurrent),
+    maySweep: lacksVersion ? wasCurrent && !isIncomplete(state) : stored === 'current' || (stored === 'newer' && wasCurrent),
     mayEnableTtl: stored !== 'older' || !awaitsUpgrade,
     mayApplyTemplate: stored !== 'newer',
+    mayChangeTables: !lacksVersion,
   };
 }

@@ -3,9 +3,10 @@
 // It is stored as the name of a stream subscription on a reserved source. That puts it in the journal, so it is committed in order with the
 // upgrade's writes, fenced and encrypted like them, and preserved by releases that do not know it.
 import { StorageError } from '../../base/storage-error.js';
-import { NO_VERSION } from '../options/options.js';
+import { ANY_VERSION, type DeclaredTtl, NO_VERSION } from '../options/options.js';
 import type { Engine } from './engine.js';
 import { isIncomplete, type SchemaPolicy, type SchemaState, schemaPolicy } from './schema-policy.js';
+import { isPausedBy, type TtlSetting, templateTtl } from './template-ttl.js';
 
 /** Neither is a table name or an ARN. */
 const VERSION = '#version';
@@ -32,37 +33,57 @@ export const schemaVersion = (engine: Engine): number => schemaState(engine).ver
 export const isNewerThan = (engine: Engine, version: number | undefined): boolean =>
   version !== undefined && schemaPolicy(schemaState(engine), { version }).stored === 'newer';
 
-/** An engine starts with its sweeps paused, except a fork or a shard. Call this whenever its stored version may have changed. */
-export function updateSweeps(engine: Engine, wasCurrent = false): SchemaPolicy | undefined {
-  const wanted = engine.wantedVersion();
-  if (wanted === 0) return undefined;
-  const state = schemaState(engine);
-  const policy = schemaPolicy(state, { version: wanted === NO_VERSION ? undefined : wanted, wasCurrent });
-  engine.allowSweeps(policy.maySweep);
-  if (!policy.maySweep) pauseListeners.get(engine)?.(state);
-  return policy;
+/** What one handle of a database was opened with. */
+export interface HandleSchema {
+  /** The option `version`, or `ANY_VERSION`. */
+  readonly version?: number | undefined;
+  readonly declaredTtl?: DeclaredTtl | undefined;
 }
 
-/** A restore can bring an incomplete upgrade into an engine that is already open. */
-const pauseListeners = /* @__PURE__ */ new WeakMap<Engine, (state: SchemaState) => void>();
+/** The handles that an engine has besides that of its options: followers, or an object's template. Call {@link updateSweeps} after a change. */
+export const otherHandles = /* @__PURE__ */ new WeakMap<Engine, readonly HandleSchema[]>();
+/** The templates of the handles that may sweep. An engine has no entry while there is none. */
+const sweeping = /* @__PURE__ */ new WeakMap<Engine, DeclaredTtl>();
 
-/** Returns a function to call with each engine of one opening. Without `version`, it logs one warning for each target that pauses sweeps. */
-export function sweepPauseWatcher(database: string): (engine: Engine) => void {
-  let warnedTarget = 0;
-  const warn = (state: SchemaState): void => {
-    const { target } = state;
-    if (!isIncomplete(state) || target === warnedTarget) return;
-    warnedTarget = target;
-    console.warn(
-      `snowglobe: TTL deletes nothing in the database "${database}", because its upgrade to version ${target} is incomplete. ` +
-        `An opening with version: ${target} ends this pause. If that opening has no upgrade, it skips the remaining steps`,
-    );
+export function ownHandle(engine: Engine): HandleSchema {
+  const wanted = engine.wantedVersion();
+  return {
+    version: wanted > 0 || wanted === ANY_VERSION ? wanted : undefined,
+    declaredTtl: JSON.parse(engine.declaredTtl() ?? '[]'),
   };
-  return (engine) => {
-    if (engine.wantedVersion() !== NO_VERSION) return;
-    pauseListeners.set(engine, warn);
-    warn(schemaState(engine));
-  };
+}
+
+export const handlePolicy = (state: SchemaState, { version }: HandleSchema, wasCurrent = false): SchemaPolicy =>
+  schemaPolicy(state, { version: version === ANY_VERSION ? state.version : version, wasCurrent });
+
+/**
+ * An engine starts with its sweeps paused, except a fork or a shard. Call this whenever its stored version may have changed. Returns whether
+ * it sweeps.
+ */
+export function updateSweeps(engine: Engine, wasCurrent = false): boolean {
+  if (engine.wantedVersion() === 0) return true;
+  const state = schemaState(engine);
+  const all = [ownHandle(engine), ...(otherHandles.get(engine) ?? [])];
+  const allowed = all.filter((handle) => handlePolicy(state, handle, wasCurrent).maySweep);
+  const maySweep = allowed.length > 0;
+  const declared = (maySweep ? allowed : all).flatMap(({ declaredTtl = [] }) => declaredTtl);
+  if (maySweep) sweeping.set(engine, declared);
+  else sweeping.delete(engine);
+  const paused = templateTtl(engine).flatMap((setting) => (isPausedBy(declared, setting) ? setting.table : []));
+  engine.allowSweeps(maySweep, paused);
+  return maySweep;
+}
+
+/** Whether its sweeps wait for a handle with `version`. An opening that has one ends its pause by itself, or reports why it cannot. */
+export const lacksVersion = (engine: Engine): boolean => engine.wantedVersion() === NO_VERSION && !sweeping.has(engine);
+
+/** The TTL settings of templates with the verdicts of the open handles, if those differ from the stored ones. */
+export function changedPauses(engine: Engine): TtlSetting[] | undefined {
+  const declared = sweeping.get(engine);
+  if (declared === undefined) return undefined;
+  const stored = templateTtl(engine);
+  const settings = stored.map((setting) => ({ ...setting, isPaused: isPausedBy(declared, setting) }));
+  return settings.some(({ isPaused }, at) => isPaused !== stored[at]!.isPaused) ? settings : undefined;
 }
 
 /** The removals and the additions are in the same commit batch. */

@@ -347,6 +347,9 @@ export interface Settings {
   readonly isFork?: boolean;
   readonly upgrade: ((db: object, fromVersion: number) => unknown) | undefined;
   readonly atomicUpgrade: boolean;
+  /** Set before the engine is created, from the template. `snowglobe serve` passes its own, and `toolVersion`. */
+  declaredTtl?: DeclaredTtl;
+  readonly toolVersion?: typeof ANY_VERSION;
 }
 
 /** The part of `openReplica()` in opening its database. */
@@ -476,6 +479,7 @@ export function settingsOn(host: Host, options: DatabaseOptions & SchemaOptions<
     persistentStorage,
     replica,
     ...schemaOf(options),
+    ...(!isPageBuild && Reflect.get(options, Symbol.for('snowglobe.schema'))),
   };
 }
 
@@ -491,6 +495,9 @@ function schemaOf(options: SchemaOptions<never>): Pick<Settings, keyof SchemaOpt
   return { template, version, upgrade: upgrade as Settings['upgrade'], atomicUpgrade };
 }
 
+/** The tables of a template. `attribute` is empty in one without TTL. */
+export type DeclaredTtl = readonly { readonly table: string; readonly attribute: string }[];
+
 export const hasSchema = ({ template, version }: Settings): boolean => template !== undefined || version !== undefined;
 
 /** @throws TypeError if there are schema options, which `caller` would ignore */
@@ -500,6 +507,8 @@ export function rejectSchema(settings: Settings, caller: string, advice: string)
 
 /** The engine option `version` of an opening that has none. Like any version, it pauses sweeps from before the recovery. */
 export const NO_VERSION = -1;
+/** The version of a handle that runs TTL whichever is stored: `serve --run-ttl`, or a follower of 0.8.0 or earlier. */
+export const ANY_VERSION = -2;
 
 /** The options for the engine, with the clock's initial state. Storage is the host's concern. */
 export function engineOptions(settings: Settings): object {
@@ -511,7 +520,11 @@ export function engineOptions(settings: Settings): object {
     seed,
     history,
     // No upgrade would end a pause of the sweeps in a fork or a spread database.
-    version: settings.isFork || settings.spread ? undefined : (settings.version ?? settings.objectVersion ?? NO_VERSION),
+    version:
+      settings.isFork || settings.spread
+        ? undefined
+        : (settings.version ?? settings.objectVersion ?? settings.toolVersion ?? NO_VERSION),
+    declaredTtl: settings.declaredTtl && JSON.stringify(settings.declaredTtl),
     credentials: credentials && expandSecrets(credentials),
     memoryLimitBytes,
     budgetHost: budgetHost(settings.host),

@@ -25,6 +25,8 @@ export interface Target {
   readonly wait: () => Promise<void>;
   /** The error of a backfill of the table that has stalled. */
   readonly stallOf?: (table: string) => Promise<Error | undefined>;
+  /** Replaces UpdateTimeToLive in a database of Snowglobe, which records that a template has enabled it. */
+  readonly enableTtl?: (table: string, attribute: string) => Promise<unknown>;
 }
 
 /** Creates a table, or compares it with the one of its name. */
@@ -50,12 +52,14 @@ export async function createTable(target: Target, definition: TableDefinition): 
   if (expiry !== undefined || recovery !== undefined) {
     await untilActive(target, TableName, TableDescription);
   }
-  if (expiry !== undefined) {
-    await call('UpdateTimeToLive', { TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: expiry } });
-  }
+  if (expiry !== undefined) await enableTtlAt(target, TableName, expiry);
   if (recovery !== undefined) await call('UpdateContinuousBackups', { TableName, ...recovery }).catch(ignoreMissing);
   return { TableName, state: 'created', differences: [] };
 }
+
+export const enableTtlAt = ({ call, enableTtl }: Target, TableName: string, AttributeName: string): Promise<unknown> =>
+  enableTtl?.(TableName, AttributeName) ??
+  call('UpdateTimeToLive', { TableName, TimeToLiveSpecification: { Enabled: true, AttributeName } });
 
 /** How often a table is looked at until it is ready. */
 const LOOKS_MAX = 1_200;
@@ -115,10 +119,11 @@ function differencesOf(existing: TableDefinition, wanted: TableDefinition): stri
   const there = aspects(existing);
   const asked = aspects(wanted);
   const names = new Set([...there.keys(), ...asked.keys()]);
-  return [...names]
-    .filter((name) => there.get(name) !== asked.get(name))
-    .map((name) => `${name}: ${there.get(name) ?? 'none'}; in the template: ${asked.get(name) ?? 'none'}`);
+  return [...names].filter((name) => there.get(name) !== asked.get(name)).map((name) => difference(name, there, asked));
 }
+
+export const difference = (aspect: string, found: Map<string, string>, declared: Map<string, string>): string =>
+  `${aspect}: ${found.get(aspect) ?? 'none'}; in the template: ${declared.get(aspect) ?? 'none'}`;
 
 /** What matters to those who use a table, in words that can be compared. */
 export function aspects({ create, expiry, recovery }: TableDefinition): Map<string, string> {

@@ -36,18 +36,33 @@ export function warnOf(mistakes: readonly string[]): void {
   for (const mistake of mistakes) console.warn(`snowglobe: check the template: ${mistake}`);
 }
 
-/** Returns a message for each mistake in plain table definitions. */
+/** Fields of CreateTable and of CloudFormation's properties that have no effect here. */
+const UNUSED = /^GlobalTableS|(ContributorInsightsSpecification|ImportSourceSpecification|ResourcePolicy)$/;
+
+/** A misspelt field would leave a table without its protection or its TTL. @throws TypeError */
+function rejectUnknownFields(name: unknown, table: object): void {
+  const unknown = unknownFields(table, REQUEST).find((field) => !UNUSED.test(field));
+  if (unknown !== undefined)
+    throw new TypeError(
+      `The table ${name} of the template has the unknown or malformed field ${unknown}. Correct or remove it`,
+    );
+}
+
+/** Returns a message for each mistake in plain table definitions. @throws TypeError for an unknown field in one */
 export function lintTemplate(template: unknown): string[] {
   if (typeof template !== 'object') return [];
-  const tables = [template].flat().flatMap((part) => (isRecord(part) ? (part['Tables'] ?? part['tables'] ?? part) : [part]));
+  const parts: unknown[] = [template].flat();
+  const tables = parts.flatMap((part) => (isRecord(part) ? (part['Tables'] ?? part['tables'] ?? part) : [part]));
   const names = new Set<unknown>();
   return tables.flatMap((table: unknown, at) => {
     if (!isRecord(table)) return [`table ${at + 1} is ${String(table)}`];
     const { TableName, KeySchema } = isRecord(table['Table']) ? table['Table'] : table;
     if (KeySchema === undefined) return [];
     // Saved DescribeTable responses have further fields.
-    const messages =
-      'Table' in table || 'TableStatus' in table || 'TableArn' in table ? [] : ignoredFields(TableName, table, REQUEST);
+    const isRequest = !('Table' in table || 'TableStatus' in table || 'TableArn' in table);
+    // So do the tables in the configuration of another tool.
+    if (isRequest && parts.includes(table)) rejectUnknownFields(TableName, table);
+    const messages = isRequest ? ignoredFields(TableName, table, REQUEST) : [];
     if (names.has(TableName)) messages.push(`${TableName} is defined twice`);
     names.add(TableName);
     return messages;

@@ -14,7 +14,7 @@ import { isServerless, serverlessStack } from './serverless.js';
 import { isPath, stacksOf } from './source.js';
 
 export { definitionAt, recoveryAt } from './create.js';
-export { upgradeTable, upgradeTables } from './upgrade.js';
+export { upgradeTables } from './upgrade.js';
 export { createTable, lintTemplate };
 
 /** Creates the template's missing tables. @throws Error that lists the unresolved parameters */

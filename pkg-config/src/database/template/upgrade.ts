@@ -5,7 +5,17 @@ import type { StorageError } from '../../base/storage-error.js';
 import type { TableDescription } from '../../base/types/api.js';
 import type { OperationName } from '../client/operations.js';
 import type { SchemaPolicy } from '../engine/schema-policy.js';
-import { aspects, createTable, definitionAt, isActive, recoveryAt, type Target, untilActive } from './create.js';
+import {
+  aspects,
+  createTable,
+  definitionAt,
+  difference,
+  enableTtlAt,
+  isActive,
+  recoveryAt,
+  type Target,
+  untilActive,
+} from './create.js';
 import type { Document, TableDefinition } from './definition.js';
 
 /** What remains to be done. */
@@ -14,6 +24,8 @@ export interface Upgrade {
   readonly rejections: readonly string[];
   /** Settings that differ from the template, and are left unchanged. */
   readonly conflicts: readonly string[];
+  /** The primary keys among those. Such a table gets none of its updates. */
+  readonly keys?: readonly string[];
   /** Set if a table that the upgrade does not wait for was busy. The other fields are then incomplete. */
   readonly isUnfinished?: boolean;
   /** Set if a later application has more to do: after the schema upgrade, or once TTL can be changed again. */
@@ -31,6 +43,8 @@ export interface UpgradeTarget extends Target {
   readonly forgetRestored?: (table: string) => Promise<unknown>;
   /** From when a table's TTL can be changed again, in epoch milliseconds. Undefined if the engine is in another thread. */
   readonly ttlChangeableAt?: (table: string) => number | undefined;
+  /** Whether a template has enabled a table's TTL. */
+  readonly hasTemplateTtl?: (table: string) => boolean | Promise<boolean>;
 }
 
 /** AWS gives this temporary rejection no name of its own. */
@@ -42,25 +56,25 @@ type Update = readonly [operation: OperationName, input: object, addsIndex?: tru
 export async function upgradeTables(
   target: UpgradeTarget,
   tables: readonly TableDefinition[],
-  { mayApplyTemplate, mayEnableTtl }: SchemaPolicy,
+  policy: SchemaPolicy,
 ): Promise<Upgrade> {
-  const deferred = { rejections: [], conflicts: [], isDeferred: true };
-  if (!mayApplyTemplate) return deferred;
-  const result = await upgradeEach(target, tables, mayEnableTtl);
+  const deferred = { rejections: [], conflicts: [], keys: [], isDeferred: true };
+  if (!policy.mayApplyTemplate) return deferred;
+  const result = await upgradeEach(target, tables, policy);
   // The pending `upgrade` may resolve rejections and conflicts, for example by deleting an index that the template redefines.
-  return mayEnableTtl ? result : { ...result, ...deferred };
+  return policy.mayEnableTtl ? result : { ...result, ...deferred };
 }
 
 /** Other tabs may apply a template concurrently, so a table whose updates are rejected gets a second attempt. */
-async function upgradeEach(target: UpgradeTarget, tables: readonly TableDefinition[], mayEnableTtl: boolean): Promise<Upgrade> {
+async function upgradeEach(target: UpgradeTarget, tables: readonly TableDefinition[], policy: SchemaPolicy): Promise<Upgrade> {
   const results: Upgrade[] = [];
   let damage: Error | undefined;
   for (const table of tables) {
     try {
-      const first = await upgradeTable(target, table, mayEnableTtl).catch((error: Error) => {
+      const first = await upgradeTable(target, table, policy).catch((error: Error) => {
         if ((error.cause as Partial<Error> | undefined)?.name !== 'ResourceInUseException') throw error;
       });
-      results.push(first?.rejections.length === 0 ? first : await upgradeTable(target, table, mayEnableTtl));
+      results.push(first?.rejections.length === 0 ? first : await upgradeTable(target, table, policy));
     } catch (error) {
       // The other tables do not depend on a damaged one.
       if ((error as StorageError).reason !== 'damaged') throw error;
@@ -71,19 +85,26 @@ async function upgradeEach(target: UpgradeTarget, tables: readonly TableDefiniti
   return {
     rejections: results.flatMap(({ rejections }) => rejections),
     conflicts: results.flatMap(({ conflicts }) => conflicts),
+    keys: results.flatMap(({ keys = [] }) => keys),
     isUnfinished: results.some(({ isUnfinished }) => isUnfinished),
     isDeferred: results.some(({ isDeferred }) => isDeferred),
   };
 }
 
 /** It is idempotent, and completes an interrupted attempt. @throws Error if the table cannot be created, or after a server error */
-export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinition, mayEnableTtl = true): Promise<Upgrade> {
+async function upgradeTable(target: UpgradeTarget, wanted: TableDefinition, policy: SchemaPolicy): Promise<Upgrade> {
   const TableName = String(wanted.create.TableName);
   const current = async (): Promise<TableDefinition | undefined> => {
     const definition = await definitionAt(target.call, TableName);
     return definition && { ...definition, recovery: wanted.recovery && (await recoveryAt(target.call, TableName)) };
   };
   let existing = await current();
+  const [found, declared] = [aspects(existing ?? wanted), aspects(wanted)];
+  if (found.get('key') !== declared.get('key')) {
+    const keys = [`${TableName}, ${difference('key', found, declared)}`];
+    return { rejections: [], conflicts: keys, keys, isDeferred: true };
+  }
+  const mayChange = existing === undefined || policy.mayChangeTables;
   const allowed = existing && target.restored?.includes(TableName) ? { ...wanted, expiry: undefined } : wanted;
   if (existing === undefined) {
     // The new table may get its TTL only from the application after `upgrade`, which would take it for the restored one.
@@ -95,14 +116,17 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
   let state = await stateAfterWait(target, wanted);
   let isUnfinished = false;
   let isDeferred = false;
+  let isWithheld = false;
   for (const [operation, input, addsIndex] of updates(existing, allowed)) {
     const isTtl = operation === 'UpdateTimeToLive';
-    if (isTtl && !mayEnableTtl) continue;
+    isWithheld = !mayChange;
+    if (isWithheld || (isTtl && !policy.mayEnableTtl)) continue;
     if (state === 'changing' || (state === 'backfilling' && addsIndex)) {
       isUnfinished = true;
       continue;
     }
-    await target.call(operation, { TableName, ...input }).catch((error: Error & { $fault?: string }) => {
+    const sent = isTtl ? enableTtlAt(target, TableName, wanted.expiry!) : target.call(operation, { TableName, ...input });
+    await sent.catch((error: Error & { $fault?: string }) => {
       if (error.$fault !== 'client') throw error;
       if (isTtl && error.message.includes(TTL_TOO_SOON)) isDeferred = true;
       else rejections.push(`${operation} on ${TableName} failed: ${error.message}`);
@@ -111,7 +135,9 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
   }
   if (isUnfinished || state !== 'active') return { rejections, conflicts: [], isUnfinished: true };
   const actual = (await current()) ?? wanted;
+  const isPaused = actual.expiry !== undefined && actual.expiry !== wanted.expiry && (await target.hasTemplateTtl?.(TableName));
   const ttlAdvice = (): string => {
+    if (isPaused) return '. That TTL is paused while no open template declares it. To remove it, call updateTimeToLive()';
     if (wanted.expiry === undefined)
       return '. TTL is still on, and deletes items. Disable it with updateTimeToLive(), or declare it in the template to end this warning';
     if (actual.expiry !== undefined) return '. The old TTL is still on, and deletes items. Disable it with updateTimeToLive()';
@@ -119,8 +145,9 @@ export async function upgradeTable(target: UpgradeTarget, wanted: TableDefinitio
       return `. TTL is off, because it was changed recently. An opening ${changeableFrom(target, TableName)} will enable it`;
     return !isPageBuild && allowed !== wanted ? '. After a restore, call UpdateTimeToLive' : '';
   };
-  const conflicts = conflictsOf(actual, wanted, ttlAdvice()).map((conflict) => `${TableName}, ${conflict}`);
-  return isDeferred ? { rejections, conflicts, isDeferred } : { rejections, conflicts };
+  const advice = isWithheld ? '. The database has a version, so only an opening with it changes this table' : '';
+  const conflicts = conflictsOf(actual, wanted, ttlAdvice()).map((conflict) => `${TableName}, ${conflict}${advice}`);
+  return { rejections, conflicts, isDeferred: isDeferred || isWithheld };
 }
 
 /** Of the settings that the template lacks, only TTL counts, because it deletes data. */
@@ -128,10 +155,7 @@ function conflictsOf(actual: TableDefinition, wanted: TableDefinition, ttlAdvice
   const [found, declared, ttl] = [aspects(actual), aspects(wanted), 'time to live'];
   return [...new Set([...declared.keys(), ttl])]
     .filter((name) => found.get(name) !== declared.get(name))
-    .map(
-      (name) =>
-        `${name}: ${found.get(name) ?? 'none'}; in the template: ${declared.get(name) ?? 'none'}${name === ttl ? ttlAdvice : ''}`,
-    );
+    .map((name) => difference(name, found, declared) + (name === ttl ? ttlAdvice : ''));
 }
 
 function changeableFrom(target: UpgradeTarget, table: string): string {
@@ -180,8 +204,6 @@ function* updates(existing: TableDefinition, { create, expiry, recovery }: Table
   for (const Create of VectorIndexes.filter(isNew)) {
     yield ['UpdateTable', { ...attributes(Create.SearchSchema), VectorIndexUpdates: [{ Create }] }, true];
   }
-  if (expiry !== undefined && existing.expiry === undefined) {
-    yield ['UpdateTimeToLive', { TimeToLiveSpecification: { Enabled: true, AttributeName: expiry } }];
-  }
+  if (expiry !== undefined && existing.expiry === undefined) yield ['UpdateTimeToLive', {}];
   if (recovery !== undefined && existing.recovery === undefined) yield ['UpdateContinuousBackups', recovery];
 }

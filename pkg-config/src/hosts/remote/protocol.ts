@@ -7,6 +7,7 @@ import type { StorageErrorReason } from '../../base/storage-error.js';
 import type { ClusterDescription } from '../../base/types/cluster.js';
 import type { Feed } from '../../base/types/feed.js';
 import type { EventLog, RequestId } from '../../database/engine/backend.js';
+import type { HandleSchema } from '../../database/engine/schema-version.js';
 import type { Progress } from '../../database/options/options.js';
 import type { StorageEvent } from '../../database/owner/storage-events.js';
 import type { VersionChangeEvent } from '../../database/owner/version-change.js';
@@ -29,6 +30,8 @@ export type Hello = {
   readonly replica?: unknown;
   /** The highest leader id that the sender knows. It accepts no lower one. */
   readonly latest?: number;
+  /** In every hello of a tab, because the leader runs TTL for all. Releases up to 0.8.0 omit and ignore it. */
+  readonly schema?: HandleSchema;
 };
 
 export type ClientMessage = Readonly<
@@ -184,7 +187,15 @@ const statusShape = (): Shape => ({
 export const isStatus: Check = (value) => object(statusShape())(value);
 
 export const isClientMessage = oneOf<ClientMessage>(() => ({
-  who: { from: number, protocol: number, version: optional(number), latest: optional(number) },
+  who: {
+    from: number,
+    protocol: number,
+    version: optional(number),
+    latest: optional(number),
+    schema: optional(
+      object({ version: optional(number), declaredTtl: optional(listOf({ table: string, attribute: string })) }),
+    ),
+  },
   request: { number, client: number, acknowledged: number, isRetry: boolean, operation: optional(string), bytes },
   control: { number, name: string, args: Array.isArray },
   subscribe: { number, operation: string, bytes, acceptsParts: optional(boolean) },

@@ -2,13 +2,13 @@
 import type { StatusSource } from '../../api/status/status.js';
 import type { Session } from '../../database/engine/session.js';
 import type { Settings } from '../../database/options/options.js';
-import type { TableDefinition } from '../../database/template/definition.js';
 import type { SharedAlarm } from './alarm.js';
 import type { AlarmWaker } from './alarm-waker.js';
 import type { Instance } from './host.js';
 import type { StorageLayout } from './layout.js';
 import type { ObjectState } from './platform.js';
 import type { ShardIdentity } from './spread/engine.js';
+import type { TemplateGuard } from './template-guard.js';
 
 /** Takes the body of a request, and returns that of its response. */
 export type OperationHandler = (body: Uint8Array) => Promise<Uint8Array>;
@@ -39,8 +39,7 @@ export interface ServiceHost {
   isEmpty(): boolean;
   /** Calls `use` while an engine is loaded. Unlike a request, it does not wait for the template, and is never retried. */
   loaded<Result>(use: (session: Session) => Result): Promise<Awaited<Result>>;
-  /** Reads `static template`. @throws Error if it is invalid */
-  templateTables(): Promise<readonly TableDefinition[]>;
+  readonly templateGuard: TemplateGuard;
   /** Runs a change that replaces the tables, and then adds what `static template` has and they lack. */
   reapplyTemplate(session: Session, change: () => Promise<void>): Promise<void>;
   /** That of the last engine. Undefined without `spread`, and before the first split. */

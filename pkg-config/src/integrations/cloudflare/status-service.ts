@@ -53,9 +53,10 @@ async function objectStatus(host: ServiceHost): Promise<ObjectStatus> {
     const [health, identity, now] = [healthOf(session), identityOf(session), session.monotonicTime()];
     const isChild = (identity?.number ?? ROOT) !== ROOT;
     const source = { opened: database, settings: host.settings, deliveringSince: deliveringSince(db.streams), isChild };
-    const report = await inspect({ ...source, readTemplate: host.templateTables, syncStream: host.syncStream() }, session);
+    const report = await inspect({ ...source, template: host.templateGuard.tables, syncStream: host.syncStream() }, session);
     report.shard.storedBytes = sqliteBytes(host.ctx.storage) ?? report.shard.storedBytes!;
     migration?.addProblems(report, session);
+    if (!isChild) host.templateGuard.addProblems(report, session);
     if (health !== undefined) checkShard(report, health, now);
     if (identity === undefined) return report.status;
     // Every shard knows its right neighbour, which suffices to find them all.

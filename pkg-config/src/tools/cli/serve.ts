@@ -13,6 +13,7 @@ import { damageLog } from './serve/damage-log.js';
 import { checkExposure } from './serve/exposure.js';
 import { foreignDataWarnings } from './serve/foreign-data.js';
 import { type Command, parseCommand } from './serve/options.js';
+import { ServedSchema } from './serve/schema.js';
 import { SeparateDatabases } from './serve/separate-databases.js';
 
 /** Below the 30 seconds after which Kubernetes and ECS kill a container. */
@@ -146,10 +147,11 @@ class Databases {
   }
 
   async #openOne(options: OpenOptions): Promise<{ db: Snowglobe; served: ServedDatabase }> {
-    const db = await Snowglobe.open(options);
+    const schema = await ServedSchema.read(this.#command, options);
+    const db = await Snowglobe.open(schema.options);
     try {
       const served = await this.#served(db, options);
-      await this.#start(db);
+      await this.#start(db, schema);
       return { db, served };
     } catch (error) {
       await db.close();
@@ -166,7 +168,7 @@ class Databases {
     const others = new Map<string | undefined, ServedDatabase>();
     for (const name of rest) others.set(name, await this.#served(regions.get(name), open));
     const served = await this.#served(regions.get(first), open);
-    await this.#start(regions.get(first));
+    await this.#start(regions.get(first), await ServedSchema.read(this.#command, { ...open, region: first }));
     this.#offerForks(regions.get(first), rest);
     return withSelect(
       served,
@@ -206,9 +208,9 @@ class Databases {
     if (control) this.forks = new Forks({ origin, max: maxForks, cluster: open.cluster, otherRegions, endpointOf });
   }
 
-  async #start(db: Snowglobe): Promise<void> {
-    const { templates, parameters, faults } = this.#command;
-    for (const template of templates) await createTables(db, template, parameters);
+  async #start(db: Snowglobe, schema: ServedSchema): Promise<void> {
+    const { faults } = this.#command;
+    await schema.apply(db);
     if (faults !== undefined) void this.#listening.then(() => injectFaults(db, faults));
   }
 }
@@ -233,17 +235,6 @@ function logged(endpoint: Endpoint): Endpoint {
       return response;
     },
   };
-}
-
-/** Creates the template's missing tables, and reports existing tables that differ from it. */
-async function createTables(db: Snowglobe, template: string, parameters: Record<string, string>): Promise<void> {
-  const tables = await db.createFrom(template, { parameters });
-  const created = tables.filter(({ state }) => state === 'created').map(({ TableName }) => TableName);
-  if (created.length > 0) console.log(`created ${created.join(', ')}`);
-  for (const { TableName, differences } of tables.filter(({ state }) => state === 'different')) {
-    console.error(`snowglobe: the table ${TableName} already exists and differs from the template:`);
-    for (const difference of differences) console.error(`  ${difference}`);
-  }
 }
 
 /** Injects random faults until the database is closed, with the next seed in each round. */

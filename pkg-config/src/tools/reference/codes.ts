@@ -21,7 +21,8 @@ export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
   },
   full: {
     meaning: "The disk, the browser's quota or the Durable Object is full.",
-    remedy: '[Free some space](docs/guide/troubleshooting.md#the-storage-is-full). An `upgrade` needs room for the old and the new data together, unless it has `atomicUpgrade: false`.',
+    remedy:
+      '[Free some space](docs/guide/troubleshooting.md#the-storage-is-full). An `upgrade` needs room for the old and the new data together, unless it has `atomicUpgrade: false`.',
   },
   damaged: {
     meaning: 'Stored data is corrupt or incomplete, or a backup was copied over later files.',
@@ -222,9 +223,20 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
   ttlOff: {
     severity: 'warning',
     meaning:
-      'Expired items stay. Either the template declares TTL for a table that was restored from an archive over a day ago, and you have not enabled it since. Or the database is open without `version`, and an `upgrade` is incomplete.',
+      'Expired items stay, for one of three reasons. The template no longer has the TTL that an earlier one enabled. Or the database has a version, and no handle was opened with it. Or the table was restored from an archive over a day ago, and you have not enabled its TTL since.',
     remedy:
-      'After a restore, [enable TTL](docs/guide/backup.md#after-a-restore), or remove it from the template. Otherwise open the database with the `version` in the message, and a corrected `upgrade`.',
+      'Declare the TTL again, or [disable it](docs/guide/schema.md#change-or-stop-expiration). Or pass `version`, or `--run-ttl` to `snowglobe serve`. After a restore, [enable TTL](docs/guide/backup.md#after-a-restore), or remove it from the template.',
+  },
+  templateDiffers: {
+    severity: 'warning',
+    meaning: "An index or a stream's view is not as the template defines it, or a local secondary index is missing.",
+    remedy: 'Correct the template, or [redefine it](docs/guide/schema.md#remove-or-redefine-a-table-or-an-index).',
+  },
+  keyDiffers: {
+    severity: 'critical',
+    meaning: "A table's primary key is not that of a Durable Object's template, so its requests fail.",
+    remedy:
+      'Give the template the stored key, or [redefine the table](docs/guide/schema.md#remove-or-redefine-a-table-or-an-index).',
   },
   upgrading: {
     severity: 'warning',

@@ -10,13 +10,14 @@ import { backgroundTimeout, clearHostTimeout, delay, elapsedMs, hostTimeout } fr
 import { isPage, onPageFrozen, onPageLeft, onPageRestored } from '../../../base/page-lifecycle.js';
 import { StorageError } from '../../../base/storage-error.js';
 import { isWebKit } from '../../../base/webkit.js';
-import { INCOMPLETE, newerVersionError, schemaState } from '../../../database/engine/schema-version.js';
+import { type HandleSchema, INCOMPLETE, newerVersionError, schemaState } from '../../../database/engine/schema-version.js';
 import type { Settings } from '../../../database/options/options.js';
 import { changeKeyOf } from '../../../database/owner/local-database.js';
 import type { StorageEvent, StorageEvents } from '../../../database/owner/storage-events.js';
 import { VersionChangeSignal } from '../../../database/owner/version-change.js';
 import type { MasterKey } from '../../../database/storage/encryption/encrypted-storage.js';
 import { ReadDeadline } from '../../../database/storage/read-deadline.js';
+import { storePauses } from '../../../database/template/ttl.js';
 import { FailoverBackend, type FencedDatabase } from '../../remote/failover.js';
 import {
   type Hello,
@@ -32,6 +33,7 @@ import { PortTransport } from '../../remote/transport.js';
 import { type HeldLock, holdLock, isHeld } from '../../remote/web-lock.js';
 import { IndexedDbStorage } from '../indexeddb.js';
 import { isBusy } from '../indexeddb-connection.js';
+import { addFollowerSchema, schemaOf } from './follower-schemas.js';
 import { type Identity, identityOf, identityOptions, isReplaced, isUpgraded } from './identity.js';
 import type { Channel, LeaderStorage, Site } from './site.js';
 import { Standby } from './standby.js';
@@ -113,6 +115,7 @@ export class Tab {
   readonly #timeoutMs: number;
   /** The option `version`. */
   readonly #version: number | undefined;
+  readonly #schema: HandleSchema;
   /** Undefined until this tab has found the database. */
   #identity: Identity | undefined;
   /** A leader's database that this tab has found in the storage. */
@@ -184,6 +187,7 @@ export class Tab {
     this.#deadline = new ReadDeadline(settings);
     this.#timeoutMs = settings.readTimeoutMs;
     this.#version = settings.version;
+    this.#schema = schemaOf(settings);
     this.#name = site.name;
     this.#site = site;
     this.#locks = site.locks;
@@ -316,6 +320,7 @@ export class Tab {
     this.#broadcast.send({
       ...this.backend.hello,
       latest: this.backend.latestOwner,
+      schema: this.#schema,
       ...(version !== undefined && { version, replica: this.#options['replica'] }),
     });
   }
@@ -568,7 +573,10 @@ export class Tab {
     // After the persistence's listener, which stores the last changes.
     this.#watchLeaving();
     this.#owner = this.backend.lead(local, this.#deadline, this.#isRelaxed);
-    if (this.#served !== undefined) this.#broadcast.send({ kind: 'here' });
+    if (this.#served !== undefined) {
+      void storePauses(this.backend);
+      this.#broadcast.send({ kind: 'here' });
+    }
     this.#scheduleHeartbeat();
     this.#finishOpening();
     if (term.isOver) void this.#resign(term);
@@ -752,7 +760,8 @@ export class Tab {
     this.#broadcast.send({ kind: 'here' });
   }
 
-  #accept({ from, protocol, latest = 0 }: Hello): void {
+  #accept(hello: Hello): void {
+    const { from, protocol, latest = 0 } = hello;
     if (latest > this.#owner && this.#term?.local) this.#raiseId(latest).catch(() => {});
     this.#noteActivity();
     const known = this.#followers.get(from);
@@ -773,8 +782,10 @@ export class Tab {
     if (this.#keyChange !== undefined) this.#broadcast.send(this.#keyChange);
     const watch = new AbortController();
     let hasSent = false;
+    const forgetSchema = addFollowerSchema(session, hello);
     const onEnd = (): void => {
       this.#followers.delete(from);
+      forgetSchema();
       closeChannel();
       watch.abort();
     };

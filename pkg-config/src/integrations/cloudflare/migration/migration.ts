@@ -41,6 +41,8 @@ export interface MigrationHost {
   open(backend: Backend): { close(): Promise<void> };
   /** Adds what the template has and the database lacks. */
   applyTemplate(session: Session, policyOf: PolicySource): Promise<void>;
+  /** @throws Error if a primary key is not the template's */
+  checkKeys(session: Session): void;
   /** Stores the digest of a template that was applied inside the attempt. It never rejects. */
   markTemplate(): Promise<void>;
   /** Deletes expired items, as a load does. It never rejects. */
@@ -51,7 +53,7 @@ export interface MigrationHost {
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** It shows no data, and precedes `status()` over HTTP. */
-function isAccessCheck({ operation, bytes }: EncodedRequest): boolean {
+export function isAccessCheck({ operation, bytes }: EncodedRequest): boolean {
   try {
     return !operation && new FlatView(bytes).member('check') !== undefined;
   } catch {
@@ -264,8 +266,11 @@ export class Migration {
         name: database.settings.name,
         version,
         upgrade: upgrade && (() => this.#withDatabase(attempt, (db) => upgrade(db, attempt.base.version))),
-        // Without `upgrade`, the load has held nothing back.
-        applyTemplate: async (awaitsUpgrade) => upgrade && this.#applyTemplate(attempt, awaitsUpgrade),
+        applyTemplate: async (awaitsUpgrade) => {
+          // Without `upgrade`, the load has held nothing back.
+          if (upgrade !== undefined) await this.#applyTemplate(attempt, awaitsUpgrade);
+          if (!awaitsUpgrade) await attempt.backend.control('database.version', [], this.#host.checkKeys);
+        },
         onMarking: (stopMarking) => (this.#stopWatching = () => [stopWatching(), stopMarking()]),
       });
       attempt.check();
@@ -334,7 +339,7 @@ export class Migration {
         if (cause.reason !== 'full') throw cause;
         throw new Error(
           'the object is full. Omit version and upgrade for this tenant only, and free space. ' +
-            'Meanwhile TTL deletes its expired items, including a TTL that the template adds',
+            'If it has no version yet, TTL deletes its expired items meanwhile, including a TTL that the template adds',
           { cause },
         );
       });

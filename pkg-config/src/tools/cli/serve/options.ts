@@ -67,6 +67,7 @@ Other clients must send AWS's headers, such as 'content-type: application/x-amz-
   --console DIR           serve the console from this directory ('none' disables it)
   --template PATH         create missing tables from a template, such as CloudFormation or serverless.yml (repeatable)
   --parameter NAME=VALUE  set a template parameter (repeatable)
+  --run-ttl               let TTL delete expired items although --data has a schema version
   --buckets DIR           use each subdirectory as an S3 bucket for import and export
   --access-key ID:SECRET  require requests to be signed with this key (repeatable; default $SNOWGLOBE_ACCESS_KEY)
   --no-access-key         serve --data without a key on an address other than loopback
@@ -151,6 +152,8 @@ export interface Command {
   /** The paths of the templates whose tables are created. */
   readonly templates: readonly string[];
   readonly parameters: Record<string, string>;
+  /** Set by --run-ttl. */
+  readonly runsTtl: boolean;
   readonly buckets: ServedBuckets | undefined;
   /** Whether neither --data nor --memory was specified. */
   readonly isStorageDefault: boolean;
@@ -214,6 +217,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
       faults: { type: 'string' },
       template: { type: 'string', multiple: true, default: [] },
       parameter: { type: 'string', multiple: true, default: [] },
+      'run-ttl': { type: 'boolean', default: false },
       buckets: { type: 'string' },
       'access-key': { type: 'string', multiple: true },
       'no-access-key': { type: 'boolean', default: false },
@@ -291,6 +295,7 @@ function parse(args: string[]): Command | 'help' | 'version' {
     faults: values.faults === undefined ? undefined : integer('--faults', values.faults, Number.MAX_SAFE_INTEGER),
     templates: values.template,
     parameters: Object.fromEntries(values.parameter.map((text) => assignment('--parameter', text))),
+    runsTtl: values['run-ttl'],
     buckets,
     isStorageDefault: values.data === undefined && !values.memory,
   };
