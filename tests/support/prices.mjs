@@ -1,13 +1,14 @@
-// An upgrade that is not idempotent: version 2 multiplies each price by 100. Its writes take several checkpoints.
+// An upgrade that is not idempotent: version 2 multiplies each price by 100. Its writes outgrow the memory for them, so an attempt stores segments.
 
 import assert from 'node:assert/strict';
 import { attribute, KEYS_ONLY, key } from './definitions.mjs';
 import { incompressibleString } from './incompressible.mjs';
+import { scaled } from './scale.mjs';
 import { CrashingStorage } from './storage.mjs';
 
 export const TableName = 'Prices';
-export const COUNT = 48;
-const TEXT_BYTES = 24_000;
+export const COUNT = scaled(24, 48);
+const TEXT_BYTES = 30_000;
 export const DATA_BYTES = COUNT * TEXT_BYTES;
 export const FAILURE = new Error('the upgrade fails');
 
@@ -27,12 +28,12 @@ async function insert(db) {
 }
 
 /** Version 2 of a new database also inserts the items. */
-export async function multiply(db, fromVersion = 1) {
+export async function multiply(db, fromVersion = 1, factor = 100) {
   if (fromVersion === 0) await insert(db);
   const doc = db.documentClient({ params: { TableName } });
   for (const id of IDS) {
     const { Item } = await doc.get({ Key: { id }, ConsistentRead: true });
-    await doc.put({ Item: { ...Item, price: Item.price * 100 } });
+    await doc.put({ Item: { ...Item, price: Item.price * factor } });
   }
 }
 

@@ -114,14 +114,9 @@ export class ArchiveOperation {
     return SUCCESS;
   }
 
-  /** The archive gets nothing of an atomic upgrade before its end, and would silently provide the state before it. */
-  #isInUpgrade(time = Number.POSITIVE_INFINITY): boolean {
-    const attempt = this.#session.persistence?.attempt;
-    return attempt?.isActive === true && time >= attempt.begunAt;
-  }
-
   async #create(ticket: number, table: string): Promise<void> {
-    if (this.#isInUpgrade()) throw inUpgradeError('A backup to the archive');
+    // The archive gets nothing of an atomic upgrade before its end, so the backup would silently lack those changes.
+    if (this.#session.persistence?.attempt?.isActive) throw inUpgradeError('A backup to the archive');
     const { ItemCount = 0, TableSizeBytes = 0 } = (await this.#host.describeTable(table)) ?? {};
     const cut = await this.#host.flush();
     const archive = await this.#host.archive();
@@ -146,7 +141,6 @@ export class ArchiveOperation {
 
   /** @throws InvalidRestoreTimeException */
   async #pointAt(time: number, isPresent = false): Promise<TablePoint> {
-    if (this.#isInUpgrade(time)) throw inUpgradeError('A restore or an export of the present');
     const archive = await this.#host.archive();
     const pinned = await archive.backupCut(HISTORY);
     const history = pinned !== undefined &&
@@ -166,8 +160,7 @@ export class ArchiveOperation {
   #export(job: ExportJob): Promise<void> {
     const { TableId, ExportTime, StartTime } = JSON.parse(job.description).ExportDescription;
     const time = Math.min(Math.floor(ExportTime) * 1000 + 999, Math.round(StartTime * 1000));
-    const mayRetry = (error: unknown): boolean =>
-      this.#session.isOpen && !isInvalidRestoreTime(error) && !this.#isInUpgrade(time);
+    const mayRetry = (error: unknown): boolean => this.#session.isOpen && !isInvalidRestoreTime(error);
     return this.#host.runExport(job, async (write) => {
       // It may be the cause of the restarts.
       if (this.#session.time() > StartTime * 1000 + DAY_MS) throw new Error('The export has not finished within 24 hours');

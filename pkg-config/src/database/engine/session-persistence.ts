@@ -43,8 +43,6 @@ export interface CompactionProgress {
 export interface UpgradeAttempt {
   /** True from {@link begin} until that root is stored, and so for good after a failure. */
   readonly isActive: boolean;
-  /** The database's date at {@link begin}. */
-  readonly begunAt: number;
   /** The storage's error, if that has ended it. */
   readonly failure: unknown;
   /** Stores the current state, to which a failure returns. */

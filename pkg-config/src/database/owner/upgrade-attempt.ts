@@ -14,7 +14,6 @@ interface Owner {
 }
 
 export class Attempt implements UpgradeAttempt {
-  begunAt = Number.POSITIVE_INFINITY;
   failure: unknown;
   /** It outlives the engine. */
   #state: AttemptState = 'none';
@@ -52,7 +51,6 @@ export class Attempt implements UpgradeAttempt {
       this.failure = error;
       throw error;
     });
-    this.begunAt = this.driver.use((engine) => engine.date()) ?? this.begunAt;
   }
 
   async publish(): Promise<void> {
