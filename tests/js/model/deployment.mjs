@@ -25,6 +25,8 @@ export class Deployment {
   static regressionSeeds = [];
   /** The same with small segments. */
   static smallSegmentRegressionSeeds = [];
+  /** The seeds whose upgrades meet every kind of fault: see upgrades.mjs. */
+  static upgradeSeeds = [];
   /** The number of seeds for the call order workload. It is 0 if the deployment does not promise call order. */
   static callOrderSeeds = scaled(1, 2);
   /** The situations that those seeds must reach, by the names given to `world.count()`. */

@@ -7,6 +7,7 @@ import { host } from './host.mjs';
 import { imports, installPatches } from './patches.mjs';
 import { observeSessions, runSeed } from './run.mjs';
 import { checkCoverage, checkSeeds, isDefaultRun, isQuick, mainSeeds, name, runModel, seeds, selection } from './runner.mjs';
+import { UPGRADE_COVERAGE, upgradeFeatures } from './upgrades.mjs';
 
 const { MODEL_BUILD } = process.env;
 const DAMAGE_SEEDS = scaled(2, 4);
@@ -44,6 +45,12 @@ async function checkWorkloads() {
     await checkSeeds(seeds(SMALL_SEGMENT_SEEDS), { with: SMALL_SEGMENTS }, 'small segment seeds');
   if (!isQuick && isDefaultRun && Deployment.smallSegmentRegressionSeeds.length > 0)
     await checkSeeds(Deployment.smallSegmentRegressionSeeds, { with: SMALL_SEGMENTS }, 'small segment regression seeds');
+  if (!isQuick && isDefaultRun && Deployment.upgradeSeeds.length > 0)
+    checkCoverage(
+      'upgrade seeds',
+      await checkSeeds(Deployment.upgradeSeeds, upgradeFeatures(Deployment), 'upgrade seeds'),
+      UPGRADE_COVERAGE,
+    );
   if (isQuick || selection.without?.includes('callOrder') || Deployment.callOrderSeeds === 0) return;
   const features = { ...selection, with: [...new Set(selection.with).add('callOrder')] };
   const coverage = await checkSeeds(seeds(Deployment.callOrderSeeds), features, 'call order seeds');

@@ -69,8 +69,8 @@ class Run {
   async #open() {
     const { world } = this;
     const handleOf = (instance) => ({ instance, db: instance.db(world.config.regions[0]) });
-    // An opening with a later version would end the other handles, some of them only after a delay.
-    if (this.#hasFailover) world.options = { ...world.upgrades?.options(), ...world.options };
+    // An opening with a later version would end the other handles, some of them only after a delay. Its upgrade would also need segments.
+    world.options = { ...world.upgrades?.options(), ...world.options };
     const instance = await world.open();
     await instance?.opening;
     this.#handles = instance === undefined || instance.needsReopening ? [] : [handleOf(instance)];

@@ -9,6 +9,7 @@ import { Instance } from './instance.mjs';
 import { Ledger } from './ledger.mjs';
 import { noteHandled, observe } from './observers.mjs';
 import { tick } from './register.mjs';
+import { UPGRADE_FAILURE } from './upgrades.mjs';
 
 const REGION_LATENCIES_MS = [
   [0, 0],
@@ -157,11 +158,11 @@ export class World {
   }
 
   /** Lets the storage fail in one of these ways. Returns a function that ends that. */
-  beginOutage(kinds) {
+  beginOutage(kinds, inject = (kind) => this.deployment.inject(kind)) {
     const kind = this.random.pick(kinds);
     this.log(`the storage is ${kind}`);
     this.disturb();
-    const heal = this.deployment.inject(kind);
+    const heal = inject(kind);
     const end = () => {
       if (!this.#outages.delete(end)) return;
       this.detail(`the storage is not ${kind} any more`);
@@ -235,17 +236,18 @@ export class World {
       }
       instance.isDisturbed ||= this.#outages.size > 0 || this.hasReadFaults || (isConcurrent && this.isDisturbed);
       const { isDone, error } = await instance.open(regions, { ...options, ...(encryptionKey && { encryptionKey }) });
+      this.upgrades?.noteOpening(options, { isDone, error });
       if (isDone) {
         if (!rotates) this.keys = [encryptionKey];
         // An opening succeeds even if its rotation fails.
         else if (!instance.isDisturbed && !this.quota) this.keys = [encryptionKey[0]];
-        this.upgrades?.acknowledge(options.version);
         if (instance.regions) instance.setLatency(random.pick(REGION_LATENCIES_MS));
         if (has.observers) observe(this, instance);
         return instance;
       }
       this.#end(instance);
       if (error?.reason === 'key') continue;
+      if (error === UPGRADE_FAILURE) return undefined;
       const isExcused = error === undefined || (instance.isDisturbed && !['damaged', 'newer'].includes(error.reason));
       this.check(isExcused, `open failed with ${error?.reason}: ${error?.message}`);
       return undefined;

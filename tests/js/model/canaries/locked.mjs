@@ -29,6 +29,19 @@ export const common = {
 };
 
 export default {
+  "an upgrade's writes are private until its root": {
+    file: 'api/upgrade-steps.js',
+    find: 'return steps.isAtomic',
+    replace: '$& && !CANARY',
+    with: ['upgrades', 'restarts'],
+    failsWith: 'version',
+  },
+  'an opening waits for the root of its upgrade': {
+    file: 'database/owner/upgrade-attempt.js',
+    find: 'if (this.isActive) throw error;',
+    replace: 'if (CANARY) return; $&',
+    with: ['upgrades', 'restarts'],
+  },
   'a write that never settles times out': {
     file: 'database/storage/write-deadline.js',
     find: 'this.#timer.add(write); return promise;',

@@ -7,6 +7,7 @@ import Directory from './directory.mjs';
 
 export default class Archived extends Directory {
   static seeds = scaled([2, 3], 8);
+  static upgradeSeeds = [3, 4];
   /** An owner starts a chain in a full storage and crashes. Its successor writes a checkpoint before it uploads. */
   static regressionSeeds = [353959];
   static callOrderSeeds = 0;

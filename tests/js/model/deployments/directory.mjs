@@ -17,6 +17,7 @@ const NEEDS_SPACE = ['write', 'writeFile', 'mkdir'];
 
 export default class Directory extends Deployment {
   static seeds = scaled([0, 2, 3, 4, 7], 12);
+  static upgradeSeeds = [0, 6];
   static scenarioCoverage = [...Deployment.scenarioCoverage, 'torn writes', 'failed flushes', 'rejected copies'];
   static capabilities = capabilitiesOf('directory');
   static features = { takeovers: 0.8, powerFailures: 0.6, regions: 0.15, relaxed: 0.15, checkpoints: 0.1, manyItems: 0.02 };

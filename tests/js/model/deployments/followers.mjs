@@ -23,6 +23,7 @@ const hosts = new Map();
 
 export default class Followers extends Deployment {
   static seeds = scaled([1, 2], 7);
+  static upgradeSeeds = [0, 7];
   static regressionSeeds = [72];
   /** In 3800545, a process that has once waited for an owner has to wait for another. */
   static smallSegmentRegressionSeeds = [3800545];

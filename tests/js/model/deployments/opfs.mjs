@@ -7,6 +7,7 @@ import Tabs from './tabs.mjs';
 
 export default class Opfs extends Tabs {
   static seeds = scaled([0, 3, 4], 12);
+  static upgradeSeeds = [3, 7];
   /** In 525451, a full storage has room for only one of the large items that a merge copies. */
   static regressionSeeds = [525451];
   static capabilities = capabilitiesOf('opfs', { untested: ['regions', 'cluster', 'keyChanges', 'clockChanges'] });

@@ -10,6 +10,7 @@ import { handOver, killNetworkProcess, reloadCutOffWorkers } from '../network-pr
 import { stallOwner } from '../stalls.mjs';
 import { STEPS, traffic } from '../steps.mjs';
 import { TABS_STEPS, whileHidden } from '../tabs-steps.mjs';
+import { UPGRADE_FAILURE } from '../upgrades.mjs';
 
 install();
 const { Snowglobe } = await load('entries/node.js');
@@ -20,10 +21,10 @@ const READ_TIMEOUT_MS = 30_000;
 /** How long a tab is away. No user leaves a page and returns faster. */
 const PAUSES_MS = [500, 1_500, 9_000, 20_000];
 const LEASE_MS = 2_000;
-const UPGRADE_FAILURE = new Error('the upgrade fails');
 
 export default class Tabs extends Deployment {
   static seeds = scaled([0, 2, 3, 4, 7, 8], 30);
+  static upgradeSeeds = [6, 7];
   static capabilities = capabilitiesOf('browser', { untested: ['regions', 'cluster', 'keyChanges', 'clockChanges'] });
   static features = {
     webLocks: 0.8,
@@ -349,7 +350,7 @@ export default class Tabs extends Deployment {
     world.spawn(() => world.ledger[world.random.pick(['read', 'append'])](instance));
   }
 
-  /** An upgrade writes, and then throws or is killed. The previous version must not open afterwards. */
+  /** An upgrade with `atomicUpgrade: false` writes, and then throws or is killed. The previous version must not open afterwards. */
   async #failUpgrade() {
     const { world } = this;
     if (world.isDisturbed || world.has.relaxed) return;
@@ -365,7 +366,7 @@ export default class Tabs extends Deployment {
         if (world.chance(0.5)) throw UPGRADE_FAILURE;
         await new Promise(() => resolve(UPGRADE_FAILURE));
       };
-      failing.run(() => Snowglobe.open({ ...options, upgrade })).then(resolve, resolve);
+      failing.run(() => Snowglobe.open({ ...options, upgrade, atomicUpgrade: false })).then(resolve, resolve);
     });
     failing.kill();
     world.check(error === UPGRADE_FAILURE, `the upgrade to version ${version} ends with ${error}`);
