@@ -20,7 +20,13 @@ const PANTRY = { TableName: 'Pantry' };
 const EGGS = { place: 'fridge', food: 'eggs', quantity: 6 };
 
 const tutorial = filesOf(await page('guide/start'));
-const files = { ...filesOf(await page('guide/schema')), 'pantry.ts': tutorial['pantry.ts'], 'first.ts': tutorial['schema.ts'] };
+const reference = filesOf(await page('reference/formats'));
+const files = {
+  ...filesOf(await page('guide/schema')),
+  'ttl.ts': reference['ttl.ts'],
+  'pantry.ts': tutorial['pantry.ts'],
+  'first.ts': tutorial['schema.ts'],
+};
 
 // Within the checkout, so that `snowglobe` resolves.
 const root = await mkdtemp(fileURLToPath(new URL('../.examples-', import.meta.url)));
@@ -144,8 +150,11 @@ for (const ttl of [undefined, 'expiresAt']) {
 }
 
 /** Runs the guide's test with a further step, and returns its results. Its snapshots have a table that the template has lost. */
-async function runMigrationTest(step = '') {
-  const cwd = await project({ 'migration.ts': files['migration.ts'].replace(/\}\n$/, `${step}\n}`) });
+async function runMigrationTest(step = '', test = files['migration.test.ts']) {
+  const cwd = await project({
+    'migration.ts': files['migration.ts'].replace(/\}\n$/, `${step}\n}`),
+    'migration.test.ts': test,
+  });
   await mkdir(join(cwd, 'snapshots'));
   const save = async (_, db) => writeFile(join(cwd, 'snapshots', `${await db.version()}`), await db.snapshot());
   const run = newDatabase();
@@ -164,11 +173,19 @@ test('the test of migrations passes', async () => {
   ]);
 });
 
-test('the test of migrations finds a step that needs a removed table, and one that is not idempotent', async () => {
-  const step = `await db.scan({ TableName: 'Notes' })
-    await (await import('./pantry.ts')).add(db.documentClient(), 'fridge', 'eggs')`;
-  assert.deepEqual(await runMigrationTest(step), [
+test('the test of migrations finds a step that needs a removed table', async () => {
+  assert.deepEqual(await runMigrationTest("await db.scan({ TableName: 'Notes' })"), [
     'not ok 1 - a new database opens',
+    'ok 2 - version 0 is upgraded',
+    'ok 3 - version 1 is upgraded',
+  ]);
+});
+
+test('with a second call of upgrade, it finds a step that is not idempotent', async () => {
+  const [, call] = /call `(await release\.upgrade.*?)` again/.exec(await page('guide/schema'));
+  const repeating = files['migration.test.ts'].replace('const { Items }', `${call}\n$&`);
+  const step = "if (await db.version()) await (await import('./pantry.ts')).add(db.documentClient(), 'fridge', 'eggs')";
+  assert.deepEqual((await runMigrationTest(step, repeating)).slice(1), [
     'not ok 2 - version 0 is upgraded',
     'not ok 3 - version 1 is upgraded',
   ]);

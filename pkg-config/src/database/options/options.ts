@@ -265,13 +265,14 @@ export interface DatabaseOptions {
 export interface SchemaOptions<Database> {
   /**
    * The tables, as an object, an array, JSON, YAML or a path, in any format that `db.createFrom()` accepts. Missing tables,
-   * global and vector indexes, streams, TTL and PITR are added each time the database is opened. Nothing is changed or removed.
-   * See docs/guide/schema.md.
+   * global and vector indexes, streams, TTL and PITR are added each time the database is opened. Nothing is changed or removed, but a TTL
+   * that has left the template is paused, and another primary key fails the opening. See docs/guide/schema.md.
    */
   template?: string | URL | object;
   /**
    * The version of the application's data: a positive integer. If the stored version is lower, the database is closed in other tabs and
-   * upgraded. If it is higher, opening fails with a `StorageError` of the reason `newer`.
+   * upgraded. If it is higher, opening fails with a `StorageError` of the reason `newer`. Once a database has a version, an opening
+   * without it runs no TTL, and its template changes no existing table.
    */
   version?: number;
   /**
