@@ -174,7 +174,7 @@ for (const layout of ['locked', 'shared']) {
   test(`${layout}: a table whose TTL was enabled again stays with the template if an upgrade recreates it`, async () => {
     const storage = LAYOUTS[layout](new Store());
     await restored({ archive: small.archive }, { storage, version: 1 }, (db) => db.updateTimeToLive(ORDERS));
-    const options = { storage, template: ORDERS };
+    const options = { storage, template: ORDERS, atomicUpgrade: layout !== 'shared' };
     // It has changed no data, so the previous version still opens.
     await assert.rejects(Snowglobe.open({ ...options, version: 2, upgrade: () => assert.fail('a defect') }), /a defect/);
     await withDatabase({ ...options, version: 1 }, ttlStatus);

@@ -70,10 +70,9 @@ test('a tenant with sync, TTL, onStream() and an archive lives for 90 days', asy
   await t.test('no item or record is missing, the replica never reloads, and nothing else is logged', () =>
     assertQuiet(report),
   );
-  await t.test('the upgrade logs only its failures, and one warning of the repair', () => {
-    const others = duringUpgrade.filter((line) => !/upgrade to version 2 has failed/.test(line));
-    assert.ok(others.length < duringUpgrade.length);
-    assert.match(others.join('\n'), /^.*TTL deletes nothing .* its upgrade to version 2 is incomplete.*$/);
+  await t.test('the upgrade logs only its failures', () => {
+    assert.ok(duringUpgrade.length > 0);
+    for (const line of duringUpgrade) assert.match(line, /upgrade to version 2 has failed/);
   });
   await t.test('the last week has at most 1.5 times the alarms and downloads of the second', () =>
     assert.deepEqual(excessesOf(report.weeks.at(-1), report.weeks[1]), []),
