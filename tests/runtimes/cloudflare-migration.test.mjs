@@ -55,7 +55,7 @@ before(async () => {
 });
 after(() => workerd?.dispose().then(() => rm(folder, { recursive: true })));
 
-test('an upgrade that is reset halfway is completed by a later request', async () => {
+test('an upgrade that is reset halfway starts over at a later request, although its engine has survived', async () => {
   await assert.rejects(send('reset', 'object', 'report'), /reset by the test/);
   assert.deepEqual(await codesOf('reset'), ['upgradeFailed']);
   assert.deepEqual([await send('reset', 'count'), await codesOf('reset')], [ITEMS, []]);

@@ -1,61 +1,39 @@
-// The options `version` and `upgrade` on simulated objects. tests/runtimes/cloudflare-migration.test.mjs has critical sections and sockets.
+// The options `version` and `upgrade` on simulated objects. atomic-upgrade.test.mjs has discarded attempts, and
+// tests/runtimes/cloudflare-migration.test.mjs critical sections and sockets.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';
-import { scanAll } from '../../support/ledger.mjs';
 import { scaled } from '../../support/scale.mjs';
 import { load } from '../support/compiled.mjs';
 import { generator } from '../support/random.mjs';
 import { SimulatedBucket } from './archive-support.mjs';
+import {
+  all,
+  codesOf,
+  deployed,
+  fail,
+  formsOf,
+  get,
+  IDS,
+  KEY,
+  mark,
+  markAll,
+  unavailable,
+  versionOf,
+} from './migration-support.mjs';
 import { never } from './simulated-instance.mjs';
 import { sleep, time } from './simulated-object.mjs';
 import { INDEXED, PLAIN, range, Shop, SPLIT_BYTES, TableName } from './spread-support.mjs';
 
+const NOT_ATOMIC = { options: { atomicUpgrade: false } };
+
 const { registry } = await load('hosts/durable-object/registry.js');
 const { upgradeGates } = await load('integrations/cloudflare/critical-sections.js');
-
-const KEY = 'snowglobe/upgrade';
-const IDS = range(0, 5);
-const unavailable = (message) => ({ name: 'ServiceUnavailable', message });
 
 beforeEach((t) => {
   for (const level of ['error', 'warn']) t.mock.method(console, level, () => {});
 });
-
-const mark = (db, id, value = 'new') =>
-  db.documentClient().update({
-    TableName,
-    Key: { id },
-    UpdateExpression: 'SET form = :form',
-    ExpressionAttributeValues: { ':form': value },
-  });
-
-async function markAll(db, _, value) {
-  await Promise.all((await scanAll(db.documentClient(), TableName)).map(({ id }) => mark(db, id, value)));
-}
-
-/** An object with items, just after a deployment. `calls` gets the `fromVersion` of each attempt. */
-async function deployed(upgrade, { version = 1, options, hasSqlite = true, ...members } = {}) {
-  const shop = new Shop({ splitBytes: undefined, options: { ...options }, ...members });
-  shop.root.hasSqlite = hasSqlite;
-  await shop.put(IDS);
-  await shop.untilAsleep();
-  shop.calls = [];
-  shop.release = (number, run) => {
-    const counted = run && ((db, from) => shop.calls.push(from) && run(db, from));
-    return shop.deploy({ options: { ...options, version: number, upgrade: counted } });
-  };
-  await shop.release(version, upgrade);
-  return shop;
-}
-
-const formsOf = async (shop) => (await shop.items()).map(({ form }) => form);
-const codesOf = async (shop) => (await shop.wait(shop.db.status())).problems.map(({ code }) => code);
-const versionOf = (shop) => shop.inside(shop.root, ({ instance }) => instance.db.version());
-const get = (shop) => shop.wait(shop.doc.get({ TableName, Key: { id: 0 } }));
-const all = (form) => IDS.map(() => form);
-const fail = () => Promise.reject(new RangeError('a defect'));
 
 for (const hasSqlite of [true, false]) {
   test(`only a request starts the upgrade, and requests wait for it in order (SQLite: ${hasSqlite})`, async () => {
@@ -102,7 +80,7 @@ test('the wake of an up-to-date object makes the same storage calls as without a
   assert.deepEqual(versioned, await callsOfWake());
 });
 
-test('a request fails unexecuted after 30 seconds, and the upgrade continues through an eviction of its engine', async () => {
+test('a request fails unexecuted after 30 seconds, and the upgrade continues', async () => {
   const shop = await deployed((db) => sleep(45_000).then(() => markAll(db)));
   const start = time.now;
   await assert.rejects(shop.put([9]), unavailable(/use only the db that it receives/));
@@ -122,7 +100,7 @@ test('a burst beyond the limit is rejected, and leaves the upgrade its memory', 
   for (const { reason } of results.slice(accepted)) assert.match(reason.message, /too many requests are waiting/);
 });
 
-test('a failed upgrade keeps its writes, and is retried with a backoff that outlasts evictions', async () => {
+test('a failed upgrade is retried with a backoff that outlasts evictions', async () => {
   let late;
   const shop = await deployed((db) => {
     late = db;
@@ -148,7 +126,7 @@ test('a failed upgrade keeps its writes, and is retried with a backoff that outl
   await shop.untilAsleep();
   assert.deepEqual(await codesOf(shop), ['upgradeFailed']);
   await shop.release();
-  assert.deepEqual([await formsOf(shop), await codesOf(shop)], [['new', ...all().slice(1)], []]);
+  assert.deepEqual([await formsOf(shop), await codesOf(shop)], [all(), []]);
 });
 
 test('a stored backoff applies to its version only', async () => {
@@ -167,8 +145,8 @@ test('a stored backoff applies to its version only', async () => {
   assert.deepEqual(await formsOf(shop), all('new'));
 });
 
-test('a lower version is rejected exactly if an upgrade has changed data', async () => {
-  const shop = await deployed(undefined);
+test('with atomicUpgrade: false, a lower version is rejected exactly if an upgrade has changed data', async () => {
+  const shop = await deployed(undefined, NOT_ATOMIC);
   await get(shop);
   for (const upgrade of [(db) => db.listTables().then(fail), (db) => mark(db, 0).then(fail)]) {
     await shop.release(1);
@@ -192,7 +170,7 @@ test('the template is applied before and after, also after an attempt that has d
   assert.deepEqual(await shop.items({ IndexName: 'ByGroup' }), []);
 });
 
-test("onStream() gets the upgrade's writes afterwards, and its failures are not the handler's", async () => {
+test("with atomicUpgrade: false, onStream() gets the writes of all attempts, whose failures are not the handler's", async () => {
   const [seen, stream] = [[], { maximumRetryAttempts: 0 }];
   const onStream = async ({ Records }, { host }) => {
     await host.instance.db.listTables();
@@ -201,6 +179,7 @@ test("onStream() gets the upgrade's writes afterwards, and its failures are not 
   const shop = await deployed((db) => mark(db, 0, `${shop.calls.length}`).then(() => shop.calls.length < 5 && fail()), {
     onStream,
     stream,
+    ...NOT_ATOMIC,
   });
   seen.length = 0;
   await assert.rejects(get(shop), unavailable(/a defect/));
@@ -233,12 +212,12 @@ test('destroy() ends the attempt, which cannot create the database again', async
   assert.deepEqual([error.name, shop.stored], ['DatabaseClosedError', []]);
 });
 
-test('an attempt that has lost writes does not store the version', async () => {
+test('with atomicUpgrade: false, an attempt that has lost writes does not store the version', async () => {
   const shop = await deployed(async (db) => {
     const step = () => mark(db, 0);
     await (shop.calls.length === 1 ? shop.root.instance.rollBack(step) : step());
     await mark(db, 1).catch(() => {});
-  });
+  }, NOT_ATOMIC);
   await assert.rejects(get(shop), unavailable(/interrupted/));
   assert.deepEqual(
     [(await formsOf(shop)).slice(0, 2), shop.calls],
@@ -275,20 +254,24 @@ test('the status route neither starts nor awaits the upgrade', async () => {
   assert.deepEqual([await codesOverHttp(), shop.calls], [['upgradeFailed'], [0]]);
 });
 
-test('writes that the upgrade has not awaited precede flush(), the version and the waiting requests', async () => {
-  let flushed;
-  const shop = await deployed(async (db) => {
-    // As in the class, which lets the upgrade pause.
-    shop.root.instance.host.alarm.pauses.isWatched = true;
-    for (const number of range(0, 200)) void mark(db, 0, number);
-    await db.flush();
-    flushed = await db.fork();
-    for (const number of range(0, 200)) void mark(db, 1, number);
+for (const atomicUpgrade of [true, false])
+  test(`writes that the upgrade has not awaited precede a fork, the version and the waiting requests (atomic: ${atomicUpgrade})`, async () => {
+    let flushed;
+    const shop = await deployed(
+      async (db) => {
+        // As in the class, which lets the upgrade pause.
+        shop.root.instance.host.alarm.pauses.isWatched = true;
+        for (const number of range(0, 200)) void mark(db, 0, number);
+        if (!atomicUpgrade) await db.flush();
+        flushed = await db.fork();
+        for (const number of range(0, 200)) void mark(db, 1, number);
+      },
+      { options: { atomicUpgrade } },
+    );
+    assert.deepEqual((await formsOf(shop)).slice(0, 2), [199, 199]);
+    assert.equal((await shop.wait(flushed.documentClient().get({ TableName, Key: { id: 0 } }))).Item.form, 199);
+    await flushed.close();
   });
-  assert.deepEqual((await formsOf(shop)).slice(0, 2), [199, 199]);
-  assert.equal((await shop.wait(flushed.documentClient().get({ TableName, Key: { id: 0 } }))).Item.form, 199);
-  await flushed.close();
-});
 
 test('a live query that outlasts destroy() starts the upgrade of the new database', async () => {
   const shop = await deployed((db) => mark(db, 0, `${shop.calls.length}`));
@@ -336,8 +319,8 @@ test('the upgrade finds the tables of a template whose first application has fai
   assert.deepEqual(shop.calls, [0]);
 });
 
-test('the upgrade can compact the database', async () => {
-  const shop = await deployed((db) => markAll(db).then(() => db.compact()));
+test('with atomicUpgrade: false, the upgrade can compact the database', async () => {
+  const shop = await deployed((db) => markAll(db).then(() => db.compact()), NOT_ATOMIC);
   // An endless compaction would never yield to a timeout.
   let calls = 0;
   shop.storageFault = () => (++calls > 200 ? 'error' : undefined);
@@ -364,14 +347,23 @@ const FIRST_SEED = Number(process.env.FIRST_SEED ?? 0);
 for (const seed of range(FIRST_SEED, FIRST_SEED + Number(process.env.SEEDS ?? scaled(3, 20)))) {
   test(`through resets, errors and deployments, a request sees only whole versions (seed ${seed})`, async () => {
     const { next: random } = generator(seed);
-    const upgradeTo = (version) => async (db) => {
+    const atomicUpgrade = seed % 4 !== 1;
+    const upgradeTo = (version) => async (db, from) => {
       for (const id of IDS) {
         if (isFaulty && random() < 0.05) await (random() < 0.5 ? fail() : sleep(random() * 40_000));
+        const { Item } = await db.documentClient().get({ TableName, Key: { id } });
+        if (atomicUpgrade && (Item.form ?? 0) !== from) mixed.push({ from, Item });
         await mark(db, id, version);
       }
     };
+    const mixed = [];
     let [isFaulty, version, highest] = [true, 1, 1];
-    const shop = await deployed(upgradeTo(1), { template: PLAIN, hasSqlite: seed % 3 > 0, onStream() {} });
+    const shop = await deployed(upgradeTo(1), {
+      template: PLAIN,
+      hasSqlite: seed % 3 > 0,
+      onStream() {},
+      options: { atomicUpgrade },
+    });
     shop.storageFault = () =>
       isFaulty && random() < 0.01 ? ['error', 'crash', 'late crash'][Math.floor(random() * 3)] : undefined;
     for (const _ of range(0, 40)) {
@@ -387,7 +379,7 @@ for (const seed of range(FIRST_SEED, FIRST_SEED + Number(process.env.SEEDS ?? sc
     isFaulty = false;
     await shop.release(highest, upgradeTo(highest));
     await shop.root.advance(300_000);
-    assert.deepEqual([await formsOf(shop), await codesOf(shop)], [all(highest), []]);
+    assert.deepEqual([await formsOf(shop), await codesOf(shop), mixed], [all(highest), [], []]);
     await shop.untilAsleep();
   });
 }

@@ -474,3 +474,48 @@ describe('the guard', () => {
     });
   }
 });
+
+describe('an upgrade', () => {
+  const put = (db, id) => db.documentClient().put({ TableName, Item: { id } });
+
+  for (const [title, interrupt, expected] of [
+    ['throws', () => Promise.reject(new Error('a defect')), /a defect/],
+    [
+      'loses its engine',
+      async () => {
+        await settle();
+        skippedMs += 16 * 60_000;
+        return evict();
+      },
+      /upgrade was interrupted, because the database was evicted/,
+    ],
+  ]) {
+    test(`that ${title} stores nothing`, async () => {
+      const host = hostStorage();
+      await (await create(host, { version: 1 })).db.close();
+      const upgrade = async (db) => {
+        await put(db, 1);
+        await interrupt();
+        await put(db, 2);
+      };
+      await assert.rejects(open(host, { version: 2, upgrade }), expected);
+      assert.deepEqual(await (await open(host, { version: 1 })).ids(), []);
+    });
+  }
+
+  test('keeps its engine while it waits, and no longer', async () => {
+    const host = hostStorage();
+    await (await create(host, { version: 1 })).db.close();
+    const upgrade = async (db) => {
+      for (const id of [1, 2]) {
+        await settle();
+        skippedMs += 60_000;
+        while (registry.evict());
+        await put(db, id);
+      }
+    };
+    const shop = await open(host, { version: 2, upgrade });
+    await evict();
+    assert.deepEqual([await reloads(shop), await shop.ids()], [true, [1, 2]]);
+  });
+});

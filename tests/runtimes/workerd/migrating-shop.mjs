@@ -15,7 +15,9 @@ const template = (hasIndex) => ({
   AttributeDefinitions: (hasIndex ? ['id', 'form'] : ['id']).map((AttributeName) => ({ AttributeName, AttributeType: 'N' })),
   ...(hasIndex && { GlobalSecondaryIndexes: [INDEX] }),
 });
-const countNew = async (doc) => (await doc.scan({ TableName, IndexName: 'ByForm', Select: 'COUNT' })).Count;
+/** The upgrade is not idempotent, so this omits an item that it has converted twice. */
+const isNew = { FilterExpression: 'form = :two', ExpressionAttributeValues: { ':two': 2 } };
+const countNew = async (doc) => (await doc.scan({ TableName, IndexName: 'ByForm', Select: 'COUNT', ...isNew })).Count;
 
 export class Shop extends SnowglobeObject {
   static template = template(globalThis.VERSION > 1);
@@ -34,8 +36,8 @@ export class Shop extends SnowglobeObject {
   async #migrate(db) {
     const [doc, { kv }] = [db.documentClient(), this.ctx.storage];
     const update = ({ id }) =>
-      doc.update({ TableName, Key: { id }, UpdateExpression: 'SET form = :two', ExpressionAttributeValues: { ':two': 2 } });
-    const scan = { TableName, FilterExpression: 'attribute_not_exists(form)', Limit: kv.get('pageSize') ?? 2 };
+      doc.update({ TableName, Key: { id }, UpdateExpression: 'ADD form :two', ExpressionAttributeValues: { ':two': 2 } });
+    const scan = { TableName, Limit: kv.get('pageSize') ?? 2 };
     if (!kv.get('hasNoTimer')) await sleep(20);
     do {
       const page = await doc.scan(scan);

@@ -113,7 +113,12 @@ export class Lease {
   }
 
   get #isSaved(): boolean {
-    return this.#inspect((engine) => engine.revision() === this.#savedRevision) === true;
+    return this.#inspect((engine) => engine.revision() === this.#savedRevision) === true && !this.isInAttempt;
+  }
+
+  /** Whether freeing it aborts an atomic upgrade, which may be waiting for a fetch. */
+  get isInAttempt(): boolean {
+    return this.#inspect((engine) => engine.attemptState() !== 'none') === true;
   }
 
   /** Undefined without a usable engine. The caller may be another object, which must not fail. */

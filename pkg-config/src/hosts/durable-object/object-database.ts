@@ -286,7 +286,6 @@ export class ObjectDatabase implements EngineSource {
     const loaded = this.#loaded;
     if (loaded === undefined) return;
     const { guard, persistence, lease } = loaded;
-    const wasInAttempt = persistence.attempt?.isActive;
     this.#loaded = this.#overflow = undefined;
     this.#isShardFailing = false;
     registry.revoke(lease);
@@ -297,7 +296,8 @@ export class ObjectDatabase implements EngineSource {
     void persistence.abandon(reason);
     if (!lease.wasSaved) this.fault = reason.message;
     this.backend.unload(reason);
-    if (wasInAttempt) this.onAttemptLost(reason);
+    // Only an abandoned persistence knows this without its engine.
+    if (persistence.attempt?.isActive) this.onAttemptLost(reason);
   }
 
   /** Deletes what a failed atomic upgrade has written, and frees its engine. It never rejects. */
@@ -306,7 +306,7 @@ export class ObjectDatabase implements EngineSource {
     const loaded = this.#current;
     const attempt = loaded?.persistence.attempt;
     if (!attempt?.isActive) return;
-    await loaded!.persistence.close();
+    await attempt.discard();
     if (loaded === this.#loaded) this.#unload(new EvictedError());
   }
 

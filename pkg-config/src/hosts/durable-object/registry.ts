@@ -16,6 +16,8 @@ const BUDGET_BYTES = 64 * MB;
 const LIMIT_BYTES = 88 * MB;
 /** An object may die in mid-request. An engine that is busy without progress for so long can be freed. */
 const STALLED_MS = 30_000;
+/** The same for an upgrade, which would lose all its work. */
+const STALLED_ATTEMPT_MS = 15 * 60_000;
 /** A resident database is freed last for so long after its use. Then its object is probably gone, and it must not displace living ones. */
 const RESIDENT_MS = 300_000;
 /** A living database begins to store its relaxed writes well within this time. */
@@ -140,7 +142,10 @@ class Registry {
 
   /** Called by the memory budget. Frees the least recently used idle engine, or else a stalled one. Returns false if there is neither. */
   evict(): boolean {
-    const stalledAtMs = elapsedMs() - STALLED_MS;
+    const isStalled = (lease: Lease): boolean =>
+      lease.isInAttempt
+        ? lease.usedAtMs <= elapsedMs() - STALLED_ATTEMPT_MS
+        : lease.usedAtMs <= elapsedMs() - STALLED_MS && !lease.hasUnstoredWrites;
     const candidates = [...this.#leases]
       .filter((lease) => lease.depth === 0 && lease.terms.isEvictable)
       .sort((a, b) => a.usedTick - b.usedTick);
@@ -148,7 +153,7 @@ class Registry {
     const victim =
       candidates.find((lease) => !isSpared(lease) && lease.isIdle) ??
       candidates.find((lease) => lease.isIdle) ??
-      candidates.find((lease) => lease.usedAtMs <= stalledAtMs && !lease.hasUnstoredWrites);
+      candidates.find(isStalled);
     if (victim !== undefined) this.revoke(victim);
     return victim !== undefined;
   }

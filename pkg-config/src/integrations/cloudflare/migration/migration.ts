@@ -83,7 +83,7 @@ export class Migration {
   constructor(host: MigrationHost) {
     this.#host = host;
     this.#waiters = new Waiters(host.database.pauses);
-    this.#isAtomic = false;
+    this.#isAtomic = host.upgrade !== undefined && host.database.settings.atomicUpgrade;
     host.database.onAttemptLost = (reason) => {
       // Otherwise it has failed, and is being discarded.
       if (this.#attempt?.state !== 'running') return;
