@@ -51,6 +51,11 @@ async function launch(options, prepare) {
         run,
         traverse: run,
         setLifecycle: async (state) => (await page.createCDPSession()).send('Page.setWebLifecycleState', { state }),
+        async crash() {
+          // The command gets no response.
+          (await page.createCDPSession()).send('Page.crash').catch(() => {});
+          await crashed;
+        },
         log,
         close: () => page.close(),
       };

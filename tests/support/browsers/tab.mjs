@@ -99,6 +99,11 @@ export class Tab {
     return this.#page.setLifecycle(state);
   }
 
+  /** Ends the page's process without an event. Only Chromium supports it. */
+  crash() {
+    return this.#pending.track('crash', this.#page.crash());
+  }
+
   /** The tab's state as lines of text. It resolves within `deadlineMs`, even if the page does not respond. */
   async evidence(deadlineMs) {
     const pending = this.#pending.lines();
