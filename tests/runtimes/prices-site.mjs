@@ -37,7 +37,6 @@ async function application(entry, options) {
     closeAttempt: () => attempt.close(),
     census: () => opening.then(prices.census),
     runs: () => runs,
-    verify: async () => (await opening).verify(),
     close: async () => (await opening).close(),
   };
 }

@@ -6,8 +6,8 @@ import { generator } from '../js/support/random.mjs';
 import { PAGE_ITEMS, wholeAt } from './doubled-prices.mjs';
 import { scaled } from './scale.mjs';
 
-/** Either exceeds the write buffer of every host. */
-export const DATA = scaled({ count: 1_000, bytes: 6_000 }, { count: 50_000, bytes: 200 });
+/** Either exceeds the write buffer, so that an attempt writes segments. */
+export const DATA = scaled({ count: 400, bytes: 6_000 }, { count: 50_000, bytes: 200 });
 export const CACHE_BYTES = 2 ** 20;
 export const LAST_PAGE = DATA.count / PAGE_ITEMS - 1;
 const KILLS = scaled(2, 20);

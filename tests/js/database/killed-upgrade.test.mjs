@@ -11,6 +11,7 @@ import { Snowglobe } from 'snowglobe';
 import { census, doublePrices, fill, template } from '../../support/doubled-prices.mjs';
 import { CACHE_BYTES, DATA, killUpgrades } from '../../support/killed-upgrades.mjs';
 import { tuningFlags } from '../../support/package.mjs';
+import { scaled } from '../../support/scale.mjs';
 
 test('an upgrade that is killed again and again converts each price once', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'snowglobe-'));
@@ -25,7 +26,8 @@ test('an upgrade that is killed again and again converts each price once', async
   await killUpgrades(t, {
     async fill() {
       await using db = await Snowglobe.open({ ...options, version: 1 });
-      await fill(db, DATA);
+      // A directory buffers 4 MB.
+      await fill(db, { ...DATA, bytes: scaled(16_000, DATA.bytes) });
     },
     async start(version, page) {
       const args = [JSON.stringify({ options: { ...options, version }, page })];
