@@ -258,6 +258,15 @@ test('without a lock, an attempt that another process has displaced changes noth
   });
 });
 
+test('a restore whose upgrade fails leaves the restored version', async () => {
+  const [source, target] = [new Store(), new Store()].map((store) => ({ storage: LAYOUTS.locked(store) }));
+  await create(Snowglobe, source);
+  const snapshot = await open('old', source, (db) => db.snapshot());
+  await assert.rejects(Snowglobe.restore(snapshot, { ...RELEASES.failing, ...target }), FAILURE);
+  assert.equal(await recovered(Snowglobe, target), 1);
+  assert.equal(await open('new', target, wholeVersion), 2);
+});
+
 test('data that an earlier attempt has left half upgraded is the base, with one warning', async () => {
   const options = { storage: LAYOUTS.locked(new Store()) };
   await create(Snowglobe, options);
