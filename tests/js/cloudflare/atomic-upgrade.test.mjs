@@ -162,21 +162,26 @@ for (const hasSqlite of [true, false]) {
   }
 }
 
-test('an upgrade that does not fit changes nothing, and its remedy completes it', async () => {
-  const rewrite = async (db) => {
-    for (const id of range(100, 130)) await count(db, id);
-  };
-  const shop = await deployed(undefined, { template: { ...PLAIN, StreamSpecification: undefined } });
-  await shop.inside(shop.root, ({ instance: { db } }) => grow(db).then(() => db.compact()));
-  shop.limits.storageBytes = storedBytes(shop) + 6e6;
-  await shop.release(2, rewrite);
-  await assert.rejects(get(shop), unavailable(/more space, or pass atomicUpgrade: false/));
-  await shop.release(1);
-  await shop.put([9]);
-  shop.limits.storageBytes *= 2;
-  await shop.release(2, rewrite);
-  assert.deepEqual([(await shop.wait(shop.doc.get({ TableName, Key: { id: 129 } }))).Item.form, shop.exceeded], [1, []]);
-});
+for (const remedy of ['atomicUpgrade: false', 'free space']) {
+  test(`an upgrade that does not fit changes nothing, and completes with the remedy ${remedy}`, async () => {
+    const ids = range(100, 130);
+    const rewrite = async (db) => {
+      for (const id of ids) await count(db, id);
+    };
+    const shop = await deployed(undefined, { template: { ...PLAIN, StreamSpecification: undefined } });
+    await shop.inside(shop.root, ({ instance: { db } }) => grow(db).then(() => db.compact()));
+    shop.limits.storageBytes = storedBytes(shop) + 6e6;
+    await shop.release(2, rewrite);
+    await assert.rejects(get(shop), unavailable(/too full.*atomicUpgrade: false.*for this tenant only, and free space/));
+    if (remedy === 'free space') {
+      await shop.release();
+      for (const id of ids.splice(5)) await shop.wait(shop.doc.delete({ TableName, Key: { id } }));
+    }
+    await shop.release(2, rewrite, { atomicUpgrade: remedy === 'free space' });
+    const formOf = async (id) => (await shop.wait(shop.doc.get({ TableName, Key: { id } }))).Item.form;
+    assert.deepEqual([await formOf(ids[0]), await formOf(ids.at(-1)), shop.exceeded], [1, 1, []]);
+  });
+}
 
 test("the template's digest follows the root, so a load repeats what a lost attempt has applied", async () => {
   const shop = await deployed(undefined, { template: { ...PLAIN, TimeToLiveSpecification: undefined } });

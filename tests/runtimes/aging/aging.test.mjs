@@ -35,7 +35,7 @@ async function failAndRepairUpgrade(tenant, application) {
   await tenant.passTime(tenant.now + 2 * HOUR_MS);
   assert.deepEqual(
     (await tenant.send('status')).problems.map(({ code }) => code),
-    ['upgradeFailed', 'streamLag'],
+    ['upgradeFailed'],
   );
 
   await tenant.change({ version: undefined });

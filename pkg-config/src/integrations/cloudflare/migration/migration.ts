@@ -4,7 +4,7 @@ import type { Report } from '../../../api/status/report.js';
 import { withCause } from '../../../base/cause.js';
 import { DatabaseClosedError } from '../../../base/errors.js';
 import { hostMicrotask } from '../../../base/host-timers.js';
-import { storageError } from '../../../base/storage-error.js';
+import { StorageError, storageError } from '../../../base/storage-error.js';
 import type { Backend, EncodedRequest } from '../../../database/engine/backend.js';
 import { blockingJob } from '../../../database/engine/restore-state.js';
 import { isIncomplete, type SchemaPolicy, schemaPolicy } from '../../../database/engine/schema-policy.js';
@@ -26,6 +26,9 @@ const KEY = 'snowglobe/upgrade';
 /** The alarms that resume an attempt after a reset. They also keep the object awake, which must end if `upgrade` hangs. */
 const WATCH_MS = { interval: 60_000, total: 15 * 60_000 };
 const ROLLBACK = 'see "Roll back a release" in docs/guide/schema.md';
+const FREE_SPACE =
+  'version and upgrade for this tenant only, and free space. ' +
+  'If it has no version yet, TTL deletes its expired items meanwhile, including a TTL that the template adds';
 /** From so many resets in a row, the upgrade probably exceeds a limit of the host. */
 const RESETS_MAX = 3;
 /** These control methods show no data. */
@@ -51,6 +54,13 @@ export interface MigrationHost {
 }
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** An object's limit cannot be raised. */
+function withRemedies(cause: unknown): unknown {
+  if (!(cause instanceof StorageError) || cause.reason !== 'full') return cause;
+  const message = 'the object is too full for both the old and the upgraded items';
+  return new Error(`${message}. Return atomicUpgrade: false if the steps are idempotent, or omit ${FREE_SPACE}`, { cause });
+}
 
 /** It shows no data, and precedes `status()` over HTTP. */
 export function isAccessCheck({ operation, bytes }: EncodedRequest): boolean {
@@ -281,8 +291,9 @@ export class Migration {
       attempt.check();
       attempt.state = 'completed';
       this.#complete();
-    } catch (cause) {
+    } catch (error) {
       if (this.#attempt !== attempt || attempt.state === 'aborted') return;
+      const cause = this.#isAtomic ? withRemedies(error) : error;
       console.error(`snowglobe: the upgrade to version ${version} has failed`, cause);
       await this.#fail(attempt, cause);
     }
@@ -337,11 +348,7 @@ export class Migration {
       .catch((error) => {
         const cause = storageError('the Durable Object', error);
         if (cause.reason !== 'full') throw cause;
-        throw new Error(
-          'the object is full. Omit version and upgrade for this tenant only, and free space. ' +
-            'If it has no version yet, TTL deletes its expired items meanwhile, including a TTL that the template adds',
-          { cause },
-        );
+        throw new Error(`the object is full. Omit ${FREE_SPACE}`, { cause });
       });
   }
 
