@@ -131,7 +131,7 @@ impl Outbox {
     fn check(&mut self, action: &Action) -> Result<Effect, Violation> {
         let changes_base = matches!(
             action,
-            Action::Commit { .. } | Action::Unload { .. } | Action::Reserve { .. }
+            Action::Commit { .. } | Action::Unload { .. } | Action::Reserve { bytes: 0 }
         );
         ensure(self.base.is_none() || !changes_base, "an attempt retains its base")?;
         match action {

@@ -63,7 +63,7 @@ pub(super) struct Space {
     pub phase: Phase,
     /// Set while a page unloads.
     pub is_unloading: bool,
-    /// An attempt needs no reserve, because a full storage just fails it. It leaves that of its base alone.
+    /// A full storage just fails an attempt, so the reserve stays as it is until [`Space::cover_attempt`].
     pub is_in_attempt: bool,
     /// The segments of this checkpoint and later ones were written by the current reclamation.
     pub first_checkpoint: u64,
@@ -151,8 +151,27 @@ impl Space {
         (self.stored, self.catalog) = (journal.inventory.listed_bytes(), journal.catalogue_bytes as u64);
         (self.rows, self.journal) = (journal.unflushed_bytes(), journal_bytes);
         self.plain = journal.inventory.listed_plain_bytes();
-        let largest = (journal.inventory.largest_bytes()).max((self.stored / SEGMENT_SHARE).min(self.segment_bytes));
-        self.merge_room = largest + largest / 4 + self.stored / MERGE_SHARE;
+        self.merge_room = self.merge_room_of(self.stored, journal.inventory.largest_bytes());
+    }
+
+    fn merge_room_of(&self, stored: u64, largest_segment: u64) -> u64 {
+        let largest = largest_segment.max((stored / SEGMENT_SHARE).min(self.segment_bytes));
+        largest + largest / 4 + stored / MERGE_SHARE
+    }
+
+    /// Before the root of an attempt: grows the reserve to what the new state needs. Otherwise that could fill the storage, and leave no
+    /// room even for deletions. Returns the size that it has asked for, or 0.
+    pub fn cover_attempt(&mut self, contents: &Contents<'_>, out: &mut Outbox) -> Result<u64, Violation> {
+        let coming = contents.region.executor.gate.admitted.space;
+        let flushed = self.unflushed(contents.region) + coming;
+        let largest = flushed.min(self.new_segment_bytes(false) as u64);
+        let largest = largest.max(contents.journal.inventory.largest_bytes());
+        let bytes = self.merge_room_of(self.stored + flushed, largest) + self.overhead();
+        if !self.is_enabled || self.held >= bytes || self.is_exempt(contents.region, coming) {
+            return Ok(0);
+        }
+        self.resizing = Some((out.send(Action::Reserve { bytes })?, bytes));
+        Ok(bytes)
     }
 
     /// Before [`Space::note_root`]: shrinks a reserve that is much larger than the ended checkpoint interval has needed.
@@ -373,7 +392,8 @@ impl Space {
         let admitted = region.executor.gate.admitted;
         let is_uncovered = self.is_needed(region) && admitted.space.cast_signed() > self.credit(region);
         self.phase == Phase::Releasing
-            || self.resizing.is_some() && (is_uncovered || self.phase != Phase::Idle && !self.admits_deletions(false))
+            || self.resizing.is_some()
+                && (is_uncovered || self.is_in_attempt || self.phase != Phase::Idle && !self.admits_deletions(false))
     }
 
     /// Sends the next action, if any. It is `is_quiet` if no checkpoint or merge has one in flight.
@@ -481,7 +501,7 @@ impl Space {
                 Phase::Flushing
             }
             Phase::Releasing | Phase::Flushing | Phase::Merging => self.phase,
-            Phase::Idle if held.is_some() && self.held < asked => Phase::Releasing,
+            Phase::Idle if held.is_some() && self.held < asked && !self.is_in_attempt => Phase::Releasing,
             // A slow storage may have taken all of the refusal, and the write would ask again.
             Phase::Returning(_) if self.refuses_until != Time::default() => {
                 (self.refuses_until, self.is_probe_due) = (region.now() + REFUSAL, false);

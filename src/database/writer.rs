@@ -289,7 +289,7 @@ impl Writer {
                 self.maintenance.close(contents.region);
             }
             Job::Attempt => return self.begin_attempt().map(Some),
-            Job::Publish => return self.publish().map(Some),
+            Job::Publish => return self.publish(contents).map(Some),
             Job::Discard => return Ok(self.discard(contents)),
             Job::Unload => self.unload(contents)?,
         }
@@ -542,7 +542,7 @@ impl Writer {
         contents.journal.mark_persisted(contents.region);
         self.mark_taken(contents);
         // The gap in the journal keeps recovery from taking an earlier root for this one.
-        self.maintenance.is_staging &= self.attempt != Attempt::Publishing;
+        self.maintenance.is_staging &= !matches!(self.attempt, Attempt::Publishing(_));
         self.taken.batch += u64::from(!self.maintenance.is_staging && !is_in(Canary::RewriteWithoutNumber));
         self.maintenance.start_commit(contents, self.taken.batch, mode)?;
         Ok(Stage::Rewriting)

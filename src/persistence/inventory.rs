@@ -22,6 +22,8 @@ pub struct Inventory {
     /// The oldest one whose root is retained.
     oldest: u64,
     next_segment: u64,
+    /// Whether a checkpoint without a root has followed the current one.
+    is_staged: bool,
 }
 
 #[derive(Debug)]
@@ -54,6 +56,7 @@ impl Inventory {
             current: checkpoint,
             oldest: checkpoint,
             next_segment: 0,
+            is_staged: false,
         }
     }
 
@@ -167,7 +170,20 @@ impl Inventory {
     /// Records that this root is stored. With `keeps_previous`, recovery can still fall back to the checkpoint before it.
     pub(super) fn finish_root(&mut self, keeps_previous: bool) {
         self.oldest = if keeps_previous { self.current } else { self.latest };
-        self.current = self.latest;
+        (self.current, self.is_staged) = (self.latest, false);
+    }
+
+    /// Records a checkpoint that gets no root.
+    pub(super) fn finish_staged(&mut self) {
+        self.is_staged = true;
+    }
+
+    /// The values that the current root lists. After a staged checkpoint, the segments in use stand for those of the coming root.
+    fn listed(&self) -> impl Iterator<Item = &Known> {
+        self.entries.values().filter(|known| match self.is_staged {
+            true => known.segment.strong_count() > 0,
+            false => known.listed >= Some(self.current),
+        })
     }
 
     /// Stops retaining the previous checkpoint.
@@ -188,7 +204,7 @@ impl Inventory {
 
     /// The length of the largest value that the current root lists.
     pub fn largest_bytes(&self) -> u64 {
-        let listed = self.entries.values().filter(|known| known.listed >= Some(self.current));
+        let listed = self.listed();
         listed.fold(0, |largest, known| largest.max(known.location.bytes.into()))
     }
 
@@ -225,13 +241,13 @@ impl Inventory {
 
     /// The total length of the values that the current root lists.
     pub fn listed_bytes(&self) -> u64 {
-        let listed = self.entries.values().filter(|known| known.listed >= Some(self.current));
+        let listed = self.listed();
         listed.map(|known| u64::from(known.location.bytes)).sum()
     }
 
     /// The same before compression.
     pub fn listed_plain_bytes(&self) -> u64 {
-        let listed = self.entries.values().filter(|known| known.listed >= Some(self.current));
+        let listed = self.listed();
         let bytes = |known: &Known| {
             known
                 .segment

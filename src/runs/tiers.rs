@@ -271,6 +271,22 @@ impl Runs {
         start.inspect(|start| self.start_merge(*start)).or(merging)
     }
 
+    /// The same without `is_forced`, but leaves out the tiers that have a segment of an earlier checkpoint than `first`.
+    pub fn plan_merge_from(&mut self, first: u64, unit_bytes: u64) -> Option<usize> {
+        let is_earlier = |segment: &Rc<Segment>| segment.location().is_some_and(|place| place.name.checkpoint < first);
+        let has_earlier = |tier: &Tier| {
+            let mut runs = std::iter::once(&tier.output).chain(&tier.inputs);
+            runs.any(|run| run.segments().iter().any(is_earlier))
+        };
+        let Some(last) = self.tiers.iter().rposition(has_earlier) else {
+            return self.plan_merge(false, unit_bytes);
+        };
+        let merging = (self.tiers.iter().rposition(|tier| !tier.inputs.is_empty())).filter(|at| *at > last);
+        let idle = (merging.unwrap_or(last) + 1).max(self.retained_tiers());
+        let start = self.full_class(idle, unit_bytes);
+        start.inspect(|start| self.start_merge(*start)).or(merging)
+    }
+
     /// Starts a merge of the tiers from `start` on. None of them may be in a merge already.
     pub(super) fn start_merge(&mut self, start: usize) {
         let tiers = Rc::make_mut(&mut self.tiers);

@@ -159,7 +159,7 @@ impl Maintenance {
             is_paused: false,
         });
         self.buffer.saved_bytes = 0;
-        (self.checkpointed, self.must_migrate) = (batch, false);
+        (self.checkpointed, self.must_migrate, self.is_base_requested) = (batch, false, false);
         (self.is_checkpoint_requested, self.is_grown, self.has_surplus) = (false, false, false);
         // Other instances leave new ones at any time.
         self.has_listed_leftovers &= !self.is_shared();

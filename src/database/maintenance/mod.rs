@@ -84,6 +84,8 @@ pub(super) struct Maintenance {
     /// The memory of the last checkpoint, until its merges end.
     reservation: Option<Rc<Reservation>>,
     is_checkpoint_requested: bool,
+    /// Whether the next checkpoint is the base of an attempt.
+    is_base_requested: bool,
     compaction: Option<(Id, Compaction)>,
     /// The goal of the last one that was requested.
     goal: Goal,
@@ -131,6 +133,7 @@ impl Maintenance {
             running: None,
             reservation: None,
             is_checkpoint_requested: false,
+            is_base_requested: false,
             compaction: None,
             cleanup: Cleanup::Idle,
             occasion: Occasion::Preparation,
@@ -240,12 +243,19 @@ impl Maintenance {
         self.current == root && (ownership == Ownership::Fenced || layout != Layout::Segments)
     }
 
+    /// That root retains no earlier one, because the leftovers of earlier attempts would stay with it, in the space that this one needs.
+    pub fn request_base_root(&mut self) {
+        self.request_checkpoint();
+        self.is_base_requested = self.running.is_none();
+    }
+
     /// Whether no checkpoint, deletion or change of the reserve is incomplete.
     pub fn is_settled(&self) -> bool {
         !self.is_checkpointing() && !self.has_work() && !self.space.is_busy()
     }
 
-    pub fn begin_attempt(&mut self) {
+    pub fn begin_attempt(&mut self, journal: &Journal) {
+        self.merger.attempt = Some(journal.inventory.next_checkpoint());
         (self.is_staging, self.space.is_in_attempt, self.is_overdue) = (true, true, false);
     }
 

@@ -169,7 +169,7 @@ impl Maintenance {
             self.start(contents, batch, added, Mode::Compact, Purpose::Replace)?;
         } else if self.is_requested() || is_long || self.must_migrate {
             let migrates = self.options.layout == Layout::Pages && self.current == self.options.root;
-            let purpose = if migrates || self.is_shared() || self.is_drop_due() {
+            let purpose = if migrates || self.is_shared() || self.is_drop_due() || self.is_base_requested {
                 Purpose::Replace
             } else {
                 Purpose::Routine

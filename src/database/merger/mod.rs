@@ -96,6 +96,8 @@ pub(super) struct Merger {
     pub room: Option<Room>,
     /// Whether this process has found the storage full.
     pub has_been_full: bool,
+    /// During an attempt: its checkpoint number. A merge of the base's runs would only copy them, because the base is retained.
+    pub attempt: Option<u64>,
     /// Whether the next forced flush continues a compaction.
     pub is_compaction_unfinished: bool,
     /// The [`Merger::unmerged_trees`] of the database that it continues from.
@@ -494,9 +496,10 @@ impl Merger {
             self.has_forced.update(|has_forced| has_forced || is_forced);
             // Merging its side runs would copy them, so a compaction leaves that to tables that are being written.
             let is_idle = tree.is_shared && tree.bytes == 0 && self.goal.is_forced();
-            let tier = match !is_forced && (tree.is_backup || follows || is_idle) {
-                true => runs.oldest_merge(),
-                false => runs.plan_merge(is_forced, self.segment_bytes / CLASS_SHARE),
+            let tier = match (!is_forced && (tree.is_backup || follows || is_idle), self.attempt) {
+                (true, _) => runs.oldest_merge(),
+                (false, Some(first)) => runs.plan_merge_from(first, self.segment_bytes / CLASS_SHARE),
+                (false, None) => runs.plan_merge(is_forced, self.segment_bytes / CLASS_SHARE),
             };
             // An unreadable block must not delay the merges of newer runs.
             let is_due =

@@ -23,8 +23,8 @@ pub(super) enum Attempt {
     Beginning(Id),
     /// With the number of responses since one has yielded.
     Running(u32),
-    /// It ends when the root is stored.
-    Publishing,
+    /// With the reserve that the new state needs, in bytes. It ends when the root is stored.
+    Publishing(u64),
     /// The writer has stopped for good.
     Failed(Discard),
 }
@@ -55,7 +55,7 @@ impl Writer {
             Attempt::None => AttemptState::None,
             Attempt::Beginning(_) => AttemptState::Beginning,
             Attempt::Running(_) => AttemptState::Running,
-            Attempt::Publishing => AttemptState::Publishing,
+            Attempt::Publishing(_) => AttemptState::Publishing,
             Attempt::Failed(_) if self.out.may_have_published() => AttemptState::InDoubt,
             Attempt::Failed(_) => AttemptState::Failed,
         }
@@ -82,25 +82,27 @@ impl Writer {
     pub(super) fn step_attempt(&mut self, contents: &mut Contents<'_>) -> Result<(), Violation> {
         let maintenance = &self.maintenance;
         match self.attempt {
-            Attempt::Beginning(_) if maintenance.lacks_base_root() => self.maintenance.request_checkpoint(),
+            Attempt::Beginning(_) if maintenance.lacks_base_root() => self.maintenance.request_base_root(),
             Attempt::Beginning(job) => {
                 let is_stored = self.commit.is_none() && self.unloads.is_empty() && !self.is_due(contents);
                 if is_stored && self.health == Health::Working && maintenance.is_settled() {
                     self.attempt = Attempt::Running(0);
-                    self.maintenance.begin_attempt();
+                    self.maintenance.begin_attempt(contents.journal);
                     self.out.begin_attempt();
                     self.out.emit(Event::Staged { job });
                 }
             }
             Attempt::Failed(Discard::Requested(job))
-                if maintenance.action().is_none() && maintenance.merger.writing().is_none() =>
+                if maintenance.action().is_none()
+                    && maintenance.merger.writing().is_none()
+                    && !maintenance.space.is_busy() =>
             {
                 // A root that may be stored has taken their checkpoint number, so none of them is found then.
                 let segments = contents.journal.inventory.unpublished();
                 let action = self.out.send(Action::DeleteGarbage { segments })?;
                 self.attempt = Attempt::Failed(Discard::Deleting(job, action));
             }
-            Attempt::None | Attempt::Running(_) | Attempt::Publishing | Attempt::Failed(_) => {}
+            Attempt::None | Attempt::Running(_) | Attempt::Publishing(_) | Attempt::Failed(_) => {}
         }
         Ok(())
     }
@@ -121,19 +123,20 @@ impl Writer {
     }
 
     /// Makes the next commit the one that stores the root. After a failure, that commit is rejected.
-    pub(super) fn publish(&mut self) -> Result<Id, Violation> {
+    pub(super) fn publish(&mut self, contents: &Contents<'_>) -> Result<Id, Violation> {
         ensure(self.attempt.is_private(), "only an attempt is published")?;
         if matches!(self.attempt, Attempt::Running(_)) {
-            (self.attempt, self.rewrite) = (Attempt::Publishing, Some(Mode::Routine));
+            let reserve = self.maintenance.space.cover_attempt(contents, &mut self.out)?;
+            (self.attempt, self.rewrite) = (Attempt::Publishing(reserve), Some(Mode::Routine));
         }
         Ok(self.next_commit())
     }
 
     /// After each outcome: ends the attempt if its root is stored.
     pub(super) fn note_publication(&mut self, contents: &mut Contents<'_>) {
-        if self.attempt == Attempt::Publishing && self.out.end_attempt() {
+        if matches!(self.attempt, Attempt::Publishing(_)) && self.out.end_attempt() {
             self.attempt = Attempt::None;
-            self.maintenance.space.is_in_attempt = false;
+            (self.maintenance.space.is_in_attempt, self.maintenance.merger.attempt) = (false, None);
             // If the deletion of the base fails, readers must not fall back to a part of the attempt.
             self.mark_stored(contents, self.taken);
         }
@@ -143,7 +146,7 @@ impl Writer {
     #[cold]
     pub(super) fn fail_attempt(&mut self, contents: &mut Contents<'_>, failure: Failure, reason: &str) -> bool {
         self.cancel_beginning();
-        let stops = matches!(self.attempt, Attempt::Running(_) | Attempt::Publishing);
+        let stops = matches!(self.attempt, Attempt::Running(_) | Attempt::Publishing(_));
         if stops {
             (self.attempt, self.health) = (Attempt::Failed(Discard::Idle), Health::Lost(failure));
             contents.fallback.set_taken(contents.region, reason.to_owned());
@@ -171,7 +174,7 @@ impl Writer {
                 Some(job)
             }
             Attempt::Failed(Discard::Requested(job) | Discard::Deleting(job, _)) => Some(job),
-            Attempt::None | Attempt::Beginning(_) | Attempt::Running(_) | Attempt::Publishing => None,
+            Attempt::None | Attempt::Beginning(_) | Attempt::Running(_) | Attempt::Publishing(_) => None,
         }
     }
 
@@ -196,8 +199,11 @@ impl Writer {
                 return Ok(true);
             }
             // A reclamation could free nothing of the base.
-            (Attempt::Running(_) | Attempt::Publishing, Outcome::Failed(Failure::Full, reason)) => {
+            (Attempt::Running(_) | Attempt::Publishing(_), Outcome::Failed(Failure::Full, reason)) => {
                 self.fail(contents, Failure::Full, reason.clone());
+            }
+            (Attempt::Publishing(needed), Outcome::Reserved(held)) if *held < needed => {
+                self.fail(contents, Failure::Full, "the storage is full".to_owned());
             }
             _ => {}
         }

@@ -301,6 +301,8 @@ impl Journal {
         } else if is_in(Canary::AttemptTakesCheckpointNumbers) {
             self.inventory.begin_catalogue();
             self.inventory.begin_root();
+        } else {
+            self.inventory.finish_staged();
         }
         if checkpoint.options.mode == Mode::Salvage {
             return;

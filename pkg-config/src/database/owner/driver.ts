@@ -262,6 +262,9 @@ export class Driver {
       end(() => {
         if (!isPageBuild && this.log.releasesBytes) recycle(action);
         if (this.#stop !== undefined) this.#take(job)?.resolve();
+        // An attempt fails if its reserve does not fit.
+        if (action.kind === 'reserve' && (result as number) < action.bytes && !this.#isErrorFinal)
+          this.#error = new StorageError('full', 'the storage is full');
         this.use((engine) => engine.complete(id, ...outcomeOf(action, result)));
         // Otherwise the caller is still polling.
         if (result !== performed) this.#poll();
