@@ -71,7 +71,11 @@ function updateAll(db, table, UpdateExpression, ConditionExpression, values) {
 const deleteIndex = (db, TableName, IndexName) =>
   db.updateTable({ TableName, GlobalSecondaryIndexUpdates: [{ Delete: { IndexName } }] });
 
-/** Each runs against the newest template, and may run twice. So a destructive one checks the definition. */
+/** The condition of a step that changes each item once. Unless it `runsOnce`, it must skip those that it has marked. */
+const unless = (attribute, { mark, runsOnce }) =>
+  `attribute_exists(${attribute})${runsOnce ? '' : ` AND attribute_not_exists(${mark})`}`;
+
+/** Each runs against the newest template, so a destructive one checks the definition. */
 const STEPS = {
   removeTable: (db, { TableName }) => db.deleteTable({ TableName }),
   redefineTable: (db, { TableName, key }, step) => key < step.key && db.deleteTable({ TableName }),
@@ -83,19 +87,11 @@ const STEPS = {
   removeIndex: (db, { TableName, indexes }, { index }) => index in indexes && deleteIndex(db, TableName, index),
   redefineIndex: (db, { TableName, indexes }, { index, key }) => indexes[index] < key && deleteIndex(db, TableName, index),
   removeTtl: (db, { TableName, ttl }, { attribute }) => ttl === attribute && setTtl(db, TableName, attribute, false),
-  rewrite: (db, table, { mark }) =>
-    updateAll(
-      db,
-      table,
-      `SET amount = amount + :one, ${mark} = :one`,
-      `attribute_exists(id) AND attribute_not_exists(${mark})`,
-      {
-        one: 1,
-      },
-    ),
-  extend(db, table, { mark, seconds }) {
-    const update = `SET ${TTL_ATTRIBUTES.map((name) => `${name} = ${name} + :seconds`)}, ${mark} = :one`;
-    return updateAll(db, table, update, `attribute_exists(expires) AND attribute_not_exists(${mark})`, { seconds, one: 1 });
+  rewrite: (db, table, step) =>
+    updateAll(db, table, `SET amount = amount + :one, ${step.mark} = :one`, unless('id', step), { one: 1 }),
+  extend(db, table, step) {
+    const update = `SET ${TTL_ATTRIBUTES.map((name) => `${name} = ${name} + :seconds`)}, ${step.mark} = :one`;
+    return updateAll(db, table, update, unless('expires', step), { seconds: step.seconds, one: 1 });
   },
   exempt: (db, table) =>
     updateAll(db, table, `REMOVE ${TTL_ATTRIBUTES}`, 'attribute_exists(expires) AND isAccepted = :yes', { yes: true }),
@@ -105,17 +101,17 @@ const STEPS = {
  * Returns the `upgrade` of a turn (see history.mjs), which adds the `fromVersion` of each call to `attempts`.
  * `pause()` gives the sweeper time, and `interrupt()` may end the process before the upgrade throws.
  */
-function upgradeOf({ release, failsAt, attempts }, pause, interrupt) {
+function upgradeOf({ release, failsAt, forgetsKeys, runsOnce, attempts }, pause, interrupt) {
   return async (db, fromVersion) => {
     attempts.push(fromVersion);
     await pause();
     const pending = release.steps.filter(({ version }) => fromVersion < version);
     for (const [at, step] of pending.slice(0, failsAt).entries()) {
-      if (!(await tableNames(db)).includes(step.table)) continue;
+      if (!(await tableNames(db)).includes(step.table) || (forgetsKeys && step.kind === 'redefineTable')) continue;
       const table = await readTable(db, step.table);
       const isPartial = at + 1 === failsAt;
       if (isPartial) table.items = table.items.filter(({ id }) => id % 2 === 0);
-      await STEPS[step.kind](db, table, step, isPartial);
+      await STEPS[step.kind](db, table, { ...step, runsOnce }, isPartial);
     }
     if (failsAt === undefined) return;
     await interrupt?.();
@@ -127,4 +123,4 @@ function upgradeOf({ release, failsAt, attempts }, pause, interrupt) {
 export const versioningOf = (turn, pause, interrupt) =>
   turn.action === 'repair'
     ? {}
-    : { version: turn.release.version, atomicUpgrade: false, upgrade: upgradeOf(turn, pause, interrupt) };
+    : { version: turn.release.version, atomicUpgrade: turn.isAtomic === true, upgrade: upgradeOf(turn, pause, interrupt) };

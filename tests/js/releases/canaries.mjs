@@ -1,23 +1,57 @@
-// By deployment, the rules whose removal must lose an item. ../model/patches.mjs describes the format.
+// By deployment, the rules whose removal must fail a history. ../model/patches.mjs describes the format.
 
 const always = (field) => ({
   file: 'database/engine/schema-policy.js',
   find: `${field}:`,
   replace: '$& CANARY ||',
-  failsWith: 'loss',
+  failsWith: 'schema',
 });
 
 const EVERYWHERE = {
-  'only the stored version sweeps': always('maySweep'),
+  'only the stored version sweeps': {
+    file: 'database/engine/schema-version.js',
+    find: 'handlePolicy(state, handle, wasCurrent).maySweep',
+    replace: '(CANARY && handle.version !== undefined) || $&',
+    failsWith: 'loss',
+  },
   'the template enables no TTL before the upgrade': always('mayEnableTtl'),
+  'a template that lacks a TTL pauses it': {
+    file: 'database/engine/template-ttl.js',
+    find: 'own.length === 0 ?',
+    replace: 'CANARY || $&',
+    failsWith: 'loss',
+  },
 };
 
 const REPAIRS = {
-  'an incomplete upgrade pauses the sweeps of an opening without a version': {
+  'an opening without the version does not sweep': {
     file: 'database/engine/schema-policy.js',
-    find: 'const mayBeRepair =',
-    replace: '$& !CANARY &&',
+    find: 'maySweep: lacksVersion',
+    replace: '$& && !CANARY',
     failsWith: 'loss',
+  },
+  'an opening without the version changes no table': always('mayChangeTables'),
+};
+
+const HANDLES = {
+  "an owner sweeps by its followers' versions and templates": {
+    file: 'hosts/browser/tabs/follower-schemas.js',
+    find: '[...handles, schema]',
+    replace: '(CANARY ? handles : $&)',
+    failsWith: 'progress',
+  },
+};
+
+const ATOMIC = {
+  'a failed upgrade leaves nothing': {
+    file: 'api/upgrade-steps.js',
+    find: 'steps.isAtomic ?',
+    replace: '!CANARY && $&',
+  },
+  'another primary key fails the upgrade': {
+    file: 'database/template/drift.js',
+    find: 'if (found.length > 0)',
+    replace: 'if (!CANARY && found.length > 0)',
   },
 };
 
@@ -31,11 +65,11 @@ const RESTORES = {
 };
 
 export const CANARIES = {
-  directory: { ...EVERYWHERE, ...RESTORES },
+  directory: { ...EVERYWHERE, ...ATOMIC, ...RESTORES },
   // They run the code of tabs.
-  followers: REPAIRS,
-  tabs: EVERYWHERE,
+  followers: { ...REPAIRS, ...HANDLES },
+  tabs: { ...EVERYWHERE, ...ATOMIC },
   shared: { ...EVERYWHERE, ...REPAIRS },
   // On the other hosts, a lower version does not open.
-  object: { ...EVERYWHERE, ...REPAIRS, 'a lower version applies no template': always('mayApplyTemplate') },
+  object: { ...EVERYWHERE, ...ATOMIC, ...REPAIRS, 'a lower version applies no template': always('mayApplyTemplate') },
 };

@@ -13,12 +13,25 @@ const EVERYWHERE = [
   'expired items saved by an upgrade',
   'items saved from a new TTL',
   'TTLs postponed by the hourly limit',
-  'repairs that sweep',
+  'expired items kept by a template',
+  'paused TTLs that resume',
   'repairs with paused sweeps',
   'paused restores',
 ];
 
-const WITH_ARCHIVE = [...EVERYWHERE, 'TTLs left off after a restore', 'TTLs that a template enables after a restore'];
+const ATOMIC = [
+  'failures that are undone',
+  'rollbacks of an undone upgrade',
+  'retries of steps that are not idempotent',
+  'atomic upgrades of partly converted data',
+  'upgrades that a key fails',
+];
+const WITH_ARCHIVE = [
+  ...EVERYWHERE,
+  ...ATOMIC,
+  'TTLs left off after a restore',
+  'TTLs that a template enables after a restore',
+];
 const CONCURRENT = [
   ...EVERYWHERE,
   'openings beside an earlier release',
@@ -29,10 +42,12 @@ const CONCURRENT = [
   'forks of a paused second instance',
 ];
 
+const WITH_OWNER = [...CONCURRENT, ...ATOMIC, 'TTLs that another handle runs'];
+
 export const REQUIRED_STATES = {
   directory: [...WITH_ARCHIVE, 'paused key-value stores', 'forks of a paused database'],
-  followers: CONCURRENT,
-  tabs: CONCURRENT,
+  followers: WITH_OWNER,
+  tabs: WITH_OWNER,
   shared: CONCURRENT,
   object: [
     ...WITH_ARCHIVE,

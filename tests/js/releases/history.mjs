@@ -5,6 +5,9 @@
 //   action       'visit' opens it, writes and reads. 'status' wakes a Durable Object, and 'idle' leaves it to its alarm.
 //   failsAt      The upgrade fails in its nth pending step, after half of the items. With 0, it fails before any change.
 //   crashes      That failure ends the process, on a host that has one.
+//   forgetsKeys  The upgrade lacks the steps that replace a table whose key has changed, if it is atomic.
+//   isAtomic     The option `atomicUpgrade`, except on a shared store.
+//   runsOnce     The steps are not idempotent, because all upgrades of the history are atomic.
 //   beside       An earlier release, of which an instance opens first and stays open, on a host that allows that.
 //   hasTwin      Two instances open at once, on such a host, and the first one closes.
 //   backsUp      The visit ends with a backup.
@@ -45,16 +48,34 @@ export function generateHistory(random) {
       tick === restoredAt ? { action: 'visit', restores: 'current' } : tick > restoredAt && { action: action(0.4) },
   };
 
+  // A third of the histories opts out. Half of those stop doing so, and may have incomplete upgrades by then.
+  const atomicFrom = chance(2 / 3) ? 0 : random.pick([1 + random.below(deployed.length), Number.POSITIVE_INFINITY]);
+  const modeIn = (tick) => ({ isAtomic: tick >= atomicFrom, runsOnce: atomicFrom === 0 });
+
   const ticks = deployed.map((at, tick) =>
     Object.entries(databases).flatMap(([name, turnIn]) => {
       const turn = turnIn(tick);
       if (!turn) return [];
       const company = { beside: at > 0 && chance(0.3) ? releases[at - 1] : undefined, hasTwin: chance(0.3) };
-      return { name, release: releases[at], ...turn, ...(turn.action === 'visit' && !turn.restores && company) };
+      const forgetsKeys = name !== 'current' && !turn.restores && chance(0.3);
+      return {
+        name,
+        release: releases[at],
+        ...modeIn(tick),
+        forgetsKeys,
+        ...turn,
+        ...(turn.action === 'visit' && !turn.restores && company),
+      };
     }),
   );
   // The first visit may disable a TTL, whose successor only the second one can enable.
   const visitAll = (isLast) =>
-    Object.keys(databases).map((name) => ({ name, release: releases.at(-1), action: 'visit', isLast }));
+    Object.keys(databases).map((name) => ({
+      name,
+      release: releases.at(-1),
+      ...modeIn(deployed.length),
+      action: 'visit',
+      isLast,
+    }));
   return { releases, ticks: [...ticks, visitAll(false), visitAll(true)] };
 }

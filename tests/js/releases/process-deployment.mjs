@@ -72,6 +72,10 @@ export class ProcessDeployment {
   }
 
   async end() {
-    for (const instance of this.#instances.splice(0)) await instance.use((db) => db.close());
+    for (const [at, instance] of this.#instances.splice(0).entries()) {
+      // It takes over, and then its template decides alone.
+      if (at > 0) await this.settle();
+      await instance.use((db) => db.close());
+    }
   }
 }

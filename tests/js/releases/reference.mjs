@@ -17,11 +17,11 @@ const EFFECTS = {
   redefineIndex: ({ indexes }, { index, key }) => indexes[index] < key && delete indexes[index],
   removeTtl: (table, { attribute, now }) =>
     table.ttl === attribute && Object.assign(table, { ttl: undefined, ttlChangedAt: now }),
-  rewrite(_table, { mark }, items) {
-    for (const item of items) if (!item[mark]) Object.assign(item, { amount: item.amount + 1, [mark]: 1 });
+  rewrite(_table, { mark, runsOnce }, items) {
+    for (const item of items) if (runsOnce || !item[mark]) Object.assign(item, { amount: item.amount + 1, [mark]: 1 });
   },
-  extend(_table, { mark, seconds }, items) {
-    for (const item of items.filter((one) => one.expires && !one[mark])) {
+  extend(_table, { mark, seconds, runsOnce }, items) {
+    for (const item of items.filter((one) => one.expires && (runsOnce || !one[mark]))) {
       for (const name of TTL_ATTRIBUTES) item[name] += seconds;
       item[mark] = 1;
     }
@@ -33,16 +33,20 @@ const EFFECTS = {
 
 export class Reference {
   version = 0;
-  /** The highest version whose upgrade has changed anything. */
+  /** The highest version whose upgrade has stored a change. */
   target = 0;
-  /** By name: `{ key, indexes, ttl, ttlChangedAt, items }`, with the items by id. */
+  /** By name: `{ key, indexes, ttl, ttlChangedAt, isTemplateTtl, isPaused, items }`, with the items by id. */
   tables = {};
   /** The names of the tables that came from an archive, and have had no TTL since. */
   restored = [];
   /** Whether an attempt has failed while items had expired. A kept engine then retries, even if the attempt has removed them. */
   mayRetry = false;
-  /** Whether the last opening was a repair with paused sweeps, which sets no alarm for expired items. */
-  wasPaused = false;
+  /** Whether an atomic attempt has been undone since the last complete upgrade. */
+  wasUndone = false;
+  /** The tables whose sweepers ran or probed in the last opening. Only those have set an alarm. */
+  watched = [];
+  /** The releases that are open with the stored version, and share one sweeper. */
+  #sweeping = [];
   #world;
 
   /** `world.now` is the start of the tick in epoch seconds, and `world.count()` records a rare state. */
@@ -50,19 +54,25 @@ export class Reference {
     this.#world = world;
   }
 
+  #copy(world = this.#world) {
+    return Object.assign(new Reference(world), structuredClone({ ...this }));
+  }
+
   /** What a restore of its present state yields. */
   backup(isArchive) {
-    const copy = Object.assign(new Reference(this.#world), structuredClone({ ...this }));
-    if (!isArchive) return copy;
-    copy.restored = Object.keys(copy.tables);
-    for (const table of Object.values(copy.tables))
-      Object.assign(table, { ttl: undefined, archivedTtl: table.ttl, wasRestored: true });
+    const copy = this.#copy();
+    for (const table of Object.values(copy.tables)) {
+      Object.assign(table, { isTemplateTtl: true, isPaused: false });
+      if (isArchive) Object.assign(table, { ttl: undefined, archivedTtl: table.ttl, wasRestored: true });
+    }
+    if (isArchive) copy.restored = Object.keys(copy.tables);
     return copy;
   }
 
-  /** The tables of a fork, once it has swept. */
+  /** The tables of the fork of a script that declares the stored TTLs, once it has swept. */
   forkedTables() {
-    const copy = this.backup(false);
+    const copy = this.#copy();
+    copy.#sweeping = [this];
     copy.#sweep();
     return copy.tables;
   }
@@ -71,10 +81,13 @@ export class Reference {
     return this.target > this.version;
   }
 
-  /** An opening without `version`, whose template adds nothing. */
+  /** An opening without `version`. A database without one has no items. */
   loadUnversioned() {
-    this.wasPaused = this.isIncomplete;
-    this.#sweepUnlessPaused();
+    this.watched = [];
+  }
+
+  closeAll() {
+    this.#sweeping = [];
   }
 
   stateUnder({ version }) {
@@ -82,64 +95,117 @@ export class Reference {
     return this.version === version ? 'current' : 'pending';
   }
 
-  /** The items that have expired by the TTL attributes in `definitions`. */
-  expired(definitions = this.tables) {
-    return Object.entries(this.tables).flatMap(([name, { items }]) =>
-      Object.values(items).filter((item) => item[definitions[name]?.ttl] < this.#world.now),
+  /** The names of the tables whose TTL is on, and not paused by the templates of these releases. */
+  running(...releases) {
+    return Object.keys(this.tables).filter((name) => {
+      const { ttl, isTemplateTtl, isPaused } = this.tables[name];
+      const declared = releases.flatMap(({ tables }) => tables[name] ?? []);
+      if (ttl === undefined || !isTemplateTtl) return ttl !== undefined;
+      return declared.length === 0 ? !isPaused : declared.some((table) => table.ttl === ttl);
+    });
+  }
+
+  /** The items of these tables that have expired by the TTL attributes in `definitions`. */
+  expired(names = Object.keys(this.tables), definitions = this.tables) {
+    return names.flatMap((name) =>
+      Object.values(this.tables[name]?.items ?? {}).filter((item) => item[definitions[name]?.ttl] < this.#world.now),
     );
   }
 
-  /** An opening or a wake, without an upgrade. */
-  load(release) {
-    this.wasPaused = false;
+  /** Whether a table has expired items that the open releases must keep. */
+  get holdsExpired() {
+    return this.expired().length > this.expired(this.running(...this.#sweeping)).length;
+  }
+
+  #hasOtherKey({ tables }) {
+    return Object.entries(tables).some(([name, { key }]) => name in this.tables && this.tables[name].key !== key);
+  }
+
+  /** Whether a primary key would fail the turn's opening, if its upgrade did not throw. */
+  failsForKey(turn) {
+    const state = this.stateUnder(turn.release);
+    if (state !== 'pending') return state === 'current' && this.#hasOtherKey(turn.release);
+    const copy = this.#copy({ now: this.#world.now, count() {} });
+    copy.attempt({ ...turn, isAtomic: true, failsAt: undefined });
+    return copy.version === this.version;
+  }
+
+  /** An opening or a wake, without an upgrade. With `sharesSweeper`, it joins the releases that are open. */
+  load(release, sharesSweeper = false) {
     const state = this.stateUnder(release);
-    if (state === 'newer') {
+    if (state === 'newer')
       this.#world.count(this.version < this.target ? 'rollbacks of a partial upgrade' : 'rollbacks of a complete upgrade');
-      return;
+    else this.#applyTemplate(release, state === 'current');
+    this.watched = this.running(release);
+    this.#sweeping = state === 'current' ? [...(sharesSweeper ? this.#sweeping : []), release] : [];
+    if (state !== 'current') return;
+    for (const [name, table] of Object.entries(this.tables)) {
+      const isPaused = table.ttl !== undefined && !this.watched.includes(name);
+      const isDue = this.expired([name]).length > 0;
+      if (table.isPaused && !isPaused && isDue) this.#world.count('paused TTLs that resume');
+      if (isPaused && this.running(...this.#sweeping).includes(name)) this.#world.count('TTLs that another handle runs');
+      table.isPaused = isPaused;
     }
+    this.#sweep();
+    if (this.holdsExpired) this.#world.count('expired items kept by a template');
+  }
+
+  #applyTemplate(release, mayEnableTtl) {
     for (const [name, { key, indexes, ttl }] of Object.entries(release.tables)) {
       if (!(name in this.tables)) this.restored = this.restored.filter((other) => other !== name);
       this.tables[name] ??= emptyTable(key);
       const table = this.tables[name];
+      if (table.key !== key) continue;
       table.indexes = { ...indexes, ...table.indexes };
-      if (state === 'pending' || ttl === undefined || table.ttl !== undefined) continue;
+      if (!mayEnableTtl || ttl === undefined || table.ttl !== undefined) continue;
       if (this.restored.includes(name)) this.#world.count('TTLs left off after a restore');
       else if (table.ttlChangedAt === this.#world.now) this.#world.count('TTLs postponed by the hourly limit');
       else {
         if (table.wasRestored) this.#world.count('TTLs that a template enables after a restore');
-        this.enableTtl(name, ttl);
+        this.enableTtl(name, ttl, true);
       }
     }
-    if (state === 'current') this.#sweep();
   }
 
-  enableTtl(name, ttl) {
-    Object.assign(this.tables[name], { ttl, ttlChangedAt: this.#world.now });
+  enableTtl(name, ttl, isTemplateTtl = false) {
+    Object.assign(this.tables[name], { ttl, ttlChangedAt: this.#world.now, isTemplateTtl, isPaused: false });
     this.restored = this.restored.filter((other) => other !== name);
+    if (!isTemplateTtl) this.watched.push(name);
   }
 
   /** One call of `upgrade`. */
-  attempt({ release, failsAt }) {
+  attempt({ release, failsAt, forgetsKeys, isAtomic, runsOnce }) {
     this.load(release);
+    const base = structuredClone({ tables: this.tables, target: this.target });
     const due = this.expired();
-    this.mayRetry = failsAt !== undefined && (this.mayRetry || due.length > 0);
-    const endangered = this.expired(release.tables).filter((item) => !due.includes(item));
+    const endangered = this.expired(undefined, release.tables).filter((item) => !due.includes(item));
     const pending = release.steps.filter(({ version }) => version > this.version);
-    const isResumed = this.isIncomplete;
+    const [isResumed, isOverdue] = [this.isIncomplete, this.expired(this.watched).length > 0];
+    let hasChanged = false;
     for (const [at, step] of pending.slice(0, failsAt).entries()) {
-      if (!this.#apply({ ...step, isPartial: at + 1 === failsAt, now: this.#world.now })) continue;
+      if (forgetsKeys && step.kind === 'redefineTable') continue;
+      if (!this.#apply({ ...step, runsOnce, isPartial: at + 1 === failsAt, now: this.#world.now })) continue;
       this.target = release.version;
+      hasChanged = true;
       this.#world.count(step.kind);
     }
-    if (failsAt !== undefined) {
-      this.#world.count(this.target < release.version ? 'failures before any change' : 'failures halfway');
+    const hasFailed = failsAt !== undefined || this.#hasOtherKey(release);
+    this.mayRetry = hasFailed && (this.mayRetry || isOverdue);
+    if (hasFailed) {
+      if (failsAt === undefined) this.#world.count('upgrades that a key fails');
+      else if (isAtomic && hasChanged) this.#world.count('failures that are undone');
+      else this.#world.count(this.target < release.version ? 'failures before any change' : 'failures halfway');
+      if (isAtomic) Object.assign(this, base);
+      this.wasUndone ||= isAtomic && hasChanged;
       return;
     }
-    if (isResumed) this.#world.count('resumed upgrades');
+    if (isResumed) this.#world.count(isAtomic ? 'atomic upgrades of partly converted data' : 'resumed upgrades');
+    if (this.wasUndone && runsOnce) this.#world.count('retries of steps that are not idempotent');
     if (release.version > this.version + 1) this.#world.count(this.version === 0 ? 'late creations' : 'skipped versions');
     this.version = this.target = release.version;
+    this.wasUndone = false;
     this.load(release);
-    const survives = ({ id }) => Object.values(this.tables).some(({ items, ttl }) => ttl && id in items);
+    const survives = ({ id }) => this.watched.some((name) => id in this.tables[name].items);
     if (due.some(survives)) this.#world.count('expired items saved by an upgrade');
     if (endangered.some(survives)) this.#world.count('items saved from a new TTL');
   }
@@ -159,16 +225,13 @@ export class Reference {
   write({ puts, deletes }) {
     for (const { table, item } of puts) this.tables[table].items[item.id] = { ...item };
     for (const { table, item } of deletes) delete this.tables[table].items[item.id];
-    this.#sweepUnlessPaused();
-  }
-
-  #sweepUnlessPaused() {
-    if (!this.isIncomplete) this.#sweep();
+    this.#sweep();
   }
 
   #sweep() {
-    for (const { items, ttl } of Object.values(this.tables)) {
-      for (const item of Object.values(items)) if (item[ttl] < this.#world.now) delete items[item.id];
+    if (this.#sweeping.length === 0) return;
+    for (const name of this.running(...this.#sweeping)) {
+      for (const { id } of this.expired([name])) delete this.tables[name].items[id];
     }
   }
 }

@@ -1,7 +1,8 @@
 // Generates the releases of an application, as plain data.
 //
-// A release is `{ version, tables, steps }`. `tables` is its template: by name, `{ key, indexes, ttl }`. The key of a table or an index is a
+// A release is `{ version, tables, steps }`. `tables` is its template: by name, `{ key, indexes, ttl, droppedTtl }`. The key of a table or an index is a
 // position in `KEYS`, which each redefinition raises. `steps` has the steps of its `upgrade`, including those of all earlier releases.
+// `droppedTtl` is the attribute of a TTL that has left the template without a step, and may still be set.
 
 /** Every item has all these attributes, so it fits every definition. */
 export const KEYS = ['k0', 'k1', 'k2'];
@@ -44,7 +45,14 @@ const CHANGES = {
   addTtl({ table, random }) {
     if (table.ttl !== undefined) return undefined;
     table.ttl = random.pick(TTL_ATTRIBUTES);
-    return random.pick([[], [{ kind: 'exempt' }]]);
+    const [attribute, steps] = [table.droppedTtl, random.pick([[], [{ kind: 'exempt' }]])];
+    table.droppedTtl = undefined;
+    return attribute === undefined || attribute === table.ttl ? steps : [{ kind: 'removeTtl', attribute }, ...steps];
+  },
+  dropTtl({ table }) {
+    if (table.ttl === undefined) return undefined;
+    Object.assign(table, { ttl: undefined, droppedTtl: table.ttl });
+    return [];
   },
   removeTtl({ table }) {
     const attribute = table.ttl;
@@ -60,14 +68,16 @@ const CHANGES = {
   extend: ({ suffix, random }) => [{ kind: 'extend', mark: `extended${suffix}`, seconds: random.pick([3, 30]) * TICK_SECONDS }],
   exempt: () => [{ kind: 'exempt' }],
 };
-const WEIGHTED_CHANGES = [...Object.keys(CHANGES), 'addTtl', 'addTtl', 'addTtl', 'extend'];
+const WEIGHTED_CHANGES = [...Object.keys(CHANGES), 'addTtl', 'addTtl', 'addTtl', 'dropTtl', 'dropTtl', 'extend'];
 
 function nextRelease(previous, number, random) {
   const tables = structuredClone(previous.tables);
   const version = previous.version + 1;
+  // Such a release often keeps its version, so a rollback alternates two templates on one database.
+  const changes = random.below(4) === 0 ? ['addTable', 'addIndex', 'addTtl', 'dropTtl', 'dropTtl'] : WEIGHTED_CHANGES;
   const added = Object.entries(tables).flatMap(([name, table], at) => {
     const context = { tables, table, name, random, suffix: `${number}_${at}`, index: random.pick(Object.keys(table.indexes)) };
-    const steps = CHANGES[random.pick(WEIGHTED_CHANGES)](context) ?? [];
+    const steps = CHANGES[random.pick(changes)](context) ?? [];
     return steps.map((step) => ({ ...step, table: name, version }));
   });
   // Additions need no new version.

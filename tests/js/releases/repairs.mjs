@@ -8,7 +8,7 @@
 //
 // A visit gets these fields:
 //
-//   besideRepair If an upgrade is incomplete, a script opens the database first and stays open, on a host that allows that.
+//   besideRepair If the database has a version, a script opens the database first and stays open, on a host that allows that.
 //   enablesTtl   The operator enables the TTL that a restore has left off. A repair that restores can have this too.
 
 import { generator } from '../support/random.mjs';
@@ -37,8 +37,8 @@ export function withRepairs(ticks, seed) {
       if (tick === copiedAt && isFailure(turn)) return [own, repairOf(turn, { backsUp: true })];
       return !turn.isLast && chance(REPAIRED[turn.name] ?? 0) ? [own, repairOf(turn)] : [own];
     });
-    const [{ release, isLast }] = turns;
-    const copy = { name: 'copy', release };
+    const [{ release, isLast, isAtomic, runsOnce }] = turns;
+    const copy = { name: 'copy', release, isAtomic, runsOnce };
     if (tick === copiedAt + 1) all.push(repairOf(copy, { restores: 'failing', usesKv: false, enablesTtl: chance(0.8) }));
     else if (tick > copiedAt + 1 && isLast !== undefined) all.push({ ...copy, action: 'visit', isLast });
     return all;

@@ -3,6 +3,7 @@
 // A deployment has these members:
 //
 //   hasArchive, isConcurrent   whether its backups are archives rather than snapshots, and whether instances can overlap
+//   isShared                   whether each instance has its own engine, which rules out atomic upgrades
 //   setClock(ms)               sets the date, while nothing runs
 //   open(turn, backup)         returns an instance, whose `use(work)` passes its database to `work`
 //   settle(turn)               lets background work run
@@ -20,12 +21,22 @@ import { KEYS, TICK_SECONDS, TTL_ATTRIBUTES } from './releases.mjs';
 
 /** In ticks. Items expire between two ticks, so the duration of a turn decides nothing. */
 const LIFETIMES = [-0.25, -0.25, 0.75, 1.75, 2.75, 4.75, 40.75];
-const REJECTIONS = { newer: /^newer:|The database has version \d+, but/, pending: new RegExp(DEFECT) };
-const PAUSE_WARNING = /TTL deletes nothing .* upgrade to version (\d+) is incomplete/;
+const REJECTIONS = {
+  newer: /^newer:|The database has version \d+, but/,
+  pending: new RegExp(DEFECT),
+  key: /A primary key differs/,
+};
 
-/** A script's template has the stored tables, without their TTL. */
-function scriptOf({ name }, { tables }) {
-  const definitions = Object.entries(tables).map(([table, { key, indexes }]) => [table, { key, indexes }]);
+/**
+ * A script's template has the stored tables. It also has an index and a TTL that they lack, and lacks their TTL, none of which may have an
+ * effect on a database with a version. A fork would follow it.
+ */
+function scriptOf({ name, forks }, { tables, target }) {
+  const definitionOf = ({ key, indexes, ttl }) =>
+    forks || target === 0
+      ? { key, indexes, ttl }
+      : { key, indexes: { ...indexes, Script: 0 }, ttl: ttl ? undefined : 'expires' };
+  const definitions = Object.entries(tables).map(([table, stored]) => [table, definitionOf(stored)]);
   return { name, action: 'repair', release: { tables: Object.fromEntries(definitions) } };
 }
 
@@ -61,7 +72,9 @@ export class World {
       const { name, action, release, beside, ...more } = turn;
       const title = `${action} of ${name} under version ${release.version}`;
       this.trace.push(`  ${title} ${JSON.stringify({ ...more, beside: beside?.version })}`);
-      await this.#play({ ...turn, attempts: [] }).catch((cause) => {
+      const isAtomic = turn.isAtomic && !this.deployment.isShared;
+      const mode = { isAtomic, runsOnce: isAtomic && turn.runsOnce, forgetsKeys: isAtomic && turn.forgetsKeys };
+      await this.#play({ ...turn, ...mode, attempts: [] }).catch((cause) => {
         throw new Error(`${cause.message} (${title})`, { cause });
       });
     }
@@ -70,20 +83,27 @@ export class World {
   async #play(turn) {
     this.references[turn.name] ??= this.#backups[turn.restores]?.reference ?? new Reference(this);
     const reference = this.references[turn.name];
+    // A failed upgrade has created a table with a later key. What else such an opening does before it fails depends on its timing.
+    const isUndone = turn.isAtomic && reference.stateUnder(turn.release) === 'pending';
+    if (turn.action !== 'repair' && !isUndone && !turn.restores && reference.failsForKey(turn)) return;
     try {
       if (turn.action === 'visit') await this.#visit(turn, reference);
       else if (turn.action === 'repair') await this.#repair(turn, reference);
       else if (this.deployment.wake) await this.#wake(turn, reference);
     } finally {
       await this.deployment.end(turn);
+      reference.closeAll();
     }
     this.detail(`version ${reference.version}, target ${reference.target}`);
   }
 
   async #wake(turn, reference) {
-    const [state, isDue] = [reference.stateUnder(turn.release), reference.expired().length > 0];
+    const [state, isDue] = [reference.stateUnder(turn.release), reference.expired(reference.running(turn.release)).length > 0];
     const hasRun = await this.deployment.wake(turn);
-    check(hasRun || !isDue || reference.wasPaused, 'progress: no alarm is due, although items have expired');
+    check(
+      hasRun || reference.expired(reference.watched).length === 0,
+      'progress: no alarm is due, although items have expired',
+    );
     if (!hasRun) return;
     this.count(`wakes of a ${state} object ${isDue ? 'with' : 'without'} expired items`);
     this.#follow(turn, reference, state === 'pending' && isDue);
@@ -95,7 +115,7 @@ export class World {
     const mayUpgrade = mustUpgrade || (reference.mayRetry && reference.stateUnder(release) === 'pending');
     check(mayUpgrade || attempts.length === 0, 'upgrade: it has run without a cause');
     check(!mustUpgrade || attempts.length > 0, 'progress: the upgrade has not started');
-    reference.load(release);
+    reference.load(release, !this.deployment.isShared);
     for (const from of attempts) {
       check(
         from === reference.version && from < release.version,
@@ -110,7 +130,9 @@ export class World {
     const opening = this.deployment.open(turn, this.#backups[turn.restores]?.data);
     const [{ value: instance, reason: error }] = await Promise.allSettled([opening]);
     const mustUpgrade = reference.stateUnder(turn.release) === 'pending';
-    const state = mustUpgrade && turn.failsAt === undefined ? 'current' : reference.stateUnder(turn.release);
+    const upgraded = mustUpgrade && reference.failsForKey(turn) ? 'key' : 'current';
+    const state = mustUpgrade && turn.failsAt === undefined ? upgraded : reference.stateUnder(turn.release);
+    if (state === 'current' && !mustUpgrade && reference.wasUndone) this.count('rollbacks of an undone upgrade');
     if (error && !REJECTIONS[state]?.test(`${error.reason}: ${error.message}`)) throw error;
     check(error || state === 'current', `upgrade: a ${state} database serves requests`);
     if (error) await this.deployment.settle(turn);
@@ -121,8 +143,8 @@ export class World {
   /** It adds no TTL, because the upgrade could not disable that within the hour. */
   async #openEarlierRelease({ name, beside: release }, reference) {
     const addsTtl = Object.entries(release.tables).some(([table, { ttl }]) => ttl && !reference.tables[table]?.ttl);
-    if (addsTtl || reference.stateUnder(release) !== 'current') return;
     const turn = { name, release, attempts: [] };
+    if (addsTtl || reference.stateUnder(release) !== 'current' || reference.failsForKey(turn)) return;
     await this.#open(turn, reference);
     await this.deployment.settle(turn);
     this.count('openings beside an earlier release');
@@ -132,7 +154,7 @@ export class World {
     const { deployment } = this;
     const { release } = turn;
     if (turn.beside && deployment.isConcurrent) await this.#openEarlierRelease(turn, reference);
-    if (turn.besideRepair && deployment.isConcurrent && reference.isIncomplete) {
+    if (turn.besideRepair && deployment.isConcurrent && reference.target > 0 && !turn.restores) {
       await deployment.open(scriptOf(turn, reference));
       this.count('openings beside a repair');
     }
@@ -144,22 +166,25 @@ export class World {
     if (instance === undefined) return;
     if (turn.isLast || turn.enablesTtl) await this.#enableRestoredTtl(instance, reference, (name) => release.tables[name]?.ttl);
     const tables = await this.#writeAndCheck(turn, instance, reference, this.#drawWrites(release, reference));
+    if (reference.holdsExpired) await this.#checkTtlOff(instance);
     // A late copy may be upgraded only now. If that replaces a TTL attribute, the new one is enabled an hour later.
     const isLateCopy = turn.name === 'copy' && turn.attempts.length > 0;
-    const dueOf = ([name, table]) => [name, isLateCopy && !tables[name]?.ttl ? { ...table, ttl: tables[name]?.ttl } : table];
+    const dueOf = ([name, table]) => {
+      const ttl = tables[name]?.ttl;
+      return [name, (ttl ? ttl === table.droppedTtl : isLateCopy) ? { ...table, ttl } : table];
+    };
     if (turn.isLast) checkDefinitions(tables, Object.fromEntries(Object.entries(release.tables).map(dueOf)));
   }
 
   async #repair(turn, reference) {
     const { deployment } = this;
-    const [script, firstLine] = [scriptOf(turn, reference), this.trace.length];
+    const script = scriptOf(turn, reference);
     const [usesKv, hasTwin] = [turn.usesKv && deployment.useKv, turn.hasTwin && deployment.isConcurrent && !turn.restores];
     if (usesKv) await deployment.useKv(script);
     const first = await deployment.open(script, this.#backups[turn.restores]?.data);
     const instance = hasTwin ? await deployment.open(script) : first;
     if (turn.enablesTtl) await this.#enableRestoredTtl(instance, reference, (name) => reference.tables[name]?.archivedTtl);
-    const count = (state) => reference.isIncomplete && reference.expired().length > 0 && this.count(state);
-    if (!reference.isIncomplete && reference.expired().length > 0) this.count('repairs that sweep');
+    const count = (state) => reference.expired().length > 0 && this.count(state);
     reference.loadUnversioned();
     count('repairs with paused sweeps');
     if (usesKv) count('paused key-value stores');
@@ -176,12 +201,12 @@ export class World {
         .map((item) => ({ table, item: { ...item, amount: item.amount + 1 } })),
     );
     await this.#writeAndCheck(turn, instance, reference, { puts, deletes: [] });
+    if (reference.expired().length > 0) await this.#checkTtlOff(instance);
+  }
 
-    const logged = this.trace.slice(firstLine).flatMap((line) => PAUSE_WARNING.exec(line)?.[1] ?? []);
-    // Each wake of a Durable Object is an opening.
-    const warned = deployment.wake ? [...new Set(logged)] : logged;
-    const expected = reference.isIncomplete ? [true, usesKv, hasTwin].filter(Boolean).map(() => reference.target) : [];
-    check(warned.join() === expected.join(), `log: the openings warn of the versions [${warned}] instead of [${expected}]`);
+  async #checkTtlOff(instance) {
+    const codes = (await instance.use((db) => db.status())).problems.map(({ code }) => code);
+    check(codes.includes('ttlOff'), `status: it has [${codes}], although expired items stay`);
   }
 
   /** Returns the tables, and takes the turn's backup. */

@@ -45,7 +45,8 @@ function checkStreams({ references }) {
   }
 }
 
-const turnsOf = (names, action, version, more) => names.map((name) => ({ name, action, release: releaseOf(version), ...more }));
+const turnsOf = (names, action, version, more) =>
+  names.map((name) => ({ name, action, release: releaseOf(version), isAtomic: true, runsOnce: true, ...more }));
 
 export async function playFleet(world) {
   const tick = (turns, ticks) => world.tick(turns, ticks).then(() => checkStreams(world));

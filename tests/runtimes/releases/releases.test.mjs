@@ -7,7 +7,7 @@ import { scaled } from '../../support/scale.mjs';
 import { range, requireStates, seededSuites, test } from '../application/seeds.mjs';
 import { bundle, here, json, startWorkerd, worker } from '../connect/workers.mjs';
 
-const SEEDS = scaled([63408], range(0, 20));
+const SEEDS = scaled([0, 127, 154], range(0, 20));
 const TRACED_LINES = 400;
 
 let workerd;

@@ -10,7 +10,7 @@ import { ProcessDeployment } from '../process-deployment.mjs';
 const { Folder } = await load('hosts/directory/folder.js');
 
 export default class Directory extends ProcessDeployment {
-  static seeds = scaled([18089], 40);
+  static seeds = scaled([36, 131, 339], 40);
   hasArchive = true;
   #machine = new Machine(new Volume(), { name: 'a', wait() {} });
   #bucket = new MemoryBucket();

@@ -28,7 +28,7 @@ provideFollowers(async () => ({
 }));
 
 export default class Followers extends ProcessDeployment {
-  static seeds = scaled([864], 40);
+  static seeds = scaled([47, 169, 360], 40);
   isConcurrent = true;
   #machine = new Machine(new Volume(), { name: 'a', isLocal: true, wait: () => host.sleep(0.02) });
   #network = new Network({ wait: () => host.sleep(0.02), cut: () => 0 });

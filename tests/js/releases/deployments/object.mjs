@@ -11,7 +11,7 @@ import { ObjectDeployment, SETTLE_MS } from '../object-deployment.mjs';
 const UPGRADE_MS = 7_000;
 
 export default class SimulatedObjects extends ObjectDeployment {
-  static seeds = scaled([98176], 40);
+  static seeds = scaled([0, 127, 154], 40);
   #namespace = new SimulatedNamespace({});
   /** The storage and the alarm of each object between its turns. */
   #disks = new Map();

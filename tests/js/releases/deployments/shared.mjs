@@ -7,8 +7,9 @@ import { generator } from '../../support/random.mjs';
 import { ProcessDeployment } from '../process-deployment.mjs';
 
 export default class Shared extends ProcessDeployment {
-  static seeds = scaled([864], 40);
+  static seeds = scaled([0, 174], 40);
   isConcurrent = true;
+  isShared = true;
   #store;
 
   constructor(api, seed) {

@@ -8,7 +8,7 @@ import { ProcessDeployment } from '../process-deployment.mjs';
 install();
 
 export default class Tabs extends ProcessDeployment {
-  static seeds = scaled([864], 40);
+  static seeds = scaled([47, 169, 360], 40);
   isConcurrent = true;
   #browser;
   #tabs = 0;
