@@ -96,6 +96,23 @@ test('restoreIfEmpty brings a pause with the TTL', async (t) => {
   }
 });
 
+test('a full storage opens with a paused TTL, and stores the pause once it has room', async (t) => {
+  quiet(t);
+  t.mock.method(console, 'error', () => {});
+  const store = new Store();
+  await (await fill({ storage: LAYOUTS.locked(store) })).close();
+  const storage = LAYOUTS.locked(store);
+  storage.before = (method) => {
+    if (method === 'put') throw Object.assign(new Error('no space'), { code: 'ENOSPC' });
+  };
+  const db = await Snowglobe.open({ storage, clock: at(1), template: NOTES });
+  await db.cluster.advance(600_000);
+  assert.deepEqual(await ids(db), ['a']);
+  await assert.rejects(db.close(), /no space/);
+  for (const template of [NOTES, undefined])
+    assert.deepEqual(await left(Snowglobe.open({ storage: LAYOUTS.locked(store), clock: at(1), template })), ['a']);
+});
+
 test('a read-only opening only warns of another key, and reports no pause for its missing version', async (t) => {
   const warn = quiet(t);
   const storage = new MemoryStorage();

@@ -1,4 +1,5 @@
 // The tables of saved requests for CreateTable, and of saved answers to DescribeTable: one, or a list of them.
+import { isRecord } from '../../base/checks.js';
 import { type Document, documents, isTrue, recoveryOf, section, type TableDefinition, tableDefinition } from './definition.js';
 
 /** The members under which answers and configurations have tables. */
@@ -12,6 +13,12 @@ export function savedTables(document: Document): TableDefinition[] | undefined {
     return tables.some((table) => Array.isArray(table['KeySchema'])) ? tables : [];
   });
   return found.length > 0 && found.every((table) => Array.isArray(table['KeySchema'])) ? found.map(describedTable) : undefined;
+}
+
+/** The tables of a template that needs none of the other formats' readers; undefined for any other. */
+export function plainTables(template: unknown): TableDefinition[] | undefined {
+  const plain = [template].flat().map((part) => (isRecord(part) ? savedTables(part) : undefined));
+  return plain.length > 0 && plain.every((tables) => tables !== undefined) ? plain.flat() : undefined;
 }
 
 /** The definition by which a table is made that DescribeTable describes so; a request for CreateTable is a description, too. */

@@ -1,5 +1,4 @@
 // What `static template` decides at every load, also if it is unchanged: which TTLs run, and whether the primary keys allow requests.
-import { lazyModule } from '../../api/lazy-modules.js';
 import type { Report } from '../../api/status/report.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import type { EncodedRequest } from '../../database/engine/backend.js';
@@ -10,6 +9,8 @@ import type { Session } from '../../database/engine/session.js';
 import type { Settings } from '../../database/options/options.js';
 import type { TableDefinition } from '../../database/template/definition.js';
 import { KEY_REMEDY, keyDifferences, keyMessage, rejectKeys } from '../../database/template/drift.js';
+import { lintTemplate } from '../../database/template/lint.js';
+import { plainTables } from '../../database/template/saved.js';
 import { declaredTtlOf } from '../../database/template/ttl.js';
 import { isAccessCheck } from './migration/migration.js';
 import { digestOf, MergedTemplate, tablesOf } from './schema.js';
@@ -23,11 +24,10 @@ async function checkedTables(settings: Settings, template: string | object): Pro
   const key = [await digestOf(template), settings.region, settings.account].join();
   let tables = known.get(key);
   if (tables !== undefined) return tables;
-  const { lintTemplate } = await lazyModule('template');
   for (const source of template instanceof MergedTemplate ? template.sources : [template]) lintTemplate(source);
-  tables = await tablesOf(settings, template).catch((error) =>
-    error instanceof TypeError ? Promise.reject(error) : undefined,
-  );
+  tables =
+    plainTables(template) ??
+    (await tablesOf(settings, template).catch((error) => (error instanceof TypeError ? Promise.reject(error) : undefined)));
   if (known.size >= KNOWN_MAX) known.clear();
   if (tables !== undefined) known.set(key, tables);
   return tables ?? [];
