@@ -10,8 +10,8 @@ use scale::scaled;
 use seeds::{check_canaries, includes_usual, seeds, variable};
 use snowglobe::replica::Canary;
 use snowglobe::sim::database::{
-    Coverage, Finding, Scenario, Steps, run, run_backups, run_call_order, run_damage, run_quota, run_regions,
-    run_visits,
+    Coverage, Finding, Scenario, Steps, run, run_backups, run_call_order, run_damage, run_instances, run_joint,
+    run_quota, run_regions, run_visits,
 };
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -80,11 +80,14 @@ fn check_seeds(simulator: Simulator, usual: u64, hard_states: &[&str]) {
         }
         return;
     }
-    let mut coverage = Coverage::default();
+    let (mut coverage, mut reaching) = (Coverage::default(), Coverage::default());
     let mut failures: BTreeMap<String, Vec<u64>> = BTreeMap::new();
     for seed in seeds(0..usual) {
         match attempt(simulator, &scenario(seed)) {
-            Ok(reached) => coverage.add(&reached),
+            Ok(reached) => {
+                coverage.add(&reached);
+                reaching.add(&reached.distinct());
+            }
             Err((check, _)) => {
                 // A long batch reports a failure at once, not only at its end.
                 eprintln!("seed {seed} fails: {check}");
@@ -92,7 +95,7 @@ fn check_seeds(simulator: Simulator, usual: u64, hard_states: &[&str]) {
             }
         }
     }
-    eprintln!("{coverage:?}");
+    eprintln!("occurrences: {coverage:?}\nseeds: {reaching:?}");
     for (check, seeds) in &failures {
         eprintln!("{} seeds fail with \"{check}\": {seeds:?}", seeds.len());
     }
@@ -129,6 +132,12 @@ fn one_region_matches_the_model() {
         "commit that waits for a checkpoint",
         "crash during a checkpoint",
         "crash during a merge",
+        "crash during an encryption",
+        "encryption during a backfill",
+        "encryption during a merge",
+        "encryption of PITR history",
+        "encryption of a backup",
+        "encryption of a stream",
         "expiry in a stream",
         "failed checkpoint",
         "failed read of a merge",
@@ -226,6 +235,33 @@ fn backups_share_their_segments_through_erasure() {
 #[test]
 fn backups_join_a_merge_that_has_waited_for_inherited_ones() {
     assert_eq!(run_backups(&scenario(12_600_003)).err(), None);
+}
+
+#[test]
+fn joint_merges_continue_beside_writes_and_damage() {
+    let hard_states = [
+        "erasure that waits for space",
+        "joint merge that meets damage",
+        "merge of shared runs after a tree has passed damage",
+        "side run below a merge of newer runs",
+    ];
+    check_seeds(run_joint, scaled(10, 40), &hard_states);
+}
+
+#[test]
+fn instances_of_a_shared_store_agree() {
+    let hard_states = [
+        "batches applied in place",
+        "checkpoint that loses to another",
+        "encryption of a shared store",
+        "erasure in a shared store",
+        "erasure that waits for space",
+        "instance frozen during a checkpoint",
+        "slot lost during a checkpoint",
+        "third instance opens a checkpoint that a deletion has overlapped",
+        "third instance opens a checkpoint that an overwrite has overlapped",
+    ];
+    check_seeds(run_instances, scaled(16, 100), &hard_states);
 }
 
 #[test]
@@ -393,6 +429,33 @@ fn every_canary_of_the_commit_path_fails_a_seed() {
     check_canaries(canaries.map(|canary| (canary, 0)), |seed| {
         Some(attempt(run, &scenario(seed)).err()?.0)
     });
+}
+
+/// The canary must fail a check whose name contains `audit`.
+fn check_canary(simulator: Simulator, canary: Canary, audit: &str) {
+    check_canaries([(canary, 0)], |seed| {
+        let (check, details) = attempt(simulator, &scenario(seed)).err()?;
+        check.contains(audit).then_some(details)
+    });
+}
+
+#[test]
+fn every_canary_of_encryption_leaves_plaintext() {
+    check_canary(run, Canary::ForgetPlaintext, "plaintext");
+    check_canary(run, Canary::EncryptOnlyByMerges, "plaintext");
+}
+
+#[test]
+fn every_canary_of_erasure_leaves_deleted_data() {
+    check_canary(run_instances, Canary::ForgetSkippedTree, "erasure");
+    check_canary(run_joint, Canary::ForgetRetainedRun, "erasure");
+}
+
+#[test]
+fn every_canary_of_overlapping_work_fails_a_seed() {
+    check_canary(run_instances, Canary::ExpectNoCheckpoint, "");
+    check_canary(run_joint, Canary::ExtendMergingRun, "");
+    check_canary(run_joint, Canary::JoinAfterDamage, "");
 }
 
 /// The simulator reports the violation only if the storage still has every acknowledged write.

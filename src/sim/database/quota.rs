@@ -34,6 +34,8 @@ const KEYS: u64 = 1_000;
 pub(super) const DAY_MS: u64 = 86_400_000;
 /// Work that takes more storage actions does not end.
 const ACTIONS_MAX: u64 = 100_000;
+/// A copy of the storage is encrypted after one in so many steps.
+const STEPS_PER_ENCRYPTION: u64 = 100;
 /// The prefix of a payload that identifies it in the storage.
 pub(super) const MARKER_BYTES: usize = 16;
 
@@ -75,6 +77,10 @@ pub fn run_quota(scenario: &Scenario) -> Checked<Coverage> {
         let storage = &run.node.storage;
         scenario.log(|| format!("step {step}: {} free, {} reserved", storage.free(), storage.reserve));
         run.step()?;
+        let mut dice = Dice::new(scenario.seed.rotate_left(16), !*step);
+        if dice.one_in(STEPS_PER_ENCRYPTION) {
+            run.node.check_encryption(&run.options, &mut dice, &mut run.coverage)?;
+        }
         if let Some(variation) = run.variation.filter(|variation| variation.merges_often) {
             match variation.dice(3, *step).below(24) {
                 0 | 1 => run.back_up()?,

@@ -96,6 +96,7 @@ fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
                 2..4 if has_history => salvage::check(run, &mut dice)?,
                 1 => unrecorded(|| streams::check_drop(run, &mut dice))?,
                 4..40 => run.node.close_live_scans()?,
+                40 => (run.node).check_encryption(&run.options, &mut dice, &mut run.coverage)?,
                 _ => {}
             }
         }

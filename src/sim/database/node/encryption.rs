@@ -84,8 +84,12 @@ impl Node {
         self.storage.reserve = 0;
         self.ownership = dice.pick([Ownership::Locked, Ownership::Fenced]);
         self.reopen(options.clone())?;
+        // The host does that before it compacts. The consumers of a table's log would otherwise hold its old rows.
+        self.database.region.cluster_mut().complete_restore();
         if dice.one_in(3) {
-            self.database.limit_checkpoints(20_000, dice.pick([2_000, 1 << 30]));
+            // Each checkpoint makes a catalog obsolete, and has to delete more than that.
+            let deleted_bytes = dice.pick([2_000, 1 << 30]) + 4 * self.database.journal.catalogue_bytes as u64;
+            self.database.limit_checkpoints(20_000, deleted_bytes);
         }
         Ok(())
     }
