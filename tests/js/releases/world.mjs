@@ -105,7 +105,9 @@ export class World {
       'progress: no alarm is due, although items have expired',
     );
     if (!hasRun) return;
-    this.count(`wakes of a ${state} object ${isDue ? 'with' : 'without'} expired items`);
+    // An earlier release must also keep the items of a TTL that its template lacks.
+    const hasExpired = isDue || (state === 'newer' && reference.expired().length > 0);
+    this.count(`wakes of a ${state} object ${hasExpired ? 'with' : 'without'} expired items`);
     this.#follow(turn, reference, state === 'pending' && isDue);
   }
 

@@ -14,14 +14,14 @@ const CLEANUP = { rounds: 5, ticks: 150 };
 const STEPS = [
   { version: 2, table: 'Sessions', kind: 'extend', mark: 'extended', seconds: 3 * TICK_SECONDS },
   { version: 2, table: 'Invitations', kind: 'exempt' },
-  { version: 3, table: 'Sessions', kind: 'removeTtl', attribute: 'expires' },
+  { version: 4, table: 'Sessions', kind: 'removeTtl', attribute: 'expires' },
   { version: 4, table: 'Invitations', kind: 'rewrite', mark: 'rewritten' },
 ];
 const tableWith = (ttl) => ({ key: 0, indexes: {}, ttl, hasStream: true });
 const releaseOf = (version) => ({
   version,
   tables: {
-    Sessions: tableWith(version < 3 ? 'expires' : undefined),
+    Sessions: tableWith(version < 4 ? 'expires' : undefined),
     Invitations: tableWith(version < 3 ? undefined : 'until'),
   },
   steps: STEPS.filter((step) => step.version <= version),
