@@ -114,6 +114,10 @@ fn one_region_matches_the_model() {
         "PITR enabled or disabled",
         "PITR read across a restart",
         "PITR restore",
+        "attempt of a process that has not written",
+        "attempt published",
+        "attempt that waits for a checkpoint",
+        "attempt without a lock",
         "audit just before the retention period ends",
         "auto scaling configured",
         "backup restored after a restart",
@@ -140,7 +144,9 @@ fn one_region_matches_the_model() {
         "encryption of a stream",
         "expiry in a stream",
         "failed checkpoint",
+        "failed checkpoint of an attempt",
         "failed read of a merge",
+        "failed root of an attempt",
         "failed storage write",
         "fork during a backfill",
         "fork or snapshot read after a checkpoint",
@@ -150,6 +156,7 @@ fn one_region_matches_the_model() {
         "joint merge with side runs",
         "late batch of a fenced owner",
         "late root of a fenced owner",
+        "leftovers of an attempt",
         "live query compared after an outage",
         "merge of a segment that another tree is merging",
         "merges of the same inputs at one position, with two outputs",
@@ -158,17 +165,21 @@ fn one_region_matches_the_model() {
         "read that returns wrong bytes once",
         "records of a closed stream dropped",
         "recovery from the spare checkpoint",
+        "reset of an attempt without segments",
         "restart with requests in flight",
         "restore after the last table is deleted",
         "retry just before its token expires",
         "retry of a transaction after a restart",
         "retry of a transaction that was not applied",
         "root during an outage, while a live query reads",
+        "root over staged checkpoints",
+        "root that arrives after a discard",
         "salvage that loses PITR history",
         "salvage that loses items",
         "salvage that loses stream records",
         "scan that skips deleted keys",
         "segment stored during a restore",
+        "segments of an attempt discarded",
         "snapshot restored",
         "split",
         "stop: buffer of a backfill",
@@ -201,6 +212,9 @@ fn results_are_those_of_call_order() {
 #[test]
 fn a_quota_stops_only_growth() {
     let hard_states = [
+        "attempt in a full storage",
+        "attempt published",
+        "attempt that exceeds the quota",
         "batch that exceeds the quota",
         "checkpoint that exceeds the quota",
         "cleanup in a full storage",
@@ -209,6 +223,7 @@ fn a_quota_stops_only_growth() {
         "delete during a reclamation",
         "delete in a full storage",
         "deleted data erased by a cleanup",
+        "leftovers of an attempt",
         "put rejected by a full storage",
         "quota raised",
         "reserve that exceeds the quota",
@@ -456,6 +471,20 @@ fn every_canary_of_overlapping_work_fails_a_seed() {
     check_canary(run_instances, Canary::ExpectNoCheckpoint, "");
     check_canary(run_joint, Canary::ExtendMergingRun, "");
     check_canary(run_joint, Canary::JoinAfterDamage, "");
+}
+
+#[test]
+fn every_canary_of_attempts_fails_a_seed() {
+    let canaries = [
+        Canary::AttemptCountsAsSaved,
+        Canary::AttemptWithoutBatch,
+        Canary::AttemptTakesCheckpointNumbers,
+        Canary::AttemptTakesBatchNumbers,
+        Canary::DiscardAfterRoot,
+    ];
+    check_canaries(canaries.map(|canary| (canary, 0)), |seed| {
+        Some(attempt(run, &scenario(seed)).err()?.0)
+    });
 }
 
 /// The simulator reports the violation only if the storage still has every acknowledged write.

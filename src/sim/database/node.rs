@@ -1,6 +1,7 @@
 //! The simulated host of a [`Database`]. It performs one action at a time, so that a crash can fall between any two.
 
 mod archive;
+mod attempts;
 mod encryption;
 mod late;
 mod live;
@@ -89,6 +90,8 @@ struct Process {
     is_compacted: bool,
     /// The last job that has failed.
     rejected: Option<Id>,
+    /// The batch of the first root that has committed changes since an attempt was to be published.
+    published: Option<u64>,
     live: LiveScans,
 }
 
@@ -354,7 +357,9 @@ impl Node {
         if self.database.is_commit_due() {
             return self.commit(Job::Flush, tick, coverage);
         }
-        self.stored = self.process.taken.map_or(self.stored, |_| tick);
+        if self.process.taken.is_some() && !self.is_in_attempt() {
+            self.stored = tick;
+        }
         Ok(())
     }
 
@@ -475,6 +480,7 @@ impl Node {
                 Output::Event(Event::Committed { .. }) => {
                     (process.commit, self.stored) = (Commit::None, process.landed.take().unwrap_or(self.stored));
                 }
+                Output::Event(Event::Staged { .. }) => process.commit = Commit::None,
                 Output::Event(Event::Outage { .. }) => process.commit = Commit::Failed,
                 Output::Event(Event::Space { is_full }) => process.is_full = is_full,
                 Output::Event(Event::Unblocked) => process.is_unblocked = true,
@@ -482,7 +488,7 @@ impl Node {
                     process.is_compacted |= job.is_some() && !is_unfinished;
                 }
                 Output::Event(Event::Rejected { job }) => process.rejected = Some(job),
-                Output::Event(Event::Staged { .. } | Event::CheckpointFailed) => {}
+                Output::Event(Event::CheckpointFailed) => {}
             }
             output = self.next_output()?;
         }
@@ -581,6 +587,7 @@ impl Node {
                 coverage.hit_if(self.is_shared(), "checkpoint in a shared store");
                 if commits {
                     self.process.landed = self.process.taken;
+                    self.process.published.get_or_insert(batch);
                 }
                 coverage.hit(if commits { "commit by checkpoint" } else { "checkpoint" });
                 coverage.hit_if(self.database.last_batch() > batch, "checkpoint during writes");

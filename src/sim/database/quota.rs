@@ -2,6 +2,7 @@
 //!
 //! Bursts of writes fill the storage, and a crash can fall between any two storage actions.
 
+mod attempts;
 mod backups;
 mod damage;
 mod joint;
@@ -81,6 +82,7 @@ pub fn run_quota(scenario: &Scenario) -> Checked<Coverage> {
         if dice.one_in(STEPS_PER_ENCRYPTION) {
             run.node.check_encryption(&run.options, &mut dice, &mut run.coverage)?;
         }
+        run.step_attempt(*step)?;
         if let Some(variation) = run.variation.filter(|variation| variation.merges_often) {
             match variation.dice(3, *step).below(24) {
                 0 | 1 => run.back_up()?,

@@ -1,5 +1,6 @@
 //! One run of the one-region simulator: it draws the steps, moves the clock, injects faults, and crashes and reopens the database.
 
+mod attempts;
 mod sequences;
 
 use super::audit::Audit;
@@ -70,6 +71,7 @@ fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
             Some(sequence) => sequence(run)?,
             None => run.step()?,
         }
+        run.step_attempt(*step)?;
         // The consumer runs beside the steps, with random numbers of its own.
         let mut dice = Dice::new(!scenario.seed, *step);
         if dice.one_in(4) {
@@ -111,6 +113,7 @@ fn play(run: &mut Run<'_>, probes: &Probes) -> Checked {
     }
     run.dice = Dice::new(scenario.seed, u32::MAX);
     run.next_id = WriteId::from(u32::MAX);
+    run.publish_attempt()?;
     run.finish()
 }
 
@@ -535,6 +538,9 @@ impl<'s> Run<'s> {
     }
 
     fn fail_storage(&mut self) -> Checked {
+        if self.node.is_in_attempt() {
+            return self.fail_staged_checkpoint();
+        }
         // The host of a shared store replaces its database after a failure.
         if self.node.is_shared() {
             return self.restart();
@@ -663,6 +669,11 @@ impl<'s> Run<'s> {
             }
             self.node.crash(&mut self.dice, &mut self.coverage);
         }
+        self.reopen(tick, is_snapshot, delays_root)
+    }
+
+    /// Starts the next process, and audits what it finds.
+    fn reopen(&mut self, tick: Tick, is_snapshot: bool, delays_root: bool) -> Checked {
         (self.coverage).hit_if(!self.in_flight.is_empty(), "restart with requests in flight");
         self.in_flight.clear();
         self.has_damaged_disk = false;

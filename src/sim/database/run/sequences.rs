@@ -19,7 +19,9 @@ impl Run<'_> {
         match dice.below(300) {
             0..2 => Some(|run| run.restore_alone()),
             2..6 if merges_in_turns => Some(|run| run.compact_beside_backup()),
-            6..8 if !self.node.is_shared() => Some(|run| run.retry_root_beside_live_scans()),
+            6..8 if !self.node.is_shared() && !self.node.is_in_attempt() => {
+                Some(|run| run.retry_root_beside_live_scans())
+            }
             _ => None,
         }
     }
