@@ -151,11 +151,10 @@ for (const layout of ['locked', 'fenced']) {
     const before = store.bytes;
     for (let attempt = 0; attempt < 10; attempt += 1) await assert.rejects(open('failing', options()), FAILURE);
     assert.ok(store.bytes < before + DATA_BYTES / 10, `${before} bytes have become ${store.bytes}`);
-    for (let attempt = 0, first; attempt < 10; attempt += 1) {
+    for (let attempt = 0; attempt < 10; attempt += 1) {
       store = await crashed(store.values);
-      // Without a lock, leftovers stay as long as the checkpoints that list them.
-      if (attempt <= (layout === 'locked' ? 0 : 2)) first = store.bytes;
-      assert.ok(store.bytes < first + DATA_BYTES / 10, `${first} bytes have become ${store.bytes}`);
+      // Only the last attempt has leftovers, and they include no copy of the old items.
+      assert.ok(store.bytes < before + 1.1 * DATA_BYTES, `${before} bytes have become ${store.bytes}`);
     }
     assert.equal(await recovered(Snowglobe, { storage: LAYOUTS[layout](store) }), 1);
   });
