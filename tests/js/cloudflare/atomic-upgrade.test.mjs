@@ -389,3 +389,20 @@ test('a half-upgraded tenant needs an upgrade, which is atomic from there', asyn
   await release(() => {});
   assert.deepEqual(await formsOf(shop), ['new', ...all().slice(1)]);
 });
+
+test('a restore ends the open live queries, which would see the attempt that follows', async () => {
+  const [shop] = await archived(undefined);
+  await get(shop);
+  await shop.inside(shop.root, (host) => host.destroy());
+  shop.root.idleMs = 600_000;
+  await shop.release(2, (db, from) => from === 1 && markAll(db, from, 'half').then(() => sleep(1_000).then(() => markAll(db))));
+  await get(shop);
+  const seen = new Set();
+  const note = ({ Item, name }) => seen.add(name ?? Item?.form);
+  await shop.inside(shop.root, ({ instance }) => void instance.doc.live({ TableName, Key: { id: 0 } }, note, note));
+  await shop.wait(shop.db.restore());
+  await shop.root.advance(5_000);
+  await get(shop);
+  await shop.root.advance(1_000);
+  assert.deepEqual([...seen], [undefined, 'ServiceUnavailable']);
+});

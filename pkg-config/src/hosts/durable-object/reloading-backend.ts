@@ -277,17 +277,6 @@ export class ReloadingBackend extends SwitchingBackend {
     if (query.close === undefined) super.subscribeOn(session, query);
   }
 
-  /** Lets {@link hold} decide again about the live queries that are open. */
-  reopenLiveQueries(): void {
-    if (isCore) return;
-    for (const query of [...this.liveQueries.values()]) {
-      if (query.close === undefined) continue;
-      query.close();
-      query.close = undefined;
-      this.openLiveQuery(query);
-    }
-  }
-
   protected openLiveQuery(query: LiveQuery): void {
     if (this.#isReady) this.subscribeOn(super.session!, query);
     else this.#runQueueSoon();

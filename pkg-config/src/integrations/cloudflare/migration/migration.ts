@@ -268,8 +268,6 @@ export class Migration {
     try {
       const { runUpgrade } = await lazyModule('storing');
       if (upgrade !== undefined) await this.#storeAttempt(attempt);
-      // A restore can bring an earlier version into an engine that has some.
-      if (this.#isAtomic) database.backend.reopenLiveQueries();
       await runUpgrade({
         isAtomic: this.#isAtomic,
         backend: attempt.backend,
