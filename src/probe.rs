@@ -11,6 +11,8 @@ pub enum Limit {
     LargeRun,
     /// The trees that one merge step advances together.
     JointTrees,
+    /// The small segments that one step packs.
+    PackedSegments,
     /// The stored rows that a backfill reads at once.
     BackfillSlice,
     /// The rows in memory that a backfill reads at once.

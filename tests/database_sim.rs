@@ -11,7 +11,7 @@ use seeds::{check_canaries, includes_usual, seeds, variable};
 use snowglobe::replica::Canary;
 use snowglobe::sim::database::{
     Coverage, Finding, Scenario, Steps, run, run_backups, run_call_order, run_damage, run_instances, run_joint,
-    run_quota, run_regions, run_visits,
+    run_quota, run_regions, run_rounds, run_visits,
 };
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -245,6 +245,16 @@ fn backups_share_their_segments_through_erasure() {
         "joint merge with a shared side run",
     ];
     check_seeds(run_backups, scaled(12, 40), &hard_states);
+}
+
+#[test]
+fn daily_backups_stay_below_twice_the_distinct_data() {
+    let hard_states = [
+        "joint merge with a shared side run",
+        "packing of small segments",
+        "backup between the checkpoints of a cleanup",
+    ];
+    check_seeds(run_rounds, scaled(2, 12), &hard_states);
 }
 
 #[test]

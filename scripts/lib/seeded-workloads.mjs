@@ -11,6 +11,7 @@ export const SIMULATORS = {
     'call-order': 'results_are_those_of_call_order',
     quota: 'a_quota_stops',
     backups: 'backups_share',
+    daily: 'daily_backups',
     joint: 'joint_merges_continue',
     instances: 'instances_of_a_shared_store',
     damage: 'damage_fails',

@@ -20,11 +20,12 @@ pub(super) const OVERSIZED_LOAD: u64 = 3;
 const LAGGING_SHARE_MAX: u64 = 16;
 
 impl Maintenance {
-    pub(super) fn limit_steps(&mut self, region: &Region, journal: &Journal) {
+    pub(super) fn limit_steps(&mut self, region: &Region, journal: &Journal, has_timers: bool) {
         let Some(pager) = paging::pager(region.cluster()) else {
             return;
         };
         pager.is_short_lived.set(true);
+        pager.has_few_calls.set(!has_timers);
         self.merger.input_limit = Some(STEP_SEGMENTS * pager.cache.sizes.segment_bytes as u64);
         self.merger.is_limit_fixed = true;
         self.measure_steps(region, journal);

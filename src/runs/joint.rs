@@ -4,16 +4,18 @@
 //! each tree's merge. No key is in two of them, so no tree is left with an obsolete entry, and each can still continue alone.
 
 use super::merge::{ENTRY_COST_BYTES, Merge};
-use super::tiers::{FANOUT, Tier};
-use super::versions::{Trees, Versions};
+use super::side_runs::distribute;
+use super::tiers::Tier;
+use super::versions::{Step, Trees, Versions, is_same};
 use super::{Entry, Pager, Run, RunWriter, Runs, Slice, Sums, Unread, read_all};
 use crate::canary::{Canary, is_in};
+use crate::ordered::OrderedSet;
 use crate::probe::{Limit, limit, reached};
 use crate::value::key::{KeyRange, OrderedBytes};
 use std::rc::Rc;
 
-/// A tree with more segments in its newer runs does not join a merge that it does not need.
-const INCLUDED_SEGMENTS_MAX: usize = 64;
+/// A tree joins a merge that it does not need if it would otherwise keep this share of its data as a second copy.
+const KEPT_SHARE: u64 = 8;
 /// Each scan reads this share of a segment ahead.
 const AHEAD_SHARE: usize = 4;
 /// Comparing an entry with that of another tree takes this share of the time for copying it.
@@ -26,10 +28,9 @@ struct Limits {
 }
 
 fn limits(pager: &Pager) -> Limits {
-    // A Worker may have only 50 subrequests for a whole checkpoint.
-    let (trees, shared_runs) = match pager.is_short_lived.get() {
+    let (trees, shared_runs) = match pager.has_few_calls.get() {
         true => (16, 12),
-        false => (Trees::BITS as usize, 64),
+        false => (Trees::BITS as usize, 3 * Trees::BITS as usize),
     };
     let trees = limit(Limit::JointTrees, trees);
     Limits { trees, shared_runs }
@@ -38,7 +39,8 @@ fn limits(pager: &Pager) -> Limits {
 /// The state of a step that several trees take together.
 #[derive(Debug, Default)]
 pub(super) struct Joint {
-    /// The step of each tree. The writer of the joint step has the entries on which they all agree.
+    /// The step of each tree: the backups from the oldest, and then the tables. The writer of the joint step has the entries on which they
+    /// all agree.
     pub members: Vec<Merge>,
     /// The position at which further trees are waiting to join.
     end: Option<OrderedBytes>,
@@ -64,34 +66,24 @@ impl Tier {
         other.inputs.iter().any(|run| self.has_input(run))
     }
 
+    /// Shared runs can differ at both ends: a merge drops segments from the start, and one tree's merge may take a further step.
     fn has_input(&self, run: &Run) -> bool {
-        // Merges drop segments from the start of a run.
-        let last = |run: &Run| run.segments().last().map(Rc::as_ptr);
-        self.inputs.iter().any(|own| last(own) == last(run))
-    }
-
-    /// Whether it is one run whose keys all precede `position`.
-    fn ends_before(&self, position: &OrderedBytes) -> bool {
-        (self.inputs.is_empty() || is_in(Canary::ExtendMergingRun))
-            && self.output.bounds.is_none()
-            && self.output.segments().last().is_some_and(|last| last.last < *position)
+        let segments = run.segments();
+        let samples = [segments.first(), segments.get(segments.len() / 2), segments.last()];
+        samples.into_iter().flatten().any(|sample| {
+            let has_sample = |own: &Run| {
+                (own.segments().get(own.position(sample.last.as_bytes()))).is_some_and(|own| Rc::ptr_eq(own, sample))
+            };
+            self.inputs.iter().any(has_sample)
+        })
     }
 }
 
-/// Adds the side runs of a step that began at `position` to the tiers above its merge, which start at `first`. As far as possible they
-/// extend those of earlier steps, so that the number of runs does not grow with the steps.
-pub(super) fn add_side_runs(tiers: &mut Vec<Tier>, first: usize, runs: &[Run], position: &OrderedBytes) {
-    reached("side run below a merge of newer runs", || {
-        !runs.is_empty() && tiers.iter().skip(first).any(|tier| !tier.inputs.is_empty())
-    });
-    for (at, run) in (first..).zip(runs) {
-        match tiers.get_mut(at).filter(|tier| tier.ends_before(position)) {
-            Some(tier) => {
-                (run.segments().iter()).for_each(|segment| tier.output.push(Rc::clone(segment)));
-                tier.sums = tier.output.sums();
-            }
-            None => tiers.insert(at, Tier::new(run.clone())),
-        }
+impl Runs {
+    /// The oldest runs, up to the first incomplete merge. There are none if a merge has passed damage.
+    fn idle_runs(&self) -> impl Iterator<Item = &Run> {
+        let has_bounds = self.runs().any(|run| run.bounds.is_some());
+        (self.tiers.iter()).map_while(move |tier| (tier.is_plain() && !has_bounds).then_some(&tier.output))
     }
 }
 
@@ -109,7 +101,9 @@ impl Merge {
     /// Whether the merge of another tree can join this one, once both are at one position: they share an input, and have met no damage.
     pub fn is_related(&self, other: &Merge) -> bool {
         let has_bounds = (self.tier.inputs.iter().chain(&other.tier.inputs)).any(|run| run.bounds.is_some());
+        // A merge of newer runs lacks most keys of one that has the oldest run.
         (!has_bounds || is_in(Canary::JoinAfterDamage))
+            && self.has_oldest_run == other.has_oldest_run
             && self.steps().iter().any(|step| step.tier.shares_input(&other.tier))
     }
 
@@ -122,28 +116,54 @@ impl Merge {
         let joins = self.position() == other.position() && self.is_related(&other) && has_room;
         if joins {
             self.make_joint();
-            self.joint.members.push(other);
+            let order = |member: &Merge| (member.backup.is_none(), member.backup);
+            let at = (self.joint.members).partition_point(|member| order(member) <= order(&other));
+            self.joint.members.insert(at, other);
         }
         joins
     }
 
-    /// Before it runs: starts a merge in a tree that needs none, if this one replaces its oldest run. The tree would otherwise keep that
-    /// run as a second copy. One with many side runs and segments is left alone, because the catalog would keep growing.
-    pub fn include(&mut self, runs: &mut Runs) {
-        let is_replaced = |oldest: &Tier| self.steps().iter().any(|step| step.tier.has_input(&oldest.output));
-        let is_small =
-            runs.tiers.len() <= FANOUT || runs.runs().skip(1).flat_map(Run::segments).count() <= INCLUDED_SEGMENTS_MAX;
+    /// Before it runs: starts a merge in the trees that need none, but share much of what it replaces. They would otherwise keep that as a
+    /// second copy. Each tree has its [`Merge::backup`].
+    pub fn include(&mut self, trees: &mut [(Runs, Option<u32>)]) {
         // A table that only merges its side runs would get new ones, and repeat that.
         let erases = (self.steps().iter()).any(|step| step.tier.sums.entries > step.tier.sums.count);
-        if !erases || !runs.is_settled() || !is_small || !runs.tiers.first().is_some_and(is_replaced) {
+        if !erases || !self.has_oldest_run {
             return;
         }
-        let mut started = runs.clone();
-        started.start_merge(0);
-        let other = Merge::new(&started, 0, &self.writer.pager, self.writer.has_filters);
-        if other.is_some_and(|other| self.join(other)) {
-            reached("joint merge of a tree that needs none", || true);
-            *runs = started;
+        let (mut replaced, mut included) = (OrderedSet::new(), Vec::new());
+        let inputs = self.steps().iter().flat_map(|step| &step.tier.inputs);
+        for segment in inputs.flat_map(Run::segments) {
+            replaced.insert(segment.address());
+        }
+        let mut others: Vec<_> = trees.iter_mut().collect();
+        // An old backup may share little with its table, but much with the next backup.
+        while let Some(at) = others.iter().rposition(|(runs, _)| {
+            let kept = (runs.idle_runs().flat_map(Run::segments)).filter(|own| replaced.contains(&own.address()));
+            kept.map(|segment| u64::from(segment.bytes)).sum::<u64>() > runs.bytes() / KEPT_SHARE
+        }) {
+            let tree = others.remove(at);
+            for segment in tree.0.idle_runs().flat_map(Run::segments) {
+                replaced.insert(segment.address());
+            }
+            included.push(tree);
+        }
+        // If only the oldest were left out, each merge would leave another copy. Together they keep one, and there is room again.
+        if self.steps().len() + included.len() > limits(&self.writer.pager).trees {
+            return reached("joint merge that leaves out the older backups", || !included.is_empty());
+        }
+        for (runs, backup) in included {
+            let mut started = runs.clone();
+            reached("joint merge below a merge of newer runs", || !runs.is_settled());
+            started.start_merge(0..runs.idle_runs().count());
+            let other = Merge::new(&started, 0, &self.writer.pager, self.writer.has_filters);
+            if other.is_some_and(|mut other| {
+                other.backup = *backup;
+                self.join(other)
+            }) {
+                reached("joint merge of a tree that needs none", || true);
+                *runs = started;
+            }
         }
     }
 
@@ -158,7 +178,8 @@ impl Merge {
 
     fn make_joint(&mut self) {
         if self.joint.members.is_empty() {
-            let own = Merge::of(&self.tier, &self.writer.pager, self.writer.has_filters);
+            let mut own = Merge::of(&self.tier, &self.writer.pager, self.writer.has_filters);
+            (own.open_ends, own.backup) = (self.open_ends.clone(), self.backup);
             self.joint.members.push(own);
         }
     }
@@ -220,16 +241,19 @@ impl Merge {
         for member in &mut self.joint.members {
             let has_key = member.scan.next_key() == Some(key);
             let entry = if has_key { member.scan.next_entry()? } else { None };
-            entry.iter().for_each(|entry| slice.add(entry));
             entries.push(entry.filter(Entry::has_effect));
         }
         let first = entries.first().copied().flatten();
         let mut cost = key.len() + first.and_then(|entry| entry.replaced).unwrap_or(0) as usize;
-        if entries.iter().all(|entry| *entry == first) {
+        slice.0 += entries.len() * ENTRY_COST_BYTES;
+        if entries.iter().all(|entry| is_same(entry.as_ref(), first.as_ref())) {
+            first.iter().for_each(|entry| slice.add(entry));
             self.output = first.and_then(|entry| self.writer.add(&entry));
         } else {
+            let memory = self.joint.versions.add(&entries);
+            slice.0 += memory;
             // The versions take at most the memory of a segment.
-            cost += Merge::STEP_SEGMENTS * self.joint.versions.add(&entries);
+            cost += Merge::STEP_SEGMENTS * memory;
         }
         self.budget_bytes = self.budget_bytes.saturating_sub(cost);
         Ok(())
@@ -241,10 +265,16 @@ impl Merge {
         self.budget_bytes = 0;
         let members = &mut self.joint.members;
         let shared_bytes = self.output.as_ref().map_or(0, |segment| segment.bytes as usize);
-        let runs = (self.joint.versions).write(&self.writer, shared_bytes, limits(&self.writer.pager).shared_runs);
-        for (at, member) in members.iter_mut().enumerate() {
-            let own = runs.iter().filter(|(trees, _)| trees >> at & 1 == 1);
-            member.side_runs = own.map(|(_, run)| run.clone()).collect();
+        let backups = members.iter().filter(|member| member.backup.is_some()).count() as u32;
+        let step = Step {
+            shared_bytes,
+            backups,
+            is_first: self.tier.position.as_bytes().is_empty(),
+            shared_runs_max: limits(&self.writer.pager).shared_runs,
+        };
+        let runs = self.joint.versions.write(&self.writer, &step);
+        distribute(&runs, members);
+        for member in members.iter_mut() {
             member.output.clone_from(&self.output);
             member.is_last = true;
             member.limit.clone_from(&position);

@@ -24,6 +24,7 @@ mod joint;
 mod location;
 mod log;
 mod merge;
+mod packing;
 mod pager;
 mod prefixes;
 mod reservation;
@@ -31,6 +32,7 @@ mod round;
 mod run;
 mod scan;
 mod segment;
+mod side_runs;
 mod skip;
 #[cfg(test)]
 #[cfg(not(target_arch = "wasm32"))]
@@ -46,6 +48,7 @@ pub use head::verify_checksums;
 pub use location::{Location, SegmentName};
 pub use log::{Log, LogAppend};
 pub use merge::{Merge, Slice};
+pub use packing::Stretch;
 pub use pager::{DirectReader, Pager, PagerStats};
 pub use reservation::{Budget, Reservation};
 pub use round::{Read, Reader, Round, Scope};

@@ -96,6 +96,11 @@ impl Segment {
         self.pager.request(self, 0..self.stored_bytes, self.bytes)
     }
 
+    /// Identifies it among the segments in memory. The order of addresses differs between runs, so it must decide nothing.
+    pub fn address(self: &Rc<Self>) -> usize {
+        Rc::as_ptr(self).addr()
+    }
+
     /// The first key after it.
     pub(super) fn end(&self) -> OrderedBytes {
         KeyRange::all().after(self.last.as_bytes()).from

@@ -101,7 +101,7 @@ impl Store {
 
     /// Advances the merges by one segment. Returns false if none is due.
     fn merge(&mut self, runs: &mut Runs, is_forced: bool) -> bool {
-        let Some(tier) = runs.plan_merge(is_forced, SIZES.segment_bytes as u64) else {
+        let Some(tier) = runs.plan_merge(is_forced, false, SIZES.segment_bytes as u64) else {
             return false;
         };
         let mut merge = Merge::new(runs, tier, &self.pager, true).unwrap();

@@ -9,6 +9,7 @@ use super::{Run, Scan, Segment, SegmentPool, Sums, Unread, Value, read_all};
 use crate::bytes;
 use crate::fields::{self, Decoder, Encoder, FieldError};
 use crate::value::key::{KeyRange, OrderedBytes};
+use std::ops::Range;
 use std::rc::Rc;
 
 pub(super) const FANOUT: usize = 4;
@@ -59,6 +60,11 @@ impl Tier {
             lacks_input_sums: false,
             has_exact_sums: false,
         }
+    }
+
+    /// Whether it is one run, with all entries of its segments.
+    pub fn is_plain(&self) -> bool {
+        self.inputs.is_empty() && self.output.bounds.is_none()
     }
 
     /// The sums of the entries that are not merged yet.
@@ -141,7 +147,7 @@ impl Runs {
 
     /// Whether [`Runs::sums`] are those of all entries in its segments: it has no incomplete merge, and none has passed damage.
     pub fn is_settled(&self) -> bool {
-        (self.tiers.iter()).all(|tier| tier.inputs.is_empty() && tier.output.bounds.is_none())
+        self.tiers.iter().all(Tier::is_plain)
     }
 
     /// The net count and size from `key` on. It reads one block of each run.
@@ -248,8 +254,8 @@ impl Runs {
     }
 
     /// Starts the merges that are due, or one of all runs if `is_forced`. Returns the tier whose merge should continue: the newest, which is
-    /// the smallest.
-    pub fn plan_merge(&mut self, is_forced: bool, unit_bytes: u64) -> Option<usize> {
+    /// the smallest. If the tree `is_shared`, its oldest run is merged only to drop obsolete entries, because the others would keep a copy.
+    pub fn plan_merge(&mut self, is_forced: bool, is_shared: bool, unit_bytes: u64) -> Option<usize> {
         let merging = self.tiers.iter().rposition(|tier| !tier.inputs.is_empty());
         // Runs that a merge has retained for damaged blocks must not trigger the next merge.
         let retained = self.retained_tiers();
@@ -266,9 +272,11 @@ impl Runs {
         let start = if merging.is_none() && is_due && self.tiers.len() + retained > 1 {
             Some(0)
         } else {
-            self.full_class(idle, unit_bytes)
+            self.full_class(idle.max(is_shared.into()), unit_bytes)
         };
-        start.inspect(|start| self.start_merge(*start)).or(merging)
+        start
+            .inspect(|start| self.start_merge(*start..self.tiers.len()))
+            .or(merging)
     }
 
     /// The same without `is_forced`, but leaves out the tiers that have a segment of an earlier checkpoint than `first`.
@@ -279,24 +287,29 @@ impl Runs {
             runs.any(|run| run.segments().iter().any(is_earlier))
         };
         let Some(last) = self.tiers.iter().rposition(has_earlier) else {
-            return self.plan_merge(false, unit_bytes);
+            return self.plan_merge(false, false, unit_bytes);
         };
         let merging = (self.tiers.iter().rposition(|tier| !tier.inputs.is_empty())).filter(|at| *at > last);
         let idle = (merging.unwrap_or(last) + 1).max(self.retained_tiers());
         let start = self.full_class(idle, unit_bytes);
-        start.inspect(|start| self.start_merge(*start)).or(merging)
+        start
+            .inspect(|start| self.start_merge(*start..self.tiers.len()))
+            .or(merging)
     }
 
-    /// Starts a merge of the tiers from `start` on. None of them may be in a merge already.
-    pub(super) fn start_merge(&mut self, start: usize) {
-        let tiers = Rc::make_mut(&mut self.tiers);
-        let inputs: Vec<Run> = tiers.drain(start..).map(|tier| tier.output).collect();
-        tiers.push(Tier {
-            sums: inputs.iter().map(Run::sums).sum(),
-            has_exact_sums: inputs.iter().all(|run| run.bounds.is_none()),
-            inputs,
-            ..Tier::new(Run::default())
-        });
+    /// Starts a merge of these tiers. None of them may be in a merge already.
+    pub(super) fn start_merge(&mut self, range: Range<usize>) {
+        let (tiers, start) = (Rc::make_mut(&mut self.tiers), range.start);
+        let inputs: Vec<Run> = tiers.drain(range).map(|tier| tier.output).collect();
+        tiers.insert(
+            start,
+            Tier {
+                sums: inputs.iter().map(Run::sums).sum(),
+                has_exact_sums: inputs.iter().all(|run| run.bounds.is_none()),
+                inputs,
+                ..Tier::new(Run::default())
+            },
+        );
     }
 
     /// The oldest tier with an incomplete merge, which is the largest.

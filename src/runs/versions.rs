@@ -1,17 +1,59 @@
 //! The entries of a [joint](super::joint) step that only some of its trees have, and their division into runs.
 //!
-//! A run for each set of trees would store every version once, but in many small segments. A run for each tree would store a version once
-//! for every tree that has it. So only the sets that save much space get a run.
+//! A run for each set of trees would store every version once, but 30 backups have 500 such sets. A run for each tree would store a version
+//! once for every tree that has it. So a set is [divided](parts) into a few standard ones, and of those, the ones that save much space get
+//! a run.
 
 use super::{Entry, Run, RunWriter, Value};
-use crate::ordered::OrderedMap;
-use crate::sort;
+use crate::ordered::{OrderedMap, OrderedSet};
+use crate::{bytes, sort};
 
-/// A set of the trees of a step, with a bit for each.
-pub(super) type Trees = u32;
+/// A set of the trees of a step, with a bit for each. The backups come first, from the oldest.
+pub(super) type Trees = u64;
 
 /// The copies may add this share to the output of a step.
-const COPIED_SHARE: usize = 8;
+const COPIED_SHARE: usize = 16;
+/// A set that has this share of the output is not divided.
+const WHOLE_SHARE: usize = 8;
+
+/// The step that the versions belong to.
+pub(super) struct Step {
+    /// Its other output.
+    pub shared_bytes: usize,
+    /// The number of its trees that are backups.
+    pub backups: u32,
+    pub is_first: bool,
+    pub shared_runs_max: usize,
+}
+
+/// Divides a set of trees, of which the first `backups` are backups.
+///
+/// A version belongs to consecutive backups, and mostly to all from the oldest or all up to the newest. Such a range stays whole, and any
+/// other is divided as in a segment tree. So n backups have at most 3n sets, and each is in at most n + log n of them. Tables form a set of
+/// their own, because their reads would probe each run, and their merges would copy them anyway.
+fn parts(mut trees: Trees, backups: u32) -> impl Iterator<Item = Trees> {
+    std::iter::from_fn(move || {
+        let first = trees.trailing_zeros();
+        let rest = trees.checked_shr(first)?;
+        let part = match rest.trailing_ones().min(backups.saturating_sub(first)) {
+            0 => trees,
+            count if first == 0 || first + count == backups => Trees::MAX >> (Trees::BITS - count) << first,
+            count => Trees::MAX >> (Trees::BITS - (1 << count.ilog2().min(first.trailing_zeros()))) << first,
+        };
+        trees &= !part;
+        Some(part)
+    })
+}
+
+/// Compares two entries of one key. Most are the same bytes of a block that their trees share.
+pub(super) fn is_same(one: Option<&Entry<'_>>, other: Option<&Entry<'_>>) -> bool {
+    let sizes = |entry: &Entry<'_>| (entry.replaced, entry.value.map(|value| value.size));
+    one.map(sizes) == other.map(sizes)
+        && (one
+            .and_then(|entry| entry.value)
+            .zip(other.and_then(|entry| entry.value)))
+        .is_none_or(|(one, other)| std::ptr::eq(one.bytes, other.bytes) || bytes::equal(one.bytes, other.bytes))
+}
 
 /// In key order.
 #[derive(Debug, Default)]
@@ -52,19 +94,20 @@ impl Versions {
 
     /// Adds the entry of each tree for one key. Returns the memory that this takes.
     pub fn add(&mut self, entries: &[Option<Entry<'_>>]) -> usize {
-        let (first, mut memory) = (self.versions.len(), 0);
-        for (at, entry) in entries.iter().enumerate() {
-            let Some(entry) = entry else { continue };
-            if let Some(known) = (self.versions.iter_mut().skip(first)).find(|known| known.entry() == *entry) {
-                known.trees |= 1 << at;
+        let (mut known, mut memory): (Trees, _) = (0, 0);
+        for (first, entry) in entries.iter().enumerate() {
+            let Some(entry) = entry.as_ref().filter(|_| known >> first & 1 == 0) else {
                 continue;
-            }
+            };
+            let others = (entries.iter().enumerate().skip(first)).filter(|(at, _)| known >> at & 1 == 0);
+            let same = others.filter(|(_, other)| is_same(Some(entry), other.as_ref()));
             let version = Version {
-                trees: 1 << at,
+                trees: same.fold(0, |trees, (at, _)| trees | 1 << at),
                 key: entry.key.into(),
                 value: entry.value.map(|value| (value.bytes.into(), value.size)),
                 replaced: entry.replaced,
             };
+            known |= version.trees;
             self.bytes += version.bytes();
             memory += version.bytes() + size_of::<Version>();
             self.versions.push(version);
@@ -72,44 +115,68 @@ impl Versions {
         memory
     }
 
-    /// Writes them like `writer`, and returns each run with the trees that get it. The step has `shared_bytes` of other output.
-    pub fn write(&mut self, writer: &RunWriter, shared_bytes: usize, shared_runs_max: usize) -> Vec<(Trees, Run)> {
-        let (sets, mut runs) = (self.sets(), Vec::new());
-        let mut copied: usize = sets.iter().map(|(_, bytes)| bytes).sum();
-        for (set, bytes) in sets.into_iter().take(shared_runs_max) {
-            if copied > (shared_bytes + self.bytes) / COPIED_SHARE {
-                runs.push((set, self.take(writer, set, &|own| own == set)));
-                copied -= bytes;
+    /// Writes them like `writer`, and returns each run with the trees that get it.
+    pub fn write(&mut self, writer: &RunWriter, step: &Step) -> Vec<(Trees, Run)> {
+        let (versions, output_bytes) = (std::mem::take(&mut self.versions), step.shared_bytes + self.bytes);
+        // The short last step of a merge would add runs with few entries.
+        let least = usize::from(!step.is_first) * writer.pager.cache.sizes.segment_bytes;
+        let whole_bytes = output_bytes.max(least) / WHOLE_SHARE;
+        let mut sizes = OrderedMap::<Trees, usize>::new();
+        for version in &versions {
+            *sizes.get_or_insert_with(version.trees, || 0) += version.bytes();
+        }
+        // Without backups, a set has one part.
+        let divide = |trees: Trees| {
+            parts(
+                trees,
+                if sizes.get(&trees) > Some(&whole_bytes) {
+                    0
+                } else {
+                    step.backups
+                },
+            )
+        };
+        let mut saved = OrderedMap::<Trees, usize>::new();
+        for (trees, bytes) in sizes.iter() {
+            for part in divide(*trees) {
+                *saved.get_or_insert_with(part, || 0) += (part.count_ones() as usize - 1) * bytes;
             }
         }
-        for tree in (0..Trees::BITS).map(|at| 1 << at) {
-            runs.push((tree, self.take(writer, tree, &|own| own & tree != 0)));
+        let shared = worth_sharing(&saved, output_bytes / COPIED_SHARE, step.shared_runs_max);
+        let mut runs = OrderedMap::<Trees, Vec<&Version>>::new();
+        for version in &versions {
+            for mut rest in divide(version.trees) {
+                let is_shared = shared.contains(&rest);
+                while rest != 0 {
+                    let trees = if is_shared { rest } else { 1 << rest.trailing_zeros() };
+                    runs.get_or_insert_with(trees, Vec::new).push(version);
+                    rest &= !trees;
+                }
+            }
         }
-        self.versions = Vec::new();
-        runs.retain(|(_, run)| !run.is_empty());
-        runs
+        let write = |versions: &[&Version]| {
+            let mut writer = writer.for_another_run();
+            let mut run: Run = versions
+                .iter()
+                .filter_map(|version| writer.add(&version.entry()))
+                .collect();
+            writer.finish().into_iter().for_each(|segment| run.push(segment));
+            run
+        };
+        runs.iter().map(|(trees, versions)| (*trees, write(versions))).collect()
     }
+}
 
-    /// Each set of trees, with the bytes that a run for it saves. The largest saving comes first.
-    fn sets(&self) -> Vec<(Trees, usize)> {
-        let mut saved = OrderedMap::<Trees, usize>::new();
-        for version in &self.versions {
-            let copies = version.trees.count_ones() as usize - 1;
-            *saved.get_or_insert_with(version.trees, || 0) += copies * version.bytes();
+/// The sets that save the most, until the copies of the others take no more than the `allowed` bytes.
+fn worth_sharing(saved: &OrderedMap<Trees, usize>, allowed: usize, count_max: usize) -> OrderedSet<Trees> {
+    let mut sets: Vec<_> = saved.iter().map(|(set, bytes)| (*set, *bytes)).collect();
+    sort::by(&mut sets, |a, b| (b.1, a.0).cmp(&(a.1, b.0)));
+    let (mut copied, mut shared) = (saved.values().sum::<usize>(), OrderedSet::new());
+    for (set, bytes) in sets.into_iter().take(count_max) {
+        if copied > allowed {
+            shared.insert(set);
+            copied -= bytes;
         }
-        let mut sets: Vec<_> = saved.iter().map(|(set, bytes)| (*set, *bytes)).collect();
-        sort::by(&mut sets, |a, b| (b.1, a.0).cmp(&(a.1, b.0)));
-        sets
     }
-
-    /// Writes the versions of the selected sets as a run for `trees`, which then need no other copy.
-    fn take(&mut self, writer: &RunWriter, trees: Trees, selects: &dyn Fn(Trees) -> bool) -> Run {
-        let (mut writer, mut run) = (writer.for_another_run(), Run::default());
-        for version in self.versions.iter_mut().filter(|version| selects(version.trees)) {
-            (writer.add(&version.entry()).into_iter()).for_each(|segment| run.push(segment));
-            version.trees &= !trees;
-        }
-        writer.finish().into_iter().for_each(|segment| run.push(segment));
-        run
-    }
+    shared
 }

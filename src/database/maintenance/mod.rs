@@ -147,7 +147,7 @@ impl Maintenance {
         };
         maintenance.is_overdue = !maintenance.is_shared() && maintenance.buffer.exceeds(OVERDUE_FACTOR);
         if maintenance.is_shared() {
-            maintenance.limit_steps(region, journal);
+            maintenance.limit_steps(region, journal, maintenance.options.has_timers);
         }
         maintenance
     }

@@ -3,6 +3,7 @@
 //! Each flush adds debt to its tree, and merges work it off. So writes drive them, and they need no timer. Debt that is left at the
 //! next flush throttles the writers.
 
+mod packing;
 mod sharing;
 
 use super::outbox::Outbox;
@@ -15,7 +16,8 @@ use crate::persistence::{CheckpointOptions, FlushedTree, Inventory, TreeId};
 use crate::probe::reached;
 use crate::rows::MergeDebt;
 use crate::runs::{Location, Merge, Run, Segment, Slice, Unread};
-use sharing::find_shared;
+use packing::Packer;
+use sharing::{backup_order, find_shared};
 use std::cell::Cell;
 
 /// The debt for each byte that is flushed. It exceeds the write amplification, so merges keep up with any load.
@@ -85,7 +87,7 @@ enum Step {
 
 #[derive(Debug, Default)]
 pub(super) struct Merger {
-    /// The trees of the last flush that had debt or failures.
+    /// The trees of the last flush that had debt or failures, or follow another one.
     trees: Vec<FlushedTree>,
     /// They take turns.
     turn: usize,
@@ -123,6 +125,7 @@ pub(super) struct Merger {
     /// Counts the flushes. It is the clock of the backoff.
     flushes: u64,
     merge: Option<Merge>,
+    packer: Packer,
     step: Option<(Id, Step)>,
     slice: Slice,
     patience_ms: u64,
@@ -198,8 +201,12 @@ impl Merger {
             debt.needs_full_merge |= goal.is_forced()
                 && (!self.is_compaction_unfinished || self.inherited.split(' ').any(|name| name == name_of(tree)));
             base.debt.set(debt);
-            debt.bytes > 0 || debt.backoff.failures > 0
+            // If it fell behind the tree that it shares a merge with, it would need a copy of its own.
+            let follows = tree.is_shared && goal == Goal::Routine && base.parts().0.oldest_merge().is_some();
+            debt.bytes > 0 || debt.backoff.failures > 0 || follows
         });
+        self.packer = Packer::default();
+        self.packer.is_search_due = true;
         (self.trees, self.has_debt, self.goal, self.is_cut_short) = (trees, true, goal, goal == Goal::Deferred);
         self.has_skipped = self.room.is_some() && self.skip_shared_trees() && !is_in(Canary::ForgetSkippedTree);
         self.has_forced.set(false);
@@ -301,7 +308,7 @@ impl Merger {
             base.debt.update(|debt| MergeDebt { bytes: 0, ..debt });
         }
         (self.merge, self.has_debt, self.uninstalled, self.is_cut_short) = (None, false, 0, true);
-        self.tracks_progress = false;
+        (self.tracks_progress, self.packer) = (false, Packer::default());
         self.step = self.step.filter(|_| self.writing().is_some());
     }
 
@@ -397,6 +404,9 @@ impl Merger {
 
     /// Starts a step in the next tree that has debt and a merge due. Returns whether there is one.
     fn plan(&mut self) -> bool {
+        if Feature::Backups.is_built() && self.plan_packing() {
+            return self.merge.is_some();
+        }
         // Each incomplete merge takes space, so they take no turns then.
         if self.room.is_some() {
             self.turn = self.trees.len().saturating_sub(1);
@@ -499,13 +509,16 @@ impl Merger {
             let tier = match (!is_forced && (tree.is_backup || follows || is_idle), self.attempt) {
                 (true, _) => runs.oldest_merge(),
                 (false, Some(first)) => runs.plan_merge_from(first, self.segment_bytes / CLASS_SHARE),
-                (false, None) => runs.plan_merge(is_forced, self.segment_bytes / CLASS_SHARE),
+                (false, None) => runs.plan_merge(is_forced, tree.is_shared, self.segment_bytes / CLASS_SHARE),
             };
             // An unreadable block must not delay the merges of newer runs.
             let is_due =
                 |tier: &usize| self.goal.is_forced() || *tier > debt.failed_tier || debt.backoff.is_due(self.flushes);
             let merge = (tier.filter(is_due)).and_then(|tier| Merge::new(runs, tier, &base.pager, tree.has_filters));
-            planned = merge.map(|merge| (merge, PATIENCE_MS_PER_RUN * runs.runs().count() as u64));
+            planned = merge.map(|mut merge| {
+                merge.backup = backup_order(tree);
+                (merge, PATIENCE_MS_PER_RUN * runs.runs().count() as u64)
+            });
         });
         if planned.is_none() && !follows {
             debt.bytes = 0;
@@ -527,6 +540,10 @@ impl Merger {
                 (share * (1 + merge.side_segments())).max(u64::from(self.is_limit_fixed) * merge.output_bytes().0);
             self.input_left = self.input_left.saturating_sub(merge.input_bytes().max(least));
         }
+        if Feature::Backups.is_built() && !merge.packed_segments().is_empty() {
+            return self.end_packing(&merge, has_succeeded);
+        }
+        self.packer.is_search_due |= merge.steps().len() > 1;
         let least = self.segment_bytes.div_ceil(CLASS_SHARE);
         let (bytes, stored_bytes) = match merge.output_bytes() {
             (0, _) => (least, least),

@@ -3,14 +3,13 @@
 use super::{Merger, needs_full_merge};
 use crate::persistence::FlushedTree;
 use crate::rows::MergeDebt;
-use crate::runs::Merge;
-use std::rc::Rc;
+use crate::runs::{Merge, Segment};
 
 /// Sets [`FlushedTree::is_shared`]. Only backups and restored tables share segments.
 pub(super) fn find_shared(trees: &mut [FlushedTree]) {
     let addresses = |tree: &FlushedTree| -> Vec<usize> {
         let runs = tree.base.upgrade().map(|base| base.parts().0).unwrap_or_default();
-        let mut addresses: Vec<usize> = runs.segments().map(|segment| Rc::as_ptr(segment).addr()).collect();
+        let mut addresses: Vec<usize> = runs.segments().map(Segment::address).collect();
         crate::sort::ascending(&mut addresses);
         addresses.dedup();
         addresses
@@ -21,6 +20,11 @@ pub(super) fn find_shared(trees: &mut [FlushedTree]) {
     for tree in trees {
         tree.is_shared = addresses(tree).iter().any(is_repeated);
     }
+}
+
+/// See [`Merge::backup`]. A later backup has a higher table ID.
+pub(super) fn backup_order(tree: &FlushedTree) -> Option<u32> {
+    tree.is_backup.then_some(tree.id[0])
 }
 
 fn debt_of(tree: &FlushedTree) -> MergeDebt {
@@ -53,13 +57,17 @@ impl Merger {
             merge.join(other);
         }
         // Under steady writes, a table's further merges must not take longer because of its backups, or a cleanup would never end.
-        for tree in shared().filter(|_| may_include) {
-            if let Some(base) = tree
-                .base
-                .upgrade()
-                .filter(|base| merge.is_at_start() && base.build().is_none())
-            {
-                base.edit_merged(&mut |runs| merge.include(runs));
+        if may_include && merge.is_at_start() {
+            let (mut bases, mut trees) = (Vec::new(), Vec::new());
+            for tree in shared() {
+                if let Some(base) = tree.base.upgrade().filter(|base| base.build().is_none()) {
+                    base.edit_merged(&mut |runs| trees.push((runs.clone(), backup_order(tree))));
+                    bases.push(base);
+                }
+            }
+            merge.include(&mut trees);
+            for (base, (started, _)) in bases.iter().zip(&trees) {
+                base.edit_merged(&mut |runs| runs.clone_from(started));
             }
         }
         Some(merge)

@@ -31,7 +31,7 @@ mod variation;
 
 pub use call_order::run_call_order;
 pub use instances::run_instances;
-pub use quota::{run_backups, run_damage, run_joint, run_quota, run_visits};
+pub use quota::{run_backups, run_damage, run_joint, run_quota, run_rounds, run_visits};
 pub use regions::run_regions;
 pub use report::{Coverage, Finding, Scenario, Steps};
 pub use run::run;

@@ -6,11 +6,13 @@ mod attempts;
 mod backups;
 mod damage;
 mod joint;
+mod rounds;
 mod visits;
 
 pub use backups::run_backups;
 pub use damage::run_damage;
 pub use joint::run_joint;
+pub use rounds::run_rounds;
 pub use visits::run_visits;
 
 use super::client::{self, Response, Sent};

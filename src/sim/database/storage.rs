@@ -356,6 +356,15 @@ impl Storage {
         self.journal.iter().map(|(_, value)| value.len()).sum::<usize>() + self.segment_bytes()
     }
 
+    /// The length of the current catalog.
+    pub fn catalog_bytes(&self) -> usize {
+        let Some((root, value)) = &self.current else { return 0 };
+        match Root::decode(root.generation, value).map(|root| root.catalogue) {
+            Ok(CataloguePlace::Segment(location, _)) => location.bytes as usize,
+            _ => value.len(),
+        }
+    }
+
     /// The bytes that the quota leaves.
     pub fn free(&self) -> u64 {
         let Some(quota) = self.quota else { return u64::MAX };

@@ -8,7 +8,7 @@ use crate::database::{Ownership, StorageOptions};
 use crate::probe::{Limit, Probes};
 
 /// The values to which a seed may lower each limit.
-const LIMITS: [(Limit, [usize; 2]); 12] = [
+const LIMITS: [(Limit, [usize; 2]); 13] = [
     (Limit::MergeStep, [1, 300]),
     (Limit::Slice, [1, 400]),
     (Limit::LargeRun, [1, 2]),
@@ -21,6 +21,7 @@ const LIMITS: [(Limit, [usize; 2]); 12] = [
     (Limit::VerifiedRows, [1, 5]),
     (Limit::DeletedKeys, [1, 2]),
     (Limit::DirectBytes, [1, 600]),
+    (Limit::PackedSegments, [2, 3]),
 ];
 
 /// The choices that all processes of a run share.

@@ -162,28 +162,6 @@ test('a database opens with its key although a full storage keeps it from compac
   assert.ok(!Buffer.concat([...store.values.values()]).includes(textOf(100).slice(100, 140)));
 });
 
-test('a checkpoint of a shared store writes a bounded number of segments for many backups', async () => {
-  const store = new Store();
-  await withDatabase({ storage: LAYOUTS.shared(store), template: ID_TABLE }, async (db) => {
-    await Promise.all(range(100).map((id) => put(db, id)));
-    await db.compact();
-    for (const at of range(31)) {
-      await clientOf(db).put({ TableName, Item: { id: at % 3, text: textOf(at, 1).slice(0, 2_000) } });
-      await put(db, 100 + at);
-      await db.createBackup({ TableName, BackupName: `backup-${at}` });
-    }
-    const earlier = new Set(store.keys('segment'));
-    await db.compact();
-    const segments = new Map();
-    for (const key of store.keys('segment').filter((key) => !earlier.has(key))) {
-      const [, checkpoint, name] = /segment\/(\w+)-(\w+-\w+)/.exec(key);
-      segments.set(checkpoint, (segments.get(checkpoint) ?? new Set()).add(name));
-    }
-    const largest = Math.max(...[...segments.values()].map(({ size }) => size));
-    assert.ok(largest > 10 && largest <= 45, `${largest} segments`);
-  });
-});
-
 test('a full storage names the backups that hold its space', async () => {
   const store = new Store();
   await withDatabase({ storage: LAYOUTS.locked(store), template: ID_TABLE }, async (db) => {

@@ -20,7 +20,7 @@ const ROUNDS_MAX: u64 = 200;
 
 pub(super) struct Backup {
     arn: String,
-    items: BTreeMap<String, String>,
+    pub items: BTreeMap<String, String>,
 }
 
 impl Backup {
@@ -84,7 +84,7 @@ pub fn run_backups(scenario: &Scenario) -> Checked<Coverage> {
 }
 
 impl Run<'_> {
-    fn put(&mut self, count: u64, may_overwrite: bool) -> Checked {
+    pub(super) fn put(&mut self, count: u64, may_overwrite: bool) -> Checked {
         let mut puts = self.puts(count);
         puts.retain(|key, _| may_overwrite || !self.items.contains_key(key));
         self.write(puts, None).map(drop)
