@@ -106,7 +106,7 @@ fuzz_target!(|data: &[u8]| {
             Ok(())
         });
     }
-    if let Some(tier) = runs.plan_merge(true, 1) {
+    if let Some(tier) = runs.plan_merge(true, false, 1) {
         let mut merge = Merge::new(&runs, tier, &pager, true).unwrap();
         load(&pager, &segment, || {
             while !merge.run(&mut Slice::default())? {}
