@@ -28,6 +28,7 @@ export function fakeModule() {
 
     wantedVersion = () => 0;
     allowSweeps() {}
+    pausedTables = () => [];
     measureLatency() {}
     settleReceipt() {}
     holdReceipt() {}
