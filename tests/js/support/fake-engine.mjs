@@ -29,6 +29,7 @@ export function fakeModule() {
     wantedVersion = () => 0;
     allowSweeps() {}
     pausedTables = () => [];
+    ttlTables = () => [];
     measureLatency() {}
     settleReceipt() {}
     holdReceipt() {}
