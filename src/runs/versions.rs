@@ -5,8 +5,9 @@
 //! a run.
 
 use super::{Entry, Run, RunWriter, Value};
+use crate::bytes;
 use crate::ordered::{OrderedMap, OrderedSet};
-use crate::{bytes, sort};
+use crate::sort;
 
 /// A set of the trees of a step, with a bit for each. The backups come first, from the oldest.
 pub(super) type Trees = u64;

@@ -27,8 +27,8 @@ for (const [layout, items, itemBytes] of scaled(SMALL, [...SMALL, ...LARGE])) {
     const app = new DailyBackups({ storage: LAYOUTS[layout](store) }, items, itemBytes);
     while (app.day < scaled(40, 100)) {
       await app.liveADay(Snowglobe);
-      // A shared store still has the log of the initial load.
-      if (layout === 'shared' && app.day <= 2) continue;
+      // Until the first cleanup, the log or the reserve of the initial load can be as large as the data.
+      if (app.day <= 3) continue;
       assert.ok(store.bytes < 2 * app.distinctBytes, `day ${app.day}: ${store.bytes} bytes for ${app.distinctBytes}`);
       // A side run for each of 90 sets of backups, and no segment for each step of a merge in it.
       const segments = store.keys('segment').filter((key) => !key.includes('.')).length;

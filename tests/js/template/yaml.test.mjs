@@ -112,14 +112,14 @@ test('ignored fields are named', async (t) => {
   const others = `  U: { Type: AWS::DynamoDb::Table }\n  Simple: { Type: AWS::Serverless::SimpleTable, Tags: {} }`;
   const created = await db.createFrom(template(properties, 'Conditions: { On: !Equals [a, a] }') + others);
   assert.deepEqual(namesOf(created), ['orders', 'Simple']);
-  await db.createFrom(`{ TableName: plain, ${KEYED}, StreamSpecification: { StreamEnabled: false, ViewType: a } }`);
+  const plain = `{ TableName: plain, ${KEYED}, StreamSpecification: { StreamEnabled: false, ViewType: a } }`;
+  await assert.rejects(db.createFrom(plain), { name: 'TypeError', message: /field StreamSpecification\.ViewType/ });
   assert.deepEqual(warnings(), [
     'T has the field Properties.TimeToLiveSpecifications, which is ignored',
     'T has the field Properties.ImportSourceSpecification, which is ignored',
     'T has the field Properties.PointInTimeRecoverySpecification.Enabled, which is ignored',
     'U has the unknown type AWS::DynamoDb::Table, and is ignored',
     'Simple has the field Tags, which is ignored',
-    'plain has the field StreamSpecification.ViewType, which is ignored',
   ]);
 });
 
