@@ -109,7 +109,8 @@ test('an unload aborts the attempt, whose later requests do not reach the next e
     late ??= settled(rest);
     await rest;
   });
-  await assert.rejects(get(shop), unavailable(/interrupted, because the database was evicted/));
+  // The waiting request starts the next attempt.
+  await get(shop);
   assert.deepEqual([await formsOf(shop), (await late).name, shop.calls], [all(1), 'DatabaseClosedError', [0, 0]]);
 });
 

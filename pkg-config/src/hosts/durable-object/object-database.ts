@@ -65,7 +65,7 @@ export class ObjectDatabase implements EngineSource {
    * Called when an engine is unloaded in an atomic upgrade. The rest of that upgrade must not reach the next engine, which would store it.
    * It may be called inside a call of the engine.
    */
-  onAttemptLost = (reason: Error): void =>
+  onAttemptLost: (reason: Error, isEviction: boolean) => void = (reason) =>
     void this.#end(new Error(`the upgrade was interrupted, because ${reason.message}`, { cause: reason })).catch(() => {});
   /** Counts the calls of {@link discard}. */
   discards = 0;
@@ -297,7 +297,7 @@ export class ObjectDatabase implements EngineSource {
     if (!lease.wasSaved) this.fault = reason.message;
     this.backend.unload(reason);
     // Only an abandoned persistence knows this without its engine.
-    if (persistence.attempt?.isActive) this.onAttemptLost(reason);
+    if (persistence.attempt?.isActive) this.onAttemptLost(reason, reason instanceof EvictedError);
   }
 
   /** Deletes what a failed atomic upgrade has written, and frees its engine. It never rejects. */

@@ -94,10 +94,13 @@ export class Migration {
     this.#host = host;
     this.#waiters = new Waiters(host.database.pauses);
     this.#isAtomic = host.upgrade !== undefined && host.database.settings.atomicUpgrade;
-    host.database.onAttemptLost = (reason) => {
+    host.database.onAttemptLost = (reason, isEviction) => {
       // Otherwise it has failed, and is being discarded.
       if (this.#attempt?.state !== 'running') return;
-      this.#abort({ message: `The upgrade was interrupted, because ${reason.message}. Retry` });
+      this.#abort({
+        message: `The upgrade was interrupted, because ${reason.message}. Retry`,
+        isTransient: isEviction,
+      });
       // The next load reads them.
       this.#attempts = this.#failure = undefined;
     };
@@ -178,7 +181,8 @@ export class Migration {
     if (request.operation === 'GetRecords') return this.#holdSubscription(resume);
     if ((this.#attempt === undefined && this.#isCurrent(session)) || isAccessCheck(request)) return undefined;
     const reject = (rejection: Rejection) => hostMicrotask(() => fail(this.#error(rejection)));
-    return this.#wait(session, request, { bytes: request.bytes.length, resume, reject }, 'request');
+    const retry = () => hostMicrotask(resume);
+    return this.#wait(session, request, { bytes: request.bytes.length, resume, reject, retry }, 'request');
   }
 
   /** See `ReloadingBackend.holdControl`. It starts no upgrade. */
@@ -223,10 +227,16 @@ export class Migration {
     if (this.#attempt === undefined && (session?.isOpen ? this.#isCurrent(session) : this.#stored === 'current'))
       return undefined;
     return new Promise((resume, fail) => {
-      const waiter: Waiter = { bytes: 0, resume, reject: (rejection) => fail(this.#error(rejection)) };
+      const waiter: Waiter = {
+        retry: () => hostMicrotask(enter),
+        bytes: 0,
+        resume,
+        reject: (rejection) => fail(this.#error(rejection)),
+      };
       const wait = (loaded: Session) =>
         this.#attempt === undefined && this.#isCurrent(loaded) ? resume() : this.#wait(loaded, waiter, waiter, initiator);
-      database.whenReady(() => wait(database.backend.session!)).catch(fail);
+      const enter = (): void => void database.whenReady(() => wait(database.backend.session!)).catch(fail);
+      enter();
     });
   }
 

@@ -9,11 +9,15 @@ const OVERHEAD_BYTES = 1_024;
 
 /** Why a request is not executed. */
 export interface Rejection {
+  /** The attempt was lost through no fault of its own, as when a neighbour exceeds the CPU limit. */
+  readonly isTransient?: boolean;
   readonly message: string;
   readonly cause?: unknown;
 }
 
 export interface Waiter {
+  /** Sends a request through the hold again, which starts the next attempt. */
+  readonly retry?: () => void;
   readonly bytes: number;
   resume(): void;
   reject(rejection: Rejection): void;
@@ -77,6 +81,7 @@ export class Waiters {
     for (const request of [...this.#all.keys()]) this.#remove(request);
     for (const { waiter } of waiters) {
       if (rejection === undefined) waiter.resume();
+      else if (rejection.isTransient && waiter.retry !== undefined) waiter.retry();
       else waiter.reject(rejection);
     }
   }
