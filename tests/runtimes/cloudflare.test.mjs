@@ -220,7 +220,7 @@ describe('SnowglobeObject', CONCURRENT, () => {
         await assertUpgraded(isolate.object(), ITEMS);
         const messages = await isolate.object().messages();
         assert.equal(messages.length, template === upgraded ? 0 : 1);
-        for (const message of messages) assert.match(message, /Orders, time to live: ttl; .* TTL is still on/);
+        for (const message of messages) assert.match(message, /Orders, time to live: ttl; .* That TTL is paused/);
       }
     });
 
@@ -280,10 +280,9 @@ Resources:
       assert.equal(await shop.count(), 1);
     });
 
-    test('a misspelt field is logged', async (t) => {
+    test('a misspelt field fails the load', async (t) => {
       const shop = await tenant(t, { template: table({ TimeToLiveSpecifcation: { AttributeName: 'ttl' } }) });
-      await put(shop, 1);
-      await untilLogged(shop, /check the template: Orders has the field TimeToLiveSpecifcation, which is ignored/);
+      await assert.rejects(put(shop, 1), /Orders of the template has the unknown or malformed field TimeToLiveSpecifcation/);
     });
 
     test('a conflict is logged, and the table stays usable', async (t) => {

@@ -114,6 +114,23 @@ test('an unload aborts the attempt, whose later requests do not reach the next e
   assert.deepEqual([await formsOf(shop), (await late).name, shop.calls], [all(1), 'DatabaseClosedError', [0, 0]]);
 });
 
+test('a waiting request outlasts several evictions, but not endless ones', async () => {
+  const evicted = (times) => {
+    let left = times;
+    return deployed(async (db) => {
+      await count(db, 0);
+      if (left-- > 0) registry.revoke(leases.at(-1));
+      await Promise.all(IDS.slice(1).map((id) => count(db, id)));
+    });
+  };
+  const shop = await evicted(4);
+  await get(shop);
+  assert.deepEqual([await formsOf(shop), shop.calls.length], [all(1), 5]);
+  const hopeless = await evicted(Number.POSITIVE_INFINITY);
+  await assert.rejects(get(hopeless), unavailable(/has failed, and a later request retries it/));
+  assert.equal(hopeless.calls.length, 8);
+});
+
 for (const hasSqlite of [true, false]) {
   test(`after a throw, the previous release finds its items, and no segment is left (SQLite: ${hasSqlite})`, async () => {
     const shop = await deployed(undefined, { hasSqlite });

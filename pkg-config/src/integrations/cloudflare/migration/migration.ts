@@ -2,6 +2,7 @@
 import { lazyModule } from '../../../api/lazy-modules.js';
 import type { Report } from '../../../api/status/report.js';
 import { withCause } from '../../../base/cause.js';
+import { messageOf } from '../../../base/error-reason.js';
 import { DatabaseClosedError } from '../../../base/errors.js';
 import { hostMicrotask } from '../../../base/host-timers.js';
 import { StorageError, storageError } from '../../../base/storage-error.js';
@@ -31,6 +32,8 @@ const FREE_SPACE =
   'If it has no version yet, TTL deletes its expired items meanwhile, including a TTL that the template adds';
 /** From so many resets in a row, the upgrade probably exceeds a limit of the host. */
 const RESETS_MAX = 3;
+/** An evicted attempt is repeated without a backoff, unless so many in a row suggest that it causes the evictions itself. */
+const EVICTIONS_MAX = 8;
 /** These control methods show no data. */
 const OPEN_CONTROLS = /^database\.(status|storageStats|sleep)$/;
 const RESTORING: Rejection = { message: 'The database is being restored' };
@@ -52,8 +55,6 @@ export interface MigrationHost {
   sweep(session: Session): Promise<void>;
   onComplete(): void;
 }
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** An object's limit cannot be raised. */
 function withRemedies(cause: unknown): unknown {
@@ -87,6 +88,8 @@ export class Migration {
   #attempts: Attempts | undefined;
   /** The error of this instance's last attempt. */
   #failure: { readonly cause: unknown; readonly time: number } | undefined;
+  /** Whether the last attempt was evicted, as when a neighbour exceeds the CPU limit. */
+  #wasEvicted = false;
   /** As of the last engine, if there was one. */
   #stored: SchemaPolicy['stored'] = 'older';
 
@@ -97,10 +100,8 @@ export class Migration {
     host.database.onAttemptLost = (reason, isEviction) => {
       // Otherwise it has failed, and is being discarded.
       if (this.#attempt?.state !== 'running') return;
-      this.#abort({
-        message: `The upgrade was interrupted, because ${reason.message}. Retry`,
-        isTransient: isEviction,
-      });
+      this.#abort(isEviction ? 'evicted' : { message: `The upgrade was interrupted, because ${reason.message}. Retry` });
+      this.#wasEvicted = isEviction;
       // The next load reads them.
       this.#attempts = this.#failure = undefined;
     };
@@ -147,6 +148,7 @@ export class Migration {
   }
 
   #retryTime(initiator: Initiator): number {
+    if (this.#wasEvicted && (this.#attempts?.resets ?? 0) < EVICTIONS_MAX) return 0;
     const [time, failure] = [retryTime(this.#attempts, initiator), this.#failure];
     return initiator === 'background' && failure ? Math.max(time, failure.time + storageWaitMs(failure.cause)) : time;
   }
@@ -181,8 +183,7 @@ export class Migration {
     if (request.operation === 'GetRecords') return this.#holdSubscription(resume);
     if ((this.#attempt === undefined && this.#isCurrent(session)) || isAccessCheck(request)) return undefined;
     const reject = (rejection: Rejection) => hostMicrotask(() => fail(this.#error(rejection)));
-    const retry = () => hostMicrotask(resume);
-    return this.#wait(session, request, { bytes: request.bytes.length, resume, reject, retry }, 'request');
+    return this.#wait(session, request, { bytes: request.bytes.length, resume, reject }, 'request');
   }
 
   /** See `ReloadingBackend.holdControl`. It starts no upgrade. */
@@ -227,15 +228,17 @@ export class Migration {
     if (this.#attempt === undefined && (session?.isOpen ? this.#isCurrent(session) : this.#stored === 'current'))
       return undefined;
     return new Promise((resume, fail) => {
+      const enter = (): void => void database.whenReady(wait).catch(fail);
       const waiter: Waiter = {
-        retry: () => hostMicrotask(enter),
         bytes: 0,
-        resume,
+        resume: () => (database.backend.session?.isOpen ? wait() : enter()),
         reject: (rejection) => fail(this.#error(rejection)),
       };
-      const wait = (loaded: Session) =>
-        this.#attempt === undefined && this.#isCurrent(loaded) ? resume() : this.#wait(loaded, waiter, waiter, initiator);
-      const enter = (): void => void database.whenReady(() => wait(database.backend.session!)).catch(fail);
+      const wait = (): void => {
+        const loaded = database.backend.session!;
+        if (this.#attempt === undefined && this.#isCurrent(loaded)) resume();
+        else this.#wait(loaded, waiter, waiter, initiator);
+      };
       enter();
     });
   }
@@ -260,6 +263,7 @@ export class Migration {
         return () => {};
       }
       this.#attempt = new Attempt(this.#host.database.backend, pauses, session.use(schemaState));
+      this.#wasEvicted = false;
       this.#firstSession = new WeakSet([session]);
       void this.#run(this.#attempt);
     }
@@ -382,14 +386,14 @@ export class Migration {
     }
   }
 
-  #end(rejection?: Rejection): void {
+  #end(rejection?: Rejection | 'evicted'): void {
     this.#stopWatching?.();
     this.#attempt?.ended.resolve();
     this.#attempt = this.#stopWatching = undefined;
     this.#waiters.end(rejection);
   }
 
-  #abort(rejection = RESTORING): void {
+  #abort(rejection: Rejection | 'evicted' = RESTORING): void {
     this.#attempt?.abort();
     this.#end(rejection);
   }

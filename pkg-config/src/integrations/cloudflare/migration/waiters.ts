@@ -1,5 +1,5 @@
 // The requests that wait for `upgrade`, in the order of their arrival.
-import { elapsedMs } from '../../../base/host-timers.js';
+import { elapsedMs, hostMicrotask } from '../../../base/host-timers.js';
 import type { ObjectPauses } from '../../../hosts/durable-object/pauses.js';
 
 export const WAIT_MS = 30_000;
@@ -9,16 +9,13 @@ const OVERHEAD_BYTES = 1_024;
 
 /** Why a request is not executed. */
 export interface Rejection {
-  /** The attempt was lost through no fault of its own, as when a neighbour exceeds the CPU limit. */
-  readonly isTransient?: boolean;
   readonly message: string;
   readonly cause?: unknown;
 }
 
 export interface Waiter {
-  /** Sends a request through the hold again, which starts the next attempt. */
-  readonly retry?: () => void;
   readonly bytes: number;
+  /** Sends it through the hold again, which starts another attempt if the upgrade is still due. */
   resume(): void;
   reject(rejection: Rejection): void;
 }
@@ -76,12 +73,13 @@ export class Waiters {
   }
 
   /** Rejects all requests, or without an argument resumes them. */
-  end(rejection?: Rejection): void {
+  end(rejection?: Rejection | 'evicted'): void {
     const waiters = [...this.#all.values()];
     for (const request of [...this.#all.keys()]) this.#remove(request);
     for (const { waiter } of waiters) {
       if (rejection === undefined) waiter.resume();
-      else if (rejection.isTransient && waiter.retry !== undefined) waiter.retry();
+      // An eviction may occur inside a call of the engine.
+      else if (rejection === 'evicted') hostMicrotask(() => waiter.resume());
       else waiter.reject(rejection);
     }
   }
