@@ -318,8 +318,11 @@ export class Restores {
     if (!isContinuation(job)) return this.aroundActivation(activate);
     // Its tables get their TTL back, which a template may pause.
     session.use((engine) => engine.allowSweeps(false, []));
-    await this.aroundActivation(activate);
-    session.change(updateSweeps);
+    try {
+      await this.aroundActivation(activate);
+    } finally {
+      if (session.isOpen) session.change(updateSweeps);
+    }
   }
 
   /** Stores what the database takes from its source besides the tables. */

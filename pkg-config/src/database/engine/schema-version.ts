@@ -5,6 +5,7 @@
 import { StorageError } from '../../base/storage-error.js';
 import { ANY_VERSION, type DeclaredTtl, NO_VERSION } from '../options/options.js';
 import type { Engine } from './engine.js';
+import { namesOf } from './restore-state.js';
 import { isIncomplete, type SchemaPolicy, type SchemaState, schemaPolicy } from './schema-policy.js';
 import { isPausedBy, type TtlSetting, templateTtl } from './template-ttl.js';
 
@@ -14,8 +15,6 @@ const UPGRADE = '#upgrade';
 
 /** The version that earlier releases read during an incomplete upgrade, so that they reject every `version` as too old. */
 export const INCOMPLETE = Number.POSITIVE_INFINITY;
-
-const namesOf = (engine: Engine, source: string): string[] => engine.subscriptions('list', source, '', [], []);
 
 export const schemaState = (engine: Engine): SchemaState => parseSchemaState((source) => namesOf(engine, source));
 
@@ -33,7 +32,7 @@ export const schemaVersion = (engine: Engine): number => schemaState(engine).ver
 export const isNewerThan = (engine: Engine, version: number | undefined): boolean =>
   version !== undefined && schemaPolicy(schemaState(engine), { version }).stored === 'newer';
 
-/** What one handle of a database was opened with. */
+/** The schema options of one handle. */
 export interface HandleSchema {
   /** The option `version`, or `ANY_VERSION`. */
   readonly version?: number | undefined;

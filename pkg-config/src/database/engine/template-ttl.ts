@@ -1,4 +1,4 @@
-// Which TTL settings a template has enabled. Only those are paused when a later template lacks them: the application may have enabled any
+// The TTL settings that a template has enabled. Only those are paused when a later template lacks them: the application may have enabled any
 // other one by hand. Like the schema version, the facts are the names of subscriptions. See docs/internals/upgrades.md.
 import type { DeclaredTtl } from '../options/options.js';
 import type { Engine } from './engine.js';

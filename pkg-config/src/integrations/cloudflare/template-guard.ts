@@ -1,4 +1,4 @@
-// What `static template` decides at every load, also if it is unchanged: which TTLs run, and whether the primary keys allow requests.
+// Checks the TTLs and primary keys against `static template` at every load, even if its digest is unchanged.
 import type { Report } from '../../api/status/report.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import type { EncodedRequest } from '../../database/engine/backend.js';
