@@ -43,7 +43,7 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
         if (isKeyInDoubt) await closeOlder();
         const resuming = !isCore && !isPageBuild && resumeRestores(settings, handle);
         if (resuming) await resuming;
-        if (hasSchema(settings)) await migrate(handle, settings, tables, progress);
+        if (hasSchema(settings)) await migrate(handle, guardUpgrade(settings, location), tables, progress);
         if (settings.declaredTtl && !settings.readOnly) await storePauses(handle.opened.backend);
         progress?.complete();
       } catch (error) {
@@ -71,6 +71,13 @@ export function openMigrated(settings: Settings, open: (settings: Settings) => P
       return handle.db;
     }
   });
+}
+
+/** Browsers have no asynchronous context, so there an `upgrade` that awaits another opening of its database deadlocks. */
+function guardUpgrade(settings: Settings, location: Location | undefined): Settings {
+  const { upgrade } = settings;
+  if (isPageBuild || location === undefined || upgrade === undefined) return settings;
+  return { ...settings, upgrade: (...args) => location.runUpgrade(() => upgrade(...args)) };
 }
 
 /** After a rollback of a shared store, which may have undone the template or the upgrade. */

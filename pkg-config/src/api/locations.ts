@@ -1,5 +1,6 @@
 // The stored databases that are open in this thread, by storage and name, so that an upgrade or a deletion can close them. Databases in
 // IndexedDB are not listed: their tabs have a protocol of their own.
+import { type AsyncContext, newAsyncContext } from '../base/async-context.js';
 import { channelListener } from '../base/channel-listener.js';
 import { isPageBuild } from '../base/edition.js';
 import { isNode, nodeModule, rejectDirectory } from '../base/node-modules.js';
@@ -44,6 +45,8 @@ export class Location {
   readonly #handles = new Set<{ deref(): DatabaseHandle | undefined }>();
   readonly #running = new Set<Promise<unknown>>();
   #exclusive: Promise<unknown> | undefined;
+  /** Identifies the calls of the `upgrade` that the exclusive work has started. */
+  #upgrade: AsyncContext<true> | undefined;
 
   private constructor(
     private readonly name: string,
@@ -52,7 +55,11 @@ export class Location {
     private readonly forget: () => void,
   ) {}
 
-  /** Runs `work` after earlier exclusive work at the same location. If it is exclusive itself, it waits for all earlier work. */
+  /**
+   * Runs `work` after earlier exclusive work at the same location. If it is exclusive itself, it waits for all earlier work.
+   *
+   * @throws Error if the caller is an `upgrade` that it would wait for
+   */
   static async use<Result>(
     { storage, name, readOnly }: Settings,
     isExclusive: boolean,
@@ -74,13 +81,25 @@ export class Location {
     locations.set(owner, known.set(key, location));
     // A Worker request may be cancelled at any time, so none waits for another. A shared store allows concurrent openings.
     const mayWait = isPageBuild || !(isWorkerd && isStorageAdapter(storage) && typeof storage.create === 'function');
-    return location.#run(isExclusive, mayWait, () => work(location));
+    if (isPageBuild || !mayWait || !location.#upgrade?.getStore())
+      return location.#run(isExclusive, mayWait, () => work(location));
+    if (readOnly) return location.#run(false, false, () => work(location));
+    throw new Error(
+      `The database "${name}" cannot be opened or deleted inside its own upgrade. Use the db that upgrade receives`,
+    );
+  }
+
+  /** Calls the application's `upgrade`, from exclusive work. */
+  runUpgrade(upgrade: () => unknown): unknown {
+    this.#upgrade = newAsyncContext();
+    return this.#upgrade === undefined ? upgrade() : this.#upgrade.run(true, upgrade, undefined);
   }
 
   #run<Result>(isExclusive: boolean, mayWait: boolean, work: () => Promise<Result>): Promise<Result> {
     const earlier = isExclusive ? Promise.all(this.#running) : this.#exclusive;
     const result = earlier === undefined || !mayWait ? work() : earlier.then(work);
     const ended: Promise<unknown> = Promise.allSettled([result]).then(() => {
+      if (isExclusive) this.#upgrade = undefined;
       this.#running.delete(ended);
       this.#forgetIfUnused();
     });

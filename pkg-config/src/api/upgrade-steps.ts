@@ -90,6 +90,9 @@ async function storeVersion(backend: Backend, name: string, version: number, own
     // Its successor has none of the attempt's changes.
     owner?.check();
     await session.flush();
+    // With simulated latency, a write that `upgrade` has not awaited is still on its way.
+    const { lastOrder } = session;
+    while (owner?.isWaitingThrough(lastOrder)) await owner.nextTick();
     session.change((engine) => {
       // An instance of an earlier release takes no lease, and may have upgraded further.
       const stored = schemaState(engine);

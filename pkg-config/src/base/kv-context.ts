@@ -1,15 +1,10 @@
 // The asynchronous context in which a key-value store runs the function of a transaction or an update. It rejects its own calls there.
-
-/** The part of `AsyncLocalStorage` that the store uses. */
-export interface KvContext<State> {
-  getStore(): State | undefined;
-  run<Argument, Result>(state: State | undefined, work: (argument: Argument) => Result, argument: Argument): Result;
-}
+import type { AsyncContext } from './async-context.js';
 
 /** The store and the database are separate bundles, so the context is a global. The first such function creates it. */
 export const KV_CONTEXT = Symbol.for('snowglobe.kv.context');
 
-export const kvContext = <State>() => (globalThis as { [KV_CONTEXT]?: KvContext<State> })[KV_CONTEXT];
+export const kvContext = <State>() => (globalThis as { [KV_CONTEXT]?: AsyncContext<State> })[KV_CONTEXT];
 
 /** Calls a handler of the application. A request inside such a function can trigger it, but its calls are not that function's. */
 export function outsideKvContext<Argument, Result>(handler: (argument: Argument) => Result, argument: Argument): Result {

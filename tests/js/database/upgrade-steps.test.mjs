@@ -1,4 +1,4 @@
-// What a step of an atomic upgrade can do. Nothing may wait for the upgrade's root, or report as stored what that root has yet to commit.
+// The calls inside an atomic upgrade. Nothing may wait for the upgrade's root, or report as stored what that root has yet to commit.
 
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
@@ -6,7 +6,7 @@ import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 import { ids, indexedNotes, NOTES, put } from '../../support/life-cycle.mjs';
 import { COUNT, create, FAILURE, multiply, RELEASES, TableName, visit, wholeVersion } from '../../support/prices.mjs';
-import { until } from '../../support/storage.mjs';
+import { isRoot, until } from '../../support/storage.mjs';
 import { Store } from '../shared/store.mjs';
 import { encryptionKey, LAYOUTS } from '../support/layouts.mjs';
 import { directoryOf } from './adapters.mjs';
@@ -63,6 +63,61 @@ test('requests that it has not awaited are discarded or committed with it', asyn
   await open({ ...options, durability: 'relaxed', upgrade: send }, async () => {
     assert.equal(await visit(Snowglobe, { ...options, readOnly: true }, wholeVersion), 2);
   });
+});
+
+test('its root includes a request that it has not awaited, despite simulated latency', async () => {
+  const store = new Store();
+  await visit(Snowglobe, { storage: LAYOUTS.locked(store), template: NOTES, version: 1 });
+  let crashed;
+  const after = (method, key) => {
+    if (method === 'put' && isRoot(key)) crashed ??= { storage: LAYOUTS.locked(new Store(new Map(store.values))) };
+  };
+  await visit(Snowglobe, {
+    storage: Object.assign(LAYOUTS.locked(store), { after }),
+    clock: 'virtual',
+    cluster: { network: { latencyMs: [50, 50] } },
+    version: 2,
+    upgrade: (db) =>
+      void db.documentClient().transactWrite({ TransactItems: [{ Put: { TableName: 'Notes', Item: { id: 'a' } } }] }),
+  });
+  assert.deepEqual(await visit(Snowglobe, crashed, async (db) => [await db.version(), await ids(db)]), [2, ['a']]);
+});
+
+test('it can read its database through a read-only opening, and any other opening or a deletion fails', async (t) => {
+  for (const storage of [new MemoryStorage(), { directory: await directoryOf(t) }]) {
+    await create(Snowglobe, { storage });
+    const upgrade = async (db) => {
+      await multiply(db);
+      assert.equal(await visit(Snowglobe, { ...RELEASES.old, storage, readOnly: true }, wholeVersion), 1);
+      const message = /cannot be opened or deleted inside its own upgrade\. Use the db that upgrade receives/;
+      await assert.rejects(Snowglobe.open({ storage }), { message });
+      await assert.rejects(Snowglobe.delete({ storage }), { message });
+      await visit(Snowglobe, { storage: new MemoryStorage() });
+    };
+    assert.equal(await open({ storage, upgrade }, wholeVersion), 2);
+  }
+});
+
+test('an opening that starts beside it waits for the new version, and so does one that it leaves for later', async () => {
+  const options = locked();
+  await create(Snowglobe, options);
+  const [running, resumed, opened] = [Promise.withResolvers(), Promise.withResolvers(), Promise.withResolvers()];
+  const read = () => visit(Snowglobe, { ...options, readOnly: true }, wholeVersion);
+  let later;
+  const upgrade = async (db) => {
+    later = opened.promise.then(() => visit(Snowglobe, options, wholeVersion));
+    running.resolve();
+    await resumed.promise;
+    await multiply(db);
+  };
+  const upgraded = open({ ...options, upgrade });
+  await running.promise;
+  const beside = read();
+  resumed.resolve();
+  assert.equal(await beside, 2);
+  await upgraded;
+  opened.resolve();
+  assert.equal(await later, 2);
 });
 
 const CHANGES = {

@@ -1,5 +1,6 @@
 // Rejects a store's calls inside the function of its transaction or update, which would repeat them at every attempt.
-import { KV_CONTEXT, type KvContext, kvContext } from '../../base/kv-context.js';
+import { type AsyncContext, newAsyncContext } from '../../base/async-context.js';
+import { KV_CONTEXT, kvContext } from '../../base/kv-context.js';
 import { requestProbe } from '../../base/request-scopes.js';
 import { hasMethod } from './connection.js';
 
@@ -22,7 +23,7 @@ interface Frame {
 let runningFrames = 0;
 
 /** Without `AsyncLocalStorage`, a frame lasts until the first `await`. */
-function synchronousContext(): KvContext<Frame> {
+function synchronousContext(): AsyncContext<Frame> {
   let current: { frame: Frame; isOwn(): boolean } | undefined;
   return {
     // workerd skips `finally` when it terminates a request.
@@ -39,17 +40,9 @@ function synchronousContext(): KvContext<Frame> {
   };
 }
 
-function newContext(): KvContext<Frame> {
-  try {
-    return new (globalThis.process.getBuiltinModule!('node:async_hooks').AsyncLocalStorage)();
-  } catch {
-    // The host has no `process`, or a polyfill without that module.
-    return synchronousContext();
-  }
-}
-
-function context(): KvContext<Frame> {
-  if (!kvContext()) Object.defineProperty(globalThis, KV_CONTEXT, { value: newContext(), configurable: true });
+function context(): AsyncContext<Frame> {
+  if (!kvContext())
+    Object.defineProperty(globalThis, KV_CONTEXT, { value: newAsyncContext() ?? synchronousContext(), configurable: true });
   return kvContext<Frame>()!;
 }
 
