@@ -64,7 +64,7 @@ for (const [host, optionsOf] of Object.entries(HOSTS)) {
     await create(Snowglobe, options);
     const upgrade = async (db) => {
       await multiply(db);
-      assert.equal(await open('old', { ...(await elsewhere(t, options)), readOnly: true }, wholeVersion), 1);
+      assert.equal(await open('old', { ...options, readOnly: true }, wholeVersion), 1);
       throw FAILURE;
     };
     await assert.rejects(open('new', { ...options, upgrade }), FAILURE);
@@ -193,6 +193,16 @@ for (const layout of ['locked', 'fenced']) {
       assert.equal(await open('new', { ...options(), atomicUpgrade: remedy === 'more space' }, wholeVersion), 2);
     });
   }
+
+  test(`${layout}: an upgrade needs no room for the items that it leaves unchanged`, async () => {
+    const { store, options } = await stored();
+    store.quota = store.bytes + DATA_BYTES / 2;
+    const upgrade = async (db) => {
+      const doc = db.documentClient({ params: { TableName } });
+      for (let id = 0; id < COUNT / 8; id += 1) await doc.put(await doc.get({ Key: { id } }));
+    };
+    assert.equal(await open('new', { ...options(), upgrade }, (db) => db.version()), 2);
+  });
 
   test(`${layout}: nothing is discarded once the root is sent`, async () => {
     const { options } = await stored();

@@ -129,7 +129,10 @@ export function testRules(kind, start, { isAtomic = true } = {}) {
         .then(() => app.add('b')(db)),
     );
     assert.deepEqual(await app.left({ template }), ['a,b', '']);
-    assert.match(app.warnings[0], /Notes, index byTag: none.* only an opening with it changes this table/);
+    assert.match(
+      app.warnings[0],
+      /Notes, index byTag: none.* only an opening with the application's version and upgrade changes this table/,
+    );
     const found = (db) => Promise.all([ttlOf(db), indexes(db), db.listTables({}).then(({ TableNames }) => TableNames)]);
     assert.deepEqual(await app.visit(first, found), [undefined, 0, ['Notes', 'Other']]);
 

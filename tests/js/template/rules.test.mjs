@@ -113,6 +113,35 @@ test('a full storage opens with a paused TTL, and stores the pause once it has r
     assert.deepEqual(await left(Snowglobe.open({ storage: LAYOUTS.locked(store), clock: at(1), template })), ['a']);
 });
 
+test('close() reports an unstored pause only while the storage still fails', async (t) => {
+  quiet(t);
+  t.mock.method(console, 'error', () => {});
+  const store = new Store();
+  await (await fill({ storage: LAYOUTS.locked(store) })).close();
+  const storage = LAYOUTS.locked(store);
+  storage.before = (method) => {
+    if (method === 'put') throw new Error('the storage is down');
+  };
+  const db = await Snowglobe.open({ storage, clock: at(1), template: NOTES });
+  assert.equal((await db.status()).problems[0].code, 'storageFailing');
+  storage.before = () => {};
+  await db.close();
+  assert.deepEqual(await left(Snowglobe.open({ storage: LAYOUTS.locked(store), clock: at(1) })), ['a']);
+});
+
+test('a script without version leaves the steps to the application, and status() advises no version without upgrade', async () => {
+  const storage = new MemoryStorage();
+  await (await fill({ storage, version: 1 })).close();
+  const script = await Snowglobe.open({ storage, clock: at(1), template: expiring() });
+  await script.cluster.advance(600_000);
+  const [{ code, action }] = (await script.status()).problems;
+  assert.equal(code, 'ttlOff');
+  assert.match(action, /^Open it with the application's version and upgrade/);
+  await script.close();
+  const release = { template: expiring(), version: 2, upgrade: (db) => put(db, 'b', PAST).then(() => put(db, 'a')) };
+  assert.deepEqual(await left(Snowglobe.open({ storage, clock: at(2), ...release })), ['a']);
+});
+
 test('a read-only opening only warns of another key, and reports no pause for its missing version', async (t) => {
   const warn = quiet(t);
   const storage = new MemoryStorage();

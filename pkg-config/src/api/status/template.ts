@@ -12,7 +12,7 @@ export function checkPausedTtl(report: Report, session: Session, jobs: readonly 
     report.add(
       'warning',
       'ttlOff',
-      `TTL deletes nothing in the table ${table}, because the template no longer has it`,
+      `TTL deletes nothing in the table ${table}, because the template lacks that TTL`,
       'Declare it in the template again, or disable it with updateTimeToLive()',
     );
   // `isSweepOverdue()` would miss the pause in an engine that has not lived until its first sweep, as in a shared store.
@@ -22,7 +22,7 @@ export function checkPausedTtl(report: Report, session: Session, jobs: readonly 
     'warning',
     'ttlOff',
     `TTL deletes nothing, because the database has version ${target}, and is open without it`,
-    `Open it with version: ${target}, or pass --run-ttl to snowglobe serve`,
+    "Open it with the application's version and upgrade, or pass --run-ttl to snowglobe serve",
   );
 }
 

@@ -145,7 +145,9 @@ async function upgradeTable(target: UpgradeTarget, wanted: TableDefinition, poli
       return `. TTL is off, because it was changed recently. An opening ${changeableFrom(target, TableName)} will enable it`;
     return !isPageBuild && allowed !== wanted ? '. After a restore, call UpdateTimeToLive' : '';
   };
-  const advice = isWithheld ? '. The database has a version, so only an opening with it changes this table' : '';
+  const advice = isWithheld
+    ? ". The database has a version, so only an opening with the application's version and upgrade changes this table"
+    : '';
   const conflicts = conflictsOf(actual, wanted, ttlAdvice()).map((conflict) => `${TableName}, ${conflict}${advice}`);
   return { rejections, conflicts, isDeferred: isDeferred || isWithheld };
 }

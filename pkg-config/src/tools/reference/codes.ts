@@ -225,7 +225,7 @@ export const PROBLEMS: Record<StatusProblem['code'], Explanation & Pick<StatusPr
     meaning:
       'Expired items stay, for one of three reasons. The template lacks the TTL that an earlier one enabled. Or the database has a version, and no handle was opened with it. Or the table was restored from an archive over a day ago, and you have not enabled its TTL since.',
     remedy:
-      'Declare the TTL again, or [disable it](docs/reference/formats.md#disabling-a-ttl). Or pass `version`, or `--run-ttl` to `snowglobe serve`. After a restore, [enable TTL](docs/guide/backup.md#after-a-restore), or remove it from the template.',
+      "Declare the TTL again, or [disable it](docs/reference/formats.md#disabling-a-ttl). Or pass the application's `version` and `upgrade`, or `--run-ttl` to `snowglobe serve`. After a restore, [enable TTL](docs/guide/backup.md#after-a-restore), or remove it from the template.",
   },
   templateDiffers: {
     severity: 'warning',
