@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { create, FAILURE, multiply, RELEASES, visit, wholeVersion } from '../../support/prices.mjs';
+import { create, FAILURE, multiply, RELEASES, TableName, visit, wholeVersion } from '../../support/prices.mjs';
 import { directoryOf } from '../database/adapters.mjs';
 import { Store } from '../shared/store.mjs';
 import { encryptionKey } from '../support/layouts.mjs';
@@ -80,4 +80,15 @@ test('a new database, and one that gets its archive with the upgrade, are archiv
     await open('new', {}, checkHealthy);
     assert.deepEqual([await restored(), logged], [2, []]);
   }
+});
+
+test('a step cannot delete an archived backup, because a failure could not undo that', async (t) => {
+  const { options, open } = await siteOf(t);
+  await create(Snowglobe, options);
+  const { BackupArn } = (await open('old', {}, (db) => db.createBackup({ TableName, BackupName: 'backup' }))).BackupDetails;
+  const upgrade = (db) => db.deleteBackup({ BackupArn });
+  const backups = async (db) => (await db.listBackups()).BackupSummaries.length;
+  await assert.rejects(open('new', { upgrade }), /deletion of a backup in the archive cannot run inside upgrade/);
+  assert.equal(await open('old', {}, backups), 1);
+  assert.equal(await open('new', { upgrade, atomicUpgrade: false }, backups), 0);
 });

@@ -110,8 +110,14 @@ export class ArchiveOperation {
     // DescribeBackup must not call it available.
     if (step === undefined) for (const { archive, cut, isLost } of backups) if (isLost) await archive.checkWithKeys(cut);
     if (step?.kind === 'create') await this.#create(ticket, step.table);
-    if (step?.kind === 'delete') for (const { archive, key } of backups) if (key === step.key) await archive.deleteBackup(key);
+    if (step?.kind === 'delete') await this.#delete(backups.filter(({ key }) => key === step.key));
     return SUCCESS;
+  }
+
+  async #delete(backups: readonly ListedBackup[]): Promise<void> {
+    // A failure of the upgrade could not undo it.
+    if (this.#session.persistence?.attempt?.isActive) throw inUpgradeError('The deletion of a backup in the archive');
+    for (const { archive, key } of backups) await archive.deleteBackup(key);
   }
 
   async #create(ticket: number, table: string): Promise<void> {
