@@ -10,9 +10,12 @@ import { jobBreather } from '../database/engine/breathers.js';
 import type { Engine } from '../database/engine/engine.js';
 import { Loader, loaders } from '../database/engine/loader.js';
 import { Pending } from '../database/engine/pending.js';
+import { setNames } from '../database/engine/restore-state.js';
 import { schemaState, setSchemaState } from '../database/engine/schema-version.js';
 import type { Session } from '../database/engine/session.js';
+import { TEMPLATE_TTL, templateTtl } from '../database/engine/template-ttl.js';
 import type { LocalDatabase } from '../database/owner/local-database.js';
+import { Positions } from '../database/streams/positions.js';
 import { inMemory } from './open.js';
 import { preamblesOf } from './snapshot-preamble.js';
 
@@ -97,6 +100,21 @@ export function forkEngine(engine: Engine): Engine {
   // No upgrade would end its pause.
   fork.allowSweeps(true, engine.pausedTables());
   return fork;
+}
+
+/** For a fork that was made from a snapshot, which does not say whose TTL is paused. */
+export async function inheritPauses(origin: Backend, fork: Session): Promise<void> {
+  if (fork.use((engine) => engine.ttlTables()).length === 0) return;
+  fork.use((engine) => engine.allowSweeps(false, []));
+  // A fork may outlive its origin.
+  const facts = await new Positions(origin).run({ action: 'list', source: TEMPLATE_TTL }).catch(() => []);
+  fork.change((engine) => {
+    setNames(engine, TEMPLATE_TTL, facts);
+    engine.allowSweeps(
+      true,
+      templateTtl(engine).flatMap(({ table, isPaused }) => (isPaused ? table : [])),
+    );
+  });
 }
 
 export async function forkOf(session: Session): Promise<Copy> {

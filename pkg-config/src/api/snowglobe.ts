@@ -59,7 +59,7 @@ import { nextOwnerId } from '../hosts/remote/protocol.js';
 import { DatabaseServer, type Served } from '../hosts/remote/server.js';
 import { isPort, type Port } from '../hosts/remote/transport.js';
 import { runLocalBackups } from './backups.js';
-import { type Copy, forkEngine, forkOf, pastOf, plainSnapshot, shareStorage } from './copies.js';
+import { type Copy, forkEngine, forkOf, inheritPauses, pastOf, plainSnapshot, shareStorage } from './copies.js';
 import { isHeldTablesQuery, readHeldTables } from './held-ttl.js';
 import { LazyDatabase } from './lazy.js';
 import { lazyModule } from './lazy-modules.js';
@@ -535,7 +535,7 @@ export class Snowglobe {
   }
 
   /** Opens a copy in memory. The owner of a remote database sends a snapshot in its place. */
-  private async openCopy(copy: Copy | Uint8Array): Promise<Snowglobe> {
+  private async openCopy(copy: Copy | Uint8Array, isView = false): Promise<Snowglobe> {
     const settings: Settings = {
       ...this.settings,
       storage: 'memory',
@@ -552,6 +552,8 @@ export class Snowglobe {
     const { restoreDatabase } = await lazyModule('storing');
     const opened = await restoreDatabase(settings, undefined, copy);
     const restored = new Snowglobe({ ...opened, hasRemoteKey: this.opened.hasRemoteKey }, settings);
+    if (isView) restored.session.use((engine) => engine.allowSweeps(false, []));
+    else await inheritPauses(this.backend, restored.session);
     // A virtual clock with a start time restarts there.
     if (isVirtual(settings.clock)) restored.session.advanceTo(now);
     return restored;
@@ -573,7 +575,7 @@ export class Snowglobe {
     const copy = await this.backend.control('database.at', [ms, { occurrence }], (session) =>
       pastOf(session, ms, session === this.backend, occurrence),
     );
-    const past = await this.openCopy(copy);
+    const past = await this.openCopy(copy, true);
     // A snapshot does not record that it is read-only.
     if (!('local' in copy))
       past.session.use((engine) => (engine as Engine & StoredEngine).refuseWrites('this is a point-in-time view'));
@@ -641,8 +643,8 @@ export class Snowglobe {
     expect(isRecord(parameters), 'parameters', parameters, 'an object with a value for each name');
     const { region, account = '000000000000', clock } = this.settings;
     const wait = async (): Promise<void> => {
-      if (clock === 'real') await new Promise((resolve) => setTimeout(resolve, 50));
-      else await this.cluster.advance(1_000);
+      if (isVirtual(clock)) await this.cluster.advance(1_000);
+      else await new Promise((resolve) => setTimeout(resolve, 50));
     };
     const call = (name: string, input: unknown): Promise<object> => this.run(name, input);
     const cwd = workingDirectory();

@@ -502,3 +502,16 @@ Resources:
     /ended with 2 before it listened:\nsnowglobe: --parameter requires --template/,
   );
 });
+
+test('createFrom() enables a TTL on a clock function', async (t) => {
+  const db = await region(t, { clock: () => Date.UTC(2031, 0, 1) });
+  const table = { TableName: 'Sessions' };
+  await db.createFrom({
+    ...table,
+    BillingMode: 'PAY_PER_REQUEST',
+    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    TimeToLiveSpecification: { AttributeName: 'expires', Enabled: true },
+  });
+  assert.equal((await db.describeTimeToLive(table)).TimeToLiveDescription.AttributeName, 'expires');
+});
