@@ -11,9 +11,9 @@ import type { Engine } from '../database/engine/engine.js';
 import { Loader, loaders } from '../database/engine/loader.js';
 import { Pending } from '../database/engine/pending.js';
 import { setNames } from '../database/engine/restore-state.js';
-import { schemaState, setSchemaState } from '../database/engine/schema-version.js';
+import { ownHandle, schemaState, setSchemaState } from '../database/engine/schema-version.js';
 import type { Session } from '../database/engine/session.js';
-import { TEMPLATE_TTL, templateTtl } from '../database/engine/template-ttl.js';
+import { isPausedBy, TEMPLATE_TTL, templateTtl } from '../database/engine/template-ttl.js';
 import type { LocalDatabase } from '../database/owner/local-database.js';
 import { Positions } from '../database/streams/positions.js';
 import { inMemory } from './open.js';
@@ -110,10 +110,9 @@ export async function inheritPauses(origin: Backend, fork: Session): Promise<voi
   const facts = await new Positions(origin).run({ action: 'list', source: TEMPLATE_TTL }).catch(() => []);
   fork.change((engine) => {
     setNames(engine, TEMPLATE_TTL, facts);
-    engine.allowSweeps(
-      true,
-      templateTtl(engine).flatMap(({ table, isPaused }) => (isPaused ? table : [])),
-    );
+    const { declaredTtl = [] } = ownHandle(engine);
+    const paused = templateTtl(engine).flatMap((setting) => (isPausedBy(declaredTtl, setting) ? setting.table : []));
+    engine.allowSweeps(true, paused);
   });
 }
 

@@ -43,6 +43,22 @@ test("a follower's fork keeps a pause, and TTL deletes nothing in its view", asy
   assert.deepEqual([await kept(fork, time), await kept(view, time)], [['Paused'], NAMES]);
 });
 
+test('the fork of a script follows its template, or else the stored pause, as owner and as follower', async (t) => {
+  const { time, options } = await fill(t, { directory: sharedDirectory(t).directory, followers: true });
+  await (await Snowglobe.open({ ...options, version: 1 })).close();
+  for (const [template, expected] of [
+    [undefined, ['Paused']],
+    [expiring(PAUSED), []],
+  ]) {
+    await using owner = await Snowglobe.open({ ...options, template });
+    await using follower = await Snowglobe.open({ ...options, template });
+    for (const db of [owner, follower]) {
+      await using fork = await db.fork();
+      assert.deepEqual(await kept(fork, time), expected);
+    }
+  }
+});
+
 test('a fork of the core entry keeps a pause', async (t) => {
   const { time, options } = await fill(t, new MemoryStorage());
   await using db = await Core.open(options);
