@@ -62,6 +62,16 @@ test('serve runs the TTL of a database with a version only with --run-ttl', asyn
   assert.equal(await visit(directory, {}, (db) => db.version()), 3);
 });
 
+test("serve --run-ttl with an earlier release's template does not end the application's pause", async (t) => {
+  t.mock.method(console, 'warn', () => {});
+  const { directory, parent } = sharedDirectory(t);
+  await visit(directory, { template: expiring(), version: 1 });
+  await addExpired(directory, { template: NOTES, version: 2 });
+  writeFileSync(join(parent, 'template.json'), JSON.stringify(expiring()));
+  assert.equal((await serve(directory, '--run-ttl', '--template', join(parent, 'template.json'))).Count, 1);
+  assert.deepEqual(await visit(directory, { version: 2 }), ['expired']);
+});
+
 test('serve pauses the TTL that has left its --template, and resumes it', async (t) => {
   const { directory, parent } = sharedDirectory(t);
   const serveWith = (template) => {

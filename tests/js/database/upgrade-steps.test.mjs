@@ -259,3 +259,20 @@ test('a backup to an archive is rejected, but no restore, and both remedies work
     );
   });
 });
+
+test('a failed upgrade names the table that an earlier attempt has left with another key', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {});
+  const [options, KeySchema] = [{ ...locked(), version: 1 }, [{ AttributeName: 'sku', KeyType: 'HASH' }]];
+  const corrected = { ...NOTES, KeySchema, AttributeDefinitions: [{ AttributeName: 'sku', AttributeType: 'S' }] };
+  const fill = (db) => db.documentClient().put({ TableName: NOTES.TableName, Item: { sku: 'a' } });
+  await assert.rejects(Snowglobe.open({ ...options, template: NOTES, upgrade: fill }), /Missing the key/);
+  assert.equal(warn.mock.callCount(), 0);
+  await assert.rejects(Snowglobe.open({ ...options, template: corrected, upgrade: fill }), /Missing the key/);
+  assert.match(warn.mock.calls.at(-1).arguments[0], /differs from the template: Notes, key: .* A step can replace it/);
+  const upgrade = async (db) => {
+    await db.deleteTable({ TableName: NOTES.TableName });
+    await db.createFrom(corrected);
+    await fill(db);
+  };
+  await (await Snowglobe.open({ ...options, template: corrected, upgrade })).close();
+});

@@ -170,7 +170,6 @@ export class Reference {
   enableTtl(name, ttl, isTemplateTtl = false) {
     Object.assign(this.tables[name], { ttl, ttlChangedAt: this.#world.now, isTemplateTtl, isPaused: false });
     this.restored = this.restored.filter((other) => other !== name);
-    if (!isTemplateTtl) this.watched.push(name);
   }
 
   /** One call of `upgrade`. */

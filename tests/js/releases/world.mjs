@@ -166,7 +166,8 @@ export class World {
     }
     const instance = await this.#open(turn, reference);
     if (instance === undefined) return;
-    if (turn.isLast || turn.enablesTtl) await this.#enableRestoredTtl(instance, reference, (name) => release.tables[name]?.ttl);
+    if (turn.isLast || turn.enablesTtl)
+      await this.#enableRestoredTtl(instance, reference, (name) => release.tables[name]?.ttl, true);
     const tables = await this.#writeAndCheck(turn, instance, reference, this.#drawWrites(release, reference));
     if (reference.holdsExpired) await this.#checkTtlOff(instance);
     // A late copy may be upgraded only now. If that replaces a TTL attribute, the new one is enabled an hour later.
@@ -231,12 +232,13 @@ export class World {
   }
 
   /** As docs/guide/backup.md tells the operator. */
-  async #enableRestoredTtl(instance, reference, ttlOf) {
+  async #enableRestoredTtl(instance, reference, ttlOf, isDeclared = false) {
     for (const name of reference.restored) {
       const ttl = ttlOf(name);
       if (ttl === undefined || reference.tables[name].ttl !== undefined) continue;
       await instance.use((db) => setTtl(db, name, ttl, true));
-      reference.enableTtl(name, ttl);
+      reference.enableTtl(name, ttl, isDeclared);
+      reference.watched.push(name);
     }
   }
 

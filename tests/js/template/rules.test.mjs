@@ -73,6 +73,34 @@ test('a pause survives a clock that was set back, a fork and a snapshot', async 
   assert.deepEqual([await restore(NOTES), await restore(expiring())], [['a'], []]);
 });
 
+test("a template's TTL that the application enables after a restore is paused when it leaves the template", async (t) => {
+  quiet(t);
+  const [bucket, storage] = [new MemoryBucket(), { directory: sharedDirectory(t).directory }];
+  const original = { storage: { directory: sharedDirectory(t).directory }, archive: { storage: bucket } };
+  const first = await Snowglobe.open({ ...original, template: expiring(), version: 1 });
+  await put(first, 'a');
+  await first.close();
+  const restored = await Snowglobe.restore(
+    { archive: bucket, from: 'snowglobe' },
+    { storage, template: expiring(), version: 1 },
+  );
+  await restored.updateTimeToLive({ TableName: 'Notes', TimeToLiveSpecification: { Enabled: true, AttributeName: 'expires' } });
+  await put(restored, 'b', { expires: Math.floor(Date.now() / 1_000) + 600 });
+  await restored.close();
+  let now = Date.now();
+  for (const [template, expected] of [
+    [NOTES, ['a', 'b']],
+    [expiring(), ['a']],
+  ]) {
+    const db = await Snowglobe.open({ storage, template, version: 1, clock: () => now });
+    for (const ms of [0, 3_600_000, 10_000]) {
+      now += ms;
+      await put(db, 'a');
+    }
+    assert.deepEqual(await ids(db).finally(() => db.close()), expected);
+  }
+});
+
 test('restoreIfEmpty brings a pause with the TTL', async (t) => {
   quiet(t);
   const archive = { storage: new MemoryBucket(), restoreIfEmpty: true, intervalMs: 0 };

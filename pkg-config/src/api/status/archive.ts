@@ -118,7 +118,7 @@ export async function warnIfDropped(storage: StorageAdapter, { name }: Settings)
   if (!(await getValue(storage, archiveKey(name)).catch(() => {}))) return;
   warnOnce(
     `the database "${name}" had an archive, but is open without it. Its writes are not backed up until it is opened with its archive, ` +
-      'which may get a gap. If the application needs none, give it archive: false, or --no-archive',
+      'which may get a gap. If the application needs none, give it archive: false, or give snowglobe serve --no-archive',
   );
 }
 

@@ -65,10 +65,15 @@ export function updateSweeps(engine: Engine, wasCurrent = false): boolean {
   const all = [ownHandle(engine), ...(otherHandles.get(engine) ?? [])];
   const allowed = all.filter((handle) => handlePolicy(state, handle, wasCurrent).maySweep);
   const maySweep = allowed.length > 0;
-  const declared = (maySweep ? allowed : all).flatMap(({ declaredTtl = [] }) => declaredTtl);
+  const settings = templateTtl(engine);
+  const isPaused = (name: string): boolean => settings.some(({ table, isPaused }) => isPaused && table === name);
+  // A tool's template may be that of any release, so it resumes nothing that the application has paused.
+  const declared = (maySweep ? allowed : all).flatMap(({ version, declaredTtl = [] }) =>
+    version === ANY_VERSION && state.target > 0 ? declaredTtl.filter(({ table }) => !isPaused(table)) : declaredTtl,
+  );
   if (maySweep) sweeping.set(engine, declared);
   else sweeping.delete(engine);
-  const paused = templateTtl(engine).flatMap((setting) => (isPausedBy(declared, setting) ? setting.table : []));
+  const paused = settings.flatMap((setting) => (isPausedBy(declared, setting) ? setting.table : []));
   engine.allowSweeps(maySweep, paused);
   return maySweep;
 }

@@ -1,7 +1,10 @@
 // The TTL settings of a template, on any backend.
+import { isPageBuild } from '../../base/edition.js';
 import { jsonCaller } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
-import { changedPauses } from '../engine/schema-version.js';
+import { tablesWithHeldTtl } from '../engine/restore-state.js';
+import { changedPauses, handlePolicy, ownHandle, schemaState } from '../engine/schema-version.js';
+import type { Session } from '../engine/session.js';
 import { markTemplateTtl, setTemplateTtl } from '../engine/template-ttl.js';
 import type { DeclaredTtl } from '../options/options.js';
 import type { TableDefinition } from './definition.js';
@@ -31,8 +34,36 @@ export async function enableTtl(backend: Backend, TableName: string, AttributeNa
   return send().finally(stop);
 }
 
+const watchedSessions = new WeakSet<Session>();
+
+/** After a restore, the application enables its template's TTL by hand. That counts as the template's, so removing it there pauses it. */
+function adoptRestoredTtl(session: Session): void {
+  let held = session.use((engine) => {
+    const tables = tablesWithHeldTtl(engine);
+    if (tables.length === 0) return [];
+    const { declaredTtl = [], version } = ownHandle(engine);
+    if (!handlePolicy(schemaState(engine), { version }).mayChangeTables) return [];
+    return declaredTtl.filter(({ table, attribute }) => attribute !== '' && tables.includes(table));
+  });
+  if (held.length === 0 || watchedSessions.has(session)) return;
+  watchedSessions.add(session);
+  const stop = session.onChange(() => {
+    if (!session.isOpen) return;
+    const enabled = held.filter(({ table }) => session.engine.ttlChangeableAt(table));
+    if (enabled.length === 0) return;
+    held = held.filter((own) => !enabled.includes(own));
+    markTemplateTtl(session.engine, (setting) =>
+      enabled.some(({ table, attribute }) => table === setting.table && attribute === setting.attribute),
+    );
+    if (held.length > 0) return;
+    stop();
+    watchedSessions.delete(session);
+  }, false);
+}
+
 /** Stores which tables the open templates pause, if that has changed. */
 export async function storePauses(backend: Backend): Promise<void> {
+  if (!isPageBuild && backend.session?.isOpen) adoptRestoredTtl(backend.session);
   if (!backend.session?.isOpen || backend.session.use(changedPauses) === undefined) return;
   const stored = backend.control('database.flush', [], async (session) => {
     session.change((engine) => {
