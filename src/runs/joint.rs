@@ -36,10 +36,19 @@ fn limits(pager: &Pager) -> Limits {
     Limits { trees, shared_runs }
 }
 
+/// Sorts the backups of a joint step, so that those with the same version of an item are adjacent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct BackupOrder {
+    /// Identifies its table.
+    pub table: u32,
+    /// A later backup has a higher one.
+    pub number: u32,
+}
+
 /// The state of a step that several trees take together.
 #[derive(Debug, Default)]
 pub(super) struct Joint {
-    /// The step of each tree: the backups from the oldest, and then the tables. The writer of the joint step has the entries on which they
+    /// The step of each tree: the backups in their order, and then the tables. The writer of the joint step has the entries on which they
     /// all agree.
     pub members: Vec<Merge>,
     /// The position at which further trees are waiting to join.
@@ -125,7 +134,7 @@ impl Merge {
 
     /// Before it runs: starts a merge in the trees that need none, but share much of what it replaces. They would otherwise keep that as a
     /// second copy. Each tree has its [`Merge::backup`].
-    pub fn include(&mut self, trees: &mut [(Runs, Option<u32>)]) {
+    pub fn include(&mut self, trees: &mut [(Runs, Option<BackupOrder>)]) {
         // A table that only merges its side runs would get new ones, and repeat that.
         let erases = (self.steps().iter()).any(|step| step.tier.sums.entries > step.tier.sums.count);
         if !erases || !self.has_oldest_run {
@@ -266,7 +275,10 @@ impl Merge {
         let members = &mut self.joint.members;
         let shared_bytes = self.output.as_ref().map_or(0, |segment| segment.bytes as usize);
         let backups = members.iter().filter(|member| member.backup.is_some()).count() as u32;
+        let table_of = |at: usize| Some(members.get(at)?.backup?.table);
+        let oldest = (0..backups as usize).filter(|at| table_of(*at) != at.checked_sub(1).and_then(table_of));
         let step = Step {
+            oldest: oldest.fold(0, |trees, at| trees | 1 << at),
             shared_bytes,
             backups,
             is_first: self.tier.position.as_bytes().is_empty(),

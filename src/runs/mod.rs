@@ -45,6 +45,7 @@ pub use cache::{Cache, CachedRow, Sizes, Usage};
 pub use entry::{Entry, Sums, Value};
 pub use eras::{Ambiguity, ClockStep, Eras};
 pub use head::verify_checksums;
+pub use joint::BackupOrder;
 pub use location::{Location, SegmentName};
 pub use log::{Log, LogAppend};
 pub use merge::{Merge, Slice};

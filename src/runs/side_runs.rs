@@ -12,7 +12,7 @@ use crate::probe::reached;
 use crate::value::key::OrderedBytes;
 use std::rc::Rc;
 
-/// What one step adds to a side run.
+/// One step's extension of a side run.
 #[derive(Clone, Debug)]
 pub(super) struct SideRun {
     pub run: Run,

@@ -9,7 +9,7 @@ use crate::bytes;
 use crate::ordered::{OrderedMap, OrderedSet};
 use crate::sort;
 
-/// A set of the trees of a step, with a bit for each. The backups come first, from the oldest.
+/// A set of the trees of a step, with a bit for each. The backups come first: those of each table together, from the oldest.
 pub(super) type Trees = u64;
 
 /// The copies may add this share to the output of a step.
@@ -23,22 +23,25 @@ pub(super) struct Step {
     pub shared_bytes: usize,
     /// The number of its trees that are backups.
     pub backups: u32,
+    /// The oldest backup of each table.
+    pub oldest: Trees,
     pub is_first: bool,
     pub shared_runs_max: usize,
 }
 
-/// Divides a set of trees, of which the first `backups` are backups.
+/// Divides a set of trees, of which the first `backups` are backups. See [`Step::oldest`].
 ///
-/// A version belongs to consecutive backups, and mostly to all from the oldest or all up to the newest. Such a range stays whole, and any
+/// A version belongs to consecutive backups of a table, and mostly to all from the oldest or all up to the newest. Such a range stays whole, and any
 /// other is divided as in a segment tree. So n backups have at most 3n sets, and each is in at most n + log n of them. Tables form a set of
 /// their own, because their reads would probe each run, and their merges would copy them anyway.
-fn parts(mut trees: Trees, backups: u32) -> impl Iterator<Item = Trees> {
+fn parts(mut trees: Trees, backups: u32, oldest: Trees) -> impl Iterator<Item = Trees> {
     std::iter::from_fn(move || {
         let first = trees.trailing_zeros();
         let rest = trees.checked_shr(first)?;
-        let part = match rest.trailing_ones().min(backups.saturating_sub(first)) {
+        let end = backups.min(first + 1 + (oldest >> first >> 1).trailing_zeros());
+        let part = match rest.trailing_ones().min(end.saturating_sub(first)) {
             0 => trees,
-            count if first == 0 || first + count == backups => Trees::MAX >> (Trees::BITS - count) << first,
+            count if oldest >> first & 1 == 1 || first + count == end => Trees::MAX >> (Trees::BITS - count) << first,
             count => Trees::MAX >> (Trees::BITS - (1 << count.ilog2().min(first.trailing_zeros()))) << first,
         };
         trees &= !part;
@@ -128,14 +131,8 @@ impl Versions {
         }
         // Without backups, a set has one part.
         let divide = |trees: Trees| {
-            parts(
-                trees,
-                if sizes.get(&trees) > Some(&whole_bytes) {
-                    0
-                } else {
-                    step.backups
-                },
-            )
+            let is_whole = sizes.get(&trees) > Some(&whole_bytes);
+            parts(trees, if is_whole { 0 } else { step.backups }, step.oldest)
         };
         let mut saved = OrderedMap::<Trees, usize>::new();
         for (trees, bytes) in sizes.iter() {

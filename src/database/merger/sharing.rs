@@ -1,9 +1,10 @@
 //! Plans the merges of trees that share segments, so that they keep sharing their data.
 
 use super::{Merger, needs_full_merge};
+use crate::checksum::crc32c;
 use crate::persistence::FlushedTree;
 use crate::rows::MergeDebt;
-use crate::runs::{Merge, Segment};
+use crate::runs::{BackupOrder, Merge, Segment};
 
 /// Sets [`FlushedTree::is_shared`]. Only backups and restored tables share segments.
 pub(super) fn find_shared(trees: &mut [FlushedTree]) {
@@ -22,9 +23,11 @@ pub(super) fn find_shared(trees: &mut [FlushedTree]) {
     }
 }
 
-/// See [`Merge::backup`]. A later backup has a higher table ID.
-pub(super) fn backup_order(tree: &FlushedTree) -> Option<u32> {
-    tree.is_backup.then_some(tree.id[0])
+pub(super) fn backup_order(tree: &FlushedTree) -> Option<BackupOrder> {
+    tree.is_backup.then(|| BackupOrder {
+        table: crc32c(&[tree.table.as_bytes()]),
+        number: tree.id[0],
+    })
 }
 
 fn debt_of(tree: &FlushedTree) -> MergeDebt {

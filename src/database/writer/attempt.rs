@@ -107,7 +107,7 @@ impl Writer {
         Ok(())
     }
 
-    /// What a response waits for in a running attempt: only for checkpoints that have fallen behind.
+    /// Backpressure in a running attempt: a response waits only for checkpoints that have fallen behind.
     pub(super) fn pace_attempt(&mut self, kind: ResponseKind) -> Option<Wait> {
         let Attempt::Running(responses) = &mut self.attempt else {
             return None;

@@ -128,6 +128,27 @@ test('restored tables share the items that only some of them have', async () => 
   });
 });
 
+test('the backups of a table and of its restored copy share their versions, although they alternate', async () => {
+  const store = new Store();
+  await withDatabase({ storage: LAYOUTS.locked(store), template: ID_TABLE }, async (db) => {
+    const [tables, items, days] = [[TableName, 'Copy'], 200, 14];
+    await Promise.all(range(items).map((id) => put(db, id)));
+    const { BackupArn } = (await db.createBackup({ TableName, BackupName: 'source' })).BackupDetails;
+    await db.restoreTableFromBackup({ BackupArn, TargetTableName: 'Copy' });
+    for (const day of range(days)) {
+      for (const [at, TableName] of tables.entries()) {
+        const ids = range(4).map((offset) => 8 * day + 4 * at + offset);
+        await Promise.all(ids.map((id) => clientOf(db).put({ TableName, Item: { id, text: textOf(id, 1) } })));
+        await db.createBackup({ TableName, BackupName: `backup-${day}` });
+      }
+      if (day % 7 === 6) await db.compact();
+    }
+    const distinct = (items + 8 * days) * 10_000;
+    assert.ok(segmentBytes(store) < 2.2 * distinct, `${segmentBytes(store)} bytes for ${distinct}`);
+    assert.deepEqual([await count(db, { TableName: 'Copy' }), await db.verify()], [items, []]);
+  });
+});
+
 for (const [title, options] of Object.entries({ 'a compaction': {}, 'encryption in place': { encryptionKey } })) {
   test(`${title} erases an item from a backup with less free space than the table takes`, async () => {
     const store = new Store();

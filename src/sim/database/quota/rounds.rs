@@ -9,7 +9,7 @@ use crate::sim::database::node::Node;
 use crate::sim::database::report::{Checked, Coverage, Scenario, ensure, finding};
 use std::collections::BTreeSet;
 
-/// What an item takes besides its payload.
+/// The overhead of an item.
 const ITEM_BYTES: usize = 40;
 /// A day's cleanup that takes more checkpoints does not end.
 const CHECKPOINTS_MAX: u64 = 2_000;
