@@ -281,7 +281,7 @@ export interface SchemaOptions<Database> {
    * opening has succeeded. Until it has returned, TTL deletes nothing, and the template enables no TTL.
    *
    * @remarks The storage needs room for the old and the new data together. Inside it, `flush()`, `flushArchive()`, `compact()`,
-   * `changeKey()` and backups to an archive are rejected.
+   * `changeKey()`, and creating or deleting a backup in an archive are rejected.
    */
   upgrade?: (db: Database, fromVersion: number) => unknown;
   /**

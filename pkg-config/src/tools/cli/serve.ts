@@ -108,7 +108,7 @@ class Databases {
       db.on('versionchange', ({ newVersion }) =>
         resolve(
           new Error(
-            `the database was ${newVersion === null ? 'deleted' : `upgraded to version ${newVersion}`} by another process`,
+            `the database ${newVersion === null ? 'was deleted' : `is being upgraded to version ${newVersion}`} by another process`,
           ),
         ),
       );
