@@ -116,7 +116,7 @@ for (const [kind, storage] of Object.entries({ 'one owner': single, 'a shared st
       if (isCompacted) await app.visit({}, (db) => db.compact());
       const [{ code, severity, action }, ...others] = await problems({});
       assert.deepEqual([code, severity, others], ['ttlOff', 'warning', []]);
-      assert.match(action, /version: 1,/);
+      assert.match(action, /application's version and upgrade/);
     }
     assert.deepEqual(await problems({ version: 1, upgrade() {} }), []);
   });
