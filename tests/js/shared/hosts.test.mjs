@@ -140,6 +140,32 @@ simulate('R2 takes one write per second to a key', async (store) => {
   assert.equal(await ADAPTERS.R2(store).create('a', BYTE), true);
 });
 
+const errorDocument = (code) => `<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>${code}</Code></Error>`;
+
+simulate('S3 retries an error with the status 200, but returns a value that looks like one', async (store) => {
+  const send = s3Fetch(store.connect());
+  let failures = 0;
+  const fetch = async (url, init) => (failures-- > 0 ? new Response(errorDocument('InternalError')) : send(url, init));
+  const storage = new S3Storage({ url: S3_URL, fetch });
+  const value = new TextEncoder().encode(errorDocument('Stored'));
+  const calls = [() => storage.put('a', value), () => storage.create('b', BYTE), () => storage.delete('b'), () => storage.list('')];
+  const results = [];
+  for (const call of calls) {
+    failures = Number.POSITIVE_INFINITY;
+    await assert.rejects(call(), { reason: 'failed', message: /HTTP 200 InternalError/ });
+    failures = 1;
+    results.push([await call(), store.values.size]);
+  }
+  assert.deepEqual(results, [[undefined, 1], [true, 2], [undefined, 1], [['a'], 1]]);
+  assert.deepEqual(await storage.get('a'), value);
+});
+
+simulate('S3 denies access with expired temporary credentials', async () => {
+  const storage = new S3Storage({ url: S3_URL, fetch: async () => new Response(errorDocument('ExpiredToken'), { status: 400 }) });
+  for (const call of [() => storage.get('a'), () => storage.put('a', BYTE), () => storage.list('a')])
+    await assert.rejects(call(), { reason: 'denied', message: /HTTP 400 ExpiredToken/ });
+});
+
 simulate('S3 deletes many keys with one request, or one by one if that fails', async (store, t) => {
   const operations = Array.from({ length: 20 }, (_, at) => ({ key: `key-${at}` }));
   const partial = '<DeleteResult><Error><Code>InternalError</Code></Error></DeleteResult>';

@@ -4,6 +4,7 @@ import { crc32 } from '../../base/checksum.js';
 import { elapsedMs } from '../../base/host-timers.js';
 import { md5 } from '../../base/md5.js';
 import { fromStore, StorageError } from '../../base/storage-error.js';
+import { isWorkerd } from '../../base/workerd.js';
 import { abortRead } from '../../database/storage/abort-read.js';
 import { checkRange, type StorageAdapter, type StorageOperation } from '../../database/storage/adapter.js';
 import { applyEach, keysOf, objectName, setStoreIdentity, withRetries } from './object-store.js';
@@ -26,11 +27,14 @@ const TIMEOUT_MS = 30_000;
 const BULK_RETRY_MS = 60_000;
 /** 409 is a conflict between concurrent conditional writes. */
 const TRANSIENT_STATUSES = [408, 409, 429];
+const INTERNAL_ERROR = 500;
 const NOT_IMPLEMENTED = 501;
 /** The sizes of the batches that use DeleteObjects. */
 const BULK_KEYS = { min: 16, max: 1_000 };
 /** Interrupted or corrupted uploads, which have the status 400. */
 const TRANSIENT_CODES = ['RequestTimeout', 'IncompleteBody', 'ClientDisconnect', 'BadDigest'];
+/** Temporary credentials that are no longer valid, which have the status 400 too. */
+const DENIED_CODES = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired'];
 /** An R2 bucket lock rejects the change of an existing object. */
 const LOCKED_CODE = 'ObjectLockedByBucketPolicy';
 /** AWS has no quota. Compatible stores report theirs by the status 507, or by a code such as Ceph's and MinIO's. */
@@ -38,6 +42,8 @@ const INSUFFICIENT_STORAGE = 507;
 const QUOTA_CODE = /QuotaExceeded|StorageFull/;
 /** S3 reserves these suffixes for directory buckets and their access points. */
 const DIRECTORY_BUCKET = /--xa?-s3(?:[./]|$)/;
+/** S3 sends no `Cache-Control`, so a browser would reuse its responses. Before the compatibility date 2024-11-11, workerd rejects the option. */
+const UNCACHED: RequestInit = isWorkerd ? {} : { cache: 'no-store' };
 const ENTITIES: Record<string, string> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
 /** The text of the elements of a name. S3's responses have no attributes or nesting where this is used. */
@@ -48,11 +54,13 @@ function elements(body: Uint8Array, name: string): string[] {
   return [...found].map(([, text]) => text!.replace(/&(#?\w+);/g, decode));
 }
 
-function failure({ status, body }: Reply): StorageError {
+/** `status` replaces that of a response which has failed after its headers were sent. */
+function failure({ status: sent, body }: Reply, status = sent): StorageError {
   const codes = elements(body, 'Code');
-  const message = `${STORE} responded with HTTP ${status} ${[...codes, ...elements(body, 'Message')].join(': ')}`.trim();
+  const message = `${STORE} responded with HTTP ${sent} ${[...codes, ...elements(body, 'Message')].join(': ')}`.trim();
   const isFull = status === INSUFFICIENT_STORAGE || QUOTA_CODE.test(codes.join());
-  const reason = isFull ? 'full' : status === 401 || status === 403 ? 'denied' : 'failed';
+  const isDenied = status === 401 || status === 403 || DENIED_CODES.includes(codes[0]!);
+  const reason = isFull ? 'full' : isDenied ? 'denied' : 'failed';
   const retryable =
     (status >= 500 && status !== NOT_IMPLEMENTED) || TRANSIENT_STATUSES.includes(status) || TRANSIENT_CODES.includes(codes[0]!);
   return Object.assign(new StorageError(reason, message), { status, retryable: retryable && !isFull });
@@ -66,6 +74,9 @@ function isCutOff(body: Uint8Array): boolean {
   const text = new TextDecoder().decode(body);
   return text.includes('<ListBucketResult') && !text.includes('</ListBucketResult>');
 }
+
+/** AWS's SDK expects such a document with the status 200 for writes, deletions and listings. */
+const isErrorDocument = (body: Uint8Array): boolean => /^\s*(?:<\?xml[^>]*>\s*)?<Error[\s>]/.test(new TextDecoder().decode(body));
 
 /** A paginated listing that is not sorted can miss every checkpoint while other instances replace them. */
 const directoryBucketError = (): StorageError =>
@@ -123,11 +134,14 @@ export class S3Storage implements StorageAdapter {
   #send(path: string, init: RequestInit, ...expected: number[]): Promise<Reply> {
     if (DIRECTORY_BUCKET.test(this.#url)) return Promise.reject(directoryBucketError());
     const send = this.#fetch;
+    const isListing = init.method === 'GET' && path.startsWith('?');
+    const returnsValue = init.method === 'GET' && !isListing;
     const attempt = async (): Promise<Reply> => {
-      const response = await send(`${this.#url}/${path}`, { ...init, signal: attemptSignal(init.signal) });
+      const response = await send(`${this.#url}/${path}`, { ...init, ...UNCACHED, signal: attemptSignal(init.signal) });
       const reply = { status: response.status, body: new Uint8Array(await response.arrayBuffer()) };
       const isExpected = expected.includes(reply.status) && elements(reply.body, 'Code')[0] !== 'NoSuchBucket';
-      if (path.startsWith('?') && isCutOff(reply.body)) throw new Error('a listing is incomplete');
+      if (isListing && isCutOff(reply.body)) throw new Error('a listing is incomplete');
+      if (response.ok && !returnsValue && isErrorDocument(reply.body)) throw failure(reply, INTERNAL_ERROR);
       if (response.ok || isExpected) return reply;
       throw failure(reply);
     };
