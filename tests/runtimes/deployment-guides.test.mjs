@@ -4,7 +4,9 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { basename, delimiter, join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsClient } from 'aws4fetch';
@@ -148,6 +150,24 @@ test('S3', { timeout, skip: !weed && 'SeaweedFS is missing' }, async (t) => {
     assert.equal(
       await shell('s3', `node count.mjs; node s3-archive.mjs; rm -r data; ${restore}; node count.mjs`, env),
       '1\n2\n',
+    );
+  });
+  await t.test('both work with temporary credentials', async (t) => {
+    // SeaweedFS accepts only tokens that it has issued.
+    const front = createServer(async (request, response) => {
+      const { method, url, headers } = request;
+      if (headers['x-amz-security-token'] !== 'token') return response.writeHead(403).end();
+      const kept = Object.entries(headers).filter(([name]) => /^(?:range|if-none-match|content-md5)$/.test(name));
+      const body = method === 'GET' ? undefined : await buffer(request);
+      const reply = await aws.fetch(new URL(url, server.url).href, { method, body, headers: Object.fromEntries(kept) });
+      response.writeHead(reply.status).end(await reply.bytes());
+    });
+    await once(front.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => front.close().closeAllConnections());
+    const BUCKET_URL = `http://127.0.0.1:${front.address().port}${new URL(server.url).pathname}`;
+    assert.equal(
+      await shell('s3', 'node s3.mjs && node s3-archive.mjs', { ...env, BUCKET_URL, AWS_SESSION_TOKEN: 'token' }),
+      '3\n',
     );
   });
 });

@@ -148,7 +148,12 @@ simulate('S3 retries an error with the status 200, but returns a value that look
   const fetch = async (url, init) => (failures-- > 0 ? new Response(errorDocument('InternalError')) : send(url, init));
   const storage = new S3Storage({ url: S3_URL, fetch });
   const value = new TextEncoder().encode(errorDocument('Stored'));
-  const calls = [() => storage.put('a', value), () => storage.create('b', BYTE), () => storage.delete('b'), () => storage.list('')];
+  const calls = [
+    () => storage.put('a', value),
+    () => storage.create('b', BYTE),
+    () => storage.delete('b'),
+    () => storage.list(''),
+  ];
   const results = [];
   for (const call of calls) {
     failures = Number.POSITIVE_INFINITY;
@@ -156,12 +161,20 @@ simulate('S3 retries an error with the status 200, but returns a value that look
     failures = 1;
     results.push([await call(), store.values.size]);
   }
-  assert.deepEqual(results, [[undefined, 1], [true, 2], [undefined, 1], [['a'], 1]]);
+  assert.deepEqual(results, [
+    [undefined, 1],
+    [true, 2],
+    [undefined, 1],
+    [['a'], 1],
+  ]);
   assert.deepEqual(await storage.get('a'), value);
 });
 
 simulate('S3 denies access with expired temporary credentials', async () => {
-  const storage = new S3Storage({ url: S3_URL, fetch: async () => new Response(errorDocument('ExpiredToken'), { status: 400 }) });
+  const storage = new S3Storage({
+    url: S3_URL,
+    fetch: async () => new Response(errorDocument('ExpiredToken'), { status: 400 }),
+  });
   for (const call of [() => storage.get('a'), () => storage.put('a', BYTE), () => storage.list('a')])
     await assert.rejects(call(), { reason: 'denied', message: /HTTP 400 ExpiredToken/ });
 });

@@ -76,7 +76,8 @@ function isCutOff(body: Uint8Array): boolean {
 }
 
 /** AWS's SDK expects such a document with the status 200 for writes, deletions and listings. */
-const isErrorDocument = (body: Uint8Array): boolean => /^\s*(?:<\?xml[^>]*>\s*)?<Error[\s>]/.test(new TextDecoder().decode(body));
+const isErrorDocument = (body: Uint8Array): boolean =>
+  /^\s*(?:<\?xml[^>]*>\s*)?<Error[\s>]/.test(new TextDecoder().decode(body));
 
 /** A paginated listing that is not sorted can miss every checkpoint while other instances replace them. */
 const directoryBucketError = (): StorageError =>
