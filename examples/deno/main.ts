@@ -41,7 +41,8 @@ async function visit(name: string): Promise<Response> {
 }
 
 async function describe(name: string): Promise<Response> {
-  const { Item } = await doc.get({ TableName: 'Links', Key: { name } });
+  // Otherwise it could miss a link that another process has just created.
+  const { Item } = await doc.get({ TableName: 'Links', Key: { name }, ConsistentRead: true });
   return Item === undefined ? reject(404, 'No such link') : Response.json(Item);
 }
 
