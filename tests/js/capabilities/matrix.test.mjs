@@ -44,11 +44,11 @@ const ROWS = {
   subscriptions: [
     '[Stream subscriptions](../guide/changes.md#streams)',
     {
-      followers: 'in every handle unless `exclusive`',
-      ...inBrowsers('in every tab unless `exclusive`'),
+      followers: 'in every handle unless named',
+      ...inBrowsers('in every tab unless named'),
       object: 'or `onStream()`',
       spread: 'use `onStream()`',
-      shared: 'in every instance unless `exclusive`',
+      shared: 'in every instance unless named',
     },
   ],
   live: ['[Live](../guide/changes.md) GetItem and Query', { spread: 'with `acceptLive()`', shared: 'polled' }],

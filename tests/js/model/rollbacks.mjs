@@ -148,7 +148,7 @@ class Rollbacks {
       // Only streams depend on the new identity. Items are also safe in a data-only restore, which keeps the server.
       if (!world.has.sameServer && (this.isObserved || lostWrites === 0)) store.server += 1;
     });
-    if (this.isObserved) await this.#subscribe('named', { name: `${kind} ${lostWrites}` });
+    if (this.isObserved) await this.#subscribe('named', { name: `${kind} ${lostWrites}`, exclusive: false });
     isArmed = true;
     const writes = [];
     const work = async (client, at) => {

@@ -115,6 +115,23 @@ simulate('an idle subscription writes nothing, and closing hands its lease over'
   await second.close();
 });
 
+for (const [title, options, expected] of [
+  ['a named subscription runs in one instance', [{ name: 'mail' }, { name: 'mail' }], 1],
+  ['one that is not exclusive runs in each', Array(2).fill({ name: 'mail', exclusive: false }), 2],
+  ['an unnamed one runs in each', [{}, {}], 2],
+]) {
+  simulate(title, async ({ open }) => {
+    const instances = [await open(), await open()];
+    const calls = [];
+    const handler = (event) => host.sleep(3_000).then(() => void calls.push(event));
+    for (const [at, db] of instances.entries()) await db.streams.subscribe(TableName, handler, options[at]).drained();
+    await put(instances[0], 'a');
+    await host.sleep(30_000);
+    assert.equal(calls.length, expected);
+    for (const db of instances) await db.close();
+  });
+}
+
 simulate('an outage at any storage call does not end an exclusive subscription', async ({ store, open }) => {
   const [db, writer, got] = [await open(), await open(), new Set()];
   db.on('storage', () => {});

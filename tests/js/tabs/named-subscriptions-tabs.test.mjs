@@ -69,7 +69,7 @@ test('an exclusive handler runs in one tab at a time, and another repeats the ba
         await page.db.listTables();
         calls.push('end');
       };
-      const options = { name: 'sync', exclusive: true, batchSize: 1 };
+      const options = { name: 'sync', batchSize: 1 };
       page.subscription = await run(page, async () => page.db.streams.subscribe(TableName, handler, options));
       await run(page, () => page.subscription.drained());
     }

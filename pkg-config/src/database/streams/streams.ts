@@ -11,7 +11,7 @@ import type { Backend } from '../engine/backend.js';
 import type { BatchResponse, FailedBatch } from './delivery.js';
 import { recordsThatFit } from './event-size.js';
 import { compilePattern, type FilterPattern } from './filter.js';
-import type { MutexFactory } from './mutex.js';
+import type { Mutex, MutexFactory } from './mutex.js';
 import type { Positions } from './positions.js';
 import { kinesisChange, lambdaRecord } from './render.js';
 import { type Plan, StreamSubscription } from './subscription.js';
@@ -35,10 +35,10 @@ export type KinesisHandler = (changes: KinesisChange[]) => void | Promise<void>;
  *   can redeliver the last 0.1 seconds.
  * - The subscription follows partition splits, and continues from a disabled stream to its successor, even in a recreated table.
  *   Changes made while no stream is enabled are not recorded.
- * - Tabs share the position, but each receives every record, unless the subscription is `exclusive`.
+ * - Tabs, followers and instances share the position, and one at a time runs the handler, unless `exclusive` is false.
  * - Positions are per region. Forks, snapshots and backups omit them.
  *
- * With `exclusive`, an instance holds a lock while there are records:
+ * For that, an instance holds a lock while there are records:
  *
  * - Tabs use a Web Lock. If its holder crashes, another continues immediately. If it freezes in the handler, the others wait.
  * - Followers use a lock in the owner. After a crash, another continues immediately, or after the failover. If the holder freezes,
@@ -47,7 +47,8 @@ export type KinesisHandler = (changes: KinesisChange[]) => void | Promise<void>;
  * - A shared store uses a lease. After a crash or a freeze, another instance continues when the lease expires. A frozen call can
  *   later overlap with its successor's.
  *
- * With a single owner, `exclusive` has no effect. Without Web Locks, and on a database from `Snowglobe.connect()`, it is an error.
+ * A single owner needs no lock. There is none without Web Locks, or on a database from `Snowglobe.connect()`: each subscriber then
+ * receives every record, and `exclusive: true` is an error.
  */
 export interface DeliverySettings<Item> {
   /**
@@ -56,8 +57,8 @@ export interface DeliverySettings<Item> {
    */
   name?: string;
   /**
-   * Runs the handler in one tab or instance at a time, if all subscribe with this option and the same `name`. Records then repeat only
-   * after a failure, and `drained()` also counts what the others have handled. Default: false.
+   * Runs the handler in one tab or instance at a time, among those with the same `name`. Records then repeat only after a failure, and
+   * `drained()` also counts what the others have handled. Default: true with a `name`, wherever a lock exists.
    */
   exclusive?: boolean;
   /** Maximum number of records per batch: 1 to 10,000; default 100. */
@@ -201,7 +202,7 @@ export class Streams {
 
   /**
    * Closes a named subscription and deletes its persisted position. Resolves once that is durable, with false if there was none. Close
-   * an exclusive subscription in all instances first, or they register it again.
+   * the subscription in all instances first, or they register it again.
    *
    * @throws TypeError if an argument is not a string
    */
@@ -233,6 +234,15 @@ export class Streams {
     return [...this.subscriptions].find(([, key]) => key === keyOf(source, name))?.[0];
   }
 
+  private mutex(key: string, isRequired = false): Mutex | undefined {
+    try {
+      return this.mutexOf?.(key);
+    } catch (error) {
+      if (isRequired) throw error;
+      return undefined;
+    }
+  }
+
   private start<Item>(
     source: string,
     { name, exclusive }: DeliverySettings<Item>,
@@ -242,7 +252,7 @@ export class Streams {
       throw new Error(`The subscription '${name}' to ${source} is already open: close it first`);
     }
     this.hasNamed ||= name !== undefined;
-    const mutex = exclusive ? this.mutexOf?.(keyOf(source, name!)) : undefined;
+    const mutex = name === undefined || exclusive === false ? undefined : this.mutex(keyOf(source, name), exclusive);
     const plan: Plan<Item> = { ...unnamed, mutex, position: name === undefined ? undefined : this.positions.of(source, name) };
     const reach = { backend: this.backend, caller: this.caller };
     const subscription = new StreamSubscription(reach, plan, (closed) => this.subscriptions.delete(closed));

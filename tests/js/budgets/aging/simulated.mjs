@@ -33,7 +33,7 @@ export class SimulatedDeployment {
   /** Subscribes the observer to all streams, and returns the subscriptions. */
   subscribe(db) {
     const { onStream, onGap } = this.observer;
-    const options = { name: 'observer', startingPosition: 'TRIM_HORIZON', onGap };
+    const options = { name: 'observer', exclusive: false, startingPosition: 'TRIM_HORIZON', onGap };
     return TEMPLATE.map(({ TableName }) => db.streams.subscribe(TableName, onStream, options));
   }
 }
