@@ -95,14 +95,31 @@ inAllEngines('the life cycle', (browser) => {
     return isRestored;
   }
 
-  browser.test('an exclusive subscription delivers each record in one tab', ONLY_CHROMIUM, async (t) => {
+  browser.test('regions do not hide a database, and continue its restored snapshot', ONLY_CHROMIUM, async (t) => {
+    const tab = await (await siteOf(t, browser)).tab();
+    await put(tab, 'a');
+    const [message, stores, count] = await tab.evaluate(async () => {
+      const Snowglobe = db.constructor;
+      const { message } = await Snowglobe.openRegions(['eu-west-1']).catch((error) => error);
+      const stores = await indexedDB.databases();
+      await (await Snowglobe.openRegions(['eu-west-1'], { name: 'other' })).close();
+      await put('b');
+      await (await Snowglobe.restore(await db.snapshot(), { name: 'snowglobe@eu-west-1', storage: 'indexeddb' })).close();
+      const [europe] = await Snowglobe.openRegions(['eu-west-1']);
+      return [message, stores.map(({ name }) => name), (await europe.scan({ TableName: 'Notes' })).Count];
+    });
+    assert.match(message, /"snowglobe" .* has no regions.* as "snowglobe@eu-west-1"/);
+    assert.deepEqual([stores.filter((name) => name.includes('@')), count], [[], 2]);
+  });
+
+  browser.test('a named subscription delivers each record in one tab', ONLY_CHROMIUM, async (t) => {
     const site = await siteOf(t, browser);
     const tabs = [await site.tab(), await site.tab()];
     for (const tab of tabs) {
       await tab.evaluate(() => {
         globalThis.handled = [];
         const handler = ({ Records }) => void handled.push(...Records.map(({ dynamodb }) => dynamodb.Keys.id.S));
-        globalThis.subscription = db.streams.subscribe('Notes', handler, { name: 'sync', exclusive: true });
+        globalThis.subscription = db.streams.subscribe('Notes', handler, { name: 'sync' });
         return subscription.drained();
       });
     }

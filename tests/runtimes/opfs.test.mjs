@@ -257,6 +257,8 @@ function defineTests(browser) {
     const names = await inWorker(tab, async () => {
       await (await db.constructor.restore(await db.snapshot(), { name: 'My/copy', storage: 'opfs' })).close();
       await (await db.constructor.openRegions(['eu-west-1', 'us-east-1'], { name: 'r', storage: 'opfs' })).close();
+      const hiding = await db.constructor.openRegions(['eu-west-1'], { storage: 'opfs' }).catch((error) => error);
+      if (!/has no regions/.test(hiding.message)) throw new Error(`regions hide the database: ${hiding}`);
       await db.close();
       return (await Array.fromAsync((await directory()).keys())).sort();
     });

@@ -6,6 +6,7 @@ import { ENTRIES } from '../database/storage/file-names.js';
 import { DEFAULT_NAME, databasesIn, hasDatabase } from '../hosts/directory/database-names.js';
 import type { Folder } from '../hosts/directory/folder.js';
 import { type FileSystem, realFileSystem } from '../hosts/directory/folder-host.js';
+import { hiddenDatabase } from './region-storage.js';
 
 const NAMES_SHOWN = 10;
 
@@ -34,11 +35,7 @@ function newRegionError(directory: string, region: string, names: readonly strin
     const withRegions = new Set(names.flatMap((other) => /^(.+)@[a-z\d-]+$/s.exec(other)?.[1] ?? []));
     return withRegions.size > 0 ? wrongNameError(directory, name, [...withRegions]) : undefined;
   }
-  return new StorageError(
-    'failed',
-    `the database "${name}" in ${directory} has no regions, so they would be empty. ` +
-      `To convert it, restore its snapshot as "${region}". To keep it apart, give the regions another name or directory`,
-  );
+  return hiddenDatabase(name, region, directory);
 }
 
 /**

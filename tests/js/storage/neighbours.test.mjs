@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { DirectoryStorage, Snowglobe } from 'snowglobe';
+import { DirectoryStorage, MemoryStorage, Snowglobe } from 'snowglobe';
 import { openKv } from 'snowglobe/kv';
 import { runCommand } from '../../support/command.mjs';
+import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { add, read, template } from '../followers/counters.mjs';
 import { sharedDirectory } from '../followers/support.mjs';
 
@@ -140,6 +141,34 @@ test('regions join other databases, but not the one whose name they have', async
   assert.equal(await read(regions.get('eu-west-1')), 1);
   await regions.close();
 });
+
+const ADAPTERS = {
+  'a DirectoryStorage': (t) => DirectoryStorage.open(setUp(t).directory),
+  'an adapter without a lock': () => new MemoryStorage(),
+  'a shared store': () => new MemoryBucket(),
+};
+for (const [kind, adapterOf] of Object.entries(ADAPTERS)) {
+  test(`regions do not hide a database in ${kind}`, async (t) => {
+    const [storage, names] = [await adapterOf(t), ['us-east-1', 'eu-west-1']];
+    const create = async (name) => {
+      await using db = await Snowglobe.open({ name, storage, template });
+      await add(db);
+      return await db.snapshot();
+    };
+    const snapshot = await create('shop');
+    await assert.rejects(Snowglobe.openRegions(names, { name: 'shop', storage }), {
+      reason: 'failed',
+      message: /"shop" .* has no regions.* restore its snapshot as "shop@us-east-1"/,
+    });
+    await (await Snowglobe.restore(snapshot, { name: 'shop@us-east-1', storage })).close();
+    const regions = await Snowglobe.openRegions(names, { name: 'shop', storage });
+    assert.equal(await read(regions.get('us-east-1')).finally(() => regions.close()), 1);
+
+    await create('deleted');
+    await Snowglobe.delete({ name: 'deleted', storage });
+    for (const name of ['deleted', 'sho']) await (await Snowglobe.openRegions(names, { name, storage })).close();
+  });
+}
 
 test('regions with a forgotten or mistyped name fail beside other regions', async (t) => {
   const { directory, storage, files } = setUp(t);

@@ -22,7 +22,7 @@ interface Closable {
 interface Opener {
   settingsOf(options: DatabaseOptions | undefined): Settings;
   openAlone(settings: Settings): Promise<LocalDatabase>;
-  openTogether(storage: StorageOption, open: (storage: StorageOption) => Promise<void>): Promise<void>;
+  openTogether(settings: Settings, names: readonly string[], open: (storage: StorageOption) => Promise<void>): Promise<void>;
 }
 
 /** A region, with what reaches its engine. */
@@ -56,11 +56,12 @@ export async function openRegions<Database extends Closable>(
   const clock = new JointClock(makeClock(given.clock, 0), given.clock !== 'real' && typeof given.clock !== 'function');
   const members: Member<Database>[] = [];
   const encrypted: EncryptedStorage[] = [];
+  const names = regions.map((region) => `${given.name}@${region}`);
   const openAll = async (storage: StorageOption): Promise<void> => {
     for (const [index, name] of regions.entries()) {
       // No two regions draw the same ids.
       const seed = (given.seed + index) % Number.MAX_SAFE_INTEGER;
-      const own = settingsOf({ ...options, storage, seed, region: name, name: `${given.name}@${name}` });
+      const own = settingsOf({ ...options, storage, seed, region: name, name: names[index]! });
       const settings = { ...own, isSeeded: given.isSeeded };
       // Replication reads rows synchronously.
       const local = await openAlone({ ...settings, cacheBytes: Number.POSITIVE_INFINITY, needsAllBlocks: true });
@@ -71,7 +72,7 @@ export async function openRegions<Database extends Closable>(
     if (given.encryptionKey !== undefined) await shareKey(encrypted, given.encryptionKey);
   };
   try {
-    await openTogether(given.storage, openAll);
+    await openTogether(given, names, openAll);
   } catch (error) {
     await Promise.all(members.map(({ database }) => database.close()));
     throw error;
