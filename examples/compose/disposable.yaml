@@ -1,7 +1,9 @@
 # A server without a volume: a new container restores the database from its bucket. See docs/preview/disposable-server.md.
-# This is a preview. Run one container at a time: overlapping deployments need a shared store.
+# This is a preview. A second container exits while the first runs: rolling deployments need a shared store.
 #
-#   SNOWGLOBE_ACCESS_KEY=app:$SECRET ARCHIVE=s3://my-backups/shop docker compose -f disposable.yaml up --wait
+#   export SNOWGLOBE_ACCESS_KEY=app:$SECRET ARCHIVE=s3://my-backups/shop
+#   docker compose -f disposable.yaml run --rm dynamodb --data /data --archive $ARCHIVE   # once, to create the database; then press Ctrl+C
+#   docker compose -f disposable.yaml up --wait
 services:
   dynamodb:
     build: ../..

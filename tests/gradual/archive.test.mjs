@@ -1,12 +1,18 @@
 // A lost directory and its restore, during a rolling deployment or a rollback.
 
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import { temporaryDirectory } from '../js/support/layouts.mjs';
 import { ids, NOTES, put } from '../support/life-cycle.mjs';
 import { MemoryBucket } from '../support/memory-bucket.mjs';
-import { importRelease, ORDERS, open } from './releases.mjs';
+import { importRelease, ORDERS, open, PACKAGES } from './releases.mjs';
+
+const OLD_CLI = join(PACKAGES.old, 'dist', 'cli.js');
 
 async function setUp(t) {
   for (const level of ['warn', 'error']) t.mock.method(console, level, () => {});
@@ -67,4 +73,35 @@ test('a database that has started afresh survives a rollback and the return from
   assert.deepEqual(await write('new', at('data', { replaces }), 'a'), ['a']);
   assert.deepEqual(await write('old', at('data'), 'b'), ['a', 'b']);
   assert.deepEqual(await write('new', at('data', { replaces }), 'c'), ['a', 'b', 'c']);
+});
+
+test('disposable servers of both releases follow each other, and the old one ignores the lease', async (t) => {
+  const { bucket, at, write } = await setUp(t);
+  const disposable = (name) => at(name, { restoreIfEmpty: true });
+  const lease = () => [...bucket.values.keys()].filter((key) => key.includes('/lease/'));
+  const written = [];
+  for (const [release, directory] of [
+    ['old', 'first'],
+    ['new', 'first'],
+    ['old', 'first'],
+    ['new', 'first'],
+    ['old', 'second'],
+    ['new', 'third'],
+  ]) {
+    const before = lease();
+    written.push(`${written.length}`);
+    assert.deepEqual(await write(release, disposable(directory), written.at(-1)), written);
+    if (release === 'old') assert.deepEqual(lease(), before);
+  }
+
+  const [archive, before] = [at('archive').storage.directory, lease()];
+  for (const [key, value] of bucket.values) {
+    await mkdir(dirname(join(archive, key)), { recursive: true });
+    await writeFile(join(archive, key), value);
+  }
+  for (const command of ['list', 'verify', 'prune']) {
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, [OLD_CLI, 'archive', command, '--archive', archive]);
+    assert.doesNotMatch(stdout + stderr, /lease/);
+  }
+  assert.ok(before.length > 0 && before.every((key) => existsSync(join(archive, key))));
 });

@@ -5,8 +5,10 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { Snowglobe } from 'snowglobe';
 import { launchLightChromium } from '../support/chromium.mjs';
 import { openTable } from '../support/console-panel.mjs';
+import { createInArchive } from '../support/disposable.mjs';
 import { filesOf } from '../support/manual.mjs';
 import { cli } from '../support/package.mjs';
 import { guide, serverProject } from '../support/server-project.mjs';
@@ -38,6 +40,7 @@ async function checkPageAndRoute(app, program) {
 /** Returns the second server, which has started on an empty directory. */
 async function checkShutdown(app, program, more) {
   const variables = { DATA_DIR: join(app.root, 'disposable'), ARCHIVE_DIR: join(app.root, 'archive') };
+  await createInArchive(Snowglobe, { name: 'shop', archive: { storage: { directory: variables.ARCHIVE_DIR } } });
   const server = await app.serve(program, { ...variables, ...more });
   // The page's handle is the owner, and the route's may be a follower.
   await shown(server);

@@ -29,7 +29,7 @@ async function rehearsal({ hasBackup, isRestored, isPruned }) {
   const optionsIn = (folder, days) => ({
     name: 'shop',
     storage: { directory: join(root, folder) },
-    archive: { storage: bucket, days, restoreIfEmpty: true },
+    archive: { storage: bucket, days, restoreIfEmpty: folder === 'rehearsal' },
     template: ID_TABLE,
   });
   const db = await Snowglobe.open(optionsIn('production'));

@@ -9,12 +9,12 @@ import { ID_TABLE } from '../support/storage.mjs';
 let day = 1;
 Date.now = () => Date.UTC(2025, 0, day) + Math.floor(performance.now());
 const bucket = new MemoryBucket();
-const start = () =>
-  Snowglobe.open({ storage: newDirectory(), archive: { storage: bucket, restoreIfEmpty: true }, template: ID_TABLE });
+const start = (restoreIfEmpty = true) =>
+  Snowglobe.open({ storage: newDirectory(), archive: { storage: bucket, restoreIfEmpty }, template: ID_TABLE });
 const put = (db, id) => db.documentClient().put({ TableName: ID_TABLE.TableName, Item: { id } });
 const values = () => Object.fromEntries([...bucket.values].map(([key, value]) => [key, Buffer.from(value).toString('base64')]));
 
-const first = await start();
+const first = await start(false);
 await put(first, 1);
 await first.flushArchive();
 for (let count = 0; count < 4; count += 1) await (await start()).close();

@@ -19,7 +19,7 @@ const [bucket, storage] = [new MemoryBucket(), newDirectory()];
 const archive = { storage: bucket, days: 1, restoreIfEmpty: true };
 for (const id of [-3, 0]) {
   Date.now = () => WRITTEN_AT + id * 86_400_000 + Math.floor(performance.now());
-  const db = await Snowglobe.open({ storage, archive, template: ID_TABLE });
+  const db = await Snowglobe.open({ storage, archive: { ...archive, restoreIfEmpty: id === 0 }, template: ID_TABLE });
   await db.documentClient().put({ TableName: ID_TABLE.TableName, Item: { id } });
   await db.close();
 }

@@ -21,7 +21,8 @@ const bucket = new MemoryBucket();
 const hanging = () => Object.assign(bucket.copy(), { create: () => new Promise(() => {}), put: () => new Promise(() => {}) });
 const [source, interrupted] = [newDirectory(), newDirectory()];
 
-const db = await open(source, bucket, { template: [syncTable] });
+await (await Snowglobe.open({ storage: source, archive: { storage: bucket }, template: [syncTable] })).close();
+const db = await open(source, bucket);
 await db.documentClient().put({ TableName: syncTable.TableName, Item: { pk: 'log#a', sk: -1, number: 0, token: 'first' } });
 await db.close();
 await assert.rejects(open(interrupted, hanging(), { onProgress: () => assert.fail() }));

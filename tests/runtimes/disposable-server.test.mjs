@@ -81,6 +81,11 @@ test(`the server of the Compose example survives ${ROUNDS} losses of its directo
     server = await startServer(...flags, ...more);
   };
 
+  await assert.rejects(serve(), /ended with 1.*no database "snowglobe".*start once without/s);
+  const first = await startServer(...flags.filter((flag) => flag !== '--restore-if-empty'));
+  assert.equal((await first.stop('SIGTERM')).code, 0);
+  await rm(directory, { recursive: true });
+
   let [required, predecessors] = [[], new Map()];
   const checkBooks = async (doc) => {
     const books = await readBooks(doc);
@@ -106,10 +111,15 @@ test(`the server of the Compose example survives ${ROUNDS} losses of its directo
     const { TimeToLiveStatus } = (await client.describeTimeToLive({ TableName })).TimeToLiveDescription;
     assert.deepEqual([Table.StreamSpecification, Table.DeletionProtectionEnabled, TimeToLiveStatus], [STREAM, true, 'ENABLED']);
 
+    if (round === 0) {
+      const second = startServer(...flags.map((flag) => (flag === directory ? join(folder, 'second') : flag)));
+      await assert.rejects(second, /ended with 1.*another server is using the archive/s);
+    }
     const load = await loadAndStop(server, doc, round * 10_000, signal);
     predecessors = load.predecessors;
     if (signal === 'SIGTERM') required.push(...load.acknowledged);
-    assert.match(server.complaints(), round === 0 ? /a new database/ : /\d %.*unhandled stream records are lost/s);
+    assert.match(server.complaints(), /unhandled stream records are lost/);
+    assert.equal(/has the lease/.test(server.complaints()), round > 0 && signal === 'SIGTERM', 'only a crash delays a start');
     await rm(directory, { recursive: true });
   }
 
@@ -123,7 +133,7 @@ test(`the server of the Compose example survives ${ROUNDS} losses of its directo
   const options = { storage: { directory }, encryptionKey: KEY, archive: { storage: bucket, restoreIfEmpty: true } };
   const copies = async () =>
     new Set((await bucket.list('snowglobe/')).flatMap((key) => /^snowglobe\/([^/]+)\/0\//.exec(key)?.[1] ?? [])).size;
-  assert.equal(await copies(), ROUNDS);
+  assert.equal(await copies(), ROUNDS + 1);
   const { now } = Date;
   let day;
   // Signatures use `new Date()`, which stays correct.

@@ -23,6 +23,7 @@ export { Shipper } from '../database/archive/shipper.js';
 export { supersededKey } from '../database/archive/shipping-state.js';
 export { listSources } from '../database/archive/sources.js';
 export { admitCreation, admitUnused } from './archive-creation.js';
+export { passLeaseOn } from './disposable/lease-keeper.js';
 export { openOrRestore } from './disposable/open.js';
 export { markCleanClose } from './disposable/sync-reload.js';
 export { openBucket, openObjectBucket };

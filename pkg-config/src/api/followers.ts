@@ -151,9 +151,12 @@ class SharedDirectory implements OpenDatabase {
   async close(): Promise<void> {
     const { session } = this.backend;
     if (this.isUpgradeInterrupted) interruptedUpgrades.set(this.settings.storage as object, elapsedMs() - this.#openedAt);
-    // Without the mark, replicas only reload needlessly.
-    if (!isCore && session !== undefined && this.settings.archive?.restoreIfEmpty)
-      await (await lazyModule('archive')).markCleanClose(session).catch(() => {});
+    if (!isCore && session !== undefined && this.settings.archive?.restoreIfEmpty) {
+      const { markCleanClose, passLeaseOn } = await lazyModule('archive');
+      // Without the mark, replicas only reload needlessly.
+      await markCleanClose(session).catch(() => {});
+      if (this.site.term?.listener.hasFollowers) passLeaseOn(session);
+    }
     await this.tab
       .close()
       .finally(() => this.site.close(session !== undefined))

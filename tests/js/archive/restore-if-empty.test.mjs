@@ -1,10 +1,11 @@
 // `archive.restoreIfEmpty`. tests/runtimes/disposable-server.test.mjs runs the command on an S3 server.
 
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { beforeEach, mock, test } from 'node:test';
 import { DirectoryStorage, DurableObjectStorage, Snowglobe } from 'snowglobe';
+import { createInArchive, withOwnLease } from '../../support/disposable.mjs';
 import { tableOf } from '../../support/ledger.mjs';
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { scaled } from '../../support/scale.mjs';
@@ -168,7 +169,7 @@ test('a kill before any write to the directory or the bucket loses nothing', asy
   assert.ok(states.length > 20);
   for (const [copy, kept] of states.filter((_, at) => at % scaled(5, 1) === 0)) {
     for (const target of [kept, newDirectory()]) {
-      await using(optionsOf(copy, { storage: target, encryptionKey: KEY }), async (db) => {
+      await using(optionsOf(withOwnLease(copy), { storage: target, encryptionKey: KEY }), async (db) => {
         assert.deepEqual([await scanAll(db), await ttlStatus(db), await problems(db)], [items, 'ENABLED', []]);
       });
     }
@@ -244,13 +245,19 @@ test('restores take turns, also after one has failed', async () => {
   assert.deepEqual([running, peak], [0, 3]);
 });
 
-test('an empty or destroyed archive gives a new database, and a table without items is restored', async () => {
+test('an empty or destroyed archive creates nothing, and a database without items or tables is restored', async () => {
   const bucket = { directory: join(newDirectory().directory, 'archive') };
   const tables = async (db) => (await db.listTables()).TableNames;
-  await using(optionsOf(bucket, { name: 'shop' }));
+  const first = optionsOf(bucket, { name: 'shop' });
+  const assertRejected = (name, message) =>
+    assert.rejects(Snowglobe.open({ ...first, name }), { reason: 'failed', message }).then(() => {
+      assert.deepEqual(readdirSync(first.storage.directory), []);
+    });
+  await assertRejected('shop', /no database "shop".*: none\..*start once without restoreIfEmpty/);
+  assert.equal(existsSync(bucket.directory), false);
+  await createInArchive(Snowglobe, first);
   await using(optionsOf(bucket, { name: 'shop', template: [ORDERS] }));
-  assert.deepEqual(await using(optionsOf(bucket, { name: 'shpo' }), tables), []);
-  assert.match(logged(), /"shpo".*new database.*"shop"/);
+  await assertRejected('shpo', /no database "shpo".*: "shop"\./);
   await assert.rejects(
     Snowglobe.open(optionsOf(bucket, { name: 'shop', onProgress: () => assert.fail('interrupted') })),
     /interrupted/,
@@ -258,7 +265,30 @@ test('an empty or destroyed archive gives a new database, and a table without it
   const options = optionsOf(bucket, { name: 'shop' });
   assert.deepEqual(await using(options, tables), [TableName]);
   await Snowglobe.delete(options);
-  assert.deepEqual(await using(options, tables), []);
+  await assertRejected('shop', /it was deleted/);
+  await createInArchive(Snowglobe, first);
+  assert.deepEqual(await using(first, tables), []);
+});
+
+test('the directory of a first start without writes continues with the option', async () => {
+  const bucket = new MemoryBucket();
+  const options = optionsOf(bucket);
+  await using({ ...options, archive: { storage: bucket } });
+  await using({ ...options, template: [ORDERS] }, (db) => put(db, order(1)));
+  for (const target of [options, optionsOf(bucket)])
+    await using(target, async (db) => assert.deepEqual([await scanAll(db), await problems(db)], [[order(1)], []]));
+});
+
+test('a restore with the option returns a database that has the lease', async () => {
+  const { bucket, options } = await archived();
+  const snapshot = await using(options, (db) => db.snapshot());
+  for (const [source, target] of [
+    [{ archive: bucket }, bucket],
+    [snapshot, new MemoryBucket()],
+  ]) {
+    await using db = await Snowglobe.restore(source, optionsOf(target));
+    assert.ok((await db.status()).shards[0].scheduledJobs.some(({ name }) => name === 'lease'));
+  }
 });
 
 test('a handle waits for the restore, which precedes the template and the upgrade', async () => {
@@ -284,7 +314,7 @@ test('a handle waits for the restore, which precedes the template and the upgrad
 
 test('overlapping servers keep both histories, and are reported until one is chosen', async () => {
   const { bucket, options, items } = await archived();
-  const servers = [await Snowglobe.open(options), await Snowglobe.open(optionsOf(bucket))];
+  const servers = [await Snowglobe.open(options), await Snowglobe.open(optionsOf(withOwnLease(bucket)))];
   for (const [at, db] of servers.entries()) await put(db, order(20 + at)).then(() => db.flushArchive());
   for (const [at, db] of servers.entries()) {
     await db.flushArchive();

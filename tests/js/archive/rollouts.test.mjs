@@ -1,13 +1,17 @@
-// Disposable servers that start beside each other, or many times.
+// Disposable servers that start beside each other, or many times. They have no lease, like those of 0.8.0 and those that are cut off.
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { describe, test } from 'node:test';
+import { describe, mock, test } from 'node:test';
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
+import { load } from '../support/compiled.mjs';
 import { backUp, codes, incarnationOf, setUp, TableName } from './histories-support.mjs';
 import { DAY_MS } from './shipping-support.mjs';
+
+const { LeaseKeeper } = await load('api/disposable/lease-keeper.js');
+for (const method of ['acquire', 'resume', 'attach']) mock.method(LeaseKeeper.prototype, method, async () => {});
 
 const DISPOSABLE = { restoreIfEmpty: true };
 const AMBIGUOUS = { reason: 'taken', message: /ambiguous/ };
@@ -33,7 +37,7 @@ async function deployment(t, bucket) {
     assert.deepEqual([await countOf(db), await codes(db)], [count, []]);
     return db;
   };
-  const old = await start();
+  const old = await start({ restoreIfEmpty: false });
   await site.write(old);
   return { site, old, start, restart, assertStarts };
 }

@@ -6,8 +6,12 @@ import { describe, test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { Snowglobe as Core } from 'snowglobe/core';
 import { openKv } from 'snowglobe/kv';
+import { MemoryBucket } from '../../support/memory-bucket.mjs';
+import { load } from '../support/compiled.mjs';
 import { add, optionsOf, read, TableName } from './counters.mjs';
 import { sharedDirectory, until, versionChange } from './support.mjs';
+
+const { encodeValue } = await load('database/archive/value.js');
 
 const keyOf = (byte) => new Uint8Array(32).fill(byte);
 const upTo = (count) => Array.from({ length: count }, (_, n) => n + 1);
@@ -132,7 +136,7 @@ describe('handles of one directory', { concurrency: true }, () => {
     assert.equal(await read(original), 1);
   });
 
-  test('live queries and subscriptions continue after a failover, and an exclusive one runs in one handle', async (t) => {
+  test('live queries and subscriptions continue after a failover, and a named one runs in one handle', async (t) => {
     const { open } = sharedDirectory(t);
     const [owner, ...followers] = [await open(), await open(), await open()];
     const [live, all, exclusive] = [[], [], []];
@@ -147,7 +151,7 @@ describe('handles of one directory', { concurrency: true }, () => {
       };
       return [
         db.streams.subscribe(TableName, ({ Records }) => void all.push(...Records)),
-        db.streams.subscribe(TableName, handle, { name: 'once', exclusive: true }),
+        db.streams.subscribe(TableName, handle, { name: 'once' }),
       ];
     });
     const drained = () => Promise.all(subscriptions.map((subscription) => subscription.drained()));
@@ -166,6 +170,7 @@ describe('handles of one directory', { concurrency: true }, () => {
     const { open, directory, parent } = sharedDirectory(t);
     const archive = { storage: { directory: join(parent, 'archive') }, restoreIfEmpty: true };
     const options = { archive, encryptionKey: keyOf(1) };
+    await (await open({ ...options, archive: { storage: archive.storage } })).close();
     const [owner, follower] = [await open(options), await open(options)];
     await add(follower);
     await follower.flushArchive();
@@ -176,6 +181,47 @@ describe('handles of one directory', { concurrency: true }, () => {
     const restored = [await open(options), await open(options)];
     assert.deepEqual([await add(restored[0]), await add(restored[1])], [3, 4]);
     assert.notEqual((await restored[1].status()).archive, undefined);
+  });
+
+  test('the handles of a disposable server share its lease', async (t) => {
+    const { open } = sharedDirectory(t);
+    const [storage, records] = [new MemoryBucket(), []];
+    const { create } = storage;
+    storage.create = (key, value) => {
+      if (key.includes('/lease/')) records.push(JSON.parse(/{"state.*?}/.exec(Buffer.from(value).toString('latin1'))[0]));
+      return create(key, value);
+    };
+    await (await open({ archive: { storage } })).close();
+    const archive = { storage, restoreIfEmpty: true };
+    for (const db of [await open({ archive }), await open({ archive })]) await add(db).then(() => db.close());
+    assert.deepEqual(
+      records.map(({ state, hasFollowers = false }) => `${state} ${hasFollowers}`),
+      ['held false', 'released true', 'held false', 'released false'],
+    );
+    assert.equal(new Set(records.map(({ holder }) => holder)).size, 1);
+  });
+
+  test('no handle of a disposable server writes while a successor has its lease', async (t) => {
+    const { open } = sharedDirectory(t);
+    const storage = new MemoryBucket();
+    await (await open({ archive: { storage } })).close();
+    const archive = { storage, restoreIfEmpty: true };
+    const [owner, follower] = [await open({ archive }), await open({ archive })];
+    const keyAt = (number) => `shop/lease/${`${number}`.padStart(12, '0')}`;
+    const record = async (number, state) =>
+      storage.put(keyAt(number), await encodeValue(keyAt(number), { state, holder: 'other' }));
+    const job = [...owner.session.persistence.jobs.all].find(({ kind }) => kind.name === 'lease');
+    await job.run();
+    await record(1, 'held');
+    await job.run();
+    const counts = [];
+    const added = add(follower).then((count) => counts.push(count));
+    // The next owner challenges it.
+    await until(() => storage.values.has(keyAt(2)));
+    assert.deepEqual(counts, []);
+    await record(3, 'released');
+    await added;
+    assert.deepEqual(counts, [1]);
   });
 
   test('a deletion uploads the last writes to the archive', async (t) => {

@@ -128,7 +128,7 @@ test('a record without its database is rejected, unless the archive is to restor
   const { directory, parent, open, read, write } = site(t);
   const archive = { storage: { directory: join(parent, 'archive') }, restoreIfEmpty: true };
   t.mock.method(console, 'warn', () => {});
-  await write('a', { archive });
+  await write('a', { archive: { storage: archive.storage } });
   rmSync(join(directory, 'entries'), { recursive: true });
   await assert.rejects(open(), MIXED);
   assert.deepEqual(await read({ archive }), ['a']);

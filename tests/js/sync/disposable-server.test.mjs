@@ -5,13 +5,14 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { DirectoryStorage, Snowglobe } from 'snowglobe';
 import { syncTable } from 'snowglobe/sync/server';
+import { createInArchive, withOwnLease } from '../../support/disposable.mjs';
 import { scanAll } from '../../support/ledger.mjs';
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { newDirectory } from '../archive/restore-support.mjs';
 import { openClient, partition, startSite, TASKS, TableName } from './support.mjs';
 
 async function start(t, bucket, storage = newDirectory(), more = {}) {
-  const archive = { storage: bucket, restoreIfEmpty: true, intervalMs: 3_600_000 };
+  const archive = { storage: withOwnLease(bucket), restoreIfEmpty: true, intervalMs: 3_600_000 };
   return startSite(t, {
     db: await Snowglobe.open({ storage, archive, template: [TASKS, syncTable], ...more }),
     hasStream: false,
@@ -27,6 +28,7 @@ async function logStream({ db, server }) {
 async function setUp(t, { isSubscribed = true } = {}) {
   t.mock.method(console, 'warn', () => {});
   const [bucket, directory] = [new MemoryBucket(), newDirectory()];
+  await createInArchive(Snowglobe, { archive: { storage: bucket } });
   const site = await start(t, bucket, directory);
   const client = await openClient(t, site);
   await client.put('first');

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage, Snowglobe } from 'snowglobe';
 import { checkFixture } from '../../released/template-ttl.mjs';
+import { createInArchive } from '../../support/disposable.mjs';
 import { ids, NOTES, put } from '../../support/life-cycle.mjs';
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { sharedDirectory } from '../followers/support.mjs';
@@ -107,6 +108,7 @@ test('restoreIfEmpty brings a pause with the TTL', async (t) => {
   let now = Date.now();
   const open = (template) =>
     Snowglobe.open({ storage: { directory: sharedDirectory(t).directory }, archive, template, clock: () => now });
+  await createInArchive(Snowglobe, { archive, clock: () => now });
   const first = await open(expiring());
   await put(first, 'a', { expires: Math.floor(now / 1_000) + 600 });
   await first.close();

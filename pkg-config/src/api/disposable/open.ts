@@ -1,9 +1,11 @@
 // `archive.restoreIfEmpty`: opens a directory, and restores it first if it has no database. See docs/internals/archive.md.
 
 import { StorageError } from '../../base/storage-error.js';
+import type { ArchiveBucket } from '../../database/archive/bucket.js';
 import { CutReader } from '../../database/archive/cut-reader.js';
 import { findContinuation, type RestorePoint } from '../../database/archive/discovery.js';
 import { listArchives } from '../../database/archive/histories.js';
+import { LeaseLog } from '../../database/archive/lease-log.js';
 import { runJob } from '../../database/archive/local-restore.js';
 import { isContinuation, type Job, Restores, withRetries } from '../../database/archive/restores.js';
 import { isRestoring, serverState, setServerState } from '../../database/archive/server-state.js';
@@ -20,8 +22,10 @@ import { ENTRIES } from '../../database/storage/file-names.js';
 import { exists } from '../../hosts/directory/folder-files.js';
 import { realFileSystem } from '../../hosts/directory/folder-host.js';
 import { openBucket } from '../archive-bucket.js';
-import { probe, withBucket } from '../archive-lookup.js';
+import { withBucket } from '../archive-lookup.js';
+import { wrongName } from '../neighbours.js';
 import { type OpenDatabase, withSession } from '../open.js';
+import { LeaseKeeper } from './lease-keeper.js';
 import { RestoreReporter } from './reporter.js';
 import { invalidateCursors, markCleanClose, revokeCleanClose, tableNames } from './sync-reload.js';
 import { inTurn } from './turns.js';
@@ -34,33 +38,55 @@ export interface DirectoryAccess {
   openAlone(settings: Settings): Promise<LocalDatabase>;
 }
 
-/** The state to restore, or else the IDs that the archive has. */
-type Lookup = { readonly point: RestorePoint } | { readonly point?: undefined; readonly ids: readonly string[] };
+const IDS_SHOWN = 20;
 
 /** Until the lookup has succeeded, nothing is written: a data key would tie the directory to a wrong master key. */
 export async function openOrRestore(settings: Settings, access: DirectoryAccess): Promise<OpenDatabase> {
-  const early = (await isUnused(settings.storage)) ? await lookUp(settings) : undefined;
+  const log = new LeaseLog(settings.name);
+  const early = (await isUnused(settings.storage)) ? await lookUp(settings, log) : undefined;
   const storage = await access.openStorage(settings);
+  let lease: LeaseKeeper | undefined;
   try {
-    const lookup = (await access.isEmpty(storage)) ? (early ?? (await lookUp(settings))) : undefined;
-    const reporter = new RestoreReporter(settings);
-    const opened = withSession(await access.openAlone({ ...settings, storage, onProgress: reporter.onLoad }), settings);
-    const session = opened.backend.session!;
-    try {
-      await prepare(session, settings, reporter, lookup);
-      reporter.complete();
-    } catch (error) {
-      await session
-        .drain(false)
-        .then(opened.close)
-        .catch(() => {});
-      throw error;
-    }
-    // Without the mark, replicas only reload needlessly.
-    return { ...opened, close: () => markCleanClose(session).then(opened.close, opened.close) };
+    const isEmpty = await access.isEmpty(storage);
+    let point = isEmpty ? (early ?? (await lookUp(settings, log))) : undefined;
+    lease = await LeaseKeeper.open(settings, storage, isEmpty, log);
+    const next = (log.last?.number ?? -1) + 1;
+    await inContext(
+      `the database "${settings.name}" cannot get the lease of its archive`,
+      isEmpty ? lease.acquire() : lease.resume(),
+    );
+    // The previous server may have uploaded since the lookup.
+    if (isEmpty && log.last?.number !== next) point = await lookUp(settings);
+    return await start({ ...settings, storage }, access, lease, point);
+  } catch (error) {
+    await lease?.release();
+    throw error;
   } finally {
     await release(storage);
   }
+}
+
+async function start(
+  settings: Settings,
+  access: DirectoryAccess,
+  lease: LeaseKeeper,
+  point: RestorePoint | undefined,
+): Promise<OpenDatabase> {
+  const reporter = new RestoreReporter(settings);
+  const opened = withSession(await access.openAlone({ ...settings, onProgress: reporter.onLoad }), settings);
+  const session = opened.backend.session!;
+  try {
+    await prepare(session, settings, reporter, lease, point);
+    reporter.complete();
+  } catch (error) {
+    await session
+      .drain(false)
+      .then(opened.close)
+      .catch(() => {});
+    throw error;
+  }
+  // Without the mark, replicas only reload needlessly.
+  return { ...opened, close: () => markCleanClose(session).then(opened.close, opened.close) };
 }
 
 const isUnused = async (storage: StorageOption): Promise<boolean> =>
@@ -68,20 +94,19 @@ const isUnused = async (storage: StorageOption): Promise<boolean> =>
   !isStorageAdapter(storage) &&
   !(await exists(await realFileSystem(), `${storage.directory}/${ENTRIES}`));
 
-async function lookUp(settings: Settings): Promise<Lookup> {
+/** It reads `log` first, so an unchanged lease proves that the result is still current. @throws StorageError if there is nothing to restore */
+async function lookUp(settings: Settings, log?: LeaseLog, isResumed = false): Promise<RestorePoint> {
   const { name } = settings;
-  try {
-    const lookup = await withBucket(settings, async (bucket): Promise<Lookup> => {
-      const point = await findContinuation(bucket, name, masterKeys(settings));
-      if (point !== undefined) return { point };
-      await probe(bucket, name);
-      return { ids: (await listArchives(bucket)).map(({ source }) => source) };
-    });
-    if (lookup.point !== undefined) await checkVersion(lookup.point, settings);
-    return lookup;
-  } catch (error) {
-    throw withContext(`the database "${name}" cannot be restored from its archive`, error);
-  }
+  const find = async (bucket: ArchiveBucket): Promise<RestorePoint | string[]> => {
+    await log?.read(bucket);
+    const point = await findContinuation(bucket, name, masterKeys(settings));
+    return point ?? (await listArchives(bucket)).map(({ source }) => source);
+  };
+  const context = `the database "${name}" cannot be restored from its archive`;
+  const found = await inContext(context, withBucket(settings, find));
+  if (Array.isArray(found)) throw isResumed ? sourceGone(name) : ((await wrongName(settings)) ?? nothingToRestore(name, found));
+  await inContext(context, checkVersion(found, settings));
+  return found;
 }
 
 /** The opening would reject it too, but only after it has uploaded a full copy. */
@@ -94,42 +119,42 @@ async function checkVersion({ archive, cut }: RestorePoint, { name, version }: S
 }
 
 /** An error of the bucket would otherwise read like one of the directory. */
-const withContext = (context: string, cause: unknown): unknown =>
-  cause instanceof StorageError && cause.reason === 'failed'
-    ? new StorageError('failed', `${context}: ${cause.message}`, { cause })
-    : cause;
+const inContext = <Result>(context: string, work: Promise<Result>): Promise<Result> =>
+  work.catch((cause) => {
+    const isVague = cause instanceof StorageError && cause.reason === 'failed';
+    throw isVague ? new StorageError('failed', `${context}: ${cause.message}`, { cause }) : cause;
+  });
 
 async function prepare(
   session: Session,
   settings: Settings,
   reporter: RestoreReporter,
-  lookup: Lookup | undefined,
+  lease: LeaseKeeper,
+  point: RestorePoint | undefined,
 ): Promise<void> {
-  if (lookup !== undefined && lookup.point === undefined) return reporter.created(lookup.ids);
   const shipper = session.persistence!.shipper as Shipper;
   const hasTables = () => session.use(tableNames).length > 0;
   // A kill may have torn the first commit.
-  const isNew = lookup !== undefined || (shipper.storedBatch === 0 && !hasTables());
+  const isNew = point !== undefined || (shipper.storedBatch === 0 && !hasTables());
   // No `await` may precede this: it has to be in the first commit.
   if (isNew) session.use((engine) => setServerState(engine, 'restoring'));
+  // The rest of a restore needs the bucket anyway.
+  if (session.use(isRestoring)) await lease.acquire();
+  await lease.attach(session);
   const [state, job] = [session.use(serverState), session.use(blockingJob) as Job | undefined];
   // An operator's unfinished restore is not replaced. The opening reports it.
   if (state === undefined || (job !== undefined && !isContinuation(job))) return;
   // A database in a full storage must still open. The next opening tries again.
   if (!session.use(isRestoring)) return revokeCleanClose(session).catch((error) => reporter.notRevoked(error));
-  const found = job !== undefined || !hasTables() ? (lookup ?? (await lookUp(settings))) : undefined;
-  if (found !== undefined && found.point === undefined) {
-    if (!isNew) throw sourceGone(settings.name);
-    session.change(setServerState);
-    return reporter.created(found.ids);
-  }
+  const found = job !== undefined || !hasTables() ? (point ?? (await lookUp(settings, undefined, !isNew))) : undefined;
   await shipper.whileStarting(async () => {
     if (found === undefined) await reloadReplicas(session);
-    else await shipper.whileRestoring(() => restore(session, settings, reporter, found.point));
+    else await shipper.whileRestoring(() => restore(session, settings, reporter, found));
     // Later writes are restorable only once the restored rows are.
-    await withRetries(() => shipper.flush()).catch((error) => {
-      throw withContext(`the restored database "${settings.name}" cannot be archived`, error);
-    });
+    await inContext(
+      `the restored database "${settings.name}" cannot be archived`,
+      withRetries(() => shipper.flush()),
+    );
     session.change(setServerState);
     await session.flush();
   });
@@ -152,5 +177,16 @@ async function reloadReplicas(session: Session): Promise<void> {
 const sourceGone = (name: string): StorageError =>
   new StorageError(
     'damaged',
-    `the restore of the database "${name}" is incomplete, and the archive no longer has it: check the archive's location, or delete the directory to start a new database`,
+    `the restore of the database "${name}" is incomplete, and the archive no longer has it: check the archive's location`,
   );
+
+function nothingToRestore(name: string, ids: readonly string[]): StorageError {
+  const others = [...new Set(ids)].filter((id) => id !== name).map((id) => JSON.stringify(id));
+  const rest = others.length > IDS_SHOWN ? ` and ${others.length - IDS_SHOWN} more` : '';
+  return new StorageError(
+    'failed',
+    `the archive has no database "${name}" to restore${ids.includes(name) ? ': it was deleted, or its first upload is incomplete' : ''}. ` +
+      `Other names in it: ${others.slice(0, IDS_SHOWN).join(', ') || 'none'}${rest}. Check its location and the name. ` +
+      'To create the database, start once without restoreIfEmpty (--restore-if-empty), and stop that server',
+  );
+}

@@ -5,7 +5,6 @@ import type { RestorePoint } from '../../database/archive/discovery.js';
 import { isoTime } from '../../database/archive/errors.js';
 import type { ProgressHandler, Settings } from '../../database/options/options.js';
 
-const IDS_SHOWN = 20;
 /** Progress is logged after this share, or after this time. */
 const LOG_EVERY = { share: 0.1, ms: 10_000 };
 /** The size of a restore is unknown until it ends. */
@@ -30,15 +29,6 @@ export class RestoreReporter {
     this.#loaded = done / total;
     this.settings.onProgress?.({ done, total });
   };
-
-  created(ids: readonly string[]): void {
-    const others = [...new Set(ids)].filter((id) => id !== this.settings.name).map((id) => JSON.stringify(id));
-    const rest = others.length > IDS_SHOWN ? ` and ${others.length - IDS_SHOWN} more` : '';
-    const list = others.slice(0, IDS_SHOWN).join(', ') || 'none';
-    log(
-      `the archive of ${this.#subject} is empty or destroyed, so a new database is created. Other IDs in the archive: ${list}${rest}`,
-    );
-  }
 
   restoring({ archive, cut }: RestorePoint): void {
     log(`restoring ${this.#subject} as of ${isoTime(cut.time)}, from the incarnation ${archive.id.incarnation}`);

@@ -230,9 +230,17 @@ export class Backlog {
   }
 
   beginIncarnation({ source, incarnation: previous }: ArchiveId, incarnation: string): void {
-    const { isEncrypted, restoreJob, window, days } = this.state;
+    const { isEncrypted, restoreJob, window, days, lease } = this.state;
     const fork = { source, incarnation: previous, time: window?.to ?? 0 };
-    this.state = { ...initialState(this.primary.now, isEncrypted), incarnation, fork, restoreJob, days, home: this.home };
+    this.state = {
+      ...initialState(this.primary.now, isEncrypted),
+      incarnation,
+      fork,
+      restoreJob,
+      days,
+      lease,
+      home: this.home,
+    };
     // An earlier checkpoint would overlap the times of the previous incarnation.
     this.restart(this.stored);
   }

@@ -32,6 +32,7 @@ export const databaseKey = (id: ArchiveId): string => databasesPrefix(id.source)
 /** An empty value that is deleted at once, unless the bucket forbids that. */
 export const probeKey = (source: string): string => `${databasesPrefix(source)}probe`;
 export const indexPrefix = (source: string): string => `${escaped(source)}/index/`;
+export const leasePrefix = (source: string): string => `${escaped(source)}/lease/`;
 export const shardsPrefix = (id: ArchiveId): string => `${indexPrefix(id.source)}${id.incarnation}/`;
 export const indexKey = (id: ShardId): string => shardsPrefix(id) + id.shard;
 /** The values that list a shard and its incarnation. */

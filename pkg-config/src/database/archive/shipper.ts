@@ -34,7 +34,7 @@ import { RetentionPeriod } from './period.js';
 import { LOG_BYTES, Primary } from './primary.js';
 import { OverlapGuard } from './recent-histories.js';
 import { prune } from './retention.js';
-import { DAY_MS, hasCommits, homeOf, readState, type Verdict } from './shipping-state.js';
+import { DAY_MS, hasCommits, homeOf, readState, type ShippingState, type Verdict } from './shipping-state.js';
 import { type Position, ROOT_SHARD, type ShardId } from './types.js';
 import { Uploader } from './uploader.js';
 
@@ -48,6 +48,8 @@ const REPAIRS_MAX = 4;
 const PRUNE_DELETES = 1_000;
 
 export class Shipper implements LogObserver {
+  /** Called at the end of {@link close}, if the archive has every commit. It must not reject. */
+  onDrained: (() => Promise<void>) | undefined;
   readonly #options: ArchiveSettings;
   /** Only for its jobs, because it is closed with them. */
   readonly #bucket: ArchiveBucket;
@@ -155,6 +157,18 @@ export class Shipper implements LogObserver {
   noteAdmission(): Promise<void> {
     this.backlog.state.isAdmitted = true;
     return this.backlog.save();
+  }
+
+  async storeLease(lease: NonNullable<ShippingState['lease']>): Promise<void> {
+    const { state } = this.backlog;
+    if (state.lease?.token === lease.token && state.lease.isLost === lease.isLost) return;
+    state.lease = lease;
+    await this.backlog.save();
+  }
+
+  get uploadedIncarnation(): string | undefined {
+    const { progress, incarnation } = this.backlog.state;
+    return progress && incarnation;
   }
 
   /** Runs the restore that creates the database. Only later commits count as its own changes. */
@@ -491,10 +505,13 @@ export class Shipper implements LogObserver {
     const wasOpen = this.#ended === undefined;
     await this.#endAfter(() => this.#drain());
     if (wasOpen) this.#lastUpload?.onClosed();
+    if (wasOpen && this.onDrained && this.backlog.isEmpty) await this.onDrained();
   }
 
   async #drain(): Promise<void> {
-    if (!this.backlog.isEmpty || this.#sent > 0) await this.#ship(this.backlog.stored);
+    const { isAdmitted, progress } = this.backlog.state;
+    // `restoreIfEmpty` needs an archive, even of a database that was never written.
+    if (!this.backlog.isEmpty || this.#sent > 0 || (isAdmitted && !progress)) await this.#ship(this.backlog.stored);
     if (this.#options.restoreIfEmpty) {
       await this.#checks.job.running?.catch(() => {});
       // Later servers may have started meanwhile, and the next one must not overlook these uploads.

@@ -43,6 +43,8 @@ export interface ShippingState {
   isAdmitted?: true;
   /** Identifies the directory in which the incarnation began. Only the deletion of that directory expires it. */
   home?: string | undefined;
+  /** Identifies this directory in the lease of `restoreIfEmpty`. `isLost` is set if another server has taken that over. */
+  lease?: { readonly token: string; readonly isLost?: true } | undefined;
   /** Set after a restart of the archive: the previous incarnation. */
   readonly fork?: NonNullable<Lineage['parent']>;
   /** Set once it is in the bucket, with the id of the last restore that it covers. */

@@ -7,7 +7,7 @@
  * - `checkpointRetry` repeats a failed checkpoint: see docs/reference/errors.md#failing-checkpoints.
  * - `trim` shortens the journal, and `cleanup` deletes obsolete data.
  * - `upload`, `archiveCheck`, `retention` and `restore` write, check, prune and read the archive. `disposal` marks or erases it after
- *   `destroy()`.
+ *   `destroy()`. `lease` keeps other servers with `restoreIfEmpty` from starting.
  * - In a `SnowglobeObject`, `maintenance` runs TTL and backfills, `template` applies `static template`, `stream` serves `onStream()` and
  *   sync, and `shard` handles splits and messages between shards.
  * - In a shared store on Supabase, `maintenance` continues TTL and backfills after a pause.
@@ -26,6 +26,7 @@ export interface ScheduledJob {
     | 'retention'
     | 'restore'
     | 'disposal'
+    | 'lease'
     | 'maintenance'
     | 'template'
     | 'stream'

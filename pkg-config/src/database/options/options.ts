@@ -94,8 +94,9 @@ export interface ArchiveOptions {
   /** The delay before a write is uploaded, in milliseconds, up to a day; default 10,000. */
   intervalMs?: number;
   /**
-   * Restores the latest archived state on opening, if the directory has no database of this name. Off by default. This is a
-   * preview: overlapping deployments need a shared store instead.
+   * Restores the latest archived state on opening, if the directory has no database of this name, and fails if the archive has
+   * none either. A lease keeps a second such server from starting. Off by default. This is a preview: see
+   * docs/preview/disposable-server.md.
    */
   restoreIfEmpty?: boolean;
   /**

@@ -153,6 +153,8 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
   /** The pause of `'relaxed'`. */
   #timer: Timer | undefined;
   #behindSince = Number.POSITIVE_INFINITY;
+  /** Rejects at the end of {@link revoke}. */
+  #revoked: Promise<never> | undefined;
   #closing: Promise<void> | undefined;
   #isCleanClose = false;
 
@@ -319,6 +321,7 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
    * stored, or another process may have changed it.
    */
   whenStored(kind: ResponseKind, _order?: number, isOnlyRequest = false): Promise<void> | undefined {
+    if (!isCore && this.#revoked) return this.#revoked;
     const wait = this.#driver.use((engine) => engine.awaits(kind, !this.#isStrict && !engine.isSaved() && this.#isBehind()));
     if (wait === Wait.Nothing) return undefined;
     if (wait === Wait.Rejected) return failed(this.#outage?.error);
@@ -527,6 +530,22 @@ export class Persistence<Engine extends StoredEngine> implements SessionPersiste
     // All data is stored. Without the marker, the database opens as it does after a crash.
     this.#isCleanClose = this.#outage === undefined && this.#driver.use((engine) => engine.isSaved()) === true;
     if (this.#isCleanClose) await this.#log.markClosed().catch(() => {});
+  }
+
+  /**
+   * Ends a database whose archive another server has taken over. No response is sent from now on. The outage begins only after `before` and
+   * a last upload, because the directory may not outlive this process.
+   */
+  async revoke(error: StorageError, before: Promise<void>): Promise<void> {
+    if (isCore) return;
+    const upload = async (): Promise<never> => {
+      await Promise.allSettled([before, this.#request('commit')]);
+      await this.#log.observer!.close();
+      this.#driver.fail(error);
+      throw error;
+    };
+    this.#revoked = upload();
+    await this.#revoked.catch(() => {});
   }
 
   /** To be called when the engine has failed or is not needed: releases the storage, so that the database can be reopened. */

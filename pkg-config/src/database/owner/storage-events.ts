@@ -74,7 +74,7 @@ export class StorageEvents {
   }
 }
 
-function tellLog({ state, reason, error }: StorageEvent): void {
+export function tellLog({ state, reason, error }: StorageEvent): void {
   if (state === 'failing' && (reason === 'taken' || reason === 'emptied')) {
     console.error('snowglobe: the database could not be persisted, because it was taken over or its data was removed', error);
   } else if (state === 'failing' && reason === 'full') {

@@ -54,6 +54,10 @@ export class Listener {
     await change().finally(ready.resolve);
   }
 
+  get hasFollowers(): boolean {
+    return this.#peers.size > 0;
+  }
+
   async #accept(socket: Socket): Promise<void> {
     const link = new Link(socket, true);
     for (const oldest of this.#untrusted) {

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DatabaseClosedError, type OpenOptions, Snowglobe } from 'snowglobe';
 import { signedRegion } from '../../database/client/http.js';
+import { tellLog } from '../../database/owner/storage-events.js';
 import type { Endpoint, RouteOptions, ServedDatabase } from '../server/routes.js';
 import { DelayedTables } from '../server/table-delays.js';
 import { withServeFlags } from './archive/advice.js';
@@ -91,7 +92,7 @@ class Databases {
     this.startFaults = resolve;
   });
 
-  /** Resolves if another process closes the database. A server that stayed would fail every request. */
+  /** Resolves if another process closes the database, or takes its lease. A server that stayed would fail every request. */
   outdated = new Promise<Error>(() => {});
 
   constructor(command: Command) {
@@ -112,6 +113,8 @@ class Databases {
           ),
         ),
       );
+      if (this.#command.archive?.restoreIfEmpty)
+        db.on('storage', (event) => (event.reason === 'taken' ? resolve(event.error!) : tellLog(event)));
     });
     if (open.archive) this.#archived = db;
     if (this.#command.restartsArchive)

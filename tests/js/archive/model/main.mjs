@@ -15,6 +15,18 @@ const PATCHES = [
   { file: 'hosts/directory/folder-lock.js', find: '}, BEAT_MS)', replace: `}, ${DAY_MS})` },
   // So would the checks of a database that has a conflict.
   { file: 'database/archive/checks.js', find: 'RETRY_MS - ageOf', replace: `(lastCheck?.error ? 0 : ${DAY_MS / 2}) + $&` },
+  // Servers overlap, as they do beside 0.8.0 or while one is cut off. ../lease-model.test.mjs has the lease.
+  { file: 'database/archive/lease-log.js', find: 'async read(bucket) {', replace: '$& return;' },
+  {
+    file: 'api/disposable/lease-keeper.js',
+    find: 'async acquire() {',
+    replace: '$& return void (this.#lease.log.last = { number: 0 });',
+  },
+  ...['resume()', 'attach(session)'].map((method) => ({
+    file: 'api/disposable/lease-keeper.js',
+    find: `async ${method} {`,
+    replace: '$& return;',
+  })),
   { file: 'database/options/options.js', find: 'ARCHIVE_DAYS = 35', replace: `ARCHIVE_DAYS = ${DEFAULT_DAYS}` },
   { file: 'tools/cli/archive/location.js', find: 'existingArchive(location) {', replace: '$& return modelSwitches.bucket;' },
 ];

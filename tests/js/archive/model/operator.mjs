@@ -215,6 +215,7 @@ const STARTS = {
       if (live.length === 0 && hasReplaced && error?.reason === 'taken') return;
       const leftover = live.length === 0 && world.histories.find(({ isLeftover }) => isLeftover);
       check(!leftover, `conflict: restoreIfEmpty gives ${error ?? 'a database'} beside the leftover ${leftover?.incarnation}`);
+      if (live.length === 0 && /has no database/.test(error?.message)) return world.count('refused creations');
       const items = error ?? (await itemsOf(server.db));
       checkItems({ items, error }, [head ?? { items: {} }], 'restorable: restoreIfEmpty');
       // An upload that has met the fault is reported until its retry.

@@ -6,6 +6,7 @@ import { Archive } from '../../../database/archive/archive.js';
 import type { ArchiveBucket } from '../../../database/archive/bucket.js';
 import { leftoverNotice } from '../../../database/archive/errors.js';
 import { chooseHistory, type History, listArchives, readHistories } from '../../../database/archive/histories.js';
+import { pruneLease } from '../../../database/archive/lease-log.js';
 import { findNamed } from '../../../database/archive/names.js';
 import { prune, removeHistory } from '../../../database/archive/retention.js';
 import { withoutSuperseded } from '../../../database/archive/rivals.js';
@@ -181,5 +182,6 @@ async function pruneOne(bucket: ArchiveBucket, source: string, days: number | un
     if (leftovers.length > 0) console.log(`${source}: ${leftoverNotice(source, leftovers)}`);
   };
   const { deleted } = await prune(bucket, source, { now: Date.now(), days, onLeftovers });
+  await pruneLease(bucket, source);
   console.log(`${source}: deleted ${count(deleted, 'value')}`);
 }
