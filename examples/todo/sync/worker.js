@@ -3,12 +3,17 @@ import { SnowglobeObject } from 'snowglobe/cloudflare';
 import { SHARED_OWNER, template } from '../schema.js';
 
 const MEMBERS = ['alice', 'bob'];
+const LOOPBACK = ['127.0.0.1', 'localhost', '[::1]'];
 const TEXT_LENGTH_MAX = 80;
 
-/** DEMO ONLY: anyone can claim any name. Verify a session cookie instead, and return undefined if it is invalid. */
+/**
+ * DEMO ONLY: on this machine, anyone can claim any name, and a deployed copy signs nobody in. Verify a session cookie instead, and
+ * return undefined if it is invalid.
+ */
 function authenticate(request) {
-  const id = new URL(request.url).searchParams.get('user');
-  return id ? { id } : undefined;
+  const { hostname, searchParams } = new URL(request.url);
+  const id = searchParams.get('user');
+  return id && LOOPBACK.includes(hostname) ? { id } : undefined;
 }
 
 /** Pages are untrusted. Returns true, or the reason for the rejection. */
