@@ -154,7 +154,14 @@ export class HttpChannel {
     const observer = reader.skipsStorage ? undefined : this.observer;
     const result = observer?.(undefined, request, length, reader) ?? this.backend.exchange(length, reader);
     if (!(result instanceof Pending)) return result;
-    const response = result.promise();
+    // A replica rejects a request for an unknown item before it reaches the engine.
+    const response = new Promise<HttpResponse>((resolve, reject) =>
+      result.listen(resolve, (error) =>
+        /^Not(Load|Subscrib)ed/.test(Object(error).name)
+          ? resolve(errorResponse({ headers: {} }, error as never))
+          : reject(error),
+      ),
+    );
     if (signal !== undefined) onAbort(signal, response, () => result.cancel(new AbortError(signal.reason)));
     return response;
   }

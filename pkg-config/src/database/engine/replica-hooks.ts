@@ -22,16 +22,24 @@ export interface ReplicaOwner {
   control(method: string, argument: unknown): Promise<unknown>;
   /** Sends the current status, and then each new one, as JSON. */
   subscribe(subscriber: Subscriber): () => void;
+  /** Opens a live GetItem through `open`, and withholds its results while the item is unknown. */
+  openLiveGet(request: unknown, subscriber: Subscriber, open: (subscriber: Subscriber) => () => void): () => void;
   stop(reason: Error): void;
 }
 
-/** Keeps calls away from the partitions that a replica is changing in several commits. `request` is in DynamoDB JSON. */
+/** Runs a held call, or fails it. With `isRejection`, the error is the call's own; any other is a fault of the storage. */
+export type Resume = (error?: unknown, isRejection?: boolean) => void;
+
+/**
+ * Keeps calls away from the items that a replica does not know, and from the partitions that it is changing in several commits.
+ * `request` decodes the request to DynamoDB JSON.
+ */
 export interface CallGate {
   /** Whether a call would see those partitions. */
-  covers(operation: string | undefined, request: unknown): boolean;
+  covers(operation: string | undefined, request: () => unknown): boolean;
   /** Returns whether a call has to wait. If so, `resume` runs it later, or fails it. */
-  holds(operation: string | undefined, request: unknown, resume: (error?: unknown) => void): boolean;
-  /** Resolves when the calls that are waiting have been resumed; undefined without any. */
+  holds(operation: string | undefined, request: () => unknown, resume: Resume): boolean;
+  /** Resolves when the calls that wait for those partitions have been resumed; undefined without any. */
   whenEmpty(): Promise<void> | undefined;
 }
 

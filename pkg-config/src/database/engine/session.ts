@@ -34,7 +34,7 @@ import type { ControlName } from './control.js';
 import { type Engine, type EngineModule, Flag, Register, Status } from './engine.js';
 import { type Loader, loaders, type ReadRound } from './loader.js';
 import { Pending } from './pending.js';
-import { type CallGate, type ReplicaOwner, SYNC_STATUS } from './replica-hooks.js';
+import { type CallGate, type ReplicaOwner, type Resume, SYNC_STATUS } from './replica-hooks.js';
 import { Responder } from './responder.js';
 import { updateSweeps } from './schema-version.js';
 import type { ResponseKind, SessionPersistence } from './session-persistence.js';
@@ -339,8 +339,16 @@ export class Session extends Backend implements EncodedResponse {
     onStart?: () => void,
   ): Result | Pending<Result> {
     if (this.queue?.isBlocked) return this.queue.add((this.execute<Result>).bind(this, request, reader, startedAt, onStart));
-    const held = this.gate && this.hold(request, (this.executeNow<Result>).bind(this, request, reader, startedAt, onStart));
-    return held ?? this.executeNow(request, reader, startedAt, onStart);
+    const held =
+      this.gate &&
+      !this.isCached(request) &&
+      this.hold(request, (this.executeNow<Result>).bind(this, request, reader, startedAt, onStart));
+    return held || this.executeNow(request, reader, startedAt, onStart);
+  }
+
+  /** The gate must not reject the retry of a write that an earlier owner has executed. */
+  private isCached({ id }: EncodedRequest): boolean {
+    return id?.isRetry === true && this.useStored((engine) => engine.keptAnswer(id.client, id.number)) !== undefined;
   }
 
   private executeNow<Result>(
@@ -469,8 +477,18 @@ export class Session extends Backend implements EncodedResponse {
       );
       return () => (close === undefined ? opened.cancel(closedMarker()) : close());
     }
-    this.subscribers ??= new Subscribers(this);
-    return this.subscribers.open(this.numbers.get(operation) ?? UNKNOWN, { operation, bytes: request }, subscriber);
+    const open = (receiver: Subscriber): (() => void) => {
+      this.subscribers ??= new Subscribers(this);
+      return this.subscribers.open(this.numbers.get(operation) ?? UNKNOWN, { operation, bytes: request }, receiver);
+    };
+    return operation === 'GetItem' && this.replica
+      ? this.replica.openLiveGet(decodeRequest(request), subscriber, open)
+      : open(subscriber);
+  }
+
+  /** The response as DynamoDB JSON. */
+  decode({ window, address }: EncodedResponse): unknown {
+    return this.errorDecoder.decode(address, {}, window);
   }
 
   control<Result>(name: ControlName, _args: readonly unknown[], run: (session: Session) => Result): Result {
@@ -488,7 +506,7 @@ export class Session extends Backend implements EncodedResponse {
   }
 
   isGated({ operation, bytes }: EncodedRequest): boolean {
-    return this.gate?.covers(operation, decodeRequest(bytes)) === true;
+    return this.gate?.covers(operation, () => decodeRequest(bytes)) === true;
   }
 
   /** Undefined if the call need not wait at the gate. */
@@ -496,13 +514,13 @@ export class Session extends Backend implements EncodedResponse {
     const pending = new Pending<Result>();
     let isCancelled = false;
     pending.onCancel = () => (isCancelled = true);
-    const resume = (error?: unknown): void => {
+    const resume: Resume = (error, isRejection) => {
       if (isCancelled) return;
       if (this.isSuperseded) pending.reject(new SupersededError(this.rejection!.message, false));
-      else if (error) pending.reject(this.rejection ?? this.unavailable(error));
+      else if (error) pending.reject(this.rejection ?? (isRejection ? error : this.unavailable(error)));
       else pending.adopt(run);
     };
-    return this.gate!.holds(operation, decodeRequest(bytes), resume) ? pending : undefined;
+    return this.gate!.holds(operation, () => decodeRequest(bytes), resume) ? pending : undefined;
   }
 
   /** Queues new calls until `work` has ended, which must have a deadline. */

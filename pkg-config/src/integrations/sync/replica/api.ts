@@ -27,13 +27,14 @@ export interface PartitionOptions {
    * Default: all items appear in one step.
    *
    * @remarks
-   * The partition is `loading` until its last item, and `now()` waits for that. **Meanwhile, an absent item may exist**, even if another
-   * item of its transaction is visible, so counts and index queries are incomplete. The visible items belong to the same state of the server
+   * The partition is `loading` until its last item, and `now()` waits for that. **Meanwhile, queries are incomplete**, and can
+   * have only a part of a transaction. The visible items belong to the same state of the server
    * as the current partitions, and a transaction that commits after the first response appears whole. So an item that changes meanwhile appears ahead of its turn.
    *
    * | Situation | Effect |
    * |---|---|
-   * | A local write | It commits at once, and is sent between two responses. Locally, its conditions and updates treat an item that has not arrived as absent. The server then executes it on the real item. Give an update the condition `attribute_exists`, or it shows a fragment of such an item. |
+   * | A local write | It is sent between two responses. |
+   * | A read by key or an update of an item that has not arrived | It waits for the item, or for the end of the load. |
    * | A crash, a reload of the page, or no network | The loaded part stays readable, and the load resumes. |
    * | The server invalidates the cursor, as after a restore | An unfinished load starts over, so its items disappear until they arrive again. A loaded partition is replaced in one step. |
    * | Another `subscribe()` | The options of the first one stay, also if it had no order. |
@@ -92,7 +93,10 @@ export interface RejectedWrite extends PendingWrite {
 
 /** `db.sync`, which controls the synchronization of a replica. */
 export interface Sync {
-  /** Adds a partition to the replica. It is durable and idempotent, needs no network, and does not wait for the items. */
+  /**
+   * Adds a partition to the replica. It is durable and idempotent, needs no network, and does not wait for the items. A read by key or
+   * an update does, and fails with `NotLoadedException` if the item cannot be loaded.
+   */
   subscribe(partition: Partition & PartitionOptions): Promise<void>;
   /** Removes a partition from the replica. Its items are removed once it has no pending writes. */
   unsubscribe(partition: Partition): Promise<void>;

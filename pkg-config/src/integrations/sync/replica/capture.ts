@@ -20,6 +20,8 @@ const decoder = new TextDecoder();
 
 const invalid = (message: string): Error => syncError('ValidationException', message);
 
+export const notSubscribed = (table: string): string => `The replica is not subscribed to this partition of ${table}`;
+
 /** A table may be named by its ARN. */
 const tableOf = (input: Input): string => (input.TableName as string).split('/').pop()!;
 
@@ -94,8 +96,7 @@ export class Capture {
     const written = new Set<string>();
     for (const { partition, table, isWritten } of this.outbox.targets(actions)) {
       const subscription = this.outbox.subscriptions.get(partition);
-      if (!subscription || subscription.isLeaving)
-        throw syncError('NotSubscribedException', `The replica is not subscribed to this partition of ${table}`);
+      if (!subscription || subscription.isLeaving) throw syncError('NotSubscribedException', notSubscribed(table));
       if (isWritten) written.add(partition);
     }
     if (actions.length + 2 * written.size > WRITE_ACTIONS_MAX)

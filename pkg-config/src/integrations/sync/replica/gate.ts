@@ -1,6 +1,5 @@
 // Hides the partitions that are being installed. Calls that may see them wait, and so do later calls that must not overtake those.
 import { base64 } from '../../../base/bytes.js';
-import type { CallGate } from '../../../database/engine/replica-hooks.js';
 import { itemId } from '../keys.js';
 import type { WireValue } from '../protocol.js';
 import type { Subscription } from './outbox.js';
@@ -13,6 +12,11 @@ const UNLIMITED = /^(Scan|SearchVectors|database\.snapshot)$|Execute/;
 const WRITE = /^(Put|Update|Delete)|Write|Execute/;
 const ANY = '*';
 
+/** Whether it is a call of the application that may see or change items. */
+export const isDataCall = (operation: string | undefined, request: unknown): boolean =>
+  !Object(request).ExpressionAttributeNames?.[OWN_PLACEHOLDER] &&
+  (!operation || BY_KEY.test(operation) || UNLIMITED.test(operation));
+
 const valueId = ({ S, N, B }: WireValue): string =>
   itemId('', ['key'], { key: { S, N, B: B instanceof Uint8Array ? base64(B) : B } });
 
@@ -22,9 +26,9 @@ class Footprint {
   readonly values = new Set<string>();
 
   static of(operation: string | undefined, request: unknown): Footprint | undefined {
-    const { IndexName, ExpressionAttributeNames: names, RequestItems, TableName, TransactItems } = Object(request);
+    const { IndexName, RequestItems, TableName, TransactItems } = Object(request);
     const isByKey = BY_KEY.test(operation ?? '');
-    if (names?.[OWN_PLACEHOLDER] || (operation && !isByKey && !UNLIMITED.test(operation))) return undefined;
+    if (!isDataCall(operation, request)) return undefined;
     const footprint = new Footprint();
     const actions = Object.values(Object(TransactItems)).flatMap((action) => Object.values(Object(action)));
     const tables = [TableName, ...Object.keys(Object(RequestItems)), ...actions.map((input) => Object(input).TableName)];
@@ -61,7 +65,7 @@ class Footprint {
   }
 }
 
-export class Gate implements CallGate {
+export class Gate {
   readonly #hidden = new Footprint();
   /** Those of the waiting calls. */
   #reads = new Footprint();

@@ -42,6 +42,7 @@ export class Installer {
   /** `retry` calls {@link resume} soon. `onChange` reports the end of an installation. */
   constructor(
     private readonly store: ReplicaStore,
+    private readonly setGate: (gate: Gate | undefined) => void,
     private readonly retry: () => void,
     private readonly onChange: () => void,
   ) {
@@ -57,7 +58,7 @@ export class Installer {
     this.hidden.set(id, subscription);
     this.#gate ??= new Gate(PAGES_TABLE, this.retry);
     this.#gate.hide(subscription);
-    this.store.session.setGate(this.#gate);
+    this.setGate(this.#gate);
   }
 
   #reveal(): void {
@@ -65,7 +66,7 @@ export class Installer {
     if (!gate) return;
     this.#gate = undefined;
     this.hidden.clear();
-    this.store.session.setGate(undefined);
+    this.setGate(undefined);
     gate.release();
     this.onChange();
   }

@@ -30,7 +30,7 @@ export interface ReplicaOptions extends Omit<OpenOptions, 'template' | 'upgrade'
   upgrade?(db: Replica, fromVersion: number): unknown;
   /**
    * Whether rounds run after writes, hints and reconnections, and periodically. Failed rounds are retried with a backoff of up to 15
-   * seconds. If it is false, call `sync.now()` to synchronize. Default: true.
+   * seconds. If it is false, call `sync.now()` to synchronize, also before you read a new subscription's items by key. Default: true.
    */
   auto?: boolean;
   /** The interval of periodic rounds, in milliseconds. It is ten times as long while the WebSocket is open. Default: 30,000. */

@@ -10,6 +10,9 @@ import { type Envelope, SUBSCRIPTIONS_MAX, type SyncError, syncError, type WireP
 import { exchangeOf, plainError } from './exchange.js';
 import { Failures } from './failures.js';
 import { Installer, InstallFailure } from './installer.js';
+import { Knowledge } from './knowledge.js';
+import { LiveGets } from './live-gets.js';
+import { LoadGate } from './load-gate.js';
 import type { Subscription } from './outbox.js';
 import { Round, type RoundContext } from './round.js';
 import { Scheduler } from './scheduler.js';
@@ -35,6 +38,8 @@ export type Methods = Owner['methods'];
 export class Owner implements ReplicaOwner {
   readonly #store: ReplicaStore;
   readonly #installer: Installer;
+  readonly #gate: LoadGate;
+  readonly #liveGets: LiveGets;
   readonly #failures = new Failures();
   readonly #context: RoundContext;
   readonly #stopped = new AbortController();
@@ -54,14 +59,28 @@ export class Owner implements ReplicaOwner {
     private readonly db: Operations,
     private readonly options: OwnerOptions,
   ) {
-    this.#store = new ReplicaStore(session, db, options.envelope(), (isWrite) => {
+    const onChange = (isWrite: boolean): void => {
       if (isWrite) this.#scheduler?.wake();
       else this.#watch();
       for (const watcher of this.#watchers) watcher();
       this.#reportSoon();
+      if (isWrite) this.#review();
+    };
+    this.#store = new ReplicaStore(session, db, options.envelope(), onChange, () => {
+      knowledge.noteStored();
+      this.#review();
     });
+    const knowledge = new Knowledge(this.#store);
+    this.#liveGets = new LiveGets(session, knowledge);
+    this.#gate = new LoadGate(this.#store, knowledge, () => (options.auto ? this.#scheduler?.now(false) : undefined));
+    session.setGate(this.#gate);
     const resume = () => hostMicrotask(() => this.#resume());
-    this.#installer = new Installer(this.#store, resume, () => this.#reportSoon());
+    this.#installer = new Installer(
+      this.#store,
+      (gate) => this.#gate.setInstallation(gate),
+      resume,
+      () => this.#reportSoon(),
+    );
     this.#context = {
       store: this.#store,
       installer: this.#installer,
@@ -96,6 +115,8 @@ export class Owner implements ReplicaOwner {
   stop(reason: Error): void {
     this.#stopped.abort(reason);
     this.#scheduler?.stop();
+    this.#gate.stop(reason);
+    this.#liveGets.stop();
     this.#installer.stop(reason);
     this.#subscribers.clear();
     clearHostTimeout(this.#signOutTimer);
@@ -106,6 +127,12 @@ export class Owner implements ReplicaOwner {
     const store = this.#store;
     if (this.#installer.hidden.size === 0) return;
     store.exclusive(() => this.#installer.resume()).catch(async () => (await store.session.whenRecovered()) && this.#resume());
+  }
+
+  /** More items may be known. */
+  #review(): void {
+    this.#gate.review();
+    this.#liveGets.review();
   }
 
   #watch(): void {
@@ -124,6 +151,7 @@ export class Owner implements ReplicaOwner {
       return error;
     } catch (error) {
       this.#error = plainError(error);
+      this.#gate.giveUp(error);
       void this.#store.session.whenRecovered().then((isRecovered) => isRecovered && this.#resume());
       throw error;
     } finally {
@@ -295,6 +323,10 @@ export class Owner implements ReplicaOwner {
     this.#subscribers.set(subscriber, '');
     this.#report();
     return () => void this.#subscribers.delete(subscriber);
+  }
+
+  openLiveGet(...query: Parameters<LiveGets['open']>): () => void {
+    return this.#liveGets.open(...query);
   }
 
   #reportSoon(): void {

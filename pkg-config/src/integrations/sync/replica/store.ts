@@ -49,12 +49,13 @@ export class ReplicaStore implements OutboxHooks {
   #apply: Commit['apply'] | undefined;
   readonly #queue = new Queue();
 
-  /** `onChange` is called within the engine. */
+  /** `onChange` is called within the engine, and `onStored` once a commit is durable. */
   constructor(
     readonly session: Session,
     readonly db: Operations,
     { user, version }: { user: string; version: number },
     private readonly onChange: (isWrite: boolean) => void,
+    private readonly onStored: () => void,
   ) {
     this.outbox = new Outbox(decode(this.#use((engine) => engine.replicaState())), user);
     this.capture = new Capture(this.outbox, version);
@@ -117,7 +118,13 @@ export class ReplicaStore implements OutboxHooks {
     } finally {
       this.#apply = undefined;
     }
-    await this.session.flush();
+    try {
+      await this.session.flush();
+    } catch (error) {
+      void this.session.whenRecovered().then((isStored) => isStored && this.onStored());
+      throw error;
+    }
+    this.onStored();
   }
 
   requestOf({ table, key, item }: Row): object {
