@@ -27,7 +27,7 @@ export function syncedShop(socket, intercept) {
       getWebSockets: (tag) => (socket.tags.includes(tag) ? [socket] : []),
       getTags: () => socket.tags,
     });
-    return { authorize: ({ user }) => user.role === USER.role && 'write' };
+    return { template: [TASKS], authorize: ({ user }) => user.role === USER.role && 'write' };
   }
   const shop = new Shop({ template: [TASKS], splitBytes: undefined, syncOptions });
   const { ObjectHost } = shop.build;

@@ -27,7 +27,7 @@ import { wrongName } from '../neighbours.js';
 import { type OpenDatabase, withSession } from '../open.js';
 import { LeaseKeeper } from './lease-keeper.js';
 import { RestoreReporter } from './reporter.js';
-import { invalidateCursors, markCleanClose, revokeCleanClose, tableNames } from './sync-reload.js';
+import { continueLogs, invalidateCursors, markCleanClose, revokeCleanClose, tableNames } from './sync-reload.js';
 import { inTurn } from './turns.js';
 
 /** The parts of `open-persistent.ts`, which imports this module. */
@@ -170,7 +170,7 @@ async function restore(session: Session, settings: Settings, reporter: RestoreRe
 }
 
 async function reloadReplicas(session: Session): Promise<void> {
-  if (session.use(serverState) === 'restoring') await invalidateCursors(session);
+  await (session.use(serverState) === 'restoring' ? invalidateCursors(session) : continueLogs(session));
   await session.flush();
 }
 

@@ -2,8 +2,8 @@
 // writes that the log never had.
 
 import { deadlineTimer } from '../../base/host-timers.js';
-import { SYNC_TABLE } from '../../base/sync-table.js';
-import type { ScanOutput } from '../../base/types/api.js';
+import { SYNC_TABLE, streamRecordKey } from '../../base/sync-table.js';
+import type { GetItemOutput, ScanOutput } from '../../base/types/api.js';
 import { type Feed, positionOf } from '../../base/types/feed.js';
 import { serverState, setServerState } from '../../database/archive/server-state.js';
 import type { Shipper } from '../../database/archive/shipper.js';
@@ -23,12 +23,10 @@ export const tableNames = (engine: Engine): string[] =>
 
 const hasSyncTable = (engine: Engine): boolean => tableNames(engine).includes(SYNC_TABLE);
 
-/** Gives the head of each change log a new token, to which no cursor leads. See docs/internals/sync.md. */
-export async function invalidateCursors(session: Session): Promise<void> {
-  if (!session.use(hasSyncTable)) return;
+/** Its calls outlast throttling. */
+function callerOf(session: Session, common: object) {
   const caller = jsonCaller(session);
-  const common = { TableName: SYNC_TABLE, ExpressionAttributeNames: { '#token': 'token' } };
-  const call = async <Output>(operation: string, input: object): Promise<Output> => {
+  return async <Output>(operation: string, input: object): Promise<Output> => {
     for (; ; await sleep(session, RETRY_MS)) {
       try {
         return await caller.call(caller.operation(operation), { ...common, ...input });
@@ -37,6 +35,12 @@ export async function invalidateCursors(session: Session): Promise<void> {
       }
     }
   };
+}
+
+/** Gives the head of each change log a new token, to which no cursor leads. See docs/internals/sync.md. */
+export async function invalidateCursors(session: Session): Promise<void> {
+  if (!session.use(hasSyncTable)) return;
+  const call = callerOf(session, { TableName: SYNC_TABLE, ExpressionAttributeNames: { '#token': 'token' } });
   const heads = {
     FilterExpression: 'sk = :head AND attribute_exists(#token)',
     ProjectionExpression: 'pk, sk',
@@ -55,11 +59,30 @@ export async function invalidateCursors(session: Session): Promise<void> {
   } while (page.LastEvaluatedKey !== undefined);
 }
 
-/** The progress of a consumer other than a named subscription is unknown. */
+/** After the restore of a clean close, the logs lack nothing. So they continue with the new streams, and the sync server keeps its cursors. */
+export async function continueLogs(session: Session): Promise<void> {
+  if (!session.use(hasSyncTable)) return;
+  const call = callerOf(session, {});
+  for (const { table, arn, kinesis, isRecording } of session.feeds()) {
+    const { TableName, Key } = streamRecordKey(table);
+    if (
+      kinesis !== undefined ||
+      !isRecording ||
+      !(await call<GetItemOutput>('GetItem', { TableName, Key, ConsistentRead: true })).Item
+    )
+      continue;
+    await call('PutItem', { TableName, Item: { ...Key, label: { S: arn.split('/').pop() } } });
+  }
+}
+
+/** A stream that has ended may have a successor that the logs do not follow yet. The progress of a consumer other than a named subscription is unknown. */
 function areStreamsHandled(engine: Engine): boolean {
   const isEmpty = ({ shards }: Feed) =>
     shards.every(({ oldest, newest }) => newest && positionOf(newest) === positionOf(oldest));
-  const isTracked = (feed: Feed) => !feed.isBehind && (isEmpty(feed) || namesOf(engine, feed.kinesis ?? feed.table).length > 0);
+  const isTracked = (feed: Feed) =>
+    (feed.isRecording || feed.kinesis !== undefined) &&
+    !feed.isBehind &&
+    (isEmpty(feed) || namesOf(engine, feed.kinesis ?? feed.table).length > 0);
   return (engine.feeds() as Feed[]).every(isTracked) && engine.oldestUnhandled()?.length === 0;
 }
 

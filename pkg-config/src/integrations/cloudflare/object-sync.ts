@@ -10,7 +10,9 @@ import type { Settings } from '../../database/options/options.js';
 import type { TableDefinition } from '../../database/template/definition.js';
 import { Meter, Share, SMALL_REQUEST_BYTES } from '../../hosts/durable-object/in-flight.js';
 import { RequestError, unauthorized } from '../sync/server/errors.js';
+import { KEYS_ONLY } from '../sync/server/follower.js';
 import { createServer, type InternalServer } from '../sync/server/server.js';
+import type { StoreOperation } from '../sync/server/store.js';
 import { syncTable } from '../sync/server/tables.js';
 import type { SyncServerOptions, SyncUser } from '../sync/server/types.js';
 import { HintSockets } from './hint-sockets.js';
@@ -21,8 +23,8 @@ import type { ServiceHost } from './service.js';
 /** The options of `createSyncServer()`, without `db`. */
 export interface SyncOptions<User extends SyncUser = SyncUser & Attributes>
   extends Omit<SyncServerOptions<User>, 'db' | 'template'> {
-  /** The only tables that clients can reach. Default: all tables of `static template`. */
-  template?: SyncServerOptions['template'] | undefined;
+  /** The CreateTable requests of the only tables that clients can reach. */
+  template: SyncServerOptions['template'];
 }
 
 interface SyncHost extends ServiceHost {
@@ -32,7 +34,6 @@ interface SyncHost extends ServiceHost {
   feeds(): Promise<readonly Feed[]>;
 }
 
-const KEYS_ONLY = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } as const;
 const nameOf = ({ create }: TableDefinition): string => String(create.TableName);
 const errorResponse = ({ status, name, message }: RequestError) => Response.json({ error: { name, message } }, { status });
 
@@ -66,10 +67,12 @@ export class ObjectSync {
     expect(isRecord(options), 'The type of the result of syncOptions()', typeof options, 'an object');
     if ('db' in options) throw new TypeError("syncOptions() cannot return db: the server uses the object's database");
     const { template } = options;
-    const isValid = template === undefined ? host.template !== undefined : Array.isArray(template);
-    expect(isValid, 'The template of syncOptions()', template, 'an array of CreateTable requests');
+    const wanted = 'an array of CreateTable requests, for the tables that clients may reach';
+    expect(Array.isArray(template), 'The template of syncOptions()', template, wanted);
     const own = host.template === undefined ? [] : await readTemplate(settings, host.template);
-    return new ObjectSync(host, options, own, template === undefined ? own : await readTemplate(settings, template));
+    const sync = new ObjectSync(host, options, own, await readTemplate(settings, template));
+    Object.assign(settings, { syncedTables: sync.tables });
+    return sync;
   }
 
   private constructor(host: SyncHost, options: SyncOptions, own: TableDefinition[], synced: TableDefinition[]) {
@@ -85,19 +88,21 @@ export class ObjectSync {
     }
     this.template = new MergedTemplate([host.template, options.template], [...merged.values()]);
 
-    const forward = (name: keyof SyncServerOptions['db']) => async (input: never) => {
+    const forward = (name: StoreOperation) => async (input: never) => {
       // Work that began before `destroy()` must not create the database again.
       if (host.isEmpty()) throw new RequestError(503, DELETED.name, DELETED.message!);
-      return (host.instance().db as SyncServerOptions['db'])[name]!(input);
+      return (host.instance().db as Record<StoreOperation, (input: never) => PromiseLike<unknown>>)[name](input);
     };
     const db = {
+      describeTable: forward('describeTable'),
       query: forward('query'),
       scan: forward('scan'),
       transactGetItems: forward('transactGetItems'),
       transactWriteItems: forward('transactWriteItems'),
     };
     const template = this.tables.map((name) => merged.get(name)!.create);
-    this.server = createServer({ ...options, db, template }, { openScratch: () => Snowglobe.open({ storage: 'memory' }) });
+    const openScratch = () => Snowglobe.open({ storage: 'memory' });
+    this.server = createServer({ ...options, db, template }, { openScratch, isSnowglobe: true });
     this.sockets = new HintSockets(host.ctx, this.server);
   }
 

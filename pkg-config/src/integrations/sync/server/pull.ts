@@ -2,6 +2,7 @@
 import { byteLength, MESSAGE_BYTES_MAX, type PullResult, type ReceiptRequest, type SyncError } from '../protocol.js';
 import { compare } from './comparison.js';
 import { busy, isThrottling } from './errors.js';
+import type { Follower } from './follower.js';
 import type { Log } from './log.js';
 import { hasProgress, isCurrent, isUnfinished, newPage, type Page, PageReader, pageText } from './pages.js';
 import type { Comparison, Subscription } from './reader.js';
@@ -72,10 +73,21 @@ export async function pull(
   rules: Rules,
   { id, epoch, subscriptions, writers, bytesMax, others, isPartial, comparison }: PullInput,
   visibleError: (error: unknown) => SyncError,
+  follower: Follower | undefined,
 ): Promise<string> {
-  const accessTo = ({ partition }: Subscription) =>
-    partition && rules.access(partition).catch((error) => (writers ? visibleError(error) : Promise.reject(error)));
+  const failPage = (error: unknown) => (writers ? visibleError(error) : Promise.reject(error));
+  const accessTo = ({ partition }: Subscription) => partition && rules.access(partition).catch(failPage);
   const access = await Promise.all(subscriptions.map(accessTo));
+  if (follower) {
+    const tables = subscriptions.map(({ partition }, at) =>
+      typeof access[at] === 'string' ? partition!.TableName : undefined,
+    );
+    const prepare = async (table: string | undefined): Promise<void> => {
+      const error = table && (await follower.prepare(table).catch(failPage));
+      if (error) for (const at of tables.keys()) if (tables[at] === table) access[at] = error;
+    };
+    await Promise.all([...new Set(tables)].map(prepare));
+  }
   const slots = subscriptions.map((subscription, index) =>
     typeof access[index] === 'string' && !subscription.isPaused
       ? newPage(subscription.partition!, subscription, epoch)

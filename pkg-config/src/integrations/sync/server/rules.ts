@@ -16,6 +16,8 @@ type Scratch = SyncServerOptions['db'] & { createTable(input: Table['definition'
 export interface Host {
   /** An empty in-memory database, which evaluates expressions for `validate`. It is closed at the end of the push. */
   openScratch(): Promise<Scratch>;
+  /** Whether `db` is a Snowglobe database, whose tables the server follows. */
+  readonly isSnowglobe: boolean;
 }
 
 /** The state shared by the requests of a server instance. */

@@ -5,6 +5,7 @@ import { expect, isRecord, rejectUnknown } from '../../../base/checks.js';
 import { outsideKvContext } from '../../../base/kv-context.js';
 import { MESSAGE_BYTES_MAX, PROTOCOL, type SyncResponse } from '../protocol.js';
 import { malformed, RequestError, unauthorized, unavailable } from './errors.js';
+import { type FollowedDatabase, Follower } from './follower.js';
 import { Log } from './log.js';
 import { pull } from './pull.js';
 import { push } from './push.js';
@@ -80,6 +81,9 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
 
   const context: RuleContext = { options, host, store: log.store, tables, warn: warnOnce, hasRead: false };
 
+  const follower = host.isSnowglobe ? new Follower(db as FollowedDatabase, log, tables, warnOnce) : undefined;
+  follower?.start();
+
   function visibleError(error: unknown): RequestError {
     if (error instanceof RequestError) return error;
     report(error);
@@ -113,7 +117,7 @@ export function createServer(options: SyncServerOptions, host: Host): InternalSe
         const [others, isPartial] = [readOthers(message.others, subscriptions.length, tables), message.isPartial === true];
         const comparison = readComparison(message.compare, tables);
         const input = { id: id!, epoch, subscriptions, writers, bytesMax, others, isPartial, comparison };
-        const result = await pull(log, rules, input, visibleError);
+        const result = await pull(log, rules, input, visibleError, follower);
         return [200, `{"id":${JSON.stringify(id)},"pull":${result}}`];
       }
       const result = await push(log, rules, readPush(message.push, tables), visibleError).finally(() => rules.close());

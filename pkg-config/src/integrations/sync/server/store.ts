@@ -1,7 +1,7 @@
 // The DynamoDB operations that the server uses. Binary values are bytes in the API, and base64 everywhere else.
 import { base64 } from '../../../base/bytes.js';
 import { decodeBase64 } from '../../../base/codec/base64-json.js';
-import type { GetItemInput, QueryInput, QueryOutput } from '../../../base/types/api.js';
+import type { DescribeTableOutput, GetItemInput, QueryInput, QueryOutput, UpdateTableInput } from '../../../base/types/api.js';
 import { actionParts } from '../keys.js';
 import type { Action, WireItem, WireValue } from '../protocol.js';
 import { mapAction, mapValues } from '../values.js';
@@ -50,11 +50,14 @@ function binaryConverter(convert: (binary: string | Uint8Array) => unknown): (it
 const withBytes = binaryConverter((text) => decodeBase64(text as string));
 export const withBase64 = binaryConverter((binary) => (typeof binary === 'string' ? binary : base64(binary)));
 
+/** Only a Snowglobe database gets the last two. */
+export type StoreOperation = keyof SyncServerOptions['db'] | 'describeTable' | 'updateTable';
+
 export class Store {
-  constructor(private readonly db: SyncServerOptions['db']) {}
+  constructor(private readonly db: Partial<Record<StoreOperation, (input: never) => PromiseLike<unknown>>>) {}
 
   /** DynamoDB's error for a missing table does not name it. */
-  async #call(operation: keyof SyncServerOptions['db'], input: object, targets: readonly Pick<Query, 'TableName'>[]) {
+  async #call(operation: StoreOperation, input: object, targets: readonly Pick<Query, 'TableName'>[]) {
     try {
       return await this.db[operation]!(input as never);
     } catch (error) {
@@ -119,6 +122,16 @@ export class Store {
       page = (await retryThrottled(() => this.#call('scan', input, [scan]))) as RawPage;
       yield* page.Items ?? [];
     } while (page.LastEvaluatedKey);
+  }
+
+  /** Undefined unless the table's stream is enabled. */
+  async streamLabel(TableName: string): Promise<string | undefined> {
+    const { Table } = (await this.#call('describeTable', { TableName }, [{ TableName }])) as DescribeTableOutput;
+    return Table!.StreamSpecification?.StreamEnabled ? Table!.LatestStreamLabel : undefined;
+  }
+
+  async updateTable(input: UpdateTableInput): Promise<void> {
+    await this.#call('updateTable', input, [input]);
   }
 
   async write(actions: readonly Action[], ClientRequestToken?: string): Promise<void> {

@@ -76,8 +76,8 @@ type Access = 'read' | 'write' | (string & {}) | false | null | undefined;
  */
 export interface SyncServerOptions<User extends SyncUser = SyncUser & Attributes> {
   /**
-   * A Snowglobe database, the result of `connect()`, or the AWS SDK's `DynamoDB`, but not a document client. Only `onGap()` needs
-   * `scan`.
+   * A Snowglobe database, the result of `connect()`, or the AWS SDK's `DynamoDB`, but not a document client. On AWS, only `onGap()`
+   * needs `scan`.
    */
   db: Record<'query' | 'transactGetItems' | 'transactWriteItems', (input: never) => PromiseLike<unknown>> & {
     scan?: (input: never) => PromiseLike<unknown>;
@@ -117,7 +117,7 @@ export interface SyncServerOptions<User extends SyncUser = SyncUser & Attributes
    * `__proto__` is rejected.
    */
   validate?: ((write: { user: User; version: number; changes: SyncChange[]; doc: SyncDocumentClient }) => unknown) | undefined;
-  /** Changing it makes all replicas reload. Default: `''`. */
+  /** Changing it makes all replicas reload. Only AWS needs that, after a restore or a new stream. Default: `''`. */
   epoch?: string | undefined;
   /** The oldest schema version that may synchronize. Default: 0. */
   minVersion?: number | undefined;
@@ -137,15 +137,15 @@ export interface SyncServer<User extends SyncUser = SyncUser & Attributes> {
   /** Commits a trusted transaction in plain values. It bypasses the rules, and replicas see it atomically. */
   transactWrite(input: Pick<TransactWriteInput, 'TransactItems'>): Promise<void>;
   /**
-   * Logs the writes in a Lambda stream event, so that replicas get those that bypassed the sync server, including TTL deletions. It
-   * tolerates repeated records. If it rejects, deliver the event again.
+   * For AWS: logs the writes in a Lambda stream event, so that replicas get those that bypassed the sync server, including TTL deletions.
+   * It tolerates repeated records. If it rejects, deliver the event again.
    */
   onStream(event: {
     Records: readonly { eventSourceARN?: string | undefined; dynamodb?: { Keys?: object | undefined } | undefined }[];
   }): Promise<void>;
   /**
-   * Makes replicas reload a table in their next round, after its stream has lost records. It scans `SnowglobeSync`. If it rejects, call
-   * it again.
+   * For AWS: makes replicas reload a table in their next round, after its stream has lost records. It scans `SnowglobeSync`. If it
+   * rejects, call it again.
    */
   onGap(gap: { TableName: string }): Promise<void>;
   /** Reports the partitions of each commit of this instance, so that you can send hints. Returns a function that stops it. */
