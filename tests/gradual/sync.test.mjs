@@ -2,7 +2,20 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { loseResponse, offline, openClient, partition, startSite, TASKS, task, verdicts } from '../js/sync/support.mjs';
+import { Store } from '../js/shared/store.mjs';
+import {
+  drainSync,
+  loseResponse,
+  offline,
+  openClient,
+  partition,
+  startSite,
+  TASKS,
+  task,
+  tasksOf,
+  unfollowed,
+  verdicts,
+} from '../js/sync/support.mjs';
 import { CrashingStorage } from '../support/storage.mjs';
 import { importSync, importSyncServer, ORDERS, open, range } from './releases.mjs';
 
@@ -11,11 +24,13 @@ async function siteOf(t, release, { db, ...options } = {}) {
   const { createSyncServer, syncTable } = await importSyncServer(release);
   db ??= await open(t, release, { storage: 'memory', template: [TASKS, syncTable] });
   const site = await startSite(t, { db, hasStream: false });
-  return { ...site, server: createSyncServer({ db, template: [TASKS], authorize: () => 'write', ...options }) };
+  return { ...site, server: createSyncServer({ db: unfollowed(db), template: [TASKS], authorize: () => 'write', ...options }) };
 }
 
 const clientOf = async (t, release, site, options) =>
   openClient(t, site, { open: (await importSync(release)).openReplica, ...options });
+
+const LOADED = { isLoaded: true };
 
 const putOnServer = ({ server }, Item) => server.transactWrite({ TransactItems: [{ Put: { TableName: 'Tasks', Item } }] });
 
@@ -44,7 +59,7 @@ describe('offline sync', () => {
     test(`a client of ${first} writes, loads and loses access on a server of ${second}`, async (t) => {
       let access = 'write';
       const site = await siteOf(t, second, { validate, authorize: () => access });
-      const client = await clientOf(t, first, site);
+      const client = await clientOf(t, first, site, LOADED);
       for (const id of ['a', 'invalid', 'invalid', 'a']) await client.add(id);
       client.network.intercept = loseResponse;
       await assert.rejects(client.sync.now(), /offline/);
@@ -66,7 +81,7 @@ describe('offline sync', () => {
     for (const release of ['old', 'new']) {
       test(`a server of ${second} continues the receipts and logs of ${first}, for a client of ${release}`, async (t) => {
         const site = await siteOf(t, first, { validate });
-        const client = await clientOf(t, release, site);
+        const client = await clientOf(t, release, site, LOADED);
         await client.add('a');
         await client.sync.now();
         for (const id of ['invalid', 'a', 'invalid', 'invalid']) await client.add(id);
@@ -80,7 +95,7 @@ describe('offline sync', () => {
 
       test(`${second} continues the outbox of ${first}, with a server of ${release}`, async (t) => {
         const [site, storage] = [await siteOf(t, release, { validate }), new CrashingStorage()];
-        const before = await clientOf(t, first, site, { storage });
+        const before = await clientOf(t, first, site, { storage, ...LOADED });
         // A write in each state: rejected, accepted but not pulled, sent without a response, and unsent.
         await before.add('invalid');
         await before.sync.now();
@@ -148,7 +163,7 @@ describe('offline sync', () => {
 
   test('a withdrawn write that an old server has applied ends as applied', async (t) => {
     const site = await siteOf(t, 'old');
-    const client = await clientOf(t, 'new', site);
+    const client = await clientOf(t, 'new', site, LOADED);
     await client.add('a');
     client.network.intercept = loseResponse;
     await assert.rejects(client.sync.now(), /offline/);
@@ -228,6 +243,60 @@ describe('offline sync', () => {
   });
 });
 
+describe('direct writes', () => {
+  /** As each release's manual sets it up. With `keepsWiring`, the new release has the old one's subscription too. */
+  async function deploy(t, release, storage, keepsWiring) {
+    const { createSyncServer, syncTable } = await importSyncServer(release);
+    const db = await open(t, release, { storage, template: [TASKS, syncTable] });
+    const server = createSyncServer({ db, template: [TASKS], authorize: () => 'write' });
+    const options = { name: 'sync', onGap: server.onGap };
+    const own = release === 'old' || keepsWiring ? db.streams.subscribe('Tasks', server.onStream, options) : undefined;
+    return { ...tasksOf(db), server, template: [TASKS], drained: () => Promise.all([own?.drained(), drainSync(db)]) };
+  }
+
+  async function reloadsOf(client, site) {
+    await site.drained();
+    Object.assign(client.network, { site, log: [] });
+    await assertConverged(site, client, await site.items());
+    return client.network.log.filter(({ response }) => response.includes('"isReset":true')).length;
+  }
+
+  for (const release of ['old', 'new']) {
+    test(`a client of ${release} reloads once, through an upgrade, a rollback and the return`, async (t) => {
+      const storage = new CrashingStorage();
+      let site = await deploy(t, 'old', storage);
+      const client = await clientOf(t, release, site, LOADED);
+      const reloads = [];
+      for (const [at, next] of ['new', 'old', 'new', 'new'].entries()) {
+        // No subscription has handled it.
+        site.db.streams.close();
+        await site.put(`before ${at}`);
+        await site.db.close();
+        site = await deploy(t, next, storage, at === 0);
+        await site.put(`after ${at}`);
+        await client.add('counter');
+        reloads.push(await reloadsOf(client, site));
+      }
+      assert.deepEqual([reloads, (await client.ids()).length], [[1, 0, 0, 0], 9]);
+    });
+
+    test(`a client of ${release} alternates between an old and a new server of one shared store`, async (t) => {
+      const store = new Store();
+      const sites = [await deploy(t, 'old', store.adapter())];
+      const client = await clientOf(t, release, sites[0], LOADED);
+      sites.push(await deploy(t, 'new', store.adapter()));
+      const reloads = [];
+      for (const at of range(4)) {
+        await sites[at % 2].put(`${at}`);
+        await sites[at % 2].drained();
+        await client.add('counter');
+        reloads.push(await reloadsOf(client, sites[(at + 1) % 2]));
+      }
+      assert.deepEqual([reloads, (await client.ids()).length], [[1, 0, 0, 0], 5]);
+    });
+  }
+});
+
 describe('ordered loads', () => {
   /** The first response has 100, and the rest takes more than one message. */
   const IDS = range(250).map((n) => String(n).padStart(3, '0'));
@@ -289,7 +358,8 @@ describe('ordered loads', () => {
       const sites = [site, await siteOf(t, 'old', { db: site.db })];
       const client = await clientOf(t, 'new', site, { partitions });
       await loadOnce(client);
-      for (const id of [visible[0], absent[0]]) await client.add(id);
+      await client.add(visible[0]);
+      await client.put(absent[0], { n: 2 });
       let count = 0;
       client.network.intercept = (text, deliver) => {
         count += 1;
@@ -305,9 +375,9 @@ describe('ordered loads', () => {
     });
 
     for (const release of ['old', 'new']) {
-      test(`${loadOrder}: an old client completes a load with pending writes, on a server of ${release}`, async (t) => {
+      test(`${loadOrder}: a new client completes a load with an old one's updates of absent items, on a server of ${release}`, async (t) => {
         const [first, storage] = [await filledSite(t, 'new'), new CrashingStorage()];
-        let client = await clientOf(t, 'new', first, { storage, partitions });
+        let client = await clientOf(t, 'old', first, { storage, partitions });
         // A write in each state: accepted before the load began, sent without a response, and unsent.
         for (const id of [visible[0], absent[0]]) await client.add(id);
         client.network.intercept = (text, deliver) => (receivedBy(client).length === 0 ? deliver(text) : offline());
@@ -327,15 +397,18 @@ describe('ordered loads', () => {
         await client.db.close();
 
         const site = await siteOf(t, release, { db: first.db });
-        client = await clientOf(t, 'old', site, { storage });
+        client = await clientOf(t, 'new', site, { storage });
         assert.deepEqual(await stored(client), expected);
+        // Their fragments are no items.
+        for (const id of absent)
+          await assert.rejects(client.doc.get({ TableName: 'Tasks', Key: task(id) }), { name: 'NotLoadedException' });
         await client.sync.now();
         await assertConverged(site, client, await site.items());
         await client.add(absent[0]);
         const items = await client.items();
         await client.db.close();
 
-        client = await clientOf(t, 'new', site, { storage, partitions });
+        client = await clientOf(t, 'old', site, { storage, partitions });
         assert.deepEqual(await client.items(), items);
         await assertConverged(site, client, items);
         const counterOf = (id) => (id === absent[0] ? 3 : [...visible, ...absent].includes(id) ? 2 : 1);

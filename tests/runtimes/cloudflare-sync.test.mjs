@@ -232,7 +232,10 @@ describe('sync in workerd', { concurrency: 3 }, () => {
       await assert.rejects(json(response), /requires a syncOptions\(\) method/);
     assert.deepEqual((await site.db('listTables')).TableNames, ['Notes', 'Tasks']);
 
-    await site.deploy({ sync: {}, handlerFails: true });
+    await site.deploy({ sync: {} });
+    await assert.rejects(site.stub('stored'), /template of syncOptions\(\) .* the tables that clients may reach/);
+
+    await site.deploy({ sync: { template: [TASKS, NOTES] }, handlerFails: true });
     const notes = { ...partition(), TableName: 'Notes' };
     const client = await site.client({ template: [TASKS, NOTES], partitions: [partition(), notes] });
     await site.watch(['home']);

@@ -9,6 +9,7 @@ import { Snowglobe } from 'snowglobe';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import { build } from 'vite';
 import { WebSocketServer } from 'ws';
+import { unfollowed } from '../js/sync/support.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { servePages } from '../support/page-server.mjs';
 
@@ -44,11 +45,12 @@ const FILES = {
     for (const type of ['error', 'unhandledrejection']) addEventListener(type, ({ message, reason }) => errors.push(message ?? String(reason)));`,
 };
 
-async function buildPage() {
+/** Resolves to the folder of the built page. */
+export async function buildPage(files = FILES) {
   const root = mkdtempSync(join(tmpdir(), 'snowglobe-sync-'));
   process.once('exit', () => rmSync(root, { recursive: true }));
   cpSync(packageRoot, join(root, 'node_modules', 'snowglobe'), { recursive: true });
-  for (const [name, source] of Object.entries(FILES)) writeFileSync(join(root, name), source);
+  for (const [name, source] of Object.entries(files)) writeFileSync(join(root, name), source);
   await build({ root, configFile: false, logLevel: 'warn' });
   return join(root, 'dist');
 }
@@ -63,7 +65,13 @@ export async function serveSync(t) {
     versions.add(version);
     return changes.every(({ newItem }) => newItem?.id !== 'invalid') || 'Invalid task';
   };
-  const sync = createSyncServer({ db, template, validate, authorize: ({ user, Key }) => Key.list === user.id && 'write' });
+  // The tests count the items of responses, and a stream would repeat some.
+  const sync = createSyncServer({
+    db: unfollowed(db),
+    template,
+    validate,
+    authorize: ({ user, Key }) => Key.list === user.id && 'write',
+  });
   async function route(request, response) {
     const message = await text(request);
     site.senders.add(request.headers['x-tab']);

@@ -27,6 +27,7 @@ async function increment(...ids) {
   for (const id of ids) await db.documentClient().update({ ...update, Key: { list: 'ann', id } });
 }
 
+const create = (id) => db.documentClient().put({ TableName: 'Tasks', Item: { list: 'ann', id, n: 1 } });
 const subscribe = () => db.sync.subscribe({ TableName: 'Tasks', Key: { list: 'ann' } });
 const now = () => db.sync.now();
 const pending = () => db.sync.pending();
@@ -49,7 +50,10 @@ function watchCounts(total) {
     // One item from each end of the load, in one request.
     const TransactItems = ['0', '9'].map((id) => ({ Get: { TableName: 'Tasks', Key: { list: 'ann', id } } }));
     for (let found = 0; found < 2; await new Promise((resolve) => setTimeout(resolve))) {
-      found = (await doc.transactGet({ TransactItems })).Responses.filter(({ Item }) => Item).length;
+      const { Responses } = await doc
+        .transactGet({ TransactItems })
+        .catch((error) => (error.name === 'NotLoadedException' ? { Responses: [] } : Promise.reject(error)));
+      found = Responses.filter(({ Item }) => Item).length;
       seen.add((found / 2) * total);
     }
   }
@@ -131,10 +135,11 @@ function gateResponses(site, forward) {
   return gate;
 }
 
-async function openTabIn(profile, site, options = {}) {
+async function openTabIn(profile, site, { isLoaded = true, ...options } = {}) {
   const tab = await profile.open(site.url);
   await tab.evaluate(open, options);
   await tab.evaluate(subscribe);
+  if (isLoaded) await tab.evaluate(now);
   return tab;
 }
 
@@ -145,8 +150,8 @@ function defineTests(browser) {
     'pending writes survive a captive portal and a reload, and hints survive a lost socket and a navigation',
     async (t) => {
       const site = await serveSync(t);
-      site.intercept = (response) => response.writeHead(302, { location: '/other' }).end();
       const tab = await openTab(site);
+      site.intercept = (response) => response.writeHead(302, { location: '/other' }).end();
       await tab.evaluate(increment, 'a', 'a');
       await assert.rejects(tab.evaluate(now), { name: 'ServiceUnavailable', message: /redirect/ });
       const writes = await tab.evaluate(pending);
@@ -215,10 +220,28 @@ function defineTests(browser) {
     });
   }
 
+  browser.test("a follower's calls wait for an unknown item, also when the owner closes", async (t) => {
+    const site = await serveSync(t);
+    await site.put('a');
+    site.intercept = () => {};
+    const [owner, follower] = [await openTab(site, { isLoaded: false }), await openTab(site, { isLoaded: false })];
+    await follower.evaluate(async () => {
+      const [doc, a] = [db.documentClient(), { TableName: 'Tasks', Key: { list: 'ann', id: 'a' } }];
+      const added = doc.update({ ...a, UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 } });
+      globalThis.waiting = Promise.all([new Promise((resolve) => doc.live(a, resolve)), doc.get(a), added]);
+      await counters();
+    });
+    site.intercept = undefined;
+    await owner.evaluate(() => db.close());
+    const ids = await follower.evaluate(async () => (await waiting).slice(0, 2).map(({ Item }) => Item?.id));
+    assert.deepEqual(ids, ['a', 'a']);
+    await assertConverged(site, [follower], { a: 2 });
+  });
+
   browser.test('only its user opens or upgrades a replica, and signing out ends it', async (t) => {
     const site = await serveSync(t);
-    site.intercept = unavailable;
     const [a, b] = [await openTab(site), await browser.open(site.url)];
+    site.intercept = unavailable;
     for (const version of [1, 2]) {
       await a.evaluate(increment, 'a');
       await assert.rejects(b.evaluate(open, { user: 'bob', version }), { name: 'UnauthorizedException' });
@@ -261,12 +284,12 @@ function defineTests(browser) {
       site.intercept = () => {};
       response.end(await handle());
     };
-    const owner = await openTab(site, { storage: 'indexeddb', auto: false });
+    const owner = await openTab(site, { storage: 'indexeddb', auto: false, isLoaded: false });
     await owner.evaluate(() => void db.sync.now().catch(() => {}));
     const stored = await owner.waitFor(progress);
     await owner.reload();
     await owner.evaluate(open, { storage: 'indexeddb', auto: false });
-    const tabs = [owner, await openTab(site, { storage: 'indexeddb' })];
+    const tabs = [owner, await openTab(site, { storage: 'indexeddb', isLoaded: false })];
     for (const tab of tabs) {
       assert.deepEqual([await tab.evaluate(progress), await tab.evaluate(() => counters())], [stored, {}]);
       await tab.evaluate(watchCounts, total);
@@ -340,6 +363,7 @@ function defineTests(browser) {
       if (leaving === follower) break;
       await follower.evaluate(open, options);
       await follower.evaluate(subscribe);
+      await follower.evaluate(now);
     }
     assert.deepEqual(await site.counters(), { a: 3 });
   });
@@ -352,8 +376,9 @@ function defineTests(browser) {
     const executed = loseResponse(site);
     await owner.evaluate(() => void Object.assign(globalThis, { round: db.sync.now() }));
     await executed;
+    await follower.waitFor(() => events.sync.at(-1)?.pending === 1);
     await owner.setLifecycle('frozen');
-    await follower.waitFor(() => events.sync.at(-1)?.subscriptions[0].state === 'loaded');
+    await follower.waitFor(() => events.sync.at(-1).pending === 0);
     await owner.setLifecycle('active');
     await owner.evaluate(() => round);
     await owner.evaluate(increment, 'a');
@@ -366,16 +391,16 @@ function defineQuotaTests(browser) {
 
   browser.test('a pull of about the quota is rejected without a lasting outage', BOTH_BACKENDS, async (t) => {
     const site = await serveSync(t);
-    const tab = await openTabIn(browser, site, { auto: false });
+    const tab = await openTabIn(browser, site, { auto: false, isLoaded: false });
     for (let id = 0; id < 70; id++) await site.put(`${id}`, { photo: crypto.getRandomValues(new Uint8Array(60_000)) });
     const failure = await tab.evaluate(() => db.sync.now().catch(({ name, cause }) => [name, cause?.reason]));
     if (browser.backend === 'SQLite') {
       assert.deepEqual(failure, ['ServiceUnavailable', 'full']);
-      await tab.evaluate(increment, 'a');
+      await tab.evaluate(create, 'a');
     } else {
       // A compaction can miss the deleted values, so even a small commit may fail until the next one.
       assert.match(failure.join(), /^(ServiceUnavailable|InternalServerError),full$/);
-      await tab.waitFor(`async (id) => (await (${increment})(id), true)`, 'a');
+      await tab.waitFor(`async (id) => (await (${create})(id), true)`, 'a');
     }
   });
 
@@ -469,7 +494,8 @@ function defineOrderedLoadTests(browser) {
 
     // Both sides write a visible message and an absent one.
     await until(t, () => gate.waiting.length === 1);
-    await tab.evaluate(increment, ids.at(-1), ids[0]);
+    await tab.evaluate(increment, ids.at(-1));
+    await tab.evaluate(create, ids[0]);
     await tenant.transactWrite(
       [ids.at(-2), ids[1]].map((id) => ({ Delete: { TableName: 'Tasks', Key: { list: 'ann', id } } })),
     );
@@ -479,7 +505,9 @@ function defineOrderedLoadTests(browser) {
     const online = site.intercept;
     site.intercept = (response) => response.destroy();
     gate.drop();
-    await tab.evaluate(increment, ids.at(-1), 'new');
+    await tab.evaluate(increment, ids.at(-1));
+    await tab.evaluate(create, 'new');
+    await assert.rejects(tab.evaluate(increment, ids[2]), { name: 'NotLoadedException' });
     await assert.rejects(tab.evaluate(now), /Failed to fetch/);
     await tab.reload();
     await tab.evaluate(open);
@@ -501,7 +529,7 @@ function defineOrderedLoadTests(browser) {
     site.intercept = online;
     gate.allow(Number.POSITIVE_INFINITY);
     await tab.evaluate(now);
-    const expected = [{ ...messages[0], n: 2 }, ...messages.slice(2, -2), ...last];
+    const expected = [{ list: 'ann', id: ids[0], n: 1 }, ...messages.slice(2, -2), ...last];
     assert.deepEqual(await tab.evaluate(allItems), expected);
     assert.deepEqual(
       (await tenant.items()).toSorted((a, b) => (a.id < b.id ? -1 : 1)),

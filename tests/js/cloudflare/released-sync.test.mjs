@@ -34,7 +34,9 @@ test('the subscription resumes at the failed batch, which then reaches the repli
   const { shop, pull } = await open((ids) => batches.push(ids));
   await shop.untilAsleep();
   assert.deepEqual([batches, shop.root.disk.values.has(RETRIES_KEY)], [[['retried']], false]);
-  assert.deepEqual([...new Set((await shop.wait(shop.handle(pull))).match(/logged|retried/g))], ['retried']);
+  // The fixture has no record of its stream, so the replica reloads.
+  const [{ isReset, items }] = JSON.parse(await shop.wait(shop.handle(pull))).pull.pages;
+  assert.deepEqual([isReset, items.map(({ id }) => id.S)], [true, ['logged', 'retried']]);
 });
 
 test('another failure continues the stored count of retries', async (t) => {

@@ -18,10 +18,10 @@ async function startArchived(t, options) {
     await db.flushArchive();
     const storage = newDirectory();
     cpSync(archive.storage.directory, storage.directory, { recursive: true });
-    return async (epoch) =>
+    return async (options) =>
       startSite(t, {
         db: await Snowglobe.restore({ archive: { storage }, from: 'tasks' }, { storage: newDirectory() }),
-        epoch,
+        ...options,
       });
   }
   return { site, backUp };
@@ -30,7 +30,7 @@ async function startArchived(t, options) {
 for (const epoch of [undefined, 'restored']) {
   test(`${epoch ? 'with' : 'without'} a new epoch, replicas reload and their pending writes apply once`, async (t) => {
     const { site, backUp } = await startArchived(t);
-    const [ada, bob] = [await openClient(t, site), await openClient(t, site, { user: 'bob' })];
+    const [ada, bob] = await Promise.all(['ada', 'bob'].map((user) => openClient(t, site, { user, isLoaded: true })));
     await ada.add('counter', 1);
     await ada.sync.now();
     // The backup has the first of Bob's unconfirmed writes, but not the second.
@@ -44,7 +44,7 @@ for (const epoch of [undefined, 'restored']) {
     await ada.sync.now();
     await ada.add('counter', 1000);
 
-    const restored = await restore(epoch);
+    const restored = await restore({ epoch });
     assert.deepEqual(await restored.items(), [task('counter', { n: 11 })]);
     // The new history overtakes Ada's cursor.
     for (let n = 1; n <= 10; n += 1) {
@@ -62,17 +62,20 @@ for (const epoch of [undefined, 'restored']) {
   });
 }
 
-test('only a new epoch delivers a direct write that the backup has, but its log lacks', async (t) => {
-  const { site, backUp } = await startArchived(t, { hasStream: false });
-  const client = await openClient(t, site);
-  await client.sync.now();
-  await site.put('unlogged');
-  const restore = await backUp();
+for (const [server, options] of [
+  ['a Snowglobe database', {}],
+  ['a client of AWS with a new epoch', { hasStream: false, epoch: 'restored' }],
+]) {
+  test(`${server} delivers a direct write that the backup has, but its log lacks`, async (t) => {
+    const { site, backUp } = await startArchived(t);
+    const client = await openClient(t, site);
+    await client.sync.now();
+    site.db.streams.close();
+    await site.put('unlogged');
+    const restore = await backUp();
 
-  client.network.site = await restore();
-  await client.sync.now();
-  assert.deepEqual(await client.ids(), []);
-  client.network.site = await restore('restored');
-  await client.sync.now();
-  assert.deepEqual(await client.ids(), ['unlogged']);
-});
+    client.network.site = await restore(options);
+    await client.sync.now();
+    assert.deepEqual(await client.ids(), ['unlogged']);
+  });
+}

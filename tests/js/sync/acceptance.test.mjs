@@ -17,7 +17,7 @@ async function startVirtualSite(t) {
 
 test('writes wait while the login is expired', async (t) => {
   const site = await startSite(t);
-  const client = await openClient(t, site);
+  const client = await openClient(t, site, { isLoaded: true });
   await client.add('a');
   client.network.user = undefined;
   await assert.rejects(client.sync.now(), { name: 'UnauthorizedException' });
@@ -187,9 +187,9 @@ for (const tear of ['nothing', 'part', 'all']) {
   test(`a replica recovers from a crash at each storage write, which leaves ${tear} of it`, async (t) => {
     for (let step = 1; ; step += 1) {
       const site = await startSite(t);
-      await site.put('taken');
       const storage = new AppendingStorage({ tear });
-      const crashed = await openClient(t, site, { storage });
+      const crashed = await openClient(t, site, { storage, isLoaded: true });
+      await site.put('taken');
       crashed.db.on('storage', () => {});
       await crashed.put('taken', { n: 1 }, IF_NEW);
       storage.failAt = storage.changes + step;

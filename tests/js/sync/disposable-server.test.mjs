@@ -59,6 +59,30 @@ test('a cancelled rollout is no rival, although it has invalidated its cursors',
   assert.deepEqual(await syncWith(client, await start(t, bucket)), { ids: ['first', 'second'], hasReloaded: false });
 });
 
+test('a server that follows its tables reloads nothing after clean restarts, unless a table was created again', async (t) => {
+  t.mock.method(console, 'warn', () => {});
+  const bucket = new MemoryBucket();
+  await createInArchive(Snowglobe, { archive: { storage: bucket } });
+  const restart = async (site) => {
+    await site?.close();
+    const archive = { storage: bucket, restoreIfEmpty: true, intervalMs: 3_600_000 };
+    return startSite(t, { db: await Snowglobe.open({ storage: newDirectory(), archive, template: [TASKS, syncTable] }) });
+  };
+  let site = await restart();
+  const client = await openClient(t, site);
+  await client.sync.now();
+  const ids = [];
+  for (const id of ['a', 'b']) {
+    await site.put(id);
+    ids.push(id);
+    site = await restart(site);
+    assert.deepEqual(await syncWith(client, site), { ids, hasReloaded: false });
+  }
+  await site.db.deleteTable({ TableName });
+  await site.db.createTable(TASKS);
+  assert.deepEqual(await syncWith(client, await restart(site)), { ids: [], hasReloaded: true });
+});
+
 test('clean restarts reload nothing', async (t) => {
   let { bucket, site, client } = await setUp(t);
   for (let round = 0; round < 2; round += 1) {

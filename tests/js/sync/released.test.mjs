@@ -104,7 +104,7 @@ test('a replica reads the failed page and the read-only partition of a released 
 
 test('a replica takes the outcomes of its writes from a released receipt', async (t) => {
   const client = await replayingClient(t, ({ pull }) => pull?.length === 0 && 'receipts');
-  for (const id of ['counter', 'invalid']) await client.add(id);
+  for (const id of ['counter', 'invalid']) await client.put(id);
   await assert.rejects(client.sync.now(), /offline/);
   Object.assign(client.network, { intercept: undefined, site: await startServer(t, MESSAGES.receipts.server) });
   await client.sync.now();

@@ -11,7 +11,7 @@ const typed = (id, list = 'home') => ({ list: { S: list }, id: { S: id } });
 
 test('every way of writing is captured, with only the fields that the server needs', async (t) => {
   const site = await startSite(t);
-  const client = await openClient(t, site);
+  const client = await openClient(t, site, { isLoaded: true });
   const { db, doc } = client;
   const { TableArn } = (await db.describeTable({ TableName })).Table;
   const unused = { ReturnValues: 'ALL_OLD', ConditionExpression: null, Key: task('other'), unknown: [1, { a: true }] };
@@ -30,7 +30,7 @@ test('every way of writing is captured, with only the fields that the server nee
 });
 
 test('a request that fails changes neither the items nor the outbox', async (t) => {
-  const client = await openClient(t, await startSite(t));
+  const client = await openClient(t, await startSite(t), { isLoaded: true });
   const { db, doc } = client;
   const elsewhere = { list: 'work' };
   const ConditionExpression = 'attribute_exists(id)';
@@ -118,6 +118,7 @@ test('a pull of many pages ends although each round gets only one', async (t) =>
   const site = await startSite(t, { hasStream: false });
   for (const id of range(10)) await site.put(`${id}`, { text: 'x'.repeat(300_000) });
   const client = await openClient(t, site);
+  await client.put('!');
   let pulls = 0;
   client.network.intercept = (text, deliver) => (JSON.parse(text).pull && pulls++ % 2 ? offline() : deliver(text));
   for (const _ of range(3)) await assert.rejects(client.add('!').then(client.sync.now), /offline/);

@@ -33,7 +33,7 @@ test('pushes and pulls that exceed a body limit are halved', async (t) => {
 
 test('a write is stuck only if its retry fails too', async (t) => {
   const site = await startSite(t);
-  const client = await openClient(t, site);
+  const client = await openClient(t, site, { isLoaded: true });
   let [failures, wasStuck] = [0, false];
   client.db.on('sync', ({ stuckWrite }) => (wasStuck ||= stuckWrite !== undefined));
   client.network.intercept = refusing((text) => JSON.parse(text).push && failures-- > 0);
@@ -124,7 +124,7 @@ for (const [method, isRefused, release] of [
 test('a withdrawn write is applied or rejected, never both', async (t) => {
   for (const arrivesFirst of [true, false]) {
     const site = await startSite(t);
-    const client = await openClient(t, site);
+    const client = await openClient(t, site, { isLoaded: true });
     await client.add('n');
     let delayed;
     client.network.intercept = (text, deliver) => {
@@ -144,7 +144,7 @@ test('a withdrawn write is applied or rejected, never both', async (t) => {
 
 test('if every response to a push is lost, receipts settle its writes, and none is shown twice', async (t) => {
   const site = await startSite(t, { validate: ({ changes: [{ newItem }] }) => newItem.id !== 'bad' });
-  const client = await openClient(t, site);
+  const client = await openClient(t, site, { isLoaded: true });
   for (const id of ['n', 'bad', 'bad', 'n']) await client.add(id);
   client.network.intercept = (text, deliver) => (JSON.parse(text).push ? loseResponse(text, deliver) : deliver(text));
   await assert.rejects(client.sync.now(), /offline/);
@@ -245,6 +245,8 @@ test('a partition from before a restore does not show a lost write twice', async
   const authorize = ({ Key }) => (failing.has(Key.list) ? JSON.parse('') : 'write');
   const client = await openClient(t, await startSite(t, { authorize }), { partitions: ['home', 'work'].map(partition) });
   const increment = { TableName, UpdateExpression: 'ADD n :n', ExpressionAttributeValues: { ':n': 1 } };
+  // No partition is loaded, so these make the items known.
+  for (const list of ['home', 'work']) await client.doc.delete({ TableName, Key: task('a', { list }) });
   await client.doc.transactWrite({
     TransactItems: ['home', 'work'].map((list) => ({ Update: { ...increment, Key: task('a', { list }) } })),
   });

@@ -8,7 +8,7 @@ import { incompressibleString } from '../../support/incompressible.mjs';
 import { Store } from '../shared/store.mjs';
 import { LAYOUTS } from '../support/layouts.mjs';
 import { isFull, MB, QuotaStorage, range } from '../support/quota-storage.mjs';
-import { offline, openClient, partition, startSite, TASKS, TableName, tableOf, task } from './support.mjs';
+import { offline, openClient, partition, startSite, TASKS, TableName, tableOf, task, unfollowed } from './support.mjs';
 
 const FIRST = 100;
 const idOf = (at) => `${10_000 + at}`;
@@ -148,15 +148,15 @@ test('a write that is accepted before the first response stays pending until its
     const items = await client.items();
     return [...[0, 1, 349].map((at) => items.find(({ id }) => id === idOf(at))?.n), (await client.sync.pending()).length];
   };
-  for (const at of [0, 349]) await client.add(idOf(at));
+  for (const at of [0, 349]) await client.put(idOf(at), { n: 11 });
   await pull(client);
-  assert.deepEqual(await counters(), [1, undefined, 11, 1]);
+  assert.deepEqual(await counters(), [11, undefined, 11, 1]);
   client = await openClient(t, site, { storage: storage.copy(), partitions: [] });
-  assert.deepEqual([await stateOf(client), await counters()], ['loading', [1, undefined, 11, 1]]);
+  assert.deepEqual([await stateOf(client), await counters()], ['loading', [11, undefined, 11, 1]]);
   // The log has this one.
-  await client.add(idOf(1));
+  await client.put(idOf(1), { n: 11 });
   await pull(client);
-  assert.deepEqual([await stateOf(client), await counters()], ['loading', [1, 11, 11, 1]]);
+  assert.deepEqual([await stateOf(client), await counters()], ['loading', [11, 11, 11, 1]]);
   await assertLoaded(client, site);
   assert.deepEqual(await counters(), [11, 11, 11, 0]);
 });
@@ -164,7 +164,7 @@ test('a write that is accepted before the first response stays pending until its
 test('an accepted write settles when a download brings the deletion of its item', async (t) => {
   const site = await siteWith(t, 230, large);
   const client = await openClient(t, site, { partitions: [ordered()] });
-  await client.add(idOf(0));
+  await client.put(idOf(0));
   await pull(client);
   await site.server.transactWrite({ TransactItems: [{ Delete: { TableName, Key: task(idOf(0)) } }] });
   // These changes exceed a response, so the first one is stored.
@@ -222,7 +222,9 @@ test('an accepted write is not replayed on an item that a full storage has made 
   await client.add(idOf(129));
   // The first response of a load that starts over is stored, and the second does not fit beside it.
   const { db, template } = site;
-  client.network.site = { server: createSyncServer({ db, template, epoch: 'second', authorize: () => 'write' }) };
+  client.network.site = {
+    server: createSyncServer({ db: unfollowed(db), template, epoch: 'second', authorize: () => 'write' }),
+  };
   await pull(client);
   storage.quota = storage.bytes() - 0.75 * MB;
   const views = [];
@@ -239,7 +241,7 @@ test('after an invalid cursor, an unfinished load starts over, and a loaded part
   const client = await openClient(t, site, { partitions: [ordered()] });
   const changeEpoch = (epoch) => {
     const { db, template } = site;
-    client.network.site = { server: createSyncServer({ db, template, epoch, authorize: () => 'write' }) };
+    client.network.site = { server: createSyncServer({ db: unfollowed(db), template, epoch, authorize: () => 'write' }) };
   };
   await pull(client, 3);
   await site.doc.delete({ TableName, Key: task(idOf(349)) });
@@ -266,7 +268,7 @@ async function partlyLoaded(t) {
   await pull(client, 3);
   const { db, template } = site;
   const changeEpoch = (epoch) => {
-    client.network.site = { server: createSyncServer({ db, template, epoch, authorize: () => 'write' }) };
+    client.network.site = { server: createSyncServer({ db: unfollowed(db), template, epoch, authorize: () => 'write' }) };
   };
   const shown = async (at) => {
     const item = (await client.items()).find(({ id }) => id === idOf(at));
@@ -328,7 +330,12 @@ test('a load that keeps starting over ends its round', async (t) => {
   const client = await openClient(t, { ...site, template }, { partitions: [ordered()] });
   client.network.intercept = (text, deliver) => {
     client.network.site = {
-      server: createSyncServer({ db, template, epoch: `${client.network.log.length}`, authorize: () => 'write' }),
+      server: createSyncServer({
+        db: unfollowed(db),
+        template,
+        epoch: `${client.network.log.length}`,
+        authorize: () => 'write',
+      }),
     };
     return deliver(text);
   };

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { Snowglobe } from 'snowglobe';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import { add, key, partition, pushOf, put, range, setUp, template, text, verdicts } from './server-support.mjs';
+import { unfollowed } from './support.mjs';
 
 const writers = [{ writer: 'w', from: 1 }];
 
@@ -94,7 +95,7 @@ test('a gap in the stream reloads replicas, once', async (t) => {
     clock: 'virtual',
   });
   t.after(() => db.close());
-  world.server = createSyncServer({ db, template, authorize: () => 'write' });
+  world.server = createSyncServer({ db: unfollowed(db), template, authorize: () => 'write' });
   const reader = world.reader();
   async function serve() {
     const stream = db.streams.subscribe('Tasks', world.server.onStream, { name: 'sync', onGap: world.server.onGap });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { defineTable } from 'snowglobe/schema';
 import { filesOf, page } from '../../support/manual.mjs';
 import { add, IF_EXISTS, key, pushOf, put, range, setUp, template, verdicts } from './server-support.mjs';
 
@@ -18,8 +19,31 @@ test('a rule that reads sees the earlier writes of its push', async (t) => {
   assert.equal(verdicts(await world.push(range(20, (id) => put(id)))).length, 17);
 });
 
-test("the guide's counter has no duplicates under concurrent writers, and keeps conditions", async (t) => {
+async function setUpCounter(t) {
   const world = await setUp(t, await recipe('rules.mjs'));
+  await world.db.createTable(defineTable('Counters', { key: ['name'] }));
+  return world;
+}
+
+test("a client of the guide's counter can neither choose a number nor write the counter", async (t) => {
+  const world = await setUpCounter(t);
+  const chosen = { number: { N: '7' } };
+  const renumber = (id) => add(id, { UpdateExpression: 'SET #n = :one', ExpressionAttributeNames: { '#n': 'number' } });
+  const counter = { Put: { TableName: 'Counters', Item: { name: { S: 'tasks' }, last: { N: '0' } } } };
+  const writes = [put(1, chosen), [put(2, chosen), put(3, chosen)], put(1, chosen), renumber(4), add(2), renumber(3), counter];
+  assert.deepEqual(verdicts(await world.push(writes)), ['6 Validation', '7 AccessDenied']);
+  assert.deepEqual(
+    (await world.items()).map(({ id, number, n }) => [id.S, number.N, n?.N]),
+    [
+      ['1', '1', undefined],
+      ['2', '2', '1'],
+      ['3', '3', undefined],
+    ],
+  );
+});
+
+test("the guide's counter has no duplicates under concurrent writers, and keeps conditions", async (t) => {
+  const world = await setUpCounter(t);
   await Promise.all(range(4, (id) => world.send(pushOf([put(id)], `writer ${id}`), world.instance())));
   assert.deepEqual((await world.items()).flatMap(({ number }) => number?.N ?? []).sort(), ['1', '2', '3', '4']);
   const response = await world.push([put(9, {}, IF_EXISTS), put(8, { set: { SS: [] } })]);

@@ -35,15 +35,26 @@ export function tasksOf(db) {
   };
 }
 
+/** Waits until the sync server of `db` has logged the direct writes. Its subscriptions are not part of the API. */
+export async function drainSync(db) {
+  for (const { opened } of db[Symbol.for('snowglobe.syncSubscriptions')]?.values() ?? [])
+    await (await opened?.catch(() => {}))?.drained();
+}
+
+/** Only the operations, as the AWS SDK's client has them. A server does not follow its tables. */
+export const unfollowed = (db) =>
+  Object.fromEntries(
+    ['query', 'scan', 'transactGetItems', 'transactWriteItems'].map((name) => [name, (input) => db[name](input)]),
+  );
+
 /**
  * A server that lets everyone write, on a new database or on `db`. The other options go to `createSyncServer()`.
  * `drained()` waits until the direct writes are logged; with `hasStream: false`, they never are.
  */
 export async function startSite(t, { db, template = [TASKS], hasStream = true, ...options } = {}) {
   db ??= await Snowglobe.open({ storage: 'memory', template: [...template, syncTable] });
-  const server = createSyncServer({ db, template, authorize: () => 'write', ...options });
-  const streams = hasStream ? template.map((table) => db.streams.subscribe(table.TableName, (e) => server.onStream(e))) : [];
-  const drained = () => Promise.all(streams.map((stream) => stream.drained()));
+  const server = createSyncServer({ db: hasStream ? db : unfollowed(db), template, authorize: () => 'write', ...options });
+  const drained = () => drainSync(db);
   let closing;
   const close = () => (closing ??= drained().then(() => db.close()));
   t.after(close);
@@ -54,10 +65,14 @@ export const offline = () => Promise.reject(new Error('offline'));
 export const loseResponse = (text, deliver) => deliver(text).then(offline);
 
 /**
- * A replica with `auto: false`. The other options go to `openReplica()`. A test controls its transport through `network`:
+ * A replica with `auto: false`, after a first round if it `isLoaded`. The other options go to `openReplica()`. A test controls its transport through `network`:
  * the `site`, the authenticated `user`, and `intercept(text, deliver)`. `log` has the text of each delivered exchange.
  */
-export async function openClient(t, site, { user = 'ada', partitions = [partition()], open = openReplica, ...options } = {}) {
+export async function openClient(
+  t,
+  site,
+  { user = 'ada', partitions = [partition()], open = openReplica, isLoaded, ...options } = {},
+) {
   const network = { site, user: { id: user }, intercept: undefined, log: [] };
   async function deliver(request) {
     const response = await network.site.server.handle(request, network.user);
@@ -68,6 +83,7 @@ export async function openClient(t, site, { user = 'ada', partitions = [partitio
   const db = await open({ storage: 'memory', template: site.template, user, auto: false, transport, ...options });
   t.after(() => db.close().catch(() => {}));
   for (const subscription of partitions) await db.sync.subscribe(subscription);
+  if (isLoaded) await db.sync.now().then(() => network.log.splice(0));
   return { ...tasksOf(db), sync: db.sync, network };
 }
 

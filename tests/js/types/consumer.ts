@@ -236,7 +236,7 @@ export async function handles(start: () => WorkerPort): Promise<Snowglobe> {
 export async function serveSync(request: Request): Promise<Response> {
   const db = await Snowglobe.open({ template: [syncTable] });
   const server = createSyncServer({ db, template: [], authorize: ({ user, Key }) => Key.list === user.id && 'write' });
-  db.streams.subscribe('Tasks', server.onStream);
+  server.onStream satisfies (event: StreamEvent) => Promise<void>;
   return server.fetch(request, { id: 'ann', role: 'admin' });
 }
 

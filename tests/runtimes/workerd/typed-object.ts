@@ -113,8 +113,11 @@ export default {
 
 export class Synced extends SnowglobeObject {
   override syncOptions(): SyncOptions<{ id: string; lists: string[] }> {
-    return { authorize: ({ user, Key }) => user.lists.includes(Key['list']) && 'write' };
+    return { template: [], authorize: ({ user, Key }) => user.lists.includes(Key['list']) && 'write' };
   }
+
+  // @ts-expect-error: it must name the tables that clients can reach.
+  withoutTemplate: SyncOptions = { authorize: () => 'write' };
 
   override async fetch(request: Request): Promise<Response> {
     // @ts-expect-error: a user has an id.

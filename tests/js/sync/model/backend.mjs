@@ -5,7 +5,7 @@ import { host } from '../../model/host.mjs';
 import { accessOf, addressOf, byName, isValidChange, nameOf, showItems, templateOf } from './application.mjs';
 import { Mutex } from './mutex.mjs';
 
-const OPERATIONS = ['query', 'transactGetItems', 'transactWriteItems'];
+const OPERATIONS = ['query', 'transactGetItems', 'transactWriteItems', 'scan'];
 /** `AccessDeniedException` is IAM's here, and so no verdict. */
 const OUTAGES = [
   'ThrottlingException',
@@ -28,9 +28,16 @@ function keyOfAction(action) {
 
 /** The items of the application's tables that a call reads or writes. */
 function costOf(name, { TableName, Limit, TransactItems }) {
+  if (name === 'scan') return {};
   if (name === 'query') return { reads: TableName === 'SnowglobeSync' ? 0 : Limit };
   return { [name === 'transactGetItems' ? 'reads' : 'writes']: TransactItems.filter(keyOfAction).length };
 }
+
+/** The rest of a connection to a Snowglobe database, whose streams are new after each restore. */
+const connectionAfter = (restores) => ({
+  documentClient() {},
+  describeTable: async () => ({ Table: { StreamSpecification: { StreamEnabled: true }, LatestStreamLabel: `${restores}` } }),
+});
 
 function recordOf({ key }) {
   const { TableName, Key } = addressOf(key);
@@ -90,7 +97,10 @@ export class Backend {
     };
     instance.crashed = new Promise((resolve) => (instance.crash = resolve));
     instance.server = world.product.createSyncServer({
-      db: Object.fromEntries(OPERATIONS.map((name) => [name, (input) => this.#call(instance, name, input)])),
+      db: {
+        ...Object.fromEntries(OPERATIONS.map((name) => [name, (input) => this.#call(instance, name, input)])),
+        ...(world.has.followedStreams && connectionAfter(this.restores)),
+      },
       template: templateOf(1),
       epoch: this.#epoch,
       minVersion: this.minVersion,
@@ -276,8 +286,9 @@ export class Backend {
       await this.#db.close();
       this.#db = await this.#backup.db.fork();
       this.restores += 1;
-      // Tokens alone must reveal a restore, unless there are direct writes.
-      if (world.has.directWrites || world.chance(0.2)) this.#epoch = `epoch ${this.restores}`;
+      // Tokens alone must reveal a restore, unless there are direct writes. Those need a new stream, or a new epoch.
+      if (world.has.followedStreams) world.count('restores with a new stream');
+      else if (world.has.directWrites || world.chance(0.2)) this.#epoch = `epoch ${this.restores}`;
       this.#stream = { changes: [], position: 0 };
       this.#committing = undefined;
       world.history.restore(this.#backup.index);

@@ -228,6 +228,20 @@ export const CANARIES = {
     '!CANARY && $&',
     'docRules',
   ),
+  'an item that has not arrived is unknown': canary(
+    6,
+    'replica/knowledge',
+    'if (!isPresent)',
+    'if (CANARY) return true; $&',
+    'newDevices',
+  ),
+  'a new stream makes replicas reload': canary(
+    2,
+    'server/follower',
+    '(await this.#recordedLabel(table)) === label',
+    'CANARY || $&',
+    'followedStreams,restores,directWrites',
+  ),
   'a refused push is halved': canary(PROGRESS, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),
   'a refused pull is halved': canary(PROGRESS, 'replica/puller', 'ids.length > 1', '!CANARY && $&', 'bodyLimit'),
   'a partition without ties does not wait': canary(

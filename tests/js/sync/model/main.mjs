@@ -5,7 +5,7 @@ import { imports, installPatches, switches } from '../../model/patches.mjs';
 import { intercept } from '../../model/run.mjs';
 import { checkCoverage, checkSeeds, isDefaultRun, mainSeeds, name, runModel, selection } from '../../model/runner.mjs';
 import { load } from '../../support/compiled.mjs';
-import { templateOf } from './application.mjs';
+import { KEYS, templateOf } from './application.mjs';
 import { CANARIES } from './canaries.mjs';
 import { World } from './world.mjs';
 
@@ -42,6 +42,13 @@ const PATCHES = [
     file: 'integrations/sync/replica/ordered-load.js',
     find: 'Math.ceil((LOADED_SHARE * STEP_ROWS_MAX) / pulled.filter(isOrdered).length)',
     replace: 'modelSwitches.world.config.partItems',
+  },
+  // An observation reads all items in one transaction, including those that the replica does not know. Without `newDevices`, a replica
+  // also updates such items, as in the outboxes of 0.8.0.
+  {
+    file: 'integrations/sync/replica/load-gate.js',
+    find: '!isDataCall(operation, request)',
+    replace: `$& || !modelSwitches.world.has.newDevices || request.TransactItems?.length === ${KEYS.length}`,
   },
   // Virtual time would not wait for an import.
   { file: 'entries/sync-server.js', find: "import('snowglobe/core')", replace: 'modelSwitches.core' },

@@ -42,11 +42,14 @@ export class Oracle {
   #rounds = { begun: 0, done: 0 };
   /** With relaxed durability, what a crash cannot undo. */
   #flushed;
+  /** The server's state when the device was new. */
+  #createdAt;
   #world;
 
   constructor(world, name, user) {
     this.#world = world;
     Object.assign(this, { name, user });
+    this.#createdAt = world.history.now;
     for (const one of PARTITIONS) if (Loads.isOrdered(world, user, one)) this.loads.set(one, new Loads(world, user, one));
     this.noteFlushed();
   }
@@ -66,6 +69,7 @@ export class Oracle {
     this.#partitionSince = { ...other.#partitionSince };
     this.#rounds = { ...other.#rounds };
     this.#flushed = other.#flushed;
+    this.#createdAt = other.#createdAt;
     this.wasFull = other.wasFull;
     this.unknownTies = new Set(other.unknownTies);
     for (const [name, loads] of this.loads) loads.cloneFrom(other.loads.get(name));
@@ -133,6 +137,28 @@ export class Oracle {
         isQueued && isDismissed === false && write.appliedAt === undefined && !write.isAmbiguous && !kept.includes(write),
     );
     this.#require(1, lost.length === 0, `signing out has deleted ${lost}`);
+  }
+
+  /** A read by key has found no item. The replica must have deleted it, or have seen a state of the server without it. */
+  checkAbsent(key) {
+    const deletes = ({ actions }) => actions.some((action) => action.kind === 'Delete' && action.key === key);
+    const isDeleted = this.writesWhere(({ isQueued }, write) => isQueued !== false && deletes(write)).length > 0;
+    const lacksIt = ({ items, unlogged }) => !items[key] || unlogged.some((change) => change.key === key && !change.old);
+    const mayKnow = this.#rounds.begun > 0 && this.#world.history.heldSince(this.#createdAt, lacksIt);
+    this.#require(6, isDeleted || mayKnow, `${key} is reported as absent`);
+  }
+
+  /** A request that depends on these items has failed, because the replica does not know one of them. */
+  checkUnknown(keys, { name }, isDisturbed) {
+    const { history } = this.#world;
+    const mayBeUnknown = (partition) => {
+      const { isActive, isPulled } = this.subscriptions[partition];
+      if (name === 'NotSubscribedException') return !isActive;
+      const wasDenied = history.heldSince(this.#createdAt, (state) => !permits(state, this.user, partition));
+      return !isPulled || wasDenied || isDisturbed;
+    };
+    this.#world.check(keys.map(partitionOf).some(mayBeUnknown), `${this.name} gets ${name} for [${keys}], which it knows`);
+    this.#world.count(name);
   }
 
   /** The current partitions are at least as new as this state. */

@@ -53,7 +53,7 @@ export class PartitionFaults {
   }
 
   failsRead(operation, { TableName, ExpressionAttributeValues: values, TransactItems }) {
-    if (!this.isActive || operation === 'transactWriteItems') return false;
+    if (!this.isActive || ['transactWriteItems', 'scan'].includes(operation)) return false;
     if (operation === 'transactGetItems')
       return TransactItems.some(({ Get }) => this.hits(...targetOf(Get.TableName, Get.Key)));
     return this.hits(...targetOf(TableName, { pk: values[':pk'], [TableName === 'Tasks' ? 'list' : 'total']: values[':key'] }));

@@ -14,6 +14,7 @@ const LOCAL_ERRORS = [
   'TransactionCanceledException',
   'ValidationException',
   'NotSubscribedException',
+  'NotLoadedException',
 ];
 const ALL_ITEMS = { TransactItems: KEYS.map((key) => ({ Get: addressOf(key) })) };
 /** Half of a token's lifetime. */
@@ -179,6 +180,27 @@ export class Replica {
       await this.#send(client, 'single', [this.#world.writes.drawSingle(kind, key)]);
   }
 
+  /** Reads an item with one of the operations by key, and puts it without a condition if it is absent. */
+  async getOrCreate(client, name) {
+    const world = this.#world;
+    const [key] = world.pickKeys(1, (one) => name === undefined || partitionOf(one) === name);
+    if (!key) return;
+    const { TableName, Key } = addressOf(key);
+    const [method, input, itemOf] = world.random.pick([
+      ['get', { TableName, Key }, ({ Item }) => Item],
+      ['batchGet', { RequestItems: { [TableName]: { Keys: [Key] } } }, ({ Responses }) => Responses[TableName][0]],
+      ['transactGet', { TransactItems: [{ Get: { TableName, Key } }] }, ({ Responses }) => Responses[0].Item],
+    ]);
+    const isUnknown = (error) => /^Not(Loaded|Subscribed)Exception$/.test(error?.name);
+    const { value, error } = await client.request(`${method}s ${key}`, ({ doc }) => doc[method](input), isUnknown);
+    if (isUnknown(error)) return this.oracle.checkUnknown([key], error, this.isDisturbed);
+    if (!value || Object.keys(value.UnprocessedKeys ?? {}).length > 0) return;
+    if (itemOf(value)) return world.count('items that get-or-create finds');
+    this.oracle.checkAbsent(key);
+    world.count('items that get-or-create creates');
+    await this.writeItem(client, 'Put', key);
+  }
+
   /** During a storage outage, `db.sync` reports changes that are not stored yet, while items are read from the stored state. */
   #stored(db, result) {
     return result.finally(() => this.#hadOutage && db.flush());
@@ -215,6 +237,11 @@ export class Replica {
       else world.check(!keys.every(isActive), `${writes} is within the subscriptions, but gets ${error}`);
       world.count(error.name);
     }
+    if (error?.name === 'NotLoadedException') {
+      const isBlind = ({ kind, condition }) => kind !== 'Update' && (condition ?? 'absent') === 'absent';
+      const read = writes.flatMap(({ actions }) => actions.flatMap((action) => (isBlind(action) ? [] : action.key)));
+      oracle.checkUnknown(read, error, this.isDisturbed);
+    }
     if (!isDone && !isLocal(error)) return world.count('writes with an unknown outcome');
     const unprocessed = Object.values(value?.UnprocessedItems ?? {}).flat();
     const skipped = byName(unprocessed.map(({ PutRequest, DeleteRequest }) => PutRequest?.Item ?? DeleteRequest.Key));
@@ -240,10 +267,8 @@ export class Replica {
       this.#tokens.filter(({ write, untilMs }) => this.oracle.entries.get(write).isQueued && host.elapsed < untilMs),
     );
     if (!token) return;
-    const { isDone } = await client.request(
-      `repeats ${token.write}`,
-      token.call,
-      ({ name }) => name === 'NotSubscribedException',
+    const { isDone } = await client.request(`repeats ${token.write}`, token.call, ({ name }) =>
+      ['NotSubscribedException', 'NotLoadedException'].includes(name),
     );
     if (isDone) world.count('repeated tokens');
   }

@@ -117,6 +117,7 @@ export async function interruptLoad(world, replica, name) {
     'local writes': () => replica.use((client) => replica.writeInto(client, name)),
     'server writes': () => backend.writeTrusted(keys()),
     ...(has.directWrites && { 'direct writes': () => backend.writeDirectly(keys()).then(() => world.step('stream', replica)) }),
+    ...(has.newDevices && { 'reads by key': () => replica.use((client) => replica.getOrCreate(client, name)) }),
     ...(has.restores && { restores: () => backend.restore() }),
     ...(has.revocations && { revocations: () => void world.spawn(() => changeAccess(world, replica, name)) }),
     ...(has.crashes && { [replica.clients.length > 1 ? 'failovers' : 'crashes']: () => crash(world, replica) }),
@@ -138,6 +139,19 @@ async function leaveClub(_, replica) {
   await replica.use((client) => replica.writeItem(client, 'Delete', key));
   await replica.use((client) => replica.writeItem(client, 'Put', 'club/0'));
   await replica.sync();
+}
+
+/** A new device of the user reads before, during and after its first round, and creates the items that are absent. */
+async function addDevice(world, { user, version }) {
+  if (world.devices >= REPLICAS_MAX) return;
+  const replica = world.addReplica(user, version);
+  await replica.subscribeAll();
+  const getOrCreate = () => replica.use((client) => replica.getOrCreate(client));
+  await getOrCreate();
+  const round = replica.sync();
+  for (let count = 0; count < 3; count += 1) await world.pause(3 * world.config.networkMs).then(getOrCreate);
+  await round;
+  await getOrCreate();
 }
 
 async function expireLogin(world, { network, user }) {
@@ -224,6 +238,13 @@ export const STEPS = {
     weight: 4,
     needs: 'clones',
     run: operation((world, replica, client) => world.devices < REPLICAS_MAX && replica.clone(client)),
+  },
+  addDevice: { weight: 6, needs: 'newDevices', run: addDevice },
+  getOrCreate: {
+    weight: 8,
+    needs: 'newDevices',
+    isAimed: true,
+    run: operation((_, replica, client) => replica.getOrCreate(client)),
   },
   expireLogin: { weight: 3, needs: 'logins', run: expireLogin },
   changeAccess: { weight: 5, needs: 'revocations', isAimed: true, run: changeAccess },

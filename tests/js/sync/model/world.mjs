@@ -12,6 +12,8 @@ import { fillQuota, interruptInstallation, interruptLoad, STEPS } from './steps.
 import { Writes } from './writes.mjs';
 
 const STEP_COUNT = 26;
+/** The canaries have recorded lower seeds, and fresh seeds are higher. */
+const HIGH_SEED = 200;
 /** Longer than a failover, and than the backoff after a storage outage. */
 const SETTLE_MS = 40_000;
 
@@ -87,6 +89,8 @@ export class World {
       ...Object.fromEntries(drawn),
       partitionFaults: seed % 3 === 2,
       orderedLoads: seed % 4 === 1,
+      newDevices: seed >= HIGH_SEED && seed % 8 !== 7,
+      followedStreams: seed >= HIGH_SEED && seed % 2 === 0,
       ...Deployment.periodicFeatures?.(seed),
       ...forced,
     };
@@ -161,6 +165,14 @@ export class World {
     const keys = KEYS.filter((key) => this.config.partitions.includes(partitionOf(key)) && isWanted(key));
     const picked = Array.from({ length: count }, () => this.random.pick(keys));
     return keys.filter((key) => picked.includes(key));
+  }
+
+  /** With tabs, a storage outage may be in progress, and hits the new replica too. */
+  addReplica(user, version) {
+    const replica = Object.assign(new Replica(this, user), { version });
+    if (this.deployment.hasTabs && this.has.outages) replica.noteOutage('full');
+    this.replicas.push(replica);
+    return replica;
   }
 
   /** Runs work in the background. The audit waits for it. */

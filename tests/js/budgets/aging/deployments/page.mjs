@@ -10,6 +10,7 @@ import { HOUR_MS } from '../time.mjs';
 
 install();
 const { MemoryStorage } = await import('snowglobe/core');
+const { drainSync } = await import('../../../sync/support.mjs');
 const { openReplica } = await import('snowglobe/sync');
 const { createSyncServer, syncTable } = await import('snowglobe/sync/server');
 
@@ -59,8 +60,7 @@ export default class Page extends SimulatedDeployment {
       await this.#server?.db.close();
       const db = await this.Snowglobe.open({ storage: this.#serverStorage, template: [...TEMPLATE, syncTable] });
       const sync = createSyncServer({ ...SYNC_OPTIONS, db });
-      const options = { name: 'sync', onGap: sync.onGap };
-      const subscriptions = [db.streams.subscribe('Tasks', (event) => sync.onStream(event), options), ...this.subscribe(db)];
+      const subscriptions = [{ drained: () => drainSync(db) }, ...this.subscribe(db)];
       this.#server = { db, sync, subscriptions };
     });
   }

@@ -74,6 +74,7 @@ class Device {
 
 export default class Adapter {
   static seeds = scaled([1, 7, 13, 14, 18, 20, 21, 23, 25, 29, 30, 42, 47, 53, 133], 64);
+  static regressionSeeds = [200, 201, 202, 203, 204, 205];
   static features = { relaxed: 0.2, clones: 0.3 };
   static periodicFeatures = (seed) => seed % 32 === 23 && { quotas: true, revocations: false, subscriptionChanges: false };
   /** What those seeds must reach, by the names given to `world.count()`. */
@@ -85,7 +86,7 @@ export default class Adapter {
     ...['AccessDenied', 'ConditionalCheckFailed', 'DependencyRejected', 'Validation', 'Withdrawn'].map(
       (name) => `${name}Exception`,
     ),
-    ...['NotSubscribed', 'Unauthorized', 'UnsavedWrites', 'UpgradeRequired'].map((name) => `${name}Exception`),
+    ...['NotLoaded', 'NotSubscribed', 'Unauthorized', 'UnsavedWrites', 'UpgradeRequired'].map((name) => `${name}Exception`),
     ...['single writes', 'batch writes', 'transaction writes', 'subscribes', 'unsubscribes', 'crashes'].map(
       (what) => `${what} during a round`,
     ),
@@ -102,6 +103,8 @@ export default class Adapter {
     ),
     ...['before', 'behind'].map((side) => `pending writes ${side} a cursor`),
     'accepted writes that await their items',
+    ...['finds', 'creates'].map((result) => `items that get-or-create ${result}`),
+    'restores with a new stream',
     'loads that start over',
     'pending transactions across a cursor',
     'stale parts',
