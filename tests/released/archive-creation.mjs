@@ -13,7 +13,9 @@ async function valuesOf(storage) {
 
 const [bucket, storage] = [new MemoryBucket(), newDirectory()];
 bucket.batch = () => Promise.reject(new Error('locked'));
-await (await Snowglobe.open({ storage, archive: { storage: bucket }, clock: () => Date.UTC(2026, 0, 1) })).close();
+const db = await Snowglobe.open({ storage, archive: { storage: bucket }, clock: () => Date.UTC(2026, 0, 1) });
+bucket.create = () => Promise.reject(new Error('down'));
+await db.close();
 const fixture = { bucket: await valuesOf(bucket), directory: await valuesOf(await DirectoryStorage.open(storage.directory)) };
 writeFileSync(new URL('archive-creation.json', import.meta.url), `${JSON.stringify(fixture, null, 2)}\n`);
 process.exit();

@@ -34,7 +34,7 @@ for (const [name, start] of Object.entries(STARTS)) {
     for (const hasBackup of scaled([name === 'restoreIfEmpty'], [true, false])) {
       test(`spares a stopped database ${hasBackup ? 'with' : 'without'} a backup, which starts once it is chosen`, async (t) => {
         const site = await setUp(t);
-        const db = await site.open('production', DISPOSABLE);
+        const db = await site.open('production');
         await site.write(db, 2);
         if (hasBackup) await backUp(db);
         const incarnation = await incarnationOf(db);
@@ -57,7 +57,7 @@ for (const [name, start] of Object.entries(STARTS)) {
 
     test('does not matter once the idle database has checked its archive', async (t) => {
       const site = await setUp(t);
-      const db = await site.open('production', DISPOSABLE);
+      const db = await site.open('production');
       await site.write(db, 2);
       await rehearse(site, start);
       await db.flushArchive();
@@ -68,21 +68,22 @@ for (const [name, start] of Object.entries(STARTS)) {
   });
 }
 
-test('a deleted server starts empty once the named ancestors are removed', async (t) => {
+test('a deleted server can be created again once the named ancestors are removed', async (t) => {
   const site = await setUp(t);
-  const ancestors = [await site.closed('first', 1, DISPOSABLE), await site.closed('second', 1, DISPOSABLE)];
+  const ancestors = [await site.closed('first', 1), await site.closed('second', 1, DISPOSABLE)];
   await rehearse(site);
   assert.match(noticeOf(site), new RegExp(ancestors.join(', ')));
   for (const incarnation of ancestors.reverse()) {
     await assertNoStart(site, incarnation);
     await site.cli('remove', '--incarnation', incarnation);
   }
-  assert.equal(await countOf(await site.open('next', DISPOSABLE)), 0);
+  await assert.rejects(site.open('next', DISPOSABLE), /it was deleted.*start once without/);
+  assert.equal(await countOf(await site.open('next')), 0);
 });
 
 test('earlier copies expire beside the last one that was not deleted', async (t) => {
   const site = await setUp(t);
-  for (const name of ['first', 'second']) await site.closed(name, 1, DISPOSABLE);
+  for (const name of ['first', 'second']) await site.closed(name, 1, { restoreIfEmpty: name === 'second' });
   await rehearse(site);
   await site.pruneAfter(36);
   assert.deepEqual([await site.states(), await site.count()], [['continued ok'], 2]);

@@ -3,6 +3,7 @@
 import '../../support/tmpfs.mjs';
 import { cp, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { load } from '../support/compiled.mjs';
 import { temporaryDirectory } from '../support/layouts.mjs';
@@ -41,9 +42,11 @@ export async function setUp(t, storage) {
     open: (name, options) => Snowglobe.open(optionsOf(name, options)).then(keep),
     /** A database that was created with another bucket gets the archive, whatever that has. */
     async create(name) {
-      await (
-        await site.open(name, { archive: { storage: { directory: join(root, 'other bucket') } }, template: undefined })
-      ).close();
+      const other = new MemoryBucket();
+      const db = await site.open(name, { archive: { storage: other }, template: undefined });
+      // So it has uploaded nothing.
+      other.create = () => Promise.reject(new Error('down'));
+      await db.close();
     },
     /** Opens a database as a script without the option does, and puts so many items. */
     async withoutArchive(name, count) {
