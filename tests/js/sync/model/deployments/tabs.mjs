@@ -8,7 +8,7 @@ install();
 
 export default class Tabs {
   static seeds = scaled([0, 5, 7, 12, 15, 17], 18);
-  static regressionSeeds = [200];
+  static regressionSeeds = [200, 201, 202];
   static features = { tabs: 1, freezes: 0.5, crashes: 0.9 };
   static coverage = [
     'openTab',
