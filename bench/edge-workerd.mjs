@@ -41,12 +41,12 @@ export async function withWorkerd(use, { entry = 'edge-worker.mjs', classes = CL
       const others = children();
       const miniflare = new Miniflare({
         modules,
-        compatibilityDate: '2026-04-26',
+        compatibilityDate: '2026-12-08',
         cf: false,
         bindings: { IS_METERED: isMetered, ...bindings },
         durableObjects: Object.fromEntries(classes.map((className) => [className, { className, useSQLite: true }])),
-        durableObjectsPersist: join(folder, `objects-${started.length}`),
-        ...(buckets && { r2Buckets: buckets, r2Persist: join(folder, `buckets-${started.length}`) }),
+        resourcePersistencePath: join(folder, `state-${started.length}`),
+        ...(buckets && { r2Buckets: buckets }),
       });
       started.push(miniflare);
       await miniflare.ready;

@@ -13,7 +13,7 @@ const WORKERD = createRequire(new URL('../../tests/runtimes/', import.meta.url))
 function configOf(modules, className, folder) {
   const worker = {
     modules: modules.map(({ type, path, contents }) => ({ name: path, [type === 'ESModule' ? 'esModule' : 'wasm']: contents })),
-    compatibilityDate: '2026-04-26',
+    compatibilityDate: '2026-12-08',
     ...(className && {
       bindings: [{ name: 'Orders', durableObjectNamespace: { className } }],
       durableObjectNamespaces: [{ className, uniqueKey: 'orders', enableSql: true }],

@@ -101,12 +101,7 @@ describe('examples/todo with sync', () => {
   inEachBrowser('two profiles', (browser) => {
     browser.test('edit offline, reload, reconnect, converge and show rejections', async (t) => {
       const flags = ['--port', '0', '--inspector-port', '0', '--persist-to', `.wrangler/${browser.name}`];
-      const { origin, stop } = await serve(
-        WRANGLER,
-        ['dev', ...flags],
-        app.project,
-        cloudflareEnvironment(app.project, { isCurrent: true }),
-      );
+      const { origin, stop } = await serve(WRANGLER, ['dev', ...flags], app.project, cloudflareEnvironment(app.project));
       t.after(stop);
       assert.equal(new URL(origin).hostname, '127.0.0.1');
       const users = await Promise.all([signIn(t, browser, origin, 'alice'), signIn(t, browser.newProfile(t), origin, 'bob')]);

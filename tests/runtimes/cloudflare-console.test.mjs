@@ -37,7 +37,7 @@ for (const className of ['Single', 'Spread']) {
       modules,
       durableObjects,
       bindings: { KEY_acme: 'secret' },
-      compatibilityDate: '2026-04-26',
+      compatibilityDate: '2026-12-08',
       cf: false,
     });
     t.after(() => worker.dispose());

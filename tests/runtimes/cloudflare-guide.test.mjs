@@ -23,7 +23,7 @@ const files = filesOf(guide);
 
 let app;
 before(async () => {
-  app = await cloudflareProject({ isCurrent: true });
+  app = await cloudflareProject({ hasStacks: true });
   await app.write(files);
   for (const name of ['reference/adapters', 'reference/archive']) await app.write(filesOf(await page(name)));
   await app.write({ 'src/spread.ts': filesOf(await page('preview/spread'))['src/index.ts'] });
@@ -39,7 +39,7 @@ async function start(file, { alias, builtIns, ...options }) {
   bundles[file] ??= await bundleWorker(join(app.project, file), app.project, alias, builtIns);
   const miniflare = new Miniflare({
     modules: bundles[file],
-    compatibilityDate: '2026-04-26',
+    compatibilityDate: '2026-12-08',
     cf: false,
     durableObjects: { SHOP: { className: 'Shop', useSQLite: true } },
     ...options,
@@ -140,12 +140,11 @@ test('setup: the Worker stores an order, until destroy(), and errors keep their 
   }));
 
 test('options: the data is readable with its key only', async () => {
-  const durableObjectsPersist = await mkdtemp(join(app.project, 'objects-'));
+  const resourcePersistencePath = await mkdtemp(join(app.project, 'objects-'));
   const [right, wrong] = [0, 1].map(() => ({
-    durableObjectsPersist,
+    resourcePersistencePath,
     ...production(),
-    r2Persist: join(durableObjectsPersist, 'r2'),
-    handleRuntimeStdio: (...streams) => streams.map((stream) => stream.resume()),
+    handleStructuredLogs() {},
   }));
   await withWorker('src/production.ts', right, ({ doc }) => doc().put({ TableName: 'Orders', Item: { id: '1' } }));
   await withWorker('src/production.ts', wrong, ({ doc }) => assert.rejects(scan(doc()), /key/));
@@ -259,8 +258,8 @@ test('the page follows the live query', { timeout }, () =>
 
 test('the alarm calls onAlarm()', { timeout }, async () => {
   let printed = '';
-  const handleRuntimeStdio = (...streams) => streams.map((stream) => stream.on('data', (text) => (printed += text)));
-  await withWorker('src/reminder.ts', { handleRuntimeStdio }, async ({ doc, stub }) => {
+  const handleStructuredLogs = ({ message }) => (printed += `${message}\n`);
+  await withWorker('src/reminder.ts', { handleStructuredLogs }, async ({ doc, stub }) => {
     await doc().put({ TableName: 'Orders', Item: { id: '1' } });
     await stub().reportIn(10);
     await until(() => printed.includes('\n'));
@@ -275,7 +274,7 @@ test('the object of docs/reference/adapters.md migrates with its data, as CHANGE
     'migrated.js': `import { SnowglobeObject } from 'snowglobe/cloudflare';
       export class Shop extends SnowglobeObject { options() { return { name: 'shop' } } }`,
   });
-  const options = { durableObjectsPersist: await mkdtemp(join(app.project, 'objects-')) };
+  const options = { resourcePersistencePath: await mkdtemp(join(app.project, 'objects-')) };
   await withWorker('old.js', options, async ({ origin }) => {
     await client(origin, 'any').createTable(table('Orders'));
     await client(origin, 'any').putItem({ TableName: 'Orders', Item: { id: { S: '1' } } });
@@ -460,7 +459,7 @@ describe('one key for all tenants', () => {
     objects = await mkdtemp(join(app.project, 'objects-'));
     worker = await start('src/console.ts', {
       ...options({ CONSOLE_ID: id, CONSOLE_SECRET: secret }),
-      durableObjectsPersist: objects,
+      resourcePersistencePath: objects,
     });
   });
   after(() => worker?.stop());

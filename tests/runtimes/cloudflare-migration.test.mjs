@@ -33,8 +33,7 @@ async function deploy(version) {
     entryPoints: [here('../workerd/migrating-shop.mjs')],
     define: { 'globalThis.VERSION': `${version}` },
   });
-  const persistence = { durableObjectsPersist: join(folder, 'objects'), r2Persist: join(folder, 'r2') };
-  workerd = startWorkerd(worker(modules, ['Shop'], { r2Buckets: ['BUCKET'], ...persistence }));
+  workerd = startWorkerd(worker(modules, ['Shop'], { r2Buckets: ['BUCKET'], resourcePersistencePath: folder }));
 }
 
 async function send(...message) {

@@ -40,7 +40,7 @@ after(async () => {
 async function deploy(release) {
   await workerd?.dispose();
   const entry = { type: 'ESModule', path: 'entry.js', contents: `export { default, ${release} as Pantry } from './driver.js'` };
-  const options = { compatibilityFlags: ['experimental'], durableObjectsPersist: join(project, 'objects') };
+  const options = { compatibilityFlags: ['experimental'], resourcePersistencePath: join(project, 'objects') };
   workerd = startWorkerd(worker([entry, ...modules], ['Pantry'], options));
 }
 

@@ -142,9 +142,9 @@ describe('sync in workerd', { concurrency: 3 }, () => {
   });
 
   test('a restart keeps receipts and cursors; TTL deletions arrive; an old socket has to reconnect', async (t) => {
-    const durableObjectsPersist = await mkdtemp(join(tmpdir(), 'snowglobe-sync-'));
-    let workerd = start({ durableObjectsPersist });
-    t.after(() => workerd.dispose().then(() => rm(durableObjectsPersist, { recursive: true })));
+    const resourcePersistencePath = await mkdtemp(join(tmpdir(), 'snowglobe-sync-'));
+    let workerd = start({ resourcePersistencePath });
+    t.after(() => workerd.dispose().then(() => rm(resourcePersistencePath, { recursive: true })));
     const config = { ...SYNC, template: { ...TASKS, TimeToLiveSpecification: { AttributeName: 'ttl' } } };
     let site = await tenant(t, 'LISTS', config, workerd);
     const client = await site.client();
@@ -154,7 +154,7 @@ describe('sync in workerd', { concurrency: 3 }, () => {
     await assert.rejects(client.sync.now(), /lost/);
     await workerd.dispose();
 
-    workerd = start({ durableObjectsPersist, bindings: { CONFIG: config } });
+    workerd = start({ resourcePersistencePath, bindings: { CONFIG: config } });
     site = await tenant(t, 'LISTS', config, workerd, site.name);
     Object.assign(client.network, { site, intercept: undefined, log: [] });
     await converges(client, ['counter', 'expires']);

@@ -57,8 +57,8 @@ async function deploy(files) {
   await workerd?.dispose();
   await app.write(files);
   const modules = await bundleWorker(join(app.project, 'driver.mjs'), app.project);
-  const persistence = { durableObjectsPersist: join(app.project, 'objects'), r2Persist: join(app.project, 'r2') };
-  workerd = startWorkerd(worker(modules, ['Shop'], { r2Buckets: ['ARCHIVE'], bindings: SECRETS, ...persistence }));
+  const resourcePersistencePath = join(app.project, 'state');
+  workerd = startWorkerd(worker(modules, ['Shop'], { r2Buckets: ['ARCHIVE'], bindings: SECRETS, resourcePersistencePath }));
 }
 
 const send = (...command) => json(workerd.dispatchFetch('http://shop/', { method: 'POST', body: JSON.stringify(command) }));

@@ -81,7 +81,7 @@ async function startNow({
   config = {},
   className = 'Tenant',
   useSQLite = true,
-  compatibilityDate = '2026-04-26',
+  compatibilityDate = '2026-12-08',
 } = {}) {
   folder ??= await mkdtemp(join(packed.project, 'objects-'));
   const miniflare = startWorkerd({
@@ -89,7 +89,7 @@ async function startNow({
     compatibilityDate,
     bindings: { CONFIG: config, KEY: range(32), OTHER_KEY: range(32).reverse() },
     durableObjects: { TENANT: { className, useSQLite, unsafeUniqueKey: 'tenants' } },
-    durableObjectsPersist: folder,
+    resourcePersistencePath: folder,
   });
   await miniflare.ready;
   const inTurn = queue();

@@ -41,12 +41,12 @@ after(async () => {
 });
 
 /** Starts an isolate, until the end of `t`. Returns a function that gives the object of a name, or those of a list, with the methods of `Shop`. */
-async function isolate(t, { useSQLite = true, compatibilityDate = '2026-04-26' } = {}) {
+async function isolate(t, { useSQLite = true, compatibilityDate = '2026-12-08' } = {}) {
   const miniflare = startWorkerd({
     modules,
     compatibilityDate,
     durableObjects: { SHOP: { className: 'Shop', useSQLite } },
-    durableObjectsPersist: await mkdtemp(join(packed.project, 'objects-')),
+    resourcePersistencePath: await mkdtemp(join(packed.project, 'objects-')),
   });
   t.after(() => miniflare.dispose());
   const call = async (name, method, args) => {

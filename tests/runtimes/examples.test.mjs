@@ -26,7 +26,7 @@ describe('examples/cloudflare', { concurrency: true }, () => {
   let server;
   let browser;
   before(async () => {
-    app = await cloudflareProject({ isCurrent: true });
+    app = await cloudflareProject({ hasStacks: true });
     await copyExample('cloudflare', app.project);
     const flags = ['--ip', '127.0.0.1', '--port', '0', '--inspector-port', '0', '--var', 'KEEP_DONE_SECONDS:5'];
     flags.push('--var', 'ADMIN_SECRET:local');

@@ -34,7 +34,7 @@ function transcript(heading) {
 
 let app;
 before(async () => {
-  app = await cloudflareProject({ isCurrent: true });
+  app = await cloudflareProject({ hasStacks: true });
   await app.write(files);
 });
 after(() => app.remove());
@@ -105,8 +105,8 @@ describe('the tutorial', { timeout: 600_000 }, () => {
       // The variants differ only in the Worker's code.
       await app.shell(`cd ${folder}; [ -e worker/env.d.ts ] || { wrangler types worker/env.d.ts; tsc; }; tsc -p worker`);
 
-      const durableObjectsPersist = join(app.project, `${variant}-objects`);
-      const miniflare = new Miniflare({ ...(await workerOptions(files['wrangler.jsonc'])), durableObjectsPersist });
+      const resourcePersistencePath = join(app.project, `${variant}-objects`);
+      const miniflare = new Miniflare({ ...(await workerOptions(files['wrangler.jsonc'])), resourcePersistencePath });
       t.after(() => miniflare.dispose());
       const client = async () => connect(await miniflare.getDurableObjectNamespace('PANTRY'), 'smith').documentClient();
       const old = await client();
@@ -114,7 +114,7 @@ describe('the tutorial', { timeout: 600_000 }, () => {
       const items = Array.from({ length: 101 }, (_, n) => ({ place: 'fridge', food: `food ${n}`, quantity: 1 }));
       await Promise.all(items.map((Item) => old.put({ TableName: 'Pantry', Item })));
 
-      await miniflare.setOptions({ ...(await workerOptions(files['wrangler.jsonc'], folder)), durableObjectsPersist });
+      await miniflare.setOptions({ ...(await workerOptions(files['wrangler.jsonc'], folder)), resourcePersistencePath });
       const response = await miniflare.dispatchFetch('http://localhost:8787/?migrate=smith', { method: 'POST' });
       assert.equal(await response.text(), variant === 'paged' ? 'Migrated' : 'Not found');
       const { Items } = await (await client()).scan({ TableName: 'Pantry', IndexName: 'ByFood' });

@@ -37,7 +37,7 @@ inEachBrowser('killed upgrades', (browser) => {
 test('workerd is killed, and its object is reset', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'snowglobe-prices-'));
   const modules = await bundle({ entryPoints: [here('../workerd/prices-tenant.mjs')] });
-  const launch = () => startWorkerd(worker(modules, ['Shop'], { durableObjectsPersist: folder }));
+  const launch = () => startWorkerd(worker(modules, ['Shop'], { resourcePersistencePath: folder }));
   let workerd = launch();
   t.after(() => workerd.dispose().then(() => rm(folder, { recursive: true })));
   const send = (...call) => json(workerd.dispatchFetch('http://localhost/', { method: 'POST', body: JSON.stringify(call) }));

@@ -26,7 +26,7 @@ const stepsOf = (code) => [...code.matchAll(/^\$ (.+)\n([^$]*)/gm)].map(([, comm
 
 let app;
 before(async () => {
-  app = await cloudflareProject({ isCurrent: true });
+  app = await cloudflareProject({ hasStacks: true });
   await app.write({ ...files, 'links.mjs': links, 'clock.cjs': 'Date.now = () => Number(process.env.NOW);' });
 });
 after(() => app.remove());

@@ -15,7 +15,7 @@ const TableName = 'Accounts';
 const NAME = 'Acme/Größe 1';
 
 test('a tenant is listed in its namespace, restored by its encrypted name, and by its ID if the name is ambiguous', async (t) => {
-  const r2Persist = await mkdtemp(join(tmpdir(), 'snowglobe-namespace-'));
+  const resourcePersistencePath = await mkdtemp(join(tmpdir(), 'snowglobe-namespace-'));
   const modules = await bundle({ entryPoints: [here('../workerd/archived-bank.mjs')] });
   const options = worker(modules, ['Bank'], {
     r2Buckets: ['BUCKET'],
@@ -23,12 +23,13 @@ test('a tenant is listed in its namespace, restored by its encrypted name, and b
     compatibilityFlags: ['nodejs_compat'],
   });
   let workerd;
-  t.after(() => workerd.dispose().then(() => rm(r2Persist, { recursive: true })));
+  t.after(() => workerd.dispose().then(() => rm(resourcePersistencePath, { recursive: true })));
   const deploy = async (unsafeUniqueKey) => {
     await workerd?.dispose();
+    await rm(join(resourcePersistencePath, 'do'), { recursive: true, force: true });
     workerd = startWorkerd({
       ...options,
-      r2Persist,
+      resourcePersistencePath,
       durableObjects: { BANK: { ...options.durableObjects.BANK, unsafeUniqueKey } },
     });
   };

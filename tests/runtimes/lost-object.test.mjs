@@ -12,15 +12,15 @@ import { bundle, here, startWorkerd, worker } from './connect/workers.mjs';
 const TableName = 'Accounts';
 
 test('a new object serves during an outage and after a loss, is critical, and no restore guesses', async (t) => {
-  const r2Persist = await mkdtemp(join(tmpdir(), 'snowglobe-object-'));
+  const resourcePersistencePath = await mkdtemp(join(tmpdir(), 'snowglobe-object-'));
   const options = worker(await bundle({ entryPoints: [here('../workerd/archived-bank.mjs')] }), ['Bank'], {
     r2Buckets: ['BUCKET'],
     bindings: { KEY: Array(32).fill(1) },
     compatibilityFlags: ['nodejs_compat'],
   });
-  const start = () => startWorkerd({ ...options, r2Persist });
+  const start = () => startWorkerd({ ...options, resourcePersistencePath });
   let workerd = start();
-  t.after(() => workerd.dispose().then(() => rm(r2Persist, { recursive: true })));
+  t.after(() => workerd.dispose().then(() => rm(resourcePersistencePath, { recursive: true })));
   const send = async (name, ...message) => {
     const body = JSON.stringify([name, ...message]);
     const { result, error } = await (await workerd.dispatchFetch('http://localhost/', { method: 'POST', body })).json();
@@ -38,8 +38,8 @@ test('a new object serves during an outage and after a loss, is critical, and no
   assert.deepEqual(await problems(), []);
   const { incarnation } = (await send('shop', 'db', 'status')).archive;
 
-  // Only the bucket is persistent.
   await workerd.dispose();
+  await rm(join(resourcePersistencePath, 'do'), { recursive: true });
   workerd = start();
   await put(2);
   await send('shop', 'db', 'flushArchive');

@@ -2,11 +2,41 @@
 
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
-import '../support/workerd-flags.cjs';
+import { V8_FLAGS } from '../support/workerd-flags.mjs';
 
-// An import would first scan its 4 MB for the names of the exports, which takes longer than loading it.
-const miniflare = createRequire(import.meta.url)('miniflare');
+const require = createRequire(import.meta.url);
+const Module = require('node:module');
 
-export const { Miniflare, serializeConfig } = miniflare;
+process.env.MINIFLARE_WORKERD_V8_FLAGS = V8_FLAGS.join(' ');
 
-assert.ok(miniflare.serializeConfig({}).includes('--single-threaded-gc'), 'workerd would start without its V8 flags');
+/** Miniflare grows the buffer of a configuration by 4 KB, and copies all modules each time. So it is patched as it is loaded. */
+function loadMiniflare() {
+  const { _compile } = Module.prototype;
+  Module.prototype._compile = function (source, ...rest) {
+    Module.prototype._compile = _compile;
+    return _compile.call(this, source.replace('SEGMENT_GROWTH = 4096', 'SEGMENT_GROWTH = 2 ** 22'), ...rest);
+  };
+  // An import would first scan its 4 MB for the names of the exports, which takes longer than loading it.
+  return require('miniflare');
+}
+
+const tools = loadMiniflare();
+
+function converted(options) {
+  // The conversion would drop these silently.
+  for (const name of Object.keys(options)) assert.doesNotMatch(name, /Persist$|^handleRuntimeStdio$/);
+  return tools.convertV4MiniflareOptions(options);
+}
+
+/** It takes flat options, which are much shorter. Under `resourcePersistencePath`, objects are in `do`, and buckets in `r2`. */
+export class Miniflare extends tools.Miniflare {
+  constructor(options) {
+    super(converted(options));
+  }
+
+  setOptions(options) {
+    return super.setOptions(converted(options));
+  }
+}
+
+export const serializeConfig = (config) => tools.serializeConfig({ ...config, v8Flags: V8_FLAGS });

@@ -28,11 +28,11 @@ before(async () => {
   });
   // Before October 2024, a promise of another request continued in the wrong one.
   options = {
-    r2Persist: join(packed.project, 'r2'),
+    resourcePersistencePath: join(packed.project, 'r2'),
     workers: [
-      worker('a', '2026-04-26'),
+      worker('a', '2026-12-08'),
       worker('b', '2024-06-01'),
-      { ...worker('c', '2026-04-26'), bindings: { KEY: Array(32).fill(7) } },
+      { ...worker('c', '2026-12-08'), bindings: { KEY: Array(32).fill(7) } },
     ],
   };
   workerd = startWorkerd(options);

@@ -25,8 +25,7 @@ const modules = await bundle({ entryPoints: [here('../workerd/archived-bank.mjs'
 const start = () =>
   startWorkerd({
     ...worker(modules, ['Bank', 'Plain'], { r2Buckets: ['BUCKET'], bindings: { KEY }, compatibilityFlags: ['nodejs_compat'] }),
-    durableObjectsPersist: join(directory, 'objects'),
-    r2Persist: join(directory, 'r2'),
+    resourcePersistencePath: directory,
   });
 let workerd = start();
 after(async () => {
@@ -91,7 +90,7 @@ before(async () => {
   await Promise.race([drive(), ...clients]);
   await workerd.dispose();
   await Promise.allSettled(clients);
-  await rm(join(directory, 'objects'), { recursive: true });
+  await rm(join(directory, 'do'), { recursive: true });
   workerd = start();
 });
 

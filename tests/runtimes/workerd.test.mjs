@@ -100,7 +100,7 @@ describe('workerd', () => {
         SHOP: { className: 'Shop', useSQLite },
         TESTED: { className: 'Tested', useSQLite },
       },
-      durableObjectsPersist: join(packed.project, 'objects', String(useSQLite)),
+      resourcePersistencePath: join(packed.project, 'objects', String(useSQLite)),
     });
     try {
       return await use(async (path, body) => {

@@ -1,4 +1,4 @@
-// A Cloudflare project with the packed package, and with the tools of tests/runtimes or the current ones of tests/stacks.
+// A Cloudflare project with the packed package, and with the tools of tests/runtimes or those of tests/stacks.
 
 import { execFile } from 'node:child_process';
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
@@ -6,16 +6,16 @@ import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { inRoot } from '../../scripts/lib/paths.mjs';
 import { packedProject } from './packed.mjs';
+import { V8_FLAGS } from './workerd-flags.mjs';
 
 /** The tools contact no other host, and see none of the user's accounts. */
-export function cloudflareEnvironment(project, { isCurrent } = {}) {
+export function cloudflareEnvironment(project) {
   const isInherited = ([name]) => !/^(?:AWS_|CLOUDFLARE_|NODE_TEST_CONTEXT$)/.test(name);
   return {
     ...Object.fromEntries(Object.entries(process.env).filter(isInherited)),
     PATH: [join(project, 'node_modules', '.bin'), dirname(process.execPath), process.env.PATH].join(delimiter),
-    ...(isCurrent
-      ? { NODE_OPTIONS: '', MINIFLARE_WORKERD_V8_FLAGS: '--single-threaded-gc' }
-      : { NODE_OPTIONS: `--require ${JSON.stringify(inRoot('tests', 'support', 'workerd-flags.cjs'))}` }),
+    NODE_OPTIONS: '',
+    MINIFLARE_WORKERD_V8_FLAGS: V8_FLAGS.join(' '),
     NO_COLOR: '1',
     // Node then compiles Wrangler's megabytes of source once for a run.
     NODE_COMPILE_CACHE: join(process.env.TEST_SHARED ?? project, '.compile-cache'),
@@ -35,20 +35,20 @@ export function cloudflareEnvironment(project, { isCurrent } = {}) {
   };
 }
 
-/** If it `isCurrent`, it has the current tools. Otherwise it has the oldest Wrangler that is tested. */
-export async function cloudflareProject({ isCurrent } = {}) {
-  const tools = inRoot('tests', isCurrent ? 'stacks' : 'runtimes', 'node_modules');
+/** With `hasStacks`, it has the packages of tests/stacks, such as Vitest and the Agents SDK. */
+export async function cloudflareProject({ hasStacks } = {}) {
+  const tools = inRoot('tests', hasStacks ? 'stacks' : 'runtimes', 'node_modules');
   const packed = await packedProject();
   const { project } = packed;
   const modules = join(project, 'node_modules');
   for (const name of await readdir(tools)) {
     if (!name.startsWith('.')) await symlink(join(tools, name), join(modules, name));
   }
-  for (const name of ['wrangler', 'esbuild', ...(isCurrent ? ['vitest'] : [])])
+  for (const name of ['wrangler', 'esbuild', ...(hasStacks ? ['vitest'] : [])])
     await symlink(join(tools, '.bin', name), join(modules, '.bin', name));
   await symlink(inRoot('node_modules', 'typescript', 'bin', 'tsc'), join(modules, '.bin', 'tsc'));
 
-  const environment = cloudflareEnvironment(project, { isCurrent });
+  const environment = cloudflareEnvironment(project);
   return {
     ...packed,
     environment,

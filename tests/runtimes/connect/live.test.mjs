@@ -208,10 +208,10 @@ describe('live queries', { concurrency: true }, () => {
   });
 
   test('the client reconnects after a reset and a restart, and calls its handler only for a change', async (t) => {
-    const durableObjectsPersist = await mkdtemp(join(tmpdir(), 'snowglobe-live-'));
-    const start = () => startWorkerd({ ...worker(modules, ['Board']), durableObjectsPersist });
+    const resourcePersistencePath = await mkdtemp(join(tmpdir(), 'snowglobe-live-'));
+    const start = () => startWorkerd({ ...worker(modules, ['Board']), resourcePersistencePath });
     let workerd = start();
-    t.after(() => workerd.dispose().then(() => rm(durableObjectsPersist, { recursive: true })));
+    t.after(() => workerd.dispose().then(() => rm(resourcePersistencePath, { recursive: true })));
     const { call, put, follow } = board(t, () => workerd);
     await put(1, EVERY_TYPE);
     await put(2);

@@ -34,7 +34,7 @@ function start(compatibilityDate, TITLES) {
 before(async () => {
   objects = await bundle({ entryPoints: [here('rpc-objects.mjs')] });
   caller = await bundle({ entryPoints: [here('rpc-caller.mjs')], plugins: [nodeTest] });
-  workerd = start('2026-04-26', '');
+  workerd = start('2026-12-08', '');
 });
 after(() => workerd.dispose());
 

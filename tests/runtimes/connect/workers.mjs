@@ -48,7 +48,7 @@ export const bundleWithCopy = (entry, options) =>
 /** The options of a Worker that defines and binds these classes. */
 export const worker = (modules, classes, more) => ({
   modules,
-  compatibilityDate: '2026-04-26',
+  compatibilityDate: '2026-12-08',
   durableObjects: Object.fromEntries(classes.map((className) => [className.toUpperCase(), { className, useSQLite: true }])),
   ...more,
 });
@@ -57,17 +57,14 @@ export const worker = (modules, classes, more) => ({
 let latestTest;
 const started = [];
 
-function onOutput(chunk) {
-  for (const [, title] of String(chunk).matchAll(/^test: (.*)/gm)) latestTest = title;
-  if (process.env.WORKERD_LOG) process.stderr.write(chunk);
+function handleStructuredLogs({ message }) {
+  latestTest = /^test: (.*)/.exec(message)?.[1] ?? latestTest;
+  if (process.env.WORKERD_LOG) console.error(message);
 }
 
 /** workerd logs every reset of an object. `WORKERD_LOG=1` shows its output. */
 export function startWorkerd(options) {
-  const handleRuntimeStdio = (...streams) => {
-    for (const stream of streams) stream.on('data', onOutput);
-  };
-  const workerd = withPlainFetch(new Miniflare({ cf: false, handleRuntimeStdio, ...options }));
+  const workerd = withPlainFetch(new Miniflare({ cf: false, handleStructuredLogs, ...options }));
   started.push(workerd);
   return workerd;
 }
