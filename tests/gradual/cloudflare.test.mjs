@@ -277,3 +277,13 @@ test("the key-value store's transactions apply once on an object of the previous
     range(12).map((n) => [n, n]),
   );
 });
+
+test('the object decides whether fetch() is open, and trustFetch opens both releases', async (t) => {
+  const shop = await startShop(t, { template: PLAIN, releases: ['old'] });
+  const open = { operation: 200, status: 200, ready: 200, sdk: 200 };
+  for (const client of CLIENTS) assert.deepEqual(await shop.http(client, {}), open);
+  assert.deepEqual(await shop.http('new', { trustFetch: true }), open);
+  await shop.deploy(0, 'new');
+  for (const client of CLIENTS) assert.deepEqual(await shop.http(client, {}), { ...open, operation: 403, status: 403 });
+  assert.deepEqual(await shop.http('new', { trustFetch: true }), open);
+});

@@ -61,6 +61,7 @@ export async function startShop(t, config) {
     call: (object, method) => send('call', object, method),
     db: (client, method, input) => send('db', client, method, input),
     doc: (client, method, input) => send('doc', client, method, input),
+    http: (client, options) => send('http', client, options),
     together: (client, calls) => send('together', client, calls),
     transaction: (client, keys) => send('transaction', client, keys),
     async deploy(object, release) {

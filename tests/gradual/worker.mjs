@@ -92,6 +92,17 @@ function methodsOf(namespace) {
     state: () => ({ releases: [...assigned.values()], changes, logged }),
     call: (object, method) => stub(object)[method](),
     db: (release, method, input) => connect(release)[method](input),
+    async http(release, options) {
+      const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': 'DynamoDB_20120810.ListTables' };
+      const connection = RELEASES[release].connect(namespace, 'shop', options);
+      const request = { method: 'POST', path: '/', headers, body: '{}' };
+      return {
+        operation: (await connection.fetch('http://shop/', request)).status,
+        status: (await connection.fetch('http://shop/_snowglobe/status', { method: 'POST' })).status,
+        ready: (await connection.fetch('http://shop/ready')).status,
+        sdk: (await connection.requestHandler().handle(request)).response.statusCode,
+      };
+    },
     /** Makes the calls in one turn. */
     async together(release, calls) {
       const [doc, before] = [connect(release).documentClient(), rpcs];

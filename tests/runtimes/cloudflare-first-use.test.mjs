@@ -26,6 +26,8 @@ export { KvObject } from 'snowglobe/cloudflare';
 const created = new RangeError() && [...errors];
 export default { fetch: async (_, env) => Response.json([await openKv(env.KVOBJECT).increment('n'), created]) };`;
 const ALARMS = ['Plain', 'Super', 'Method', 'Field'].flatMap((name) => [name, `Traced${name}`]);
+const MISPLACED = ['Options', 'SyncOptions', 'OnStream', 'OnAlarm', 'EncryptionKey', 'Archive', 'Credentials'];
+const OTHERS = ['LiveMethod', 'LiveField', 'LiveQuery', 'Statics', 'UsedStatics', 'OmittedStatics', 'EarlyUse'];
 
 let workerd;
 const bundles = {};
@@ -35,7 +37,7 @@ before(async () => {
   const modules = await bundle({ entryPoints: [here('../workerd/first-use.mjs')] });
   const bindings = { kvNamespaces: ['KV'], d1Databases: ['D1'], r2Buckets: ['R2'], serviceBindings: { SERVICE: 'main' } };
   const workers = [
-    worker(modules, [...ALARMS, 'LiveMethod', 'LiveField', 'Statics', 'UsedStatics', 'OmittedStatics', 'EarlyUse'], {
+    worker(modules, [...ALARMS, ...MISPLACED, ...OTHERS], {
       name: 'main',
       ...bindings,
     }),
@@ -104,9 +106,32 @@ test('only a real override of alarm() causes a warning, with or without a wrappe
 test('a static member without effect causes one warning', async () => {
   const ignored = async (name) =>
     (await get(`main/warnings/${name}`)).map((text) => /static (\w+) of \w+ is ignored/.exec(text)?.[1]);
-  assert.deepEqual(await ignored('STATICS'), ['options', 'region', 'version']);
+  assert.deepEqual(await ignored('STATICS'), ['region', 'version']);
   assert.deepEqual(await ignored('OMITTEDSTATICS'), ['version', 'upgrade']);
   for (const name of ['STATICS', 'OMITTEDSTATICS', 'USEDSTATICS']) assert.deepEqual(await ignored(name), []);
+});
+
+test('a static hook or protection fails every object of the class', async () => {
+  for (const name of MISPLACED) {
+    const error = new RegExp(
+      `^InternalServerError: Invalid SnowglobeObject.* static ${name} .*is ignored.*instance method`,
+      'i',
+    );
+    for (const outcome of await get(`main/writes/${name.toUpperCase()}`)) assert.match(outcome, error);
+  }
+});
+
+test("acceptLive() needs the request, and rejects other sites' pages", async () => {
+  assert.match(await get('main/live/LIVEQUERY'), /acceptLive\(request, query\)/);
+  const origins = {
+    'http://object': 101,
+    'https://object': 101,
+    'http://object:81': 403,
+    'https://site.example': 403,
+    null: 403,
+  };
+  for (const [origin, status] of Object.entries(origins))
+    assert.equal(await get(`main/live/LIVEMETHOD?Origin=${origin}`), status);
 });
 
 test('acceptLive() of a spread class tells a wrapper of fetch() from a field', async () => {

@@ -438,7 +438,7 @@ describe('the signed endpoint', () => {
         export default { fetch: (request, env) => connect(env.SHOP, 'initech').fetch(request) };`,
     });
     await withWorker('unchecked.js', {}, async ({ origin, doc }) => {
-      await assert.rejects(client(origin, 'undefined').listTables({}), { name: 'InvalidSignatureException' });
+      await assert.rejects(client(origin, 'undefined').listTables({}), { name: 'AccessDeniedException' });
       assert.deepEqual(await scan(doc('initech')), []);
     });
   });

@@ -114,9 +114,17 @@ describe('the tutorial', { timeout: 600_000 }, () => {
       const items = Array.from({ length: 101 }, (_, n) => ({ place: 'fridge', food: `food ${n}`, quantity: 1 }));
       await Promise.all(items.map((Item) => old.put({ TableName: 'Pantry', Item })));
 
-      await miniflare.setOptions({ ...(await workerOptions(files['wrangler.jsonc'], folder)), resourcePersistencePath });
-      const response = await miniflare.dispatchFetch('http://localhost:8787/?migrate=smith', { method: 'POST' });
-      assert.equal(await response.text(), variant === 'paged' ? 'Migrated' : 'Not found');
+      const bindings = { ADMIN_TOKEN: 'local' };
+      await miniflare.setOptions({
+        ...(await workerOptions(files['wrangler.jsonc'], folder)),
+        resourcePersistencePath,
+        bindings,
+      });
+      const migrate = async (headers) =>
+        (await miniflare.dispatchFetch('http://localhost:8787/?migrate=smith', { method: 'POST', headers })).text();
+      if (variant === 'paged')
+        for (const headers of [{}, { 'Admin-Token': 'wrong' }]) assert.equal(await migrate(headers), 'Forbidden');
+      assert.equal(await migrate({ 'Admin-Token': 'local' }), variant === 'paged' ? 'Migrated' : 'Not found');
       const { Items } = await (await client()).scan({ TableName: 'Pantry', IndexName: 'ByFood' });
       assert.equal(Items.filter(({ category }) => category === 'other').length, items.length);
     });

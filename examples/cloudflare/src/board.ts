@@ -32,17 +32,17 @@ export class Board extends SnowglobeObject<Env> {
   static template = { Tables: [tasks, activity] };
 
   options() {
+    const admin = adminSecret(this.env);
     return {
       // Each board can be restored from the bucket, to any second of the last 35 days.
       archive: { storage: new R2Storage(this.env.ARCHIVE) },
-      // Without a secret, no signature matches.
-      credentials: { admin: adminSecret(this.env) || crypto.randomUUID() },
+      ...(admin ? { credentials: { admin } } : {}),
     };
   }
 
   fetch(request: Request): Response {
     const query = QUERIES.get(new URL(request.url).searchParams.get('query') ?? '');
-    return query === undefined ? new Response('Unknown query', { status: 404 }) : this.acceptLive(query);
+    return query === undefined ? new Response('Unknown query', { status: 404 }) : this.acceptLive(request, query);
   }
 
   /** Delivery is at least once. An entry depends only on its record, so a redelivery overwrites it with the same item. */

@@ -7,6 +7,7 @@ import type { DocumentClient } from '../database/client/document-client.js';
 import type { HandlerAnswer, SubscribeOptions } from '../database/streams/streams.js';
 import {
   type DestroyOptions,
+  foreignSocketRejection,
   isOrWraps,
   kvTable,
   MISCONFIGURED,
@@ -38,18 +39,40 @@ const classesWithCheckedOptions = new WeakSet<object>();
 
 const HOOKS = ['options', 'syncOptions', 'onStream', 'onAlarm'] as const;
 
-function warnIfStatic({ constructor: Class }: SnowglobeObject, name: string, remedy: string): void {
-  if (Reflect.get(Class, name) !== undefined) console.warn(`snowglobe: static ${name} of ${Class.name} is ignored. ${remedy}`);
+/** Without them, the data has no protection. A static member with another option's name, such as `version`, may be the class's own. */
+const PROTECTIONS = ['encryptionKey', 'archive', 'credentials'] as const;
+
+const ignoredStatic = ({ constructor: Class }: SnowglobeObject, name: string, remedy: string): string | undefined =>
+  Reflect.get(Class, name) === undefined ? undefined : `static ${name} of ${Class.name} is ignored. ${remedy}`;
+
+function warnIfStatic(object: SnowglobeObject, name: string, remedy: string): void {
+  const message = ignoredStatic(object, name, remedy);
+  if (message !== undefined) console.warn(`snowglobe: ${message}`);
+}
+
+function rejectIfStatic(object: SnowglobeObject, name: string, remedy: string): void {
+  const message = ignoredStatic(object, name, remedy);
+  if (message !== undefined) throw new TypeError(`${MISCONFIGURED}${message}, or rename it`);
+}
+
+/** A class that defines the method may read the static member there. */
+function rejectStaticHooks(object: SnowglobeObject): void {
+  for (const name of HOOKS) {
+    if (object[name] === SnowglobeObject.prototype[name])
+      rejectIfStatic(object, name, `Define an instance method ${name}() instead`);
+  }
 }
 
 /** A static member with the name of an option has an effect only if `options()` returns that option. */
-function warnOfStaticOptions(object: SnowglobeObject, options: ObjectOptions): void {
+function checkStaticOptions(object: SnowglobeObject, options: ObjectOptions): void {
+  const remedy = 'Return it from an instance method options()';
+  for (const name of PROTECTIONS) if (!(name in Object(options))) rejectIfStatic(object, name, remedy);
   if (classesWithCheckedOptions.has(object.constructor)) return;
   classesWithCheckedOptions.add(object.constructor);
   for (const name of OPTION_NAMES) {
     if (name in SnowglobeObject || name === 'template') continue;
     if (/^(?:storage|durability|readOnly)$/.test(name)) warnIfStatic(object, name, 'A SnowglobeObject has no such option');
-    else if (!(name in Object(options))) warnIfStatic(object, name, 'Return it from an instance method options()');
+    else if (!(name in Object(options))) warnIfStatic(object, name, remedy);
   }
 }
 
@@ -61,11 +84,6 @@ function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 's
   for (const [name, value] of Object.entries(statics)) {
     if (value !== undefined || !Object.hasOwn(object, name)) continue;
     console.warn(`snowglobe: the ${name} of ${Class.name} is ignored, because it is not static`);
-  }
-  // A class that defines the method may read the static member there.
-  for (const name of HOOKS) {
-    if (object[name] === SnowglobeObject.prototype[name])
-      warnIfStatic(object, name, `Define an instance method ${name}() instead`);
   }
   const { alarm: method } = Object.getPrototypeOf(object) as SnowglobeObject;
   const alarm = isOrWraps(object.alarm, method) ? method : object.alarm;
@@ -151,6 +169,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     const started = state.blockConcurrencyWhile(async () => {
       // The subclass initialises its fields first.
       await undefined;
+      rejectStaticHooks(this);
       warnOfMistakes(this, { template, spread, storageLayout });
       if (spread !== undefined) this.#rootId = await rootIdOf(state, spread, env);
       // An object that is about to become a shard cannot look up its tenant yet.
@@ -158,7 +177,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
         this.#rootId = rootId;
         if (spread !== undefined && rootId === undefined) return {};
         const result = await this.options();
-        warnOfStaticOptions(this, result);
+        checkStaticOptions(this, result);
         return result;
       };
       this.#started = await ObjectHost.start(state, {
@@ -261,12 +280,18 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return this.#host.alarm.applicationTime();
   }
 
-  /** Returns the response to a WebSocket upgrade request. The socket serves a live query to `followLive()`, and lets the object hibernate. */
-  acceptLive(query: GetInput | QueryInput | ScanInput): Response {
+  /**
+   * Returns the response to a WebSocket upgrade request. The socket serves a live query to `followLive()`, and lets the object hibernate.
+   * If the request's `Origin` has another host than its URL, the response is 403.
+   */
+  acceptLive(request: Request, query: GetInput | QueryInput | ScanInput): Response {
+    if (typeof request?.headers?.get !== 'function') {
+      throw new TypeError('acceptLive() expects the request, to check its Origin: acceptLive(request, query)');
+    }
     if (this.#shardFetch !== undefined && !isOrWraps(Reflect.get(this, 'fetch'), this.#shardFetch)) {
       throw new TypeError('With static spread, acceptLive() requires fetch() to be a method of the class, not a field');
     }
-    return this.#host.instance.sockets.accept(query);
+    return foreignSocketRejection(request) ?? this.#host.instance.sockets.accept(query);
   }
 
   /**

@@ -3,6 +3,15 @@
 
 const base64 = (text) => Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 
+/** The frame of an HTTP request with the field `isTrusted`, which an object without `credentials` requires. */
+export function trusted(frame) {
+  const result = Uint8Array.from([...frame, 9, ...new TextEncoder().encode('isTrusted'), 2]);
+  // The map's length and the number of its fields.
+  new DataView(result.buffer).setUint32(3, result.length - 7, true);
+  result[7] += 1;
+  return result;
+}
+
 const TableName = 'Orders';
 const Key = { id: { S: 'a' } };
 const Item = {

@@ -6,6 +6,7 @@ import { OUTCOMES, play } from '../../released/object-batches.mjs';
 import { loadFixture } from '../../released/spread.mjs';
 import { fromBase64, readJson, toBase64 } from '../../released/values.mjs';
 import { load } from '../support/compiled.mjs';
+import { trusted } from './frames-v1.mjs';
 import { isSql, rowsOf } from './simulated-sql.mjs';
 import { Shop, TableName } from './spread-support.mjs';
 
@@ -32,7 +33,8 @@ test('an object completes its migration for a released client', async () => {
 });
 
 test('DescribeEndpoints returns the address that a released client sends', async () => {
-  const response = Buffer.from(await replay(new Shop({ splitBytes: undefined }), address));
+  const request = toBase64(trusted(fromBase64(address.request)));
+  const response = Buffer.from(await replay(new Shop({ splitBytes: undefined }), { ...address, request }));
   const bodyOf = (frame) => JSON.parse(frame.subarray(frame.indexOf('{"Endpoints"')));
   assert.equal(bodyOf(response).Endpoints[0].Address, 'https://shop.example/db');
   assert.deepEqual(bodyOf(response), bodyOf(Buffer.from(address.response, 'base64')));

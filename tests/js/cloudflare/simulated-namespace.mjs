@@ -35,7 +35,7 @@ export class SimulatedNamespace {
     this.setUp = setUp;
     this.members = members;
     this.root = this.object(ROOT_NAME);
-    this.db = this.connect();
+    this.db = this.connect(this.build, { trustFetch: true });
     this.doc = this.db.documentClient();
   }
 
@@ -43,13 +43,13 @@ export class SimulatedNamespace {
   idFromString = idOf;
 
   /** Connects from a new isolate, which has no map of the shards: the package caches those by the text of the root's id. */
-  connect(build = this.build) {
+  connect(build = this.build, connectionOptions = undefined) {
     const isolate = ++isolates;
     const binding = {
       idFromName: (name) => ({ name, toString: () => `${name} in isolate ${isolate}` }),
       get: ({ name }, options) => this.get(this.idFromName(name), options),
     };
-    return build.connect(binding, ROOT_NAME);
+    return build.connect(binding, ROOT_NAME, connectionOptions);
   }
 
   object(name) {

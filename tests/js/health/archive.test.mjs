@@ -52,7 +52,9 @@ test('fetch() serves the status of all shards, with a key', async () => {
   await shop.deploy({ options: { credentials: { admin: 'secret' } } });
   const post = (key) =>
     shop.wait(
-      shop.db.fetch('http://shop/acme/_snowglobe/status', { method: 'POST', headers: { authorization: `Basic ${btoa(key)}` } }),
+      shop
+        .connect()
+        .fetch('http://shop/acme/_snowglobe/status', { method: 'POST', headers: { authorization: `Basic ${btoa(key)}` } }),
     );
   assert.equal((await post('admin:wrong')).status, 400);
   assert.ok((await (await post('admin:secret')).json()).shards.length > 1);

@@ -9,12 +9,12 @@ export class Board extends SnowglobeObject {
 
   fetch(request) {
     const query = new URL(request.url).searchParams.get('query');
-    if (query === 'oversized') return this.acceptLive({ TableName: 'Posts', FilterExpression: 'x'.repeat(16_000) });
+    if (query === 'oversized') return this.acceptLive(request, { TableName: 'Posts', FilterExpression: 'x'.repeat(16_000) });
     if (query === 'largest') {
       const ExpressionAttributeValues = { ':a': 'x'.repeat(15_800) };
-      return this.acceptLive({ TableName: 'Posts', FilterExpression: 'a <> :a', ExpressionAttributeValues });
+      return this.acceptLive(request, { TableName: 'Posts', FilterExpression: 'a <> :a', ExpressionAttributeValues });
     }
-    if (query !== 'chat') return this.acceptLive(JSON.parse(query));
+    if (query !== 'chat') return this.acceptLive(request, JSON.parse(query));
     const { 0: client, 1: socket } = new WebSocketPair();
     this.ctx.acceptWebSocket(socket, ['chat']);
     socket.serializeAttachment({ user: 'ada' });

@@ -64,6 +64,6 @@ export const Snowglobe = {
       await presplit(env.TESTED, name, SHARDS);
       namespace = withCurrentIndexes(env.TESTED, name, namespace.get);
     }
-    return Object.assign(connect(namespace, name), { close: async () => {} });
+    return Object.assign(connect(namespace, name, { trustFetch: true }), { close: async () => {} });
   },
 };

@@ -7,16 +7,16 @@ import * as sdk from '@aws-sdk/client-dynamodb';
 import * as snowglobe from 'snowglobe';
 import { connect } from 'snowglobe/cloudflare';
 import { openKv } from 'snowglobe/kv';
-import { FRAMES_V1 } from '../../js/cloudflare/frames-v1.mjs';
+import { FRAMES_V1, trusted } from '../../js/cloudflare/frames-v1.mjs';
 import { generator, randomItem } from '../../js/support/random.mjs';
 import { incompressibleBytes } from '../../support/incompressible.mjs';
 import { keyed } from './tables.mjs';
 
 const TableName = 'Orders';
 
-function open(namespace = env.SHOP) {
+function open(namespace = env.SHOP, options = undefined) {
   const name = crypto.randomUUID();
-  const connection = connect(namespace, name);
+  const connection = connect(namespace, name, options);
   const doc = connection.documentClient();
   const stub = () => namespace.get(namespace.idFromName(name));
   const read = async (id) => (await doc.get({ TableName, Key: { id } })).Item;
@@ -222,7 +222,7 @@ test('lost responses: reads are retried, and transactions are applied once', asy
 });
 
 test('lost responses: other writes fail, and are not repeated', async () => {
-  const { connection, doc, stub, read } = open();
+  const { connection, doc, stub, read } = open(env.SHOP, { trustFetch: true });
   for (const write of [() => doc.update(Update), () => doc.executeStatement(increment)]) {
     await stub().loseResponses(1);
     const error = await rejection(write());
@@ -292,9 +292,11 @@ test('the object understands version 1 of the frames', async () => {
   const { stub } = open();
   for (const { request, response } of FRAMES_V1) {
     const seen = await stub().snowglobe(request);
-    // An HTTP response has a random request id.
-    if (request[1] === 0) assert.match(new TextDecoder().decode(seen), /\{"TableNames":\["Orders"\]\}/);
-    else assert.deepEqual(seen, response);
+    if (request[1] === 0) {
+      assert.equal(outcomeOf(seen), 'AccessDeniedException');
+      // An HTTP response has a random request id.
+      assert.match(new TextDecoder().decode(await stub().snowglobe(trusted(request))), /\{"TableNames":\["Orders"\]\}/);
+    } else assert.deepEqual(seen, response);
   }
 });
 
@@ -310,7 +312,7 @@ test('a malformed message gets a named error, and never traps the engine', async
     assert.equal(await send(FRAMES_V1[0].request.with(0, version)), 'ProtocolVersionException');
   }
   const random = generator(29);
-  for (const { request } of FRAMES_V1) {
+  for (const request of FRAMES_V1.flatMap(({ request }) => (request[1] === 0 ? [request, trusted(request)] : [request]))) {
     const prefixes = Array.from(request, (_, length) => request.slice(0, length));
     assert.deepEqual(new Set(await Promise.all(prefixes.map(send))), new Set(['SerializationException']));
     const mutations = Array.from({ length: env.MUTATIONS }, () => {
@@ -332,7 +334,7 @@ test('a malformed message gets a named error, and never traps the engine', async
 });
 
 test('an oversized request gets a named error', async () => {
-  const { connection, doc, stub, read } = open();
+  const { connection, doc, stub, read } = open(env.SHOP, { trustFetch: true });
   const tooLarge = { name: 'RequestEntityTooLargeException', statusCode: 413 };
   const Item = (bytes) => ({ id: 'a', data: new Uint8Array(bytes) });
   await assert.rejects(doc.put({ TableName, Item: Item(500_000) }), { name: 'ValidationException' });
@@ -393,7 +395,7 @@ test('a full memory rejects writes, and loses nothing', async () => {
 });
 
 test('a mistake has its caller and its hint in the stack, which is what a Worker logs', async () => {
-  const { name, connection } = open();
+  const { name, connection } = open(env.SHOP, { trustFetch: true });
   const events = [];
   const doc = connect(env.SHOP, name, { onRequest: ({ operation }) => events.push(operation) }).documentClient();
   async function application() {

@@ -18,7 +18,7 @@ const comparable = (text) => JSON.parse(text, (name, value) => (UNIQUE.test(name
 /** Returns a function that sends a request to both databases, compares the responses, and returns them. */
 async function openPair(name) {
   await presplit(env.SPREAD, name, 8);
-  const connections = [connect(withCurrentIndexes(env.SPREAD, name), name), connect(env.SINGLE, name)];
+  const connections = [withCurrentIndexes(env.SPREAD, name), env.SINGLE].map((one) => connect(one, name, { trustFetch: true }));
   const both = async (operation, ...inputs) => {
     const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': `DynamoDB_20120810.${operation}` };
     const bodies = inputs.map((input) => (typeof input === 'string' ? input : JSON.stringify(input)));

@@ -53,7 +53,7 @@ export default {
   async fetch(request) {
     const [, route, argument, seed] = new URL(request.url).pathname.split('/');
     if (route === 'database') return connect(env.GUARDED, argument).fetch(request);
-    if (route === 'single') return connect(env.SINGLE, argument).fetch(request);
+    if (route === 'single') return connect(env.SINGLE, argument, { trustFetch: true }).fetch(request);
     return Response.json((await routes[route](argument, seed)) ?? null);
   },
 };

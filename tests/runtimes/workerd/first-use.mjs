@@ -41,29 +41,42 @@ export const [TracedPlain, TracedSuper, TracedMethod, TracedField] = classes().m
 export const LiveMethod = traced(
   class extends KvObject {
     static spread = { binding: 'LIVEMETHOD' };
-    fetch() {
-      return this.acceptLive({ TableName, Key });
+    fetch(request) {
+      return this.acceptLive(request, { TableName, Key });
     }
   },
 );
 export const LiveField = traced(
   class extends KvObject {
     static spread = { binding: 'LIVEFIELD' };
-    fetch = () => this.acceptLive({ TableName, Key });
+    fetch = (request) => this.acceptLive(request, { TableName, Key });
   },
 );
 
+export class LiveQuery extends KvObject {
+  fetch() {
+    return this.acceptLive({ TableName, Key });
+  }
+}
+
 export class Statics extends KvObject {
-  static options = { region: 'eu-west-1' };
   static version = 2;
   static region = 'eu-west-1';
 }
 
+const withStatic = (name) =>
+  class extends KvObject {
+    static [name] = () => ({});
+  };
+export const [Options, SyncOptions, OnStream, OnAlarm] = ['options', 'syncOptions', 'onStream', 'onAlarm'].map(withStatic);
+export const [EncryptionKey, Archive, Credentials] = ['encryptionKey', 'archive', 'credentials'].map(withStatic);
+
 export class UsedStatics extends KvObject {
   static options = { compression: false };
   static region = 'eu-west-1';
+  static encryptionKey = new Uint8Array(32);
   options() {
-    return { ...UsedStatics.options, region: UsedStatics.region };
+    return { ...UsedStatics.options, region: UsedStatics.region, encryptionKey: UsedStatics.encryptionKey };
   }
 }
 
@@ -98,10 +111,14 @@ const cases = {
     return [String(await errorOf(use)), ...warnings.splice(0)];
   },
 
-  live: (binding) =>
+  /** Two objects of one class. */
+  writes: (binding) =>
+    Promise.all(['a', 'b'].map((name) => errorOf(() => openKv(connect(binding, name)).set('a', 1)).then(String))),
+
+  live: (binding, search) =>
     binding
       .getByName('a')
-      .fetch('http://object/', { headers: { Upgrade: 'websocket' } })
+      .fetch('http://object/', { headers: { Upgrade: 'websocket', ...Object.fromEntries(search) } })
       .then(({ status }) => status, String),
 
   async errors(binding) {
@@ -126,7 +143,8 @@ const cases = {
 
 export default {
   async fetch(request, env) {
-    const [, name, binding] = new URL(request.url).pathname.split('/');
-    return Response.json(await cases[name](binding === 'STUB' ? env.PLAIN.getByName('a') : env[binding]));
+    const { pathname, searchParams } = new URL(request.url);
+    const [, name, binding] = pathname.split('/');
+    return Response.json(await cases[name](binding === 'STUB' ? env.PLAIN.getByName('a') : env[binding], searchParams));
   },
 };

@@ -40,7 +40,7 @@ export class Single extends SnowglobeObject {
   }
 
   fetch(request) {
-    return this.acceptLive({ TableName, ...JSON.parse(new URL(request.url).searchParams.get('query')) });
+    return this.acceptLive(request, { TableName, ...JSON.parse(new URL(request.url).searchParams.get('query')) });
   }
 
   abort() {
@@ -87,7 +87,7 @@ export default {
     const [, binding, name, method] = new URL(request.url).pathname.split('/');
     const stub = env[binding].getByName(name);
     if (method === 'live') return stub.fetch(request);
-    if (method === 'http') return connect(env[binding], name).fetch(request);
+    if (method === 'http') return connect(env[binding], name, { trustFetch: true }).fetch(request);
     const own = {
       configure: (changes) => Object.assign(config, { readsEarly: undefined }, changes),
       reset: () => stub.abort().catch(() => {}),

@@ -85,8 +85,8 @@ export class Shop extends SnowglobeObject {
     return [await this.ctx.storage.transaction(work).catch(({ message }) => message), await this.db.version()];
   }
 
-  fetch() {
-    return this.acceptLive({ TableName, Key: { id: 0 } });
+  fetch(request) {
+    return this.acceptLive(request, { TableName, Key: { id: 0 } });
   }
 }
 

@@ -76,7 +76,7 @@ function tenantClass(binding) {
 
     fetch(request) {
       const query = new URL(request.url).searchParams.get('query');
-      return query === null ? new Response('the application') : this.acceptLive(JSON.parse(query));
+      return query === null ? new Response('the application') : this.acceptLive(request, JSON.parse(query));
     }
 
     abort() {

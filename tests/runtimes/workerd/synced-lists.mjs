@@ -66,7 +66,7 @@ export class Optional extends SnowglobeObject {
   }
 
   fetch(request) {
-    if (request.url.includes('/live?')) return this.acceptLive({ TableName: 'Tasks' });
+    if (request.url.includes('/live?')) return this.acceptLive(request, { TableName: 'Tasks' });
     if (!request.url.includes('/own?')) return this.acceptSync(request, userOf(request));
     const [webSocket, own] = Object.values(new WebSocketPair());
     this.ctx.acceptWebSocket(own);

@@ -35,8 +35,8 @@ export class Minimal extends SnowglobeObject {
   override async onStream({ Records }: StreamEvent) {
     console.log(Records.length, this.env.ANY_BINDING);
   }
-  override fetch() {
-    return this.acceptLive({ TableName: 'Orders', Limit: 50 });
+  override fetch(request: Request) {
+    return this.acceptLive(request, { TableName: 'Orders', Limit: 50 });
   }
 }
 
@@ -70,7 +70,7 @@ export class Shop extends SnowglobeObject<Env> {
   }
 
   override async fetch(request: Request): Promise<Response> {
-    return this.acceptLive({ TableName: 'Orders', Key: { id: request.url } });
+    return this.acceptLive(request, { TableName: 'Orders', Key: { id: request.url } });
   }
 
   order(id: string) {

@@ -13,6 +13,7 @@ export type { StorageLayout } from './layout.js';
 export type { SyncOptions } from './object-sync.js';
 export { MISCONFIGURED } from './protocol.js';
 export { watchRemovals } from './removals.js';
+export { foreignSocketRejection } from './socket-origin.js';
 export { rootIdOf } from './spread/begin.js';
 export type { SpreadOptions } from './spread/options.js';
 export { isOrWraps, nameHandler } from './wrapped-handlers.js';

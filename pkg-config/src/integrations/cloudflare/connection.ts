@@ -47,6 +47,11 @@ export type { ObjectNamespace };
 export interface ConnectionOptions {
   /** Called after each request of the connection's clients. An error that it throws is logged, and does not fail the request. */
   readonly onRequest?: RequestEventHandler | undefined;
+  /**
+   * If true, `fetch()` gives every request full access without a signature, whether or not the object has `credentials`. Set it only if
+   * your Worker has authenticated the caller. Default: false.
+   */
+  readonly trustFetch?: boolean | undefined;
 }
 
 /** A Durable Object that stores a range of partition key hashes. */
@@ -68,6 +73,8 @@ type ListedShard = Pick<Shard, 'from' | 'to' | 'bytes'> & { name?: string; store
 /** AWS's clients require a region. It does not reach the object, because their requests are not signed. */
 const REGION = 'local-1';
 
+const ALLOWED: HttpResponse = { status: 200, headers: {}, body: /* @__PURE__ */ new Uint8Array(0) };
+
 /** A connection to the database in a Durable Object. Every operation of the API is a method that takes and returns DynamoDB JSON. */
 export interface ObjectConnection extends Operations {}
 
@@ -76,11 +83,13 @@ export class ObjectConnection {
   readonly #name: string;
   readonly #router: Router;
   readonly #channel: ObjectChannel;
+  readonly #trustsFetch: boolean;
   #json: Caller | undefined;
   #http: HttpChannel | undefined;
 
   /** Use {@link connect}. */
-  constructor(name: string, router: Router, onRequest?: RequestEventHandler) {
+  constructor(name: string, router: Router, onRequest?: RequestEventHandler, trustsFetch = false) {
+    this.#trustsFetch = trustsFetch;
     this.#name = name;
     this.#router = router;
     this.#channel = new ObjectChannel(router, onRequest);
@@ -103,7 +112,7 @@ export class ObjectConnection {
 
   /** Returns a request handler for an AWS SDK v3 client. The binding is its credential, so its requests need no signature. */
   requestHandler(): SdkRequestHandler {
-    return sdkRequestHandler({ exchange: (request, signal) => this.#exchange({ ...request, isTrusted: true }, signal) });
+    return sdkRequestHandler({ exchange: (request, signal) => this.#exchange({ ...request, isTrusted: true }, signal, true) });
   }
 
   /** Returns the options for an AWS SDK client: `new DynamoDBClient(connection.clientConfig())`. */
@@ -112,11 +121,15 @@ export class ObjectConnection {
   }
 
   /**
-   * Handles a web request in DynamoDB's protocol. If the object has `credentials`, the request must be signed. Otherwise it has full
-   * access, unless its `Origin` is neither loopback nor its own.
+   * Handles a web request in DynamoDB's protocol. It must be signed with one of the object's `credentials`: an object without any responds
+   * with 403. With `trustFetch`, it has full access instead, unless its `Origin` is neither loopback nor its own.
    */
   async fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> {
-    return answerFetch(withStatusRoute({ exchange: (request, signal) => this.#exchange(request, signal) }, this), input, init);
+    const isTrusted = this.#trustsFetch;
+    // An access check ignores `isTrusted`. It would demand a key for the status, and admit every origin if there are keys.
+    const exchange = async (request: HttpRequest, signal?: AbortSignalLike) =>
+      isTrusted && request.check ? ALLOWED : this.#exchange({ ...request, isTrusted }, signal);
+    return answerFetch(withStatusRoute({ exchange }, this), input, init);
   }
 
   /**
@@ -218,14 +231,14 @@ export class ObjectConnection {
     }
   }
 
-  async #exchange(request: HttpRequest, signal: AbortSignalLike | undefined): Promise<HttpResponse> {
+  async #exchange(request: HttpRequest, signal: AbortSignalLike | undefined, isOwn = false): Promise<HttpResponse> {
     if (isReadinessCheck(request))
       return readinessResponse(await this.#channel.inquire(READY).then(([flag]) => flag === 1, isUnknownOperation));
-    return httpOutcome(request, await this.#attempt(request, signal), this.#router.isSpread);
+    return httpOutcome(request, await this.#attempt(request, signal, isOwn), this.#router.isSpread);
   }
 
   /** An error of the RPC becomes an HTTP response, which AWS's clients understand and retry. */
-  async #attempt(request: HttpRequest, signal: AbortSignalLike | undefined): Promise<HttpResponse> {
+  async #attempt(request: HttpRequest, signal: AbortSignalLike | undefined, isOwn: boolean): Promise<HttpResponse> {
     this.#http ??= new HttpChannel(this.#channel, Date.now);
     try {
       return await this.#http.exchange(request, signal);
@@ -233,7 +246,7 @@ export class ObjectConnection {
       if (!(error instanceof DynamoDBServiceException)) throw error;
       const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amzn-requestid': error.requestId };
       // The details of an internal error are for the operator, and the client may be anybody.
-      if (error.$fault === 'client' || request.isTrusted === true) return errorResponse({ headers }, error);
+      if (error.$fault === 'client' || isOwn) return errorResponse({ headers }, error);
       console.error('snowglobe: a request failed', error);
       return errorResponse({ headers }, { ...error, message: 'Internal server error' });
     }
@@ -250,7 +263,7 @@ export class ObjectConnection {
 /**
  * Connects to the database in the `SnowglobeObject` of that name. It returns immediately, and performs no I/O.
  *
- * @param options `onRequest`, and the options of `namespace.get()`, such as `locationHint`. Without `retry`, Cloudflare's automatic retries are off.
+ * @param options `onRequest`, `trustFetch`, and the options of `namespace.get()`, such as `locationHint`. Without `retry`, Cloudflare's automatic retries are off.
  * @throws TypeError if `namespace` is not a Durable Object namespace, or `name` is empty, not a string, or that of a shard
  */
 export function connect<Id, StubOptions>(
@@ -269,8 +282,10 @@ export function connect<Id, StubOptions>(
   expect(typeof name === 'string' && name !== '', 'name', name, 'a non-empty string');
   // A tenant that chooses its own name must not reach another's database through one of its shards.
   expect(!name.startsWith(SHARD_PREFIX), 'name', name, `that of a database: the prefix '${SHARD_PREFIX}' is reserved`);
-  if (!('onRequest' in Object(options))) return new ObjectConnection(name, new Router(namespace, name, options));
-  const { onRequest, ...others } = options as ConnectionOptions;
+  if (!('onRequest' in Object(options) || 'trustFetch' in Object(options)))
+    return new ObjectConnection(name, new Router(namespace, name, options));
+  const { onRequest, trustFetch = false, ...others } = options as ConnectionOptions;
   expect(onRequest === undefined || typeof onRequest === 'function', 'onRequest', onRequest, 'a function');
-  return new ObjectConnection(name, new Router(namespace, name, others), onRequest);
+  expect(typeof trustFetch === 'boolean', 'trustFetch', trustFetch, 'a boolean');
+  return new ObjectConnection(name, new Router(namespace, name, others), onRequest, trustFetch);
 }

@@ -19,6 +19,7 @@ import { HintSockets } from './hint-sockets.js';
 import { DELETED } from './live-sockets.js';
 import { MergedTemplate, readTemplate } from './schema.js';
 import type { ServiceHost } from './service.js';
+import { foreignSocketRejection } from './socket-origin.js';
 
 /** The options of `createSyncServer()`, without `db`. */
 export interface SyncOptions<User extends SyncUser = SyncUser & Attributes>
@@ -125,12 +126,10 @@ export class ObjectSync {
     return withRoomFor(Number(request.headers.get('Content-Length')), () => this.server.fetch(request, user));
   }
 
-  #upgrade({ headers, url }: Request, user: SyncUser | null | undefined): Response {
+  #upgrade(request: Request, user: SyncUser | null | undefined): Response {
     if (!user) return errorResponse(unauthorized());
-    // CORS does not apply to WebSockets, so any site could open one with the user's cookies. A proxy may change the scheme.
-    const origin = headers.get('Origin');
-    if (origin !== null && origin.replace(/^https?:\/\//, '') !== new URL(url).host)
-      return errorResponse(new RequestError(403, 'AccessDeniedException', 'The WebSocket is from another origin'));
+    const rejection = foreignSocketRejection(request);
+    if (rejection !== undefined) return rejection;
     // Other shards log changes too, and a replica with a socket would rarely poll.
     if (this.#host.isSpread)
       return errorResponse(new RequestError(501, 'UnknownOperationException', 'A spread database sends no hints'));

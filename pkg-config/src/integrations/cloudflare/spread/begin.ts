@@ -53,7 +53,7 @@ export async function checkOptions(begin: Begin, settings: Settings): Promise<vo
   const rule = 'options() must be the same in all shards, so use this.rootId instead of this.ctx.id';
   if (own.options !== begin.options) throw new Error(`${rule}. A new shard has ${own.options} instead of ${begin.options}`);
   if (begin.incarnation !== undefined && settings.archive === undefined) throw new Error(`${rule}. A new shard has no archive`);
-  // A random secret may be meant to reject all signed requests.
+  // A deployment may be rotating them.
   if (own.credentials !== begin.credentials) {
     console.warn(`snowglobe: ${rule}. A new shard has other credentials than its parent, and may reject signed requests`);
   }
