@@ -2,6 +2,7 @@
 
 import { DurableObject } from 'cloudflare:workers';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
+import { aroundAlarm } from '../tests/runtimes/workerd/host-alarm.mjs';
 import { item, key, workload } from './documents.mjs';
 import { INDEXED_TABLE, serveCommands } from './edge-commands.mjs';
 import { meter, usage } from './edge-meter.mjs';
@@ -14,11 +15,10 @@ export const measured = (Base) =>
       if (env.IS_METERED) meter(ctx.storage);
       super(ctx, env);
       usage.wakes += 1;
-    }
-
-    async alarm(info) {
-      await super.alarm(info);
-      usage.alarms += 1;
+      aroundAlarm(this, async (run) => {
+        await run();
+        usage.alarms += 1;
+      });
     }
 
     evict() {

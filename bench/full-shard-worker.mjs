@@ -4,6 +4,7 @@ import { env } from 'cloudflare:workers';
 import { R2Storage } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { shardStates } from '../tests/runtimes/connect/shards.mjs';
+import { aroundAlarm } from '../tests/runtimes/workerd/host-alarm.mjs';
 import { mix } from './clients.mjs';
 import { item, key } from './documents.mjs';
 import { INDEXED_TABLE, serveCommands } from './edge-commands.mjs';
@@ -51,8 +52,9 @@ export class Orders extends SnowglobeObject {
     return timed('rpc', () => super.snowglobe(frame, hint));
   }
 
-  alarm(info) {
-    return timed('alarm', () => super.alarm(info));
+  constructor(ctx, env) {
+    super(ctx, env);
+    aroundAlarm(this, (run) => timed('alarm', run));
   }
 }
 

@@ -1,6 +1,7 @@
 // The Worker of long-jobs.mjs.
 
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
+import { aroundAlarm } from '../tests/runtimes/workerd/host-alarm.mjs';
 import { attribute, key } from '../tests/support/definitions.mjs';
 
 const TableName = 'Orders';
@@ -30,6 +31,10 @@ export class Shop extends SnowglobeObject {
     storage.setAlarm = (time) => setAlarm(time - aheadMs);
     storage.getAlarm = () => getAlarm().then((time) => time && time + aheadMs);
     super(ctx, env);
+    aroundAlarm(this, (run) => {
+      invocations.push(realNow());
+      return run();
+    });
   }
 
   options() {
@@ -39,11 +44,6 @@ export class Shop extends SnowglobeObject {
   snowglobe(...args) {
     invocations.push(realNow());
     return super.snowglobe(...args);
-  }
-
-  alarm(info) {
-    invocations.push(realNow());
-    return super.alarm(info);
   }
 
   /** Neither the database nor the benchmark counts it as an invocation, so a job gains no CPU time from it. */

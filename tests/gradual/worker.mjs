@@ -5,6 +5,7 @@ import { DurableObject } from 'cloudflare:workers';
 import { openKv } from 'new-kv';
 import * as newRelease from 'new-release';
 import * as oldRelease from 'old-release';
+import { getHostAlarm } from '../runtimes/workerd/host-alarm.mjs';
 
 const RELEASES = { old: oldRelease, new: newRelease };
 
@@ -60,7 +61,7 @@ function classOf(release) {
     }
 
     async isEmpty() {
-      return (await this.ctx.storage.list()).size === 0 && (await this.ctx.storage.getAlarm()) === null;
+      return (await this.ctx.storage.list()).size === 0 && (await getHostAlarm(this.ctx.storage)) === null;
     }
 
     abort() {

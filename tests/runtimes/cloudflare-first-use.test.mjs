@@ -25,8 +25,8 @@ const COLD_START = `import 'snowglobe'; import 'snowglobe/sync/server'; import {
 export { KvObject } from 'snowglobe/cloudflare';
 const created = new RangeError() && [...errors];
 export default { fetch: async (_, env) => Response.json([await openKv(env.KVOBJECT).increment('n'), created]) };`;
-const ALARMS = ['Plain', 'Super', 'Method', 'Field'].flatMap((name) => [name, `Traced${name}`]);
-const MISPLACED = ['Options', 'SyncOptions', 'OnStream', 'OnAlarm', 'EncryptionKey', 'Archive', 'Credentials'];
+const ALARMS = ['Plain', 'Super', 'Method', 'Field', 'Assigned'].flatMap((name) => [name, `Traced${name}`]);
+const MISPLACED = ['Options', 'SyncOptions', 'OnStream', 'OnAlarm', 'Alarm', 'EncryptionKey', 'Archive', 'Credentials'];
 const OTHERS = ['LiveMethod', 'LiveField', 'LiveQuery', 'Statics', 'UsedStatics', 'OmittedStatics', 'EarlyUse'];
 
 let workerd;
@@ -97,10 +97,12 @@ test('the error for a wrong binding names it, and the remedy', async () => {
   }
 });
 
-test('only a real override of alarm() causes a warning, with or without a wrapper', async () => {
-  const warned = [];
-  for (const name of ALARMS) if (/overrides alarm/.test(await get(`main/warnings/${name.toUpperCase()}`))) warned.push(name);
-  assert.deepEqual(warned, ['Method', 'TracedMethod', 'Field', 'TracedField']);
+test('only a field named alarm is invalid, with or without a wrapper', async () => {
+  for (const name of ALARMS) {
+    if (/Field|Assigned/.test(name))
+      assert.match(await get(`main/write/${name.toUpperCase()}`), /Invalid.* is a field.*method$/);
+    else assert.deepEqual(await get(`main/warnings/${name.toUpperCase()}`), []);
+  }
 });
 
 test('a static member without effect causes one warning', async () => {

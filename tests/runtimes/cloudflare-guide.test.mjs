@@ -256,7 +256,7 @@ test('the page follows the live query', { timeout }, () =>
   }),
 );
 
-test('the alarm calls onAlarm()', { timeout }, async () => {
+test('the alarm calls alarm()', { timeout }, async () => {
   let printed = '';
   const handleStructuredLogs = ({ message }) => (printed += `${message}\n`);
   await withWorker('src/reminder.ts', { handleStructuredLogs }, async ({ doc, stub }) => {

@@ -6,7 +6,9 @@ import type { StreamEvent } from '../base/types/streams.js';
 import type { DocumentClient } from '../database/client/document-client.js';
 import type { HandlerAnswer, SubscribeOptions } from '../database/streams/streams.js';
 import {
+  AlarmApi,
   type DestroyOptions,
+  defineHandler,
   foreignSocketRejection,
   isOrWraps,
   kvTable,
@@ -22,7 +24,7 @@ import {
   watchCriticalSections,
   watchRemovals,
 } from '../integrations/cloudflare/cloudflare.js';
-import type { HibernatingSocket, ObjectState } from '../integrations/cloudflare/platform.js';
+import type { AlarmInfo, HibernatingSocket, ObjectState } from '../integrations/cloudflare/platform.js';
 import type { SyncUser } from '../integrations/sync/server/types.js';
 import './workerd.js';
 
@@ -61,6 +63,8 @@ function rejectStaticHooks(object: SnowglobeObject): void {
     if (object[name] === SnowglobeObject.prototype[name])
       rejectIfStatic(object, name, `Define an instance method ${name}() instead`);
   }
+  if (typeof Reflect.get(object.constructor, 'alarm') === 'function' && object.onAlarm === undefined && !hasPlainAlarm(object))
+    rejectIfStatic(object, 'alarm', 'Define an instance method alarm() instead');
 }
 
 /** A static member with the name of an option has an effect only if `options()` returns that option. */
@@ -85,12 +89,11 @@ function warnOfMistakes(object: SnowglobeObject, statics: Record<'template' | 's
     if (value !== undefined || !Object.hasOwn(object, name)) continue;
     console.warn(`snowglobe: the ${name} of ${Class.name} is ignored, because it is not static`);
   }
-  const { alarm: method } = Object.getPrototypeOf(object) as SnowglobeObject;
-  const alarm = isOrWraps(object.alarm, method) ? method : object.alarm;
-  if (!isOrWraps(alarm, SnowglobeObject.prototype.alarm) && !String(alarm).includes('super.alarm')) {
-    console.warn(`snowglobe: ${Class.name} overrides alarm(), which stops TTL and stream retries. Use onAlarm()`);
-  }
 }
+
+/** Whether the class has its own `alarm()` and no `onAlarm()`, like any other Durable Object. */
+const hasPlainAlarm = (object: SnowglobeObject): boolean =>
+  object.onAlarm === undefined && !isOrWraps(Object.getPrototypeOf(object).alarm, SnowglobeObject.prototype.alarm);
 
 function rethrowAsMisconfigured(error: unknown): never {
   throw error instanceof TypeError ? new TypeError(MISCONFIGURED + error.message, { cause: error }) : error;
@@ -144,6 +147,7 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
 
   #started: ObjectHost | undefined;
   #rootId: unknown;
+  readonly #alarms: AlarmApi;
   /** The `fetch` that a class with `spread` gets. */
   readonly #shardFetch: ((request: Request) => unknown) | undefined;
 
@@ -159,6 +163,12 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     defineOwn(this, 'webSocketMessage', (socket: WebSocket, message: unknown) =>
       this.#receiveSync(socket, message) ? undefined : callOfClass(this, 'webSocketMessage', socket, message),
     );
+    const alarm = nameHandler((info?: AlarmInfo): unknown => {
+      // The host passes `info`, so this is the application's own call, unless a wrapper has dropped the argument.
+      if (info === undefined && isOrWraps(this.alarm, alarm)) return callOfClass(this, 'alarm');
+      return this.#alarms.run(info, (own) => callOfClass(this, 'alarm', own), !hasPlainAlarm(this));
+    }, 'alarm');
+    const isAlarmHidden = defineHandler(this, 'alarm', alarm);
     const { template, stream = {}, spread, storageLayout } = new.target as typeof SnowglobeObject;
     if (spread !== undefined) {
       // A socket can only be opened through `fetch`, and other shards forward live queries.
@@ -170,7 +180,13 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
       // The subclass initialises its fields first.
       await undefined;
       rejectStaticHooks(this);
+      if (isAlarmHidden()) {
+        throw new TypeError(
+          `${MISCONFIGURED}alarm of ${new.target.name} is a field, which would stop backups and TTL. Make it a method`,
+        );
+      }
       warnOfMistakes(this, { template, spread, storageLayout });
+      await this.#alarms.start(hasPlainAlarm(this), spread !== undefined);
       if (spread !== undefined) this.#rootId = await rootIdOf(state, spread, env);
       // An object that is about to become a shard cannot look up its tenant yet.
       const options = async (rootId = this.#rootId) => {
@@ -191,10 +207,12 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
         spread,
         storageLayout,
         env,
+        alarm: this.#alarms.shared,
         initialised,
       }).catch(rethrowAsMisconfigured);
     });
     watchCriticalSections(state, started);
+    this.#alarms = new AlarmApi(state.storage);
     // This queues behind a `blockConcurrencyWhile()` in the subclass's constructor. If the start fails, the host resets the object.
     const initialised: Promise<unknown> = started.then(() => state.blockConcurrencyWhile(async () => {})).catch(() => {});
   }
@@ -261,23 +279,23 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
    */
   onStream?(event: StreamEvent): HandlerAnswer | Promise<HandlerAnswer>;
 
-  /** Define it to handle the alarm of {@link setAlarm}. It is retried with exponential backoff until it succeeds. */
+  /** Define it instead of {@link alarm} for a handler that is retried with exponential backoff until it succeeds. */
   onAlarm?(): unknown;
 
   /**
-   * Sets the time at which {@link onAlarm} is called, in place of `ctx.storage.setAlarm()`. `null` clears it.
+   * Sets the same alarm as `ctx.storage.setAlarm()`. `null` clears it.
    *
    * @throws TypeError if `time` is not a Date, epoch milliseconds or null
    */
   async setAlarm(time: Date | number | null): Promise<void> {
     const ms = time instanceof Date ? time.getTime() : time;
     if (ms !== null && !Number.isFinite(ms)) throw new TypeError('setAlarm() expects a Date, epoch milliseconds or null');
-    await this.#host.alarm.setApplicationTime(ms);
+    await this.#alarms.set(ms);
   }
 
-  /** Returns the time of {@link setAlarm}, or null if none is set or {@link onAlarm} is running for it. */
+  /** Like `ctx.storage.getAlarm()`, it returns the time of your alarm, or null if none is set or its handler is running. */
   getAlarm(): Promise<number | null> {
-    return this.#host.alarm.applicationTime();
+    return this.#alarms.get();
   }
 
   /**
@@ -334,9 +352,12 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
     return this.#host.execute(frame, hint) as Promise<Uint8Array>;
   }
 
-  /** Runs the database's background work and {@link onAlarm}. Do not override it. */
-  alarm(info?: { readonly isRetry?: boolean }): Promise<void> {
-    return this.#host.alarm.run(info?.isRetry === true, () => this.onAlarm?.());
+  /**
+   * Override it, with a method, to handle the alarm of `ctx.storage.setAlarm()`. It is not called for the database's own work. If it throws,
+   * it is retried up to six times. The inherited method calls {@link onAlarm}.
+   */
+  alarm(_info?: { readonly isRetry: boolean; readonly retryCount: number }): void | Promise<void> {
+    return Promise.resolve(this.onAlarm?.()).then(() => {});
   }
 
   /**

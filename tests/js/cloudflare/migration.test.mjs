@@ -244,9 +244,10 @@ for (const [state, first] of Object.entries({ 'no attempt': undefined, 'a runnin
 }
 
 test('the status route neither starts nor awaits the upgrade', async () => {
-  const shop = await deployed(fail);
+  const shop = await deployed(fail, { options: { credentials: { admin: 'secret' } } });
   const codesOverHttp = async () => {
-    const status = shop.db.fetch('http://shop/_snowglobe/status', { method: 'POST', body: '{}' });
+    const headers = { authorization: `Basic ${btoa('admin:secret')}` };
+    const status = shop.connect().fetch('http://shop/_snowglobe/status', { method: 'POST', headers, body: '{}' });
     return (await shop.wait(status.then((response) => response.json()))).problems?.map(({ code }) => code);
   };
   assert.deepEqual([await codesOverHttp(), shop.calls], [[], []]);

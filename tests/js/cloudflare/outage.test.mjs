@@ -24,7 +24,7 @@ async function outage(position, kind = 'lose request') {
     await shop.wait(shop.doc.get({ TableName, Key: { id } }));
   }
   const client = async () => {
-    const db = shop.connect();
+    const db = shop.connect(shop.build, { trustFetch: true });
     shop.fault = () => undefined;
     await shop.wait(db.listTables());
     shop.fault = (_, callee) => (callee === down ? kind : undefined);

@@ -7,6 +7,7 @@ import { ARCHIVE_DAYS, PARTITION, SYNC_OPTIONS, TEMPLATE, USER } from '../../js/
 import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { advanceTo } from '../releases/clock.mjs';
 import { Tenant as ShiftedTenant } from '../releases/deployment.mjs';
+import { aroundAlarm } from '../workerd/host-alarm.mjs';
 
 const NAME = 'acme';
 /** The host evicts an object that has been idle for at most so long. */
@@ -55,9 +56,12 @@ export class Tenant extends ShiftedTenant {
     observed.push(['onStream', event]);
   }
 
-  alarm(info) {
-    alarms += 1;
-    return super.alarm(info);
+  constructor(ctx, env) {
+    super(ctx, env);
+    aroundAlarm(this, (run) => {
+      alarms += 1;
+      return run();
+    });
   }
 
   fetch(request) {

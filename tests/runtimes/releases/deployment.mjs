@@ -4,6 +4,7 @@ import './clock.mjs';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { templateOf } from '../../js/releases/application.mjs';
 import { ObjectDeployment, SETTLE_MS } from '../../js/releases/object-deployment.mjs';
+import { aroundAlarm, getHostAlarm, setHostAlarm } from '../workerd/host-alarm.mjs';
 import { advanceTo, realNow } from './clock.mjs';
 
 const EVICTION = 'evicted by the test';
@@ -26,24 +27,27 @@ export class Tenant extends SnowglobeObject {
     return deployed.options;
   }
 
-  alarm(info) {
-    this.#alarms += 1;
-    this.#isInAlarm = true;
-    return super.alarm(info).finally(() => (this.#isInAlarm = false));
+  constructor(ctx, env) {
+    super(ctx, env);
+    aroundAlarm(this, (run) => {
+      this.#alarms += 1;
+      this.#isInAlarm = true;
+      return run().finally(() => (this.#isInAlarm = false));
+    });
   }
 
   /** Advances the date to each alarm up to `end`, and has workerd fire it. */
   async runAlarms(end) {
     const { storage } = this.ctx;
     for (let count = 0; count < ALARMS_MAX; count += 1) {
-      const time = await storage.getAlarm();
+      const time = await getHostAlarm(storage);
       if (time === null || time > end) return;
       advanceTo(time);
       const before = this.#alarms;
-      await storage.setAlarm(realNow());
+      await setHostAlarm(storage, realNow());
       // The database may replace the alarm before it fires.
       do await pause();
-      while (this.#isInAlarm || (this.#alarms === before && !((await storage.getAlarm()) > realNow() + SETTLE_MS)));
+      while (this.#isInAlarm || (this.#alarms === before && !((await getHostAlarm(storage)) > realNow() + SETTLE_MS)));
     }
     throw new Error('an endless chain of alarms');
   }
@@ -54,7 +58,7 @@ export class Tenant extends SnowglobeObject {
   }
 
   storedAlarm() {
-    return this.ctx.storage.getAlarm();
+    return getHostAlarm(this.ctx.storage);
   }
 }
 

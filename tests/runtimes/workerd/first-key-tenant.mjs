@@ -4,6 +4,7 @@ import { DurableObject } from 'cloudflare:workers';
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { attribute, key } from '../../support/definitions.mjs';
+import { aroundAlarm } from './host-alarm.mjs';
 
 const TableName = 'Orders';
 const template = {
@@ -83,22 +84,19 @@ const withOrders = (Base) =>
 
 export class Shop extends withOrders(SnowglobeObject) {
   static template = template;
-  #beginInvocation;
 
   constructor(ctx, env) {
     const begin = limitWrites(ctx);
     super(ctx, env);
-    this.#beginInvocation = begin;
+    aroundAlarm(this, (run) => {
+      begin();
+      return run();
+    });
     if (tenantOf(ctx.id).readsInConstructor) ctx.blockConcurrencyWhile(() => this.has(0));
   }
 
   options() {
     return optionsOf(this.ctx.id);
-  }
-
-  async alarm(info) {
-    this.#beginInvocation();
-    await super.alarm(info);
   }
 
   /** Both requests wait for the load. */

@@ -34,9 +34,16 @@ const classes = () => [
   class extends KvObject {
     alarm = async () => {};
   },
+  // Compilers turn a field into this.
+  class extends KvObject {
+    constructor(ctx, env) {
+      super(ctx, env);
+      this.alarm = async () => {};
+    }
+  },
 ];
-export const [Plain, Super, Method, Field] = classes();
-export const [TracedPlain, TracedSuper, TracedMethod, TracedField] = classes().map(traced);
+export const [Plain, Super, Method, Field, Assigned] = classes();
+export const [TracedPlain, TracedSuper, TracedMethod, TracedField, TracedAssigned] = classes().map(traced);
 
 export const LiveMethod = traced(
   class extends KvObject {
@@ -69,7 +76,9 @@ const withStatic = (name) =>
     static [name] = () => ({});
   };
 export const [Options, SyncOptions, OnStream, OnAlarm] = ['options', 'syncOptions', 'onStream', 'onAlarm'].map(withStatic);
-export const [EncryptionKey, Archive, Credentials] = ['encryptionKey', 'archive', 'credentials'].map(withStatic);
+export const [Alarm, EncryptionKey, Archive, Credentials] = ['alarm', 'encryptionKey', 'archive', 'credentials'].map(
+  withStatic,
+);
 
 export class UsedStatics extends KvObject {
   static options = { compression: false };

@@ -3,6 +3,7 @@
 
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { LIMIT_ERRORS } from '../../js/cloudflare/simulated-limits.mjs';
+import { aroundAlarm } from './host-alarm.mjs';
 
 const TableName = 'Orders';
 const log = [];
@@ -59,6 +60,10 @@ export class Shallow extends Single {
       get: (id) => (this.hasDepth ? SHALLOW.get(id) : { snowglobe: reject, fetch: reject }),
     };
     super(ctx, { SHALLOW: limited });
+    aroundAlarm(this, (run) => {
+      this.hasDepth = true;
+      return run();
+    });
   }
 
   snowglobe(frame, hint) {
@@ -69,11 +74,6 @@ export class Shallow extends Single {
   fetch(request) {
     this.hasDepth = false;
     return super.fetch(request);
-  }
-
-  alarm(info) {
-    this.hasDepth = true;
-    return super.alarm(info);
   }
 
   async onAlarm() {

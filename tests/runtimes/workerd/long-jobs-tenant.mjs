@@ -4,6 +4,7 @@ import { DurableObject } from 'cloudflare:workers';
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
 import { SnowglobeObject } from 'snowglobe/cloudflare';
 import { attribute, key } from '../../support/definitions.mjs';
+import { aroundAlarm } from './host-alarm.mjs';
 
 const MB = 2 ** 20;
 const PART_MB = 60 / 1024;
@@ -152,13 +153,16 @@ export class Shop extends withJobs(SnowglobeObject) {
   static template = template;
   #onAlarmEnd;
 
-  options() {
-    return OPTIONS;
+  constructor(ctx, env) {
+    super(ctx, env);
+    aroundAlarm(this, (run) => {
+      meterOf(ctx.id).begin();
+      return run();
+    });
   }
 
-  alarm(info) {
-    meterOf(this.ctx.id).begin();
-    return super.alarm(info);
+  options() {
+    return OPTIONS;
   }
 
   verifyOnAlarm() {

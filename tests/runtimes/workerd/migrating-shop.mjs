@@ -2,6 +2,7 @@
 
 import { R2Storage } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
+import { aroundAlarm } from './host-alarm.mjs';
 
 const TableName = 'Orders';
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -25,6 +26,10 @@ export class Shop extends SnowglobeObject {
 
   constructor(ctx, env) {
     super(ctx, env);
+    aroundAlarm(this, (run) => {
+      this.alarms += 1;
+      return run();
+    });
     if (ctx.storage.kv.get('readsAtStart')) ctx.blockConcurrencyWhile(async () => (this.atStart = await countNew(this.doc)));
   }
 
@@ -46,11 +51,6 @@ export class Shop extends SnowglobeObject {
       if (kv.delete('resets')) await this.ctx.storage.sync().then(() => this.ctx.abort('reset by the test'));
       if (kv.get('fails')) throw new Error('a defect');
     } while (scan.ExclusiveStartKey);
-  }
-
-  alarm(info) {
-    this.alarms += 1;
-    return super.alarm(info);
   }
 
   async fill(count, settings) {

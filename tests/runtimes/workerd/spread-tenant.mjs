@@ -2,6 +2,7 @@
 // can "deploy" by resetting the class's objects, and can observe them without waking them.
 
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
+import { aroundAlarm, getHostAlarm } from './host-alarm.mjs';
 
 const TENANTS = ['shop', 'other'];
 
@@ -28,6 +29,10 @@ function tenantClass(binding) {
 
     constructor(ctx, env) {
       super(ctx, env);
+      aroundAlarm(this, async (run) => {
+        await run();
+        this.note('alarm', { next: await getHostAlarm(ctx.storage) });
+      });
       state.ids.add(`${ctx.id}`);
       if (state.config.hasHandler) this.onStream = this.handle;
       const read = async () => this.note('constructor', { tables: (await this.db.listTables()).TableNames });
@@ -69,11 +74,6 @@ function tenantClass(binding) {
       return super.snowglobe(frame, hint);
     }
 
-    async alarm(info) {
-      await super.alarm(info);
-      this.note('alarm', { next: await this.ctx.storage.getAlarm() });
-    }
-
     fetch(request) {
       const query = new URL(request.url).searchParams.get('query');
       return query === null ? new Response('the application') : this.acceptLive(request, JSON.parse(query));
@@ -91,7 +91,7 @@ function tenantClass(binding) {
       const text = values.map((value) => (value instanceof Uint8Array ? new TextDecoder().decode(value) : '')).join();
       return {
         keys: values.length,
-        alarm: await this.ctx.storage.getAlarm(),
+        alarm: await getHostAlarm(this.ctx.storage),
         hasPlaintext: text.includes('Orders') || text.includes('xxxx'),
         sockets: this.ctx.getWebSockets().length,
       };

@@ -6,6 +6,7 @@ import { R2Storage } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import { meter, usage } from '../../../bench/edge-meter.mjs';
+import { getHostAlarm } from './host-alarm.mjs';
 
 const tenants = new Map();
 function tenantOf(id) {
@@ -99,11 +100,11 @@ export class Optional extends SnowglobeObject {
 
   /** Runs the pending alarm early. It waits for the echo. */
   async settle() {
-    if (((await this.ctx.storage.getAlarm()) ?? Infinity) < Date.now() + 10_000) await this.alarm();
+    if (((await getHostAlarm(this.ctx.storage)) ?? Infinity) < Date.now() + 10_000) await this.alarm({});
   }
 
   async stored() {
-    return { keys: (await this.ctx.storage.list()).size, alarm: await this.ctx.storage.getAlarm() };
+    return { keys: (await this.ctx.storage.list()).size, alarm: await getHostAlarm(this.ctx.storage) };
   }
 }
 

@@ -5,6 +5,7 @@ import { DurableObject } from 'cloudflare:workers';
 import { DurableObjectStorage, Snowglobe } from 'snowglobe';
 import { connect, SnowglobeObject } from 'snowglobe/cloudflare';
 import { incompressibleString } from '../../support/incompressible.mjs';
+import { aroundAlarm, getHostAlarm } from './host-alarm.mjs';
 
 const TableName = 'Orders';
 
@@ -58,6 +59,11 @@ export class Tenant extends SnowglobeObject {
     super(ctx, env);
     this.tenant = tenant;
     this.note('constructor');
+    aroundAlarm(this, async (run) => {
+      this.note('alarm');
+      await run();
+      this.note('alarm ended', { next: await getHostAlarm(ctx.storage) });
+    });
     if (tenant.config.hasHandler) this.onStream = this.handle;
     if (tenant.config.usesDatabaseEarly) {
       try {
@@ -102,12 +108,6 @@ export class Tenant extends SnowglobeObject {
     if (config.destroysIn === 'onStream') await this.destroy();
     this.note('handled', { changes: handled });
     return { batchItemFailures: failed < 0 ? [] : [{ itemIdentifier: Records[failed].dynamodb.SequenceNumber }] };
-  }
-
-  async alarm(info) {
-    this.note('alarm');
-    await super.alarm(info);
-    this.note('alarm ended', { next: await this.ctx.storage.getAlarm() });
   }
 
   async onAlarm() {
@@ -156,7 +156,7 @@ export class Tenant extends SnowglobeObject {
 
   async stored() {
     const values = [...(await this.ctx.storage.list())].map(([key, value]) => [key, value.length ?? 0]);
-    return { alarm: await this.ctx.storage.getAlarm(), sizes: Object.fromEntries(values) };
+    return { alarm: await getHostAlarm(this.ctx.storage), sizes: Object.fromEntries(values) };
   }
 
   /** The rows that this instance has written. */

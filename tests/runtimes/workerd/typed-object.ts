@@ -57,6 +57,10 @@ export class Shop extends SnowglobeObject<Env> {
     return { batchItemFailures: Records.map(({ dynamodb }) => ({ itemIdentifier: dynamodb.SequenceNumber })) };
   }
 
+  override alarm(info?: AlarmInvocationInfo) {
+    if (!info?.isRetry) return super.alarm(info);
+  }
+
   override async onAlarm() {
     await this.setAlarm(new Date(((await this.getAlarm()) ?? 0) + 1));
   }

@@ -63,6 +63,12 @@ type Hold = (
 const needsNoData = ({ name, args }: ControlTask): boolean =>
   /^(metrics\.|faults\.(strikes|clear)|cluster\.advance)/.test(name) || (name === 'cluster.heal' && args.length === 0);
 
+function rejected<Result>(error: Error): Pending<Result> {
+  const pending = new Pending<Result>();
+  pending.reject(error);
+  return pending;
+}
+
 export class ReloadingBackend extends SwitchingBackend {
   /** While it is set, tasks and new live queries wait. */
   gate: Gate | undefined;
@@ -73,6 +79,8 @@ export class ReloadingBackend extends SwitchingBackend {
   hold: Hold | undefined;
   /** The same for the control methods that can wait. */
   holdControl: ((task: ControlTask, resume: () => void, fail: (error: Error) => void) => (() => void) | undefined) | undefined;
+  /** Called for each new request. If it returns an error, the request fails with it, unexecuted. */
+  admit: (() => Error | undefined) | undefined;
   /** Called before each request is executed. They must not use the backend synchronously. */
   readonly requestListeners = new Set<(request: EncodedRequest) => void>();
   readonly #source: EngineSource;
@@ -185,14 +193,12 @@ export class ReloadingBackend extends SwitchingBackend {
 
   /** A task keeps the bytes of its request until it is settled. */
   override execute<Result>(request: EncodedRequest, reader: ResponseReader<Result>): Pending<Result> {
+    const rejection = isCore ? undefined : this.admit?.();
+    if (rejection !== undefined) return rejected(rejection);
     if (!isWorkerd) return super.execute(request, reader);
     this.check();
     const { length } = request.bytes;
-    if (!hasRoomFor(this.#inFlight, length)) {
-      const rejected = new Pending<Result>();
-      rejected.reject(deserializeError(OVERLOADED, (status) => this.metadata(status)));
-      return rejected;
-    }
+    if (!hasRoomFor(this.#inFlight, length)) return rejected(deserializeError(OVERLOADED, (status) => this.metadata(status)));
     let held = length;
     let counted = 0;
     const pending = super.execute(request, reader, () => {

@@ -7,12 +7,12 @@ import { type Deferred, deferred } from '../../base/deferred.js';
 import { NEVER } from '../../database/jobs/job.js';
 import { putRecord } from '../../hosts/durable-object/durable-object.js';
 import { type ObjectPauses, pausesOf } from '../../hosts/durable-object/pauses.js';
-import type { ObjectStorage } from './platform.js';
+import { APPLICATION_KEY, type ApplicationAlarm, alarmIn, NO_ALARM, recordOf } from './alarm-record.js';
+import type { HostAlarm, ObjectStorage } from './platform.js';
 
 /** When the alarm resumes work that a crash interrupts. Below the 10 seconds after which an idle object is evicted, so it rarely causes a load. */
 export const RECOVERY_MS = 8_000;
 
-export const APPLICATION_KEY = 'snowglobe/alarm';
 /** Counts the consecutive runs in which the database's work has failed. The object is evicted between them. */
 const FAILURES_KEY = 'snowglobe/alarm-failures';
 /** The host rejects times that are centuries away, such as a TTL in milliseconds. */
@@ -22,7 +22,7 @@ const OVERDUE_MS = 60_000;
 /** How long a run waits for the database's work. A slow `onStream` continues afterwards. */
 const SLICE_MS = 10_000;
 /** The first retry of the database's work, and the next alarm if a run keeps crashing the object. */
-const WORK_RETRY_MS = 60_000;
+export const WORK_RETRY_MS = 60_000;
 const APPLICATION_RETRY_MS = 2_000;
 export const RETRY_MS_MAX = 3_600_000;
 
@@ -31,11 +31,7 @@ export const retryTime = (firstMs: number, failures: number): number =>
 const clamped = (time: number, now: number): number => Math.ceil(Math.min(Math.max(time, now), now + WAIT_MS_MAX));
 const logFailure = (error: unknown): void => console.error('snowglobe: the alarm could not be set', error);
 
-interface ApplicationAlarm {
-  readonly time: number;
-  /** How often `onAlarm()` has failed. */
-  readonly failures: number;
-}
+type AlarmHandler = (alarm: ApplicationAlarm) => unknown;
 
 /** The database's share of the alarm. */
 export interface BackgroundWork {
@@ -43,15 +39,20 @@ export interface BackgroundWork {
   nextTime(): number | undefined;
   /** Does a bounded slice of the work that is due, and returns by `until`, or once `interrupted` resolves. */
   run(until: number, interrupted: Promise<void>): Promise<void>;
+  /** False if the object may be empty. */
+  hasDatabase(): boolean;
 }
+
+const NOT_STARTED: BackgroundWork = { nextTime: () => undefined, run: async () => {}, hasDatabase: () => false };
 
 export class SharedAlarm {
   readonly pauses: ObjectPauses;
   readonly #storage: ObjectStorage;
-  readonly #work: BackgroundWork;
+  readonly #host: HostAlarm;
+  #work: BackgroundWork;
   #scheduled = NEVER;
   #application: ApplicationAlarm | undefined;
-  /** The alarm for which `onAlarm()` is running. */
+  /** The alarm whose handler is running. */
   #firing: ApplicationAlarm | undefined;
   /** That call. It outlasts a run that is interrupted, and the next run waits for it. */
   #applicationRun: Promise<void> | undefined;
@@ -65,24 +66,54 @@ export class SharedAlarm {
   /** When to retry the deletion of the count of failures, which would keep a destroyed object stored. */
   #resetTime = NEVER;
 
-  constructor(storage: ObjectStorage, work: BackgroundWork) {
+  /** @param host the host's own methods, if those of `storage` are the application's */
+  constructor(storage: ObjectStorage, work = NOT_STARTED, host: HostAlarm = storage) {
     this.pauses = pausesOf(storage);
     this.pauses.nextInvocation = () => this.nextRun();
     this.#storage = storage;
+    this.#host = host;
+    this.#work = work;
+  }
+
+  /** Whether the application uses the alarm through `ctx.storage`. */
+  get #hasApi(): boolean {
+    return this.#host !== this.#storage;
+  }
+
+  attach(work: BackgroundWork): void {
     this.#work = work;
   }
 
   /** Reads the stored state, which `deleteAll()` and rollbacks change without notice. */
-  async refresh(): Promise<void> {
+  refresh(): Promise<void> {
+    return this.#read(() => {
+      this.require(Math.min(this.#applicationTime, this.#continuationTime, this.#scheduled));
+      if (this.#scheduled !== NEVER) this.#mark();
+    });
+  }
+
+  async #read(onRead?: () => void): Promise<void> {
     const writes = this.#writes;
-    const [scheduled, stored] = await Promise.all([this.#storage.getAlarm(), this.#storage.get(APPLICATION_KEY)]);
-    if (writes !== this.#writes) return this.refresh();
-    const found = stored as ApplicationAlarm | undefined;
+    const [scheduled, stored] = await Promise.all([this.#host.getAlarm(), this.#storage.get(APPLICATION_KEY)]);
+    if (writes !== this.#writes) return this.#read(onRead);
+    const found = alarmIn(stored);
     // A run recognises its own alarm by identity.
     if (found?.time !== this.#application?.time) this.#application = found?.time === this.#firing?.time ? this.#firing : found;
     this.#scheduled = scheduled ?? NEVER;
     this.#isInDoubt = false;
-    this.require(Math.min(this.#applicationTime, this.#continuationTime, this.#scheduled));
+    onRead?.();
+  }
+
+  /** Ensures that a pending alarm has a record, without which a class with `alarm()` would adopt it. */
+  #mark(): void {
+    if (!this.#hasApi) return;
+    const writes = this.#writes;
+    const mark = async (): Promise<void> => {
+      if ((await this.#storage.get(APPLICATION_KEY)) !== undefined || writes !== this.#writes) return;
+      if (this.#work.hasDatabase()) await putRecord(this.#storage, APPLICATION_KEY, NO_ALARM);
+    };
+    // A full object must keep working. The next change of the alarm retries.
+    mark().catch(() => {});
   }
 
   /**
@@ -137,14 +168,16 @@ export class SharedAlarm {
 
   async #set(time: number): Promise<void> {
     this.#scheduled = time === NEVER ? NEVER : clamped(time, Date.now());
-    await this.#write(time === NEVER ? this.#storage.deleteAlarm() : this.#storage.setAlarm(this.#scheduled));
+    const written = this.#write(time === NEVER ? this.#host.deleteAlarm() : this.#host.setAlarm(this.#scheduled));
+    if (time !== NEVER) this.#mark();
+    await written;
   }
 
   async #store(alarm: ApplicationAlarm | undefined): Promise<void> {
     const previous = this.#application;
     this.#application = alarm;
     const written =
-      alarm === undefined ? this.#storage.delete(APPLICATION_KEY) : putRecord(this.#storage, APPLICATION_KEY, alarm);
+      alarm === undefined ? this.#storage.delete(APPLICATION_KEY) : putRecord(this.#storage, APPLICATION_KEY, recordOf(alarm));
     await this.#write(written).catch((error) => {
       if (this.#application === alarm) this.#application = previous;
       throw error;
@@ -164,14 +197,46 @@ export class SharedAlarm {
   }
 
   /** Like the host's `getAlarm()`, it returns null while the handler runs. */
-  async applicationTime(): Promise<number | null> {
-    if (this.#firing !== undefined && this.#firing === this.#application) return null;
-    return ((await this.#storage.get(APPLICATION_KEY)) as ApplicationAlarm | undefined)?.time ?? null;
+  async applicationTime(transaction = this.#storage): Promise<number | null> {
+    const firing = this.#firing === this.#application ? this.#firing : undefined;
+    const time = alarmIn(await transaction.get(APPLICATION_KEY))?.time;
+    return time === undefined || time === firing?.time ? null : time;
   }
 
   async setApplicationTime(time: number | null): Promise<void> {
-    await this.#store(time === null ? undefined : { time, failures: 0 });
+    await this.#store(time === null ? undefined : this.#alarmAt(time));
+    // `transactionSync()` may have rolled that back by now.
+    if (this.#hasApi) await this.#read();
     await this.reschedule();
+  }
+
+  #alarmAt(time: number): ApplicationAlarm {
+    return { time, failures: 0, isAdopted: this.#firing?.isAdopted };
+  }
+
+  /** Makes the host's alarm the application's. If the object is full, it stays the host's until the next wake. */
+  async adopt(time: number): Promise<void> {
+    await this.#store({ time, failures: 0, isAdopted: true }).catch(logFailure);
+  }
+
+  /** Changes the application's time when `transaction` commits. Call {@link endTransaction} afterwards. */
+  stage(transaction: ObjectStorage, time: number | null): Promise<void> {
+    if (time === null) return this.#write(transaction.delete(APPLICATION_KEY));
+    this.require(time);
+    return this.#write(transaction.put(APPLICATION_KEY, recordOf(this.#alarmAt(time))));
+  }
+
+  /** Follows the commit or the rollback of a transaction that has changed the application's time. It never rejects. */
+  async endTransaction(staged: number | null): Promise<void> {
+    const replaceFiring = (): void => {
+      if (this.#application?.time === staged) this.#application = { ...this.#application };
+    };
+    await this.#read(replaceFiring)
+      .then(() => this.reschedule())
+      .catch((error) => {
+        this.#isInDoubt = true;
+        logFailure(error);
+      });
   }
 
   /** Sets the alarm from the current state, also to a later time. */
@@ -191,7 +256,7 @@ export class SharedAlarm {
   }
 
   /** Handles the host's alarm. If it rejects, or the object crashes meanwhile, the host retries it. */
-  async run(isRetry: boolean, onAlarm: () => unknown): Promise<void> {
+  async run(isRetry: boolean, handler: AlarmHandler): Promise<void> {
     let workRetryTime: number | undefined;
     this.#interruption = deferred();
     const interrupted = this.#interruption.promise;
@@ -206,7 +271,7 @@ export class SharedAlarm {
       const work = this.#runWork(until, interrupted);
       this.#applicationRun ??=
         due &&
-        this.#runApplication(due, onAlarm).finally(() => {
+        this.#runApplication(due, handler).finally(() => {
           this.#applicationRun = undefined;
         });
       const application = Promise.race([this.#applicationRun, interrupted]);
@@ -250,14 +315,14 @@ export class SharedAlarm {
     }
   }
 
-  async #runApplication(alarm: ApplicationAlarm, onAlarm: () => unknown): Promise<void> {
+  async #runApplication(alarm: ApplicationAlarm, handler: AlarmHandler): Promise<void> {
     let next: ApplicationAlarm | undefined;
     this.#firing = alarm;
     try {
-      await onAlarm();
+      await handler(alarm);
     } catch (error) {
-      console.error('snowglobe: onAlarm() failed, and will be retried unless it has called setAlarm()', error);
-      next = { time: retryTime(APPLICATION_RETRY_MS, alarm.failures), failures: alarm.failures + 1 };
+      console.error("snowglobe: the alarm's handler failed, and will be retried unless it has changed the alarm", error);
+      next = { ...alarm, time: retryTime(APPLICATION_RETRY_MS, alarm.failures), failures: alarm.failures + 1 };
     }
     try {
       if (this.#isInDoubt) await this.refresh();

@@ -1,10 +1,20 @@
 // The parts of Cloudflare's runtime that this folder uses, so that it compiles without Cloudflare's types.
 import type { DurableObjectStorageLike } from '../../hosts/durable-object/durable-object.js';
 
-export interface ObjectStorage extends DurableObjectStorageLike {
+export interface HostAlarm {
   getAlarm(): Promise<number | null>;
   setAlarm(time: number): Promise<void>;
   deleteAlarm(): Promise<void>;
+}
+
+/** The argument of `alarm()`. */
+export interface AlarmInfo {
+  readonly isRetry?: boolean;
+  readonly retryCount?: number;
+  readonly scheduledTime?: number;
+}
+
+export interface ObjectStorage extends DurableObjectStorageLike, HostAlarm {
   deleteAll(): Promise<void>;
   sync(): Promise<void>;
 }

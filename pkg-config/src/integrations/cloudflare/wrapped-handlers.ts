@@ -13,3 +13,18 @@ export const nameHandler = <Named extends Handler>(handler: Named, name: string)
 export const isOrWraps = (value: unknown, handler: Handler): boolean =>
   value === handler ||
   (typeof value === 'function' && String(value).includes('[native code]') && value.name.endsWith(handler.name));
+
+/**
+ * Gives an object its own handler. Returns a function that tells whether something hides it, such as a field. A wrapper, of any kind, has
+ * read the handler before replacing it.
+ */
+export function defineHandler(object: object, name: string, handler: Handler): () => boolean {
+  let wasRead = false;
+  const get = (): Handler => {
+    wasRead = true;
+    return handler;
+  };
+  const set = (value: unknown) => void Object.defineProperty(object, name, { value, writable: true });
+  Object.defineProperty(object, name, { get, set, configurable: true });
+  return () => !wasRead && Reflect.get(object, name) !== handler;
+}

@@ -10,7 +10,7 @@ import type { ServiceHost } from '../service.js';
 import { SLICE_DELETES } from './upkeep.js';
 import type { Uploads } from './uploads.js';
 
-const KEY = 'snowglobe-archive:disposal';
+export const DISPOSAL_KEY = 'snowglobe-archive:disposal';
 /** Set while `destroy({ archive: 'delete' })` deletes the shards, which the alarm may have to complete. */
 const DELETES_KEY = 'snowglobe-archive:deletes';
 
@@ -48,7 +48,7 @@ export class Disposal {
   async load(): Promise<boolean> {
     const { settings, ctx } = this.host;
     if (settings.archive === undefined) return false;
-    this.#job = (await ctx.storage.get(KEY)) as Job | undefined;
+    this.#job = (await ctx.storage.get(DISPOSAL_KEY)) as Job | undefined;
     return this.#job !== undefined;
   }
 
@@ -72,7 +72,7 @@ export class Disposal {
     const { ctx } = this.host;
     this.#job = job;
     this.#background.update();
-    await (job === undefined ? ctx.storage.delete(KEY) : putRecord(ctx.storage, KEY, job));
+    await (job === undefined ? ctx.storage.delete(DISPOSAL_KEY) : putRecord(ctx.storage, DISPOSAL_KEY, job));
   }
 
   async finish(): Promise<void> {
