@@ -46,7 +46,7 @@ const shell = (folder, script, env) =>
 function wranglerDev(t, folder) {
   const flags = ['dev', '--ip', '127.0.0.1', '--port', '0', '--inspector-port', '0'];
   const wrangler = inRoot('tests', 'stacks', 'node_modules', '.bin', 'wrangler');
-  const env = cloudflareEnvironment(app.project, { isCurrent: true });
+  const env = cloudflareEnvironment(app.project);
   const child = spawn(wrangler, flags, { cwd: join(app.project, folder), env, detached: true });
   const closed = once(child, 'close');
   t.after(async () => {
@@ -124,7 +124,7 @@ test('shared-stores.md: two processes count in Deno KV', { timeout }, async () =
 test('shared-stores.md: the Worker counts in R2', { timeout }, async (t) => {
   await write('r2', await page('preview/shared-stores'));
   const modules = await bundleWorker(join(app.project, 'r2', 'worker.mjs'), app.project);
-  const miniflare = new Miniflare({ modules, compatibilityDate: '2026-04-26', cf: false, r2Buckets: ['BUCKET'] });
+  const miniflare = new Miniflare({ modules, compatibilityDate: '2026-12-08', cf: false, r2Buckets: ['BUCKET'] });
   t.after(() => miniflare.dispose());
   for (const visits of [1, 2]) assert.equal(await (await fetch(await miniflare.ready)).json(), visits);
 });
