@@ -51,9 +51,11 @@ describe('a pending alarm', { concurrency: true }, () => {
 
   test("of the database is not the application's, if the class has onAlarm()", async () => {
     const shop = await shopOf({ release: 'old', kind: 'onAlarm' });
-    await shop.call('expireIn', SOON_MS);
+    await shop.call('expireIn', 3 * DAY_MS);
     await shop.call('deploy', { release: 'new' });
-    await shop.expect([], null);
+    assert.equal(await shop.call('getAlarm'), null);
+    await shop.call('deploy', { kind: 'alarm' });
+    assert.deepEqual([await shop.call('getAlarm'), await shop.call('days')], [null, 3]);
   });
 
   for (const wake of ['the alarm', 'a request']) {

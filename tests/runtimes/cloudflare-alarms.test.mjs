@@ -135,6 +135,7 @@ describe('beside the database', CONCURRENT, () => {
     for (const record of [RECORDS.set, RECORDS.adopted]) {
       const shop = await objectOf(t, 'SHOP');
       await shop.call('record', record);
+      await shop.call('reset');
       await shop.run();
       assert.deepEqual(await shop.fired(), [{ ...FIRED, retryCount: record.failures, isRetry: true }]);
     }
@@ -144,6 +145,7 @@ describe('beside the database', CONCURRENT, () => {
     const isKept = async (binding, failures) => {
       const shop = await objectOf(t, binding, { actions: ['throw'] });
       await shop.call('record', { ...RECORDS.set, failures });
+      await shop.call('reset');
       await shop.run();
       return (await shop.call('state')).own !== null;
     };
