@@ -64,7 +64,7 @@ let modules;
 let shared;
 before(async () => {
   packed = await packedProject();
-  for (const path of ['workerd/tenant.mjs', '../support/incompressible.mjs']) {
+  for (const path of ['workerd/tenant.mjs', 'workerd/host-alarm.mjs', '../support/incompressible.mjs']) {
     await cp(new URL(path, import.meta.url), join(packed.project, 'runtimes', path));
   }
   modules = await bundleWorker(join(packed.project, 'runtimes', 'workerd', 'tenant.mjs'), packed.project);
