@@ -45,10 +45,13 @@ export const bundleWithCopy = (entry, options) =>
     ...options,
   });
 
-/** The options of a Worker that defines and binds these classes. */
-export const worker = (modules, classes, more) => ({
+const WITHOUT_NODE = ['no_nodejs_compat', 'no_nodejs_compat_v2'];
+
+/** The options of a Worker that defines and binds these classes. Despite its date, it has Node's APIs only with `nodejs_compat`. */
+export const worker = (modules, classes, { compatibilityFlags: flags = [], ...more } = {}) => ({
   modules,
   compatibilityDate: '2026-12-08',
+  compatibilityFlags: flags.includes('nodejs_compat') ? flags : [...flags, ...WITHOUT_NODE],
   durableObjects: Object.fromEntries(classes.map((className) => [className.toUpperCase(), { className, useSQLite: true }])),
   ...more,
 });

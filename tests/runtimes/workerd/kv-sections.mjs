@@ -7,6 +7,9 @@ import { kvTable, openKv } from 'snowglobe/kv';
 import { otherCaller } from '../../js/kv/other-caller.mjs';
 import { retried } from '../../js/kv/retried.mjs';
 
+// The package then takes this for a workerd in which a timer that is due outside a section blocks those inside.
+delete WebSocket.prototype.bufferedAmount;
+
 /** A namespace whose RPCs pass through `wrap`, which gets the frame, and the function that delivers it. */
 const wrapped = (namespace, wrap) => ({
   idFromName: (name) => namespace.idFromName(name),
@@ -135,8 +138,10 @@ export class Caller extends DurableObject {
   async nestedTurn(section) {
     const key = `nestedTurn:${section}`;
     let nested;
-    setTimeout(() => {});
+    // Such a workerd would block the turn's timer.
+    if (section !== 'none') setTimeout.droppedMs = 480;
     await this.#within(section, () => retried(this.#kv, key, () => (nested ??= retried(this.#kv, key))));
+    setTimeout.droppedMs = undefined;
     return this.#kv.get(key);
   }
 
