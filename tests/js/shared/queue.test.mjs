@@ -1,7 +1,9 @@
 // Writers that compete on a chained store with a queue. Time is virtual, so the waits are exact.
 
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
 import { load } from '../support/compiled.mjs';
@@ -31,9 +33,10 @@ function simulate(name, run) {
   store.travelMs = (call, connection, leg) => connection.delayOf?.(call, leg) ?? connection.tripMs / 2;
   store.faultOf = (call, connection) => connection.calls.push(call.method) && connection.fateOf?.(call);
   const all = [];
-  async function open({ tripMs = TRIP_MS, hasQueue, ...options } = {}) {
+  async function open({ tripMs = TRIP_MS, hasQueue, bitsPerSecond, ...options } = {}) {
     const connection = Object.assign(store.connect(), { tripMs, calls: [] });
-    const storage = chainedAdapter(connection, { hasQueue }, (adapter) => chainedStores.set(adapter, async () => adapter));
+    const register = (adapter) => chainedStores.set(adapter, async () => adapter);
+    const storage = chainedAdapter(connection, { hasQueue, bitsPerSecond }, register);
     const db = await entry.Snowglobe.open({ template: ID_TABLE, ...options, storage });
     const [doc, waitsMs] = [db.documentClient({ params: { TableName } }), []];
     const update = { Key: { id: 0 }, UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': 1 } };
@@ -241,3 +244,93 @@ simulate(
     }
   },
 );
+
+/** postgres.js sends Base64, which leaves three quarters of a link. */
+const megabits = (count) => count * 750_000;
+const UPLOADS = {
+  '2.5 MB at 20 Mbit/s': { count: 25, bytes: 100_000, bitsPerSecond: megabits(20) },
+  '500 KB at 20 Mbit/s': { count: 2, bytes: 250_000, bitsPerSecond: megabits(20) },
+  '390 KB at 4 Mbit/s': { count: 1, bytes: 390_000, bitsPerSecond: megabits(4) },
+};
+const upload = ({ doc }, { count, bytes }, first = 1) =>
+  Promise.all(Array.from({ length: count }, (_, at) => doc.put({ Item: { id: first + at, data: randomBytes(bytes) } })));
+const uploadTickets = (store) => store.keys('snowglobe/head/').filter((key) => /\/\w+-\w+-\w+-0+1$/.test(key));
+
+/** Runs `work` while the writers increment. */
+async function beside(writers, pauseMs, work) {
+  let isRunning = true;
+  const loops = writers.map(async ({ write }, at) => {
+    await host.sleep((at * pauseMs) / writers.length);
+    while (isRunning) await write().then(() => host.sleep(pauseMs));
+  });
+  await host.sleep(300);
+  try {
+    return await work();
+  } finally {
+    isRunning = false;
+    await Promise.all(loops);
+  }
+}
+
+for (const [name, { bitsPerSecond, ...size }] of Object.entries(UPLOADS)) {
+  for (const hasQueue of [true, false]) {
+    const loads = scaled(
+      size.count > 1 ? [[1, 500]] : [[3, 200]],
+      [1, 3].flatMap((count) => [20, 200, 500, 900].map((ms) => [count, ms])),
+    );
+    for (const [count, pauseMs] of loads) {
+      const title = `${name} commit beside ${count} writing every ${pauseMs} ms, ${hasQueue ? 'in' : 'without'} the queue`;
+      simulate(title, async ({ store, open, instances }) => {
+        const [busy, slow] = [await instances(count, { hasQueue }), await open({ bitsPerSecond, hasQueue })];
+        // The second upload follows contention, so it begins in a turn.
+        await beside(busy, pauseMs, () => upload(slow, size).then(() => upload(slow, size, 100)));
+        atMost(waitsOf(busy).at(-1), 2_350);
+        const { Item } = await busy[0].doc.get({ Key: { id: 99 + size.count }, ConsistentRead: true });
+        assert.deepEqual([Item.data.length, uploadTickets(store)], [size.bytes, []]);
+      });
+    }
+  }
+}
+
+for (const hasQueue of [true, false]) {
+  simulate(`a slower upload fails soon, and commits in halves, ${hasQueue ? 'in' : 'without'} the queue`, async ({ open }) => {
+    const [busy, slow] = [await open({ hasQueue }), await open({ hasQueue, bitsPerSecond: 1e6 })];
+    // It leaves a checkpoint to upload beside the halves.
+    await upload(slow, { count: 1, bytes: 380_000 }, 50);
+    await beside([busy], 200, async () => {
+      const error = { name: 'ThrottlingException', message: /while this one uploads its commit\. Write less at once$/ };
+      let uploads = 0;
+      slow.connection.fateOf = ({ bytes }) => void (bytes > 380_000 && uploads++);
+      await assert.rejects(upload(slow, { count: 2, bytes: 190_000 }), error);
+      assert.equal(uploads, 3);
+      assert.equal((await slow.doc.get({ Key: { id: 1 }, ConsistentRead: true })).Item, undefined);
+      for (const id of [1, 2]) await upload(slow, { count: 1, bytes: 190_000 }, id);
+    });
+    atMost(waitsOf([busy]).at(-1), 2_350);
+  });
+}
+
+simulate('a slower upload keeps trying beside a rare writer, and leaves the queue after two turns', async ({ store, open }) => {
+  const [rare, slow] = [await open({ hasQueue: false }), await open({ bitsPerSecond: 250_000 })];
+  const hasTurn = [];
+  slow.connection.fateOf = ({ bytes }) =>
+    void (bytes > 100_000 && hasTurn.push(!store.locks.isFree(LOCK)) <= 5 && rare.write());
+  await upload(slow, { count: 1, bytes: 100_000 });
+  assert.deepEqual([hasTurn.length, hasTurn.slice(0, 4)], [6, [false, true, true, false]]);
+});
+
+simulate('the upload ticket of a crashed instance delays one write, by about two seconds', async ({ store, open }) => {
+  const [busy, slow] = [await open(), await open({ bitsPerSecond: megabits(4) })];
+  slow.db.on('storage', () => {});
+  slow.connection.fateOf = () => (uploadTickets(store).length > 0 ? 'lost' : undefined);
+  await beside([busy], 200, async () => {
+    await assert.rejects(upload(slow, { count: 1, bytes: 390_000 }));
+    await host.sleep(4_000);
+  });
+  slow.connection.fateOf = undefined;
+  const [second, longest] = waitsOf([busy]).slice(-2);
+  assert.ok(longest > 2_000);
+  atMost(longest, 2_350);
+  atMost(second, 1_100);
+  assert.deepEqual(uploadTickets(store), []);
+});

@@ -9,6 +9,7 @@ import { NOTICES } from '../../released/notices.mjs';
 import { ENCRYPTION_KEY, OPTIONS, read } from '../../released/program.mjs';
 import { RECREATED } from '../../released/recreated.mjs';
 import { FIXTURE, ITEMS } from '../../released/shared.mjs';
+import { UPLOAD_TICKET } from '../../released/upload-ticket.mjs';
 import { Store } from './store.mjs';
 
 const FIXTURES = new URL('../../released/fixtures/', import.meta.url);
@@ -36,6 +37,15 @@ test('a notice records the last slot', async (t) => {
   assert.deepEqual(await (await store.open(t)).get('last'), { id: 'last' });
   store.values.delete(store.keys('slot').at(-1));
   await assert.rejects(store.open(t), { reason: 'damaged' });
+});
+
+test('the upload ticket of a crashed writer is deleted by the first write', async (t) => {
+  const store = storeOf(await json(UPLOAD_TICKET));
+  const tickets = () => store.keys('head').filter((key) => /\/(\w+-){3}0+1$/.test(key)).length;
+  const { doc, get } = await store.open(t);
+  assert.deepEqual([await get('winner'), await get('loser'), tickets()], [{ id: 'winner' }, undefined, 1]);
+  await doc.put({ Item: { id: 'later' } });
+  assert.equal(tickets(), 0);
 });
 
 test('a flipped bit in the header of a slot is damage, and the next format is newer', async (t) => {

@@ -1,8 +1,9 @@
 // Turns in a store that has a queue of writers: see docs/internals/shared-storage.md. Tickets remain, because some writers do not queue.
 import { backoffMs } from '../../base/backoff.js';
 import { deadlineTimer, delay, elapsedMs } from '../../base/host-timers.js';
-import type { StorageAdapter } from '../storage/adapter.js';
+import type { SharedStorage } from '../storage/adapter.js';
 import type { Admission, WriterQueue } from '../storage/chained-store.js';
+import { isUploadTicket } from './long-uploads.js';
 import { type Activity, type Enter, type Place, Tickets } from './turns.js';
 
 /** A holder gives up its turn after this time. */
@@ -30,6 +31,7 @@ export class QueuedTurns extends Tickets {
   #entry: { ended?: Promise<unknown> } | undefined;
   /** Set from the start of a turn until its end is known. */
   #cancelExpiry: (() => void) | undefined;
+  #beganAt = 0;
   #isHurried = false;
   #onHurry: (() => void) | undefined;
   #turnsLeft = 0;
@@ -42,7 +44,7 @@ export class QueuedTurns extends Tickets {
   #suspendedUntil = 0;
 
   constructor(
-    storage: StorageAdapter,
+    storage: SharedStorage,
     private readonly queue: WriterQueue,
     readTimeoutMs: number,
   ) {
@@ -108,7 +110,10 @@ export class QueuedTurns extends Tickets {
         this.#begin(outcome.hasWaited, elapsedMs() - sentAt);
         return outcome;
       }
-      if (outcome === 'failed') return void this.#suspend();
+      if (outcome === 'failed') {
+        this.uploads.waitedMs += elapsedMs() - sentAt;
+        return void this.#suspend();
+      }
       this.#turnsLeft = TURNS_AFTER_CONTENTION;
       this.#spacingMs = Math.min(this.#spacingMs + this.#queueMs, this.#waitMs / 2);
       pauseMs = this.#queueMs * (0.5 + Math.random() / 2);
@@ -121,8 +126,10 @@ export class QueuedTurns extends Tickets {
   #attempt<Read extends Admission>(enter: Enter<Read>, seats: number): Promise<Read | 'full' | 'failed'> {
     return new Promise((resolve) => {
       const fail = (): void => resolve('failed');
-      const cancel = deadlineTimer(fail, this.#waitMs + this.readAheadMs);
-      void enter({ seats, waitMs: this.#waitMs, idleMs: IDLE_MS })
+      // The wait for one upload shortens that for the next.
+      const waitMs = Math.ceil(Math.min(this.#waitMs, Math.max(this.uploads.remainingMs, QUEUE_MS)));
+      const cancel = deadlineTimer(fail, waitMs + this.readAheadMs);
+      void enter({ seats, waitMs, idleMs: IDLE_MS })
         .then((read) => resolve(read ?? 'full'), fail)
         .finally(cancel);
     });
@@ -134,12 +141,13 @@ export class QueuedTurns extends Tickets {
     this.#spacingMs = hasWaited ? this.#spacingMs * SPACING_DECAY : 0;
     if (hasWaited) this.#queueMs = waitedMs;
     this.#cancelExpiry?.();
-    this.#cancelExpiry = deadlineTimer(() => this.#expire(), TURN_MS);
+    this.#beganAt = elapsedMs();
+    this.#cancelExpiry = deadlineTimer(() => this.queue.hasTurn && this.#expire(), TURN_MS);
   }
 
   /** A write that needs longer than a turn would never commit in the queue. */
   #expire(): void {
-    if (!this.queue.hasTurn) return;
+    this.#cancelExpiry?.();
     this.#cancelExpiry = undefined;
     this.#expiries += 1;
     if (this.#expiries < EXPIRIES_MAX) this.release();
@@ -167,14 +175,19 @@ export class QueuedTurns extends Tickets {
   }
 
   override beforeAttempt(): Promise<void> | undefined {
-    return this.place === 'held' || this.place === 'waiting' ? undefined : super.beforeAttempt();
+    // The holder of an upload ticket may be waiting for this turn, or uploading without one.
+    if (this.uploads.isAhead) this.release();
+    else if (this.place === 'held' || this.place === 'waiting') return undefined;
+    return super.beforeAttempt();
   }
 
   /** The queue replaces the backoff, unless the winner has ignored it. */
   override async afterLoss(ticket: string, hasYielded: boolean): Promise<void> {
-    this.release();
+    // A turn whose slot is in flight cannot be given up, so its expiry counts here.
+    if (this.#cancelExpiry !== undefined && elapsedMs() - this.#beganAt > TURN_MS) this.#expire();
+    else this.release();
     this.#turnsLeft = TURNS_AFTER_CONTENTION;
-    if (!hasYielded) await super.afterLoss(ticket, hasYielded);
+    if (!hasYielded || isUploadTicket(ticket)) await super.afterLoss(ticket, hasYielded);
   }
 
   override afterWin(): Promise<void> {

@@ -184,16 +184,25 @@ export function customAdapter({ store, call }, { isShared = true, maxValueBytes,
 }
 
 /** A store with the calls of PostgreSQL's adapter, each of which is atomic. `register` adds it to the package's `chainedStores`. */
-export function chainedAdapter({ store, call: transmit }, { maxValueBytes, hasQueue = true }, register) {
+export function chainedAdapter({ store, call: transmit }, { maxValueBytes, hasQueue = true, bitsPerSecond }, register) {
   const { values } = store;
+  let uplinkFreeAt = 0;
+  /** Delays `apply` until its values have passed the uplink, which all writes share. */
+  const uploading = (given, apply, session) => () => {
+    if (bitsPerSecond === undefined) return apply();
+    store.locks.beginStatement(session);
+    const bits = given.reduce((sum, value) => sum + 8 * (value?.length ?? 0), 0);
+    uplinkFreeAt = Math.max(uplinkFreeAt, host.elapsed) + (1_000 * bits) / bitsPerSecond;
+    return host.sleep(uplinkFreeAt - host.elapsed).then(apply);
+  };
   function call(what, apply, onFault) {
     const session = what.isWrite ? undefined : queue?.held;
     return transmit(what, () => store.locks.touch(session) ?? apply(), onFault);
   }
   const fail = (fate) => Promise.reject(Object.assign(new Error(`the call was ${fate}`), { name: 'DiskError' }));
-  async function send(method, key, isWrite, apply) {
+  async function send(method, key, isWrite, apply, bytes) {
     const withServer = (result) => (result instanceof Promise ? result.then(withServer) : [store.server, result]);
-    const [server, result] = await call({ service: 'chained', method, key, isWrite }, () => withServer(apply()), fail);
+    const [server, result] = await call({ service: 'chained', method, key, isWrite, bytes }, () => withServer(apply()), fail);
     if (!['batch', 'leave'].includes(method)) adapter.server = Math.max(adapter.server, server);
     return result;
   }
@@ -203,7 +212,11 @@ export function chainedAdapter({ store, call: transmit }, { maxValueBytes, hasQu
     server === store.server && (after === undefined || isStored(after)) && keys.every((key) => values.has(key));
   const batchIf = (operations, condition) => {
     const changes = operations.map(({ key, value }) => [key, value && new Uint8Array(value)]);
-    return send('batch', changes.map(([key]) => key).join(), true, () => void (holds(condition) && store.commit(changes)));
+    const apply = uploading(
+      changes.map(([, value]) => value),
+      () => void (holds(condition) && store.commit(changes)),
+    );
+    return send('batch', changes.map(([key]) => key).join(), true, apply);
   };
   const createIf = (key, value, condition, prefix) => {
     const copy = new Uint8Array(value);
@@ -215,7 +228,7 @@ export function chainedAdapter({ store, call: transmit }, { maxValueBytes, hasQu
       store.locks.end(session);
       return isCreated ? listed : undefined;
     };
-    return send('create', key, true, create);
+    return send('create', key, true, uploading([copy], create, session), copy.length);
   };
   const read = (after, last, prefix) => {
     const keys = store.keys(last.slice(0, -12)).filter((key) => key > after.key && key <= last && key.length === last.length);

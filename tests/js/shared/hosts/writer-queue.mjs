@@ -36,6 +36,11 @@ export class Locks {
     if (session !== undefined && !session.hasEnded) this.#endAfter(session, session.idleMs);
   }
 
+  /** The first bytes of a statement stop the timeout. */
+  beginStatement(session) {
+    if (session !== undefined) session.timer = undefined;
+  }
+
   #endAfter(session, ms) {
     const timer = {};
     session.timer = timer;
