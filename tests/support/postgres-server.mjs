@@ -39,11 +39,12 @@ function killIfRunning(pid) {
 }
 
 /** Starts a server, and waits until `url` responds. Returns a function that stops it with `signal`. */
-async function launch([command, ...args], options, url, signal) {
+async function launch([command, ...args], options, url, signal, onLog) {
   const child = spawn(command, args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
   let log = '';
   child.stderr.on('data', (text) => {
     log = (log + text).slice(-4_000);
+    onLog(text);
   });
   const kill = () => child.kill(signal);
   process.on('exit', kill);
@@ -58,8 +59,8 @@ async function launch([command, ...args], options, url, signal) {
   };
 }
 
-/** `fsync` matters only to benchmarks, because a crash of the server keeps the page cache. */
-export async function startPostgres({ fsync = false, poolSize = 4 } = {}) {
+/** `fsync` matters only to benchmarks, because a crash of the server keeps the page cache. With `tls`, both servers offer it. */
+export async function startPostgres({ fsync = false, poolSize = 4, tls } = {}) {
   // Neither server runs as root.
   const folder = await mkdtemp(join(publicTmpdir(), 'snowglobe-postgres-'));
   let { root } = programs;
@@ -73,7 +74,7 @@ export async function startPostgres({ fsync = false, poolSize = 4 } = {}) {
   const options = { cwd: folder, env: { ...postgresEnvironment(root), LC_ALL: 'C' }, ...NOBODY };
   const run = (command, ...args) => execute(command, args, options);
   async function write(file, text) {
-    await writeFile(join(folder, file), text);
+    await writeFile(join(folder, file), text, { mode: 0o600 });
     if (NOBODY) await chown(join(folder, file), NOBODY.uid, NOBODY.gid);
   }
 
@@ -85,6 +86,7 @@ export async function startPostgres({ fsync = false, poolSize = 4 } = {}) {
     `postgres://${user}:${password}@127.0.0.1:${isPooled ? poolerPort : at}/${database}`;
   await write('password', password);
   await write('users', `"postgres" "${password}"\n`);
+  if (tls) await Promise.all([write('cert', tls.cert), write('key', tls.key)]);
   const configurePooler = () =>
     write(
       'pgbouncer.ini',
@@ -101,6 +103,7 @@ pool_mode = transaction
 default_pool_size = ${poolSize}
 server_round_robin = 1
 server_login_retry = 0.1
+${tls ? 'client_tls_sslmode = allow\nclient_tls_cert_file = cert\nclient_tls_key_file = key\nserver_tls_sslmode = disable' : ''}
 `,
     );
   await configurePooler();
@@ -109,12 +112,15 @@ server_login_retry = 0.1
   await run('initdb', '-D', 'data', '-U', 'postgres', '-E', 'UTF8', ...authentication, '--no-sync');
 
   const settings = { fsync, listen_addresses: '127.0.0.1', unix_socket_directories: '', jit: false };
+  if (tls) Object.assign(settings, { ssl: true, ssl_cert_file: join(folder, 'cert'), ssl_key_file: join(folder, 'key') });
+  let log;
+  const onLog = (text) => log?.push(text);
   const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
   // SIGQUIT ends all processes at once, without a checkpoint. Unlike SIGKILL, it leaves no orphans and no shared memory.
   const start = (folder = data, at = port) =>
-    launch(['postgres', '-D', folder, `--port=${at}`, ...flags], options, url({ at }), 'SIGQUIT');
+    launch(['postgres', '-D', folder, `--port=${at}`, ...flags], options, url({ at }), 'SIGQUIT', onLog);
   let stopServer = await start();
-  const stopPooler = await launch(['pgbouncer', 'pgbouncer.ini'], options, url({ isPooled: true }), 'SIGKILL');
+  const stopPooler = await launch(['pgbouncer', 'pgbouncer.ini'], options, url({ isPooled: true }), 'SIGKILL', onLog);
   const sql = (text, values) => query(url(), text, values);
   async function kill() {
     const backends = await sql('SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()');
@@ -129,6 +135,12 @@ server_login_retry = 0.1
     run,
     /** Executes a statement as the superuser, and returns its rows. */
     sql,
+    /** Returns a function that returns what the server and the pooler have logged since. */
+    watchLog() {
+      const chunks = [];
+      log = chunks;
+      return () => chunks.join('');
+    },
     /** Kills the server, which loses its buffers, and restarts it after `downMs`. A standby is a read-only replica. */
     async crash({ downMs = 0, isStandby = false } = {}) {
       await kill();

@@ -430,6 +430,104 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     );
   });
 
+  for (const [schema, leave] of Object.entries({
+    open: (client) => client.query('BEGIN'),
+    unawaited: (client) => void client.query('BEGIN'),
+    aborted: (client) => client.query('BEGIN; SELECT 1 / 0').catch(() => {}),
+  })) {
+    test(`a write avoids the ${schema} transaction that the application has left in its pool`, async (t) => {
+      const pool = newPool({}, { max: 2 });
+      const { kv } = await open(t, storageIn(schema, pool));
+      await kv.set('key', 1);
+      const client = await pool.connect();
+      await leave(client);
+      client.release();
+      await kv.set('key', 2);
+      assert.equal(await (await open(t, storageIn(schema))).kv.get('key'), 2);
+      assert.equal(client.getTransactionStatus(), schema === 'aborted' ? 'E' : 'T');
+    });
+  }
+
+  test('a write is not lost in a transaction that the application has begun on its only connection of postgres.js', async () => {
+    const sql = newSql({}, { max: 1 });
+    const storage = storageIn('begun', sql);
+    await storage.list('');
+    await sql`BEGIN`;
+    await storage.put('key', BYTES);
+    await sql`ROLLBACK`;
+    assert.deepEqual(await storageIn('begun').get('key'), BYTES);
+  });
+
+  test('calls fail while every connection of the pool is in a transaction, and not for a stale status', async () => {
+    const pool = newPool({}, { max: 2, idleTimeoutMillis: 0 });
+    const storage = storageIn('exhausted', pool);
+    await storage.put('key', BYTES);
+    const onAll = async (use) => {
+      for (const client of await times(2, () => pool.connect()))
+        await Promise.resolve(use(client)).then(() => client.release());
+    };
+    await onAll((client) => client.query('BEGIN'));
+    const error = { reason: 'failed', message: /transaction open on every connection of the pool\. Run COMMIT or ROLLBACK/ };
+    await times(3, () => assert.rejects(storage.delete('key'), error));
+    await onAll((client) => void client.query('ROLLBACK'));
+    assert.deepEqual([await storage.create('key', BYTES), pool.totalCount], [false, 2]);
+  });
+
+  for (const [driver, connect] of Object.entries({
+    pg: (setting) => newPool({}, { max: 1, options: `-c synchronous_commit=${setting}` }),
+    'postgres.js': (setting) => newSql({}, { max: 1, connection: { synchronous_commit: setting } }),
+  })) {
+    test(`with ${driver}, every write is flushed, and changes no stricter setting and no session`, async (t) => {
+      for (const [given, expected] of [
+        ['off', 'local'],
+        ['remote_apply', 'remote_apply'],
+      ]) {
+        const schema = `${given}_${driver.slice(0, 2)}`;
+        const client = connect(given);
+        const storage = storageIn(schema, client);
+        await storage.list('');
+        // A deferred trigger sees the settings of the commit.
+        await server.sql(`CREATE TABLE ${schema}.seen (commit text, wait text);
+          CREATE FUNCTION ${schema}.note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+            INSERT INTO ${schema}.seen VALUES (current_setting('synchronous_commit'), current_setting('lock_timeout')); RETURN NULL;
+          END $$;
+          CREATE CONSTRAINT TRIGGER note AFTER INSERT OR UPDATE OR DELETE ON ${schema}.storage INITIALLY DEFERRED
+            FOR EACH ROW EXECUTE FUNCTION ${schema}.note()`);
+        await roundTrip(storage);
+        await (await open(t, storage)).kv.set('key', 1);
+        assert.deepEqual(await server.sql(`SELECT DISTINCT commit FROM ${schema}.seen`), [{ commit: expected }]);
+        assert.notDeepEqual(await server.sql(`SELECT FROM ${schema}.seen WHERE wait = '5s'`), []);
+        const shown = await client[client.query ? 'query' : 'unsafe']('SHOW synchronous_commit');
+        assert.equal((shown.rows ?? shown)[0].synchronous_commit, given);
+      }
+    });
+  }
+
+  test('a crash loses no write of a server with synchronous_commit = off', async (t) => {
+    await server.sql('CREATE DATABASE lax');
+    await server.sql('ALTER DATABASE lax SET synchronous_commit = off');
+    // Otherwise the WAL writer would flush within 600 ms.
+    await server.sql(`ALTER SYSTEM SET wal_writer_delay = '10s'`);
+    await server.sql('SELECT pg_reload_conf()');
+    const reopen = () => open(t, new PostgresStorage(newPool({ database: 'lax' })));
+    const { kv } = await reopen();
+    for (let count = 0; count < 10; count += 1) await kv.increment('count');
+    await server.crash();
+    assert.equal(await (await reopen()).kv.get('count'), 10);
+  });
+
+  test('a role that may not call set_config() works, unless its commits would not be flushed', async (t) => {
+    await createRole('unset');
+    await server.sql('CREATE SCHEMA AUTHORIZATION unset; REVOKE EXECUTE ON FUNCTION set_config FROM PUBLIC');
+    t.after(() => server.sql('GRANT EXECUTE ON FUNCTION set_config TO PUBLIC'));
+    await roundTrip(storageIn('unset', newSql({ user: 'unset' })));
+    const lax = storageIn('unset', newPool({ user: 'unset' }, { options: '-c synchronous_commit=off' }));
+    const { reason, message } = await lax.put('key', BYTES).then(assert.fail, (error) => error);
+    assert.equal(reason, 'denied');
+    await server.sql(message.split('run:\n')[1]);
+    assert.equal(await (await open(t, lax)).kv.increment('key'), 1);
+  });
+
   test('a full disk rejects writes until there is space', async (t) => {
     const storage = storageIn('disk');
     const { kv } = await open(t, storage);

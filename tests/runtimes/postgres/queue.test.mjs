@@ -91,7 +91,7 @@ describe('the queue on a server', { skip: missingPostgres, timeout: 300_000 }, (
   /** Returns a function that counts the statements of `pg` that match. */
   function watchStatements(t) {
     const { mock } = t.mock.method(pg.Client.prototype, 'query');
-    return (pattern) => mock.calls.filter(({ arguments: [text] }) => pattern.test(text)).length;
+    return (pattern) => mock.calls.filter(({ arguments: [query] }) => pattern.test(query.text ?? query)).length;
   }
 
   for (const [driver, newClient] of Object.entries(DRIVERS)) {
@@ -141,7 +141,7 @@ describe('the queue on a server', { skip: missingPostgres, timeout: 300_000 }, (
         await store.put(`${database}/head/1`, ONE);
         const listed = [`${database}/head/1`];
         assert.deepEqual(await enter(), { listed, values: new Map(), hasWaited: false }, schema);
-        // A script that fails is repeated with parameters, on a connection from the pool.
+        // A commit that fails is repeated on a connection from the pool.
         const { mock } = t.mock.method(all[round % 2], driver === 'pg' ? 'connect' : 'reserve');
         assert.deepEqual([await append(value), mock.callCount()], [listed, 0], schema);
         mock.restore();
@@ -150,11 +150,17 @@ describe('the queue on a server', { skip: missingPostgres, timeout: 300_000 }, (
     });
   }
 
+  check('writers take turns in the pipeline mode of pg', async (t, schema) => {
+    const statements = watchStatements(t);
+    await count(await times(3, () => newPool({}, { pipeline: true })), schema);
+    assert.ok(statements(/COMMIT$/) > 0);
+  });
+
   check('writers take turns, and leave no lock', async (t, schema) => {
     const statements = watchStatements(t);
     const pools = await times(4, () => newPool());
     await count(pools, schema);
-    assert.ok(statements(/; COMMIT$/) > 0);
+    assert.ok(statements(/COMMIT$/) > 0);
     while (pools.some((pool) => pool.idleCount < pool.totalCount)) await sleep(10);
     assert.deepEqual(await server.sql(`SELECT FROM pg_locks WHERE locktype = 'advisory'`), []);
   });
@@ -164,7 +170,7 @@ describe('the queue on a server', { skip: missingPostgres, timeout: 300_000 }, (
     await holder.enter();
     assert.equal(await own.append(ONE, 'yields'), undefined);
     const { mock } = t.mock.method(pg.Client.prototype, 'query');
-    mock.mockImplementationOnce((_text, _values, respond) => respond(new Error('Connection terminated unexpectedly')));
+    mock.mockImplementationOnce(() => Promise.reject(new Error('Connection terminated unexpectedly')));
     assert.deepEqual([await own.append(ONE, 'yields'), mock.callCount()], [[], 2]);
     holder.store.queue.leave();
   });
@@ -244,21 +250,21 @@ describe('the queue on a server', { skip: missingPostgres, timeout: 300_000 }, (
       await server.sql(`REVOKE EXECUTE ON FUNCTION ${lock}(int, int) FROM PUBLIC`);
       const statements = watchStatements(t);
       await count(await times(3, () => newPool({ user: schema })), schema);
-      assert.deepEqual([statements(/advisory_xact_lock\(\d/) > 0, statements(/; COMMIT$/)], [true, 0]);
+      assert.deepEqual([statements(/advisory_xact_lock\(\d/) > 0, statements(/COMMIT$/)], [true, 0]);
       await server.sql(`GRANT EXECUTE ON FUNCTION ${lock}(int, int) TO PUBLIC`);
     });
 
   check('writers compete if the server rejects a timeout', async (t, schema) => {
-    const { query } = pg.Client.prototype;
-    t.mock.method(pg.Client.prototype, 'query', function (text, ...rest) {
-      return query.call(this, text.replace('tcp_user_timeout', 'shared_buffers'), ...rest);
+    const { parse } = pg.Connection.prototype;
+    t.mock.method(pg.Connection.prototype, 'parse', function (query) {
+      return parse.call(this, { ...query, text: query.text.replace('tcp_user_timeout', 'shared_buffers') });
     });
     const statements = watchStatements(t);
     await count(await times(3, () => newPool()), schema);
-    assert.deepEqual([statements(/^BEGIN/) > 0, statements(/; COMMIT$/)], [true, 0]);
+    assert.deepEqual([statements(/^BEGIN/) > 0, statements(/COMMIT$/)], [true, 0]);
   });
 
-  check('only an unmodified pool has a queue', async (_, schema) => {
+  check('only an unmodified pool that can send batches has a queue', async (_, schema) => {
     class Routing extends pg.Pool {
       query(...given) {
         return super.query(...given);
@@ -268,7 +274,13 @@ describe('the queue on a server', { skip: missingPostgres, timeout: 300_000 }, (
     patched.query = (...given) => pool.query(...given);
     const proxy = new Proxy(pool, { get: (target, name) => (name === 'query' ? patched.query : target[name]) });
     const hasQueue = (client) => new PostgresTable(client, schema).connect(256).queue !== undefined;
-    const others = [patched, newPool({}, {}, Routing), new pg.Client(), { query: patched.query }, proxy];
+    class EarlierClient extends pg.Client {
+      static Query = class extends pg.Query {
+        queryMode = undefined;
+      };
+    }
+    const earlier = [newPool({}, { Client: EarlierClient }), Object.assign(newSql(), { batch: undefined })];
+    const others = [patched, newPool({}, {}, Routing), new pg.Client(), { query: patched.query }, proxy, ...earlier];
     assert.deepEqual([pool, newSql(), ...others].map(hasQueue), [true, true, ...others.map(() => false)]);
     const { enter } = await writerOf(pool, schema);
     pool.query = patched.query;

@@ -5,7 +5,7 @@ import { encodeBytes, type Parameter, type Statement } from './postgres-statemen
 /** The members of all drivers. */
 export interface Driver {
   query?(text: string, values: Parameter[]): PromiseLike<unknown>;
-  unsafe?(text: string, values: Parameter[]): PromiseLike<unknown>;
+  unsafe?(text: string, values: Parameter[], options?: { simple: boolean }): PromiseLike<unknown>;
   /** Of a `pg` client: `T` inside a transaction. */
   getTransactionStatus?(): string | null;
   /** Of postgres.js. */
@@ -32,27 +32,19 @@ function typed(client: Driver, value: Parameter): Parameter {
   return client.typed!(typeof value === 'string' ? value : encodeBytes(value), TEXT_OID);
 }
 
-/** `connection` is `client`, or one that it has reserved. */
-export function send(client: Driver, statement: Statement, connection = client): PromiseLike<unknown> {
+export function bound(client: Driver, statement: Statement): { text: string; values: Parameter[] } {
   const values: Parameter[] = [];
   const text = statement((value) => {
     const placeholder = `$${values.push(isPostgresJs(client) ? typed(client, value) : value)}`;
     return typeof value === 'object' ? bytea(client, placeholder) : placeholder;
   });
-  return client.query ? connection.query!(text, values) : connection.unsafe!(text, values);
+  return { text, values };
 }
 
-/**
- * postgres.js 4 pipelines statements when its pool is busy, and some transaction poolers then lose responses. A reserved connection has only
- * this statement. Version 3 pipelines nothing behind one with parameters, and would return a lost reserved connection to its pool.
- */
-export async function query(client: Driver, statement: Statement): Promise<unknown> {
-  const reserved = !client.query && client.stats ? await client.reserve?.() : undefined;
-  try {
-    return await send(client, statement, reserved);
-  } finally {
-    reserved?.release();
-  }
+/** `connection` is `client`, or one that it has reserved. */
+export function send(client: Driver, statement: Statement, connection = client): PromiseLike<unknown> {
+  const { text, values } = bound(client, statement);
+  return client.query ? connection.query!(text, values) : connection.unsafe!(text, values);
 }
 
 /** The only column of a result, which the client may rename. Undefined if it is no result. */

@@ -4,6 +4,7 @@
 import { crc32 } from '../../base/checksum.js';
 import type { QueueLimits } from '../../database/storage/chained-store.js';
 import { type Connection, hasOneConnection, type Pool, reserve } from './postgres-pool.js';
+import type { LocalSettings } from './postgres-settings.js';
 import type { Statement } from './postgres-statement.js';
 
 /** Every release must use the same locks, or its writers would compete with those of the others. */
@@ -24,6 +25,7 @@ export class PostgresQueue {
   constructor(
     private readonly pool: Pool,
     private readonly table: string,
+    private readonly settings: LocalSettings,
   ) {}
 
   get hasTurn(): boolean {
@@ -31,13 +33,13 @@ export class PostgresQueue {
   }
 
   /** The arguments of the lock of the database that has this prefix. */
-  #lock(prefix: string): string {
-    return `${lockKey(this.table)}, ${lockKey(prefix)}`;
+  #lock(prefix: string): Statement {
+    return (bind) => `${lockKey(this.table)}, ${bind(lockKey(prefix))}::int`;
   }
 
   /** A condition that fails during the turn of another writer. */
-  isFree(prefix: string): string {
-    return `pg_try_advisory_xact_lock(${this.#lock(prefix)})`;
+  isFree(prefix: string): Statement {
+    return (bind) => `pg_try_advisory_xact_lock(${this.#lock(prefix)(bind)})`;
   }
 
   /** Waits for a turn, and executes `read` in it. Returns undefined if the queue is full, or after {@link leave}. */
@@ -45,19 +47,25 @@ export class PostgresQueue {
     this.leave();
     const { seats, waitMs, idleMs } = limits;
     // A holder that does not receive a long response is not idle. An error would undo the timeouts, but for the savepoint.
-    // Each statement has its own snapshot, so the read sees the commit of the previous holder.
-    const script = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${waitMs};
-SET LOCAL idle_in_transaction_session_timeout = ${idleMs}; SET LOCAL tcp_user_timeout = ${idleMs}; SAVEPOINT queued;
-SELECT CASE WHEN ${this.isFree(prefix)} THEN 'free'
+    // Each statement takes its own snapshot when it is bound, so the read sees the commit of the previous holder.
+    const statements: Statement[] = [
+      () => 'BEGIN ISOLATION LEVEL READ COMMITTED',
+      () => `SET LOCAL lock_timeout = ${waitMs}`,
+      () => `SET LOCAL idle_in_transaction_session_timeout = ${idleMs}`,
+      () => `SET LOCAL tcp_user_timeout = ${idleMs}`,
+      () => 'SAVEPOINT queued',
+      (bind) => `SELECT CASE WHEN ${this.isFree(prefix)(bind)} THEN 'free'
   WHEN EXISTS (SELECT FROM generate_series(1, ${seats}) seat WHERE pg_try_advisory_xact_lock(${SEAT_KEY}, seat))
-  THEN 'waited' || pg_advisory_xact_lock(${this.#lock(prefix)})::text ELSE 'full' END;
-RELEASE queued`;
+  THEN 'waited' || pg_advisory_xact_lock(${this.#lock(prefix)(bind)})::text ELSE 'full' END WHERE ${this.settings.limitTransaction}`,
+      () => 'RELEASE queued',
+      read,
+    ];
     const entered = this.#waited.then(async () => {
       if (this.#turn !== turn) return undefined;
       const connection = await reserve(this.pool);
       try {
         if (this.#turn !== turn) return void connection.release();
-        const [outcome, ...rows] = await connection.script((bind) => `${script}; ${read(bind)}`);
+        const [outcome, ...rows] = await connection.batch(statements);
         if (this.#turn !== turn || outcome === 'full') return void connection.rollBack();
         turn.connection = connection;
         return { hasWaited: outcome === 'waited', rows };
@@ -84,7 +92,8 @@ RELEASE queued`;
     const connection = this.#turn?.connection;
     this.#turn = undefined;
     try {
-      const rows = await connection?.script((bind) => `${statement(bind)}; COMMIT`);
+      // A client that is cut off between the two keeps its slot from all others, so nothing else may follow the write.
+      const rows = await connection?.batch([statement, () => 'COMMIT']);
       connection?.release();
       return rows;
     } catch {

@@ -1,8 +1,7 @@
-// The values of a statement, as parameters or as literals.
+// The values of a statement. They are always parameters, because servers and tracers log its text.
 
 import { base64 } from '../../base/bytes.js';
 import { decodeBase64 } from '../../base/codec/base64-json.js';
-import { hex } from '../../database/storage/keys.js';
 
 export type Parameter = string | number | Uint8Array;
 
@@ -24,10 +23,3 @@ export function decodeBytes(text: string): Uint8Array {
 
 /** An escape string means the same with either setting of `standard_conforming_strings`. */
 export const stringLiteral = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
-
-/** For a script, which can have no parameters. No value can end its literal, because all punctuation but that of keys is encoded. */
-export const withLiterals = (statement: Statement): string =>
-  statement((value) => {
-    if (typeof value === 'object') return `decode('${encodeBytes(value)}', 'base64')`;
-    return `E'${String(value).replace(/[^\w./~-]/g, (unit) => `\\u${hex(unit.charCodeAt(0), 4)}`)}'`;
-  });
