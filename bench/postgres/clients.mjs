@@ -22,7 +22,7 @@ function distantSocket(link) {
   return socket;
 }
 
-/** A pool of `pg`, or the Supabase recipe's single connection of postgres.js. `link` has the `latencyMs`, and counts the `trips`. */
+/** A pool of `pg`, or a single connection of postgres.js. `link` has the `latencyMs`, and counts the `trips`. */
 export function newClient(url, link, isSingle) {
   if (!isSingle) return new pg.Pool({ connectionString: url, stream: () => distantSocket(link) }).on('error', () => {});
   const socket = (_, host, port) =>

@@ -375,6 +375,21 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
     await assert.rejects(storageIn('Granted', newPool({ user: 'unknown' })).get('key'), { reason: 'denied' });
   });
 
+  test("the roles of Supabase's Data API get no privilege, whoever creates the table", async (t) => {
+    await createRole('application');
+    await server.sql(`CREATE ROLE anon; CREATE ROLE authenticated; CREATE SCHEMA published; CREATE SCHEMA scripted;
+      ALTER DEFAULT PRIVILEGES IN SCHEMA published, scripted GRANT ALL ON TABLES TO anon, authenticated;
+      CREATE TABLE published.own ()`);
+    await roundTrip(storageIn('published'));
+    const storage = storageIn('scripted', newPool({ user: 'application' }));
+    const { message } = await open(t, storage).catch((error) => error);
+    await server.sql(message.split('run:\n')[1]);
+    await roundTrip(storage);
+    const granted = await server.sql(`SELECT DISTINCT table_name FROM information_schema.table_privileges
+      WHERE grantee IN ('anon', 'authenticated')`);
+    assert.deepEqual(granted, [{ table_name: 'own' }]);
+  });
+
   test('a role that may not create schemas creates the table in its own', async () => {
     await createRole('tenant');
     await server.sql('CREATE SCHEMA AUTHORIZATION tenant');

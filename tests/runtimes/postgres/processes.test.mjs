@@ -12,6 +12,7 @@ import { PostgresStorage, Snowglobe } from 'snowglobe';
 import { kvTable, openKv } from 'snowglobe/kv';
 import { inRoot } from '../../../scripts/lib/paths.mjs';
 import { Register, tick } from '../../js/model/register.mjs';
+import { createCertificates } from '../../support/certificates.mjs';
 import { serve } from '../../support/example-server.mjs';
 import { filesOf, page } from '../../support/manual.mjs';
 import { tuningFlags } from '../../support/package.mjs';
@@ -90,8 +91,10 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
   let server;
   let packed;
   let manual;
+  let tls;
   before(async () => {
-    [server, packed, manual] = await Promise.all([startPostgres(), packedProject(), page('preview/shared-stores')]);
+    tls = await createCertificates();
+    [server, packed, manual] = await Promise.all([startPostgres({ tls }), packedProject(), page('preview/shared-stores')]);
     await chmod(DENO, 0o755);
     for (const name of DRIVERS.Deno) await copyPackage(name, packed.project);
     await cp(new URL('instance.mjs', import.meta.url), join(packed.project, 'instance.mjs'));
@@ -305,7 +308,7 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
     assert.equal((await fetch(`${second}/home`, { redirect: 'manual' })).headers.get('location'), 'https://example.com/');
   });
 
-  test("examples/supabase and the manual's function run from the function's folder, with one connection each", async (t) => {
+  test("examples/supabase and the manual's function run from the function's folder, with one encrypted connection each", async (t) => {
     const url = await createDatabase('supabase');
     const { project, remove } = await packedProject();
     t.after(remove);
@@ -314,24 +317,42 @@ describe('processes on PostgreSQL', { skip: missingPostgres, timeout: 240_000 + 
     // Supabase's CLI mounts only the functions, and disables package.json beside a deno.json.
     const folder = join(project, 'supabase', 'functions', 'visits');
     await rename(join(project, 'node_modules'), join(folder, 'node_modules'));
-    await copyPackage('postgres', folder);
+    await copyPackage('pg', folder);
     const readme = (await readFile(join(example, 'README.md'), 'utf8')).replace('--port 8000', '--port 0');
-    const deno = ['env', 'DENO_NO_PACKAGE_JSON=1', DENO];
-    const [service, script] = [...readme.matchAll(/^deno (.+)$/gm)].map(([, flags]) => [...deno, ...flags.split(' ')]);
+    const commandsWith = (ca) =>
+      [...readme.matchAll(/^deno (.+)$/gm)].map(([, flags]) => [
+        ...['env', 'DENO_NO_PACKAGE_JSON=1', `DATABASE_CA=${ca}`, DENO],
+        ...flags.split(' '),
+      ]);
+    const [service, script] = commandsWith(tls.ca);
     const visit = async ({ origin }, method, page = 'home') => (await fetch(`${origin}/visits/${page}`, { method })).json();
 
-    const first = await start(t, service, url, folder);
+    // This is the test's server, by a name that the function does not know as loopback.
+    const assertNeedsCa = () =>
+      assert.rejects(output(commandsWith('')[0], url.replace('127.0.0.1', '127.1'), folder), /Set DATABASE_CA/);
+
+    await assertNeedsCa();
+    const [, untrusting] = commandsWith((await createCertificates()).ca);
+    await assert.rejects(output(untrusting, url, folder), /certificate/);
+    const first = await start(t, service, `${url}?sslmode=require`, folder);
     assert.equal(await visit(first, 'GET'), 0);
     assert.deepEqual((await Promise.all([1, 2, 3].map(() => visit(first, 'POST')))).sort(), [1, 2, 3]);
-    assert.equal(await output(script, url, folder), 'ok\n');
+    assert.equal(await output(script, server.url({ database: 'supabase' }), folder), 'ok\n');
+    assert.equal(await output(commandsWith('')[1], url, folder), 'ok\n');
     assert.deepEqual([await visit(first, 'POST'), await visit(first, 'POST', 'visits')], [4, 1]);
 
     for (const file of ['deno.json', 'index.ts']) await writeFile(join(folder, file), filesOf(manual)[file]);
-    const second = await start(t, service, url, folder);
+    await assertNeedsCa();
+    const second = await start(t, service, `${url}?sslmode=require`, folder);
     assert.deepEqual([await visit(second, 'POST'), await visit(first, 'GET', 'visits')], [2, 2]);
     const pooler = new pg.Pool({ connectionString: server.url({ database: 'pgbouncer', isPooled: true }) });
-    const { rows } = await pooler.query('SHOW CLIENTS').finally(() => pooler.end());
-    assert.equal(rows.filter(({ database }) => database === 'supabase').length, 2);
+    t.after(() => pooler.end());
+    // A pool closes an idle connection after ten seconds.
+    for (let connections = []; connections.length < 2;) {
+      await Promise.all([first, second].flatMap((instance) => ['POST', 'GET'].map((method) => visit(instance, method))));
+      connections = (await pooler.query('SHOW CLIENTS')).rows.filter(({ database }) => database === 'supabase');
+      assert.ok(connections.length <= 2 && connections.every(({ tls }) => tls.startsWith('TLS')), JSON.stringify(connections));
+    }
   });
 
   test('a pg_dump during writes and checkpoints restores whole', async (t) => {

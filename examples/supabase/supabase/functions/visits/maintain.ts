@@ -1,5 +1,5 @@
 // Work that can exceed a function's CPU limit. Run it on your own machine before you deploy a changed template, and daily if requests are rare.
-import { db, sql } from './database.ts';
+import { db, pool } from './database.ts';
 
 try {
   // The first call applies the template and waits for its indexes, but not for the backfill that enables TTL.
@@ -9,5 +9,5 @@ try {
   await db.compact();
   console.log((await db.status()).state);
 } finally {
-  await db.close().finally(() => sql.end());
+  await db.close().finally(() => pool.end());
 }
