@@ -257,6 +257,7 @@ describe('direct writes', () => {
   async function reloadsOf(client, site) {
     await site.drained();
     Object.assign(client.network, { site, log: [] });
+    await client.sync.now();
     await assertConverged(site, client, await site.items());
     return client.network.log.filter(({ response }) => response.includes('"isReset":true')).length;
   }
