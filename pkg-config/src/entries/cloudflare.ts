@@ -267,8 +267,8 @@ export class SnowglobeObject<Env = any> extends DurableObject<Env> {
    * precedence.
    *
    * A table that declares no stream gets a `KEYS_ONLY` stream, which {@link onStream} skips while the table is synchronized. To get
-   * images later, declare the stream, replace it with UpdateTable, and change `epoch`. Rounds fail while a stream is disabled, and
-   * replicas reload if records expire unread. Failures and filters of {@link onStream} do not affect replicas.
+   * images later, declare the stream, and replace it with UpdateTable. Rounds fail while a stream is disabled, and replicas reload
+   * after it is replaced, or if records expire unread. Failures and filters of {@link onStream} do not affect replicas.
    */
   // biome-ignore lint/suspicious/noExplicitAny: an override chooses the type of its users.
   syncOptions?(): SyncOptions<any> | Promise<SyncOptions<any>>;
