@@ -257,13 +257,14 @@ test('the page follows the live query', { timeout }, () =>
 );
 
 test('the alarm calls alarm()', { timeout }, async () => {
-  let printed = '';
-  const handleStructuredLogs = ({ message }) => (printed += `${message}\n`);
+  // workerd logs notices of its own.
+  const printed = [];
+  const handleStructuredLogs = ({ message }) => message.endsWith('orders') && printed.push(message);
   await withWorker('src/reminder.ts', { handleStructuredLogs }, async ({ doc, stub }) => {
     await doc().put({ TableName: 'Orders', Item: { id: '1' } });
     await stub().reportIn(10);
-    await until(() => printed.includes('\n'));
-    assert.equal(printed, '1 orders\n');
+    await until(() => printed.length > 0);
+    assert.deepEqual(printed, ['1 orders']);
   });
 });
 

@@ -6,7 +6,6 @@ import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { inRoot } from '../../scripts/lib/paths.mjs';
 import { packedProject } from './packed.mjs';
-import { V8_FLAGS } from './workerd-flags.mjs';
 
 /** The tools contact no other host, and see none of the user's accounts. */
 export function cloudflareEnvironment(project) {
@@ -15,7 +14,8 @@ export function cloudflareEnvironment(project) {
     ...Object.fromEntries(Object.entries(process.env).filter(isInherited)),
     PATH: [join(project, 'node_modules', '.bin'), dirname(process.execPath), process.env.PATH].join(delimiter),
     NODE_OPTIONS: '',
-    MINIFLARE_WORKERD_V8_FLAGS: V8_FLAGS.join(' '),
+    // See workerd-flags.mjs.
+    MINIFLARE_WORKERD_V8_FLAGS: '--single-threaded-gc',
     NO_COLOR: '1',
     // Node then compiles Wrangler's megabytes of source once for a run.
     NODE_COMPILE_CACHE: join(process.env.TEST_SHARED ?? project, '.compile-cache'),
