@@ -17,6 +17,7 @@ async function setUp(t, table, cluster) {
 test('an inaccessible KMS key rejects no write, and its ARN stays on the server', async (t) => {
   const SSESpecification = { Enabled: true, SSEType: 'KMS', KMSMasterKeyId: 'alias/secret' };
   const { db, site, client } = await setUp(t, { SSESpecification });
+  await client.sync.now();
   for (const state of ['disabled', 'pendingDeletion', 'deleted', 'denied']) {
     const fault = db.faults.loseKey('alias/secret', state);
     await client.add('a');
@@ -30,6 +31,7 @@ test('an inaccessible KMS key rejects no write, and its ARN stays on the server'
 
 test('a throttled transaction is reported as throttling', async (t) => {
   const { db, client } = await setUp(t);
+  await client.sync.now();
   for (const operation of ['TransactGetItems', 'TransactWriteItems']) {
     await client.add('a');
     for (const _ of ['the push', 'its retry']) db.faults.next({ operation, throttled: true });
@@ -85,7 +87,7 @@ for (const [rule, result] of Object.entries({ authorize: true, validate: undefin
   test(`if ${rule} returns ${result}, the server warns once`, async (t) => {
     const { mock } = t.mock.method(console, 'warn', () => {});
     const client = await openClient(t, await startSite(t, { [rule]: () => result }));
-    for (const id of 'ab') await client.add(id).then(client.sync.now);
+    for (const id of 'ab') await client.put(id).then(client.sync.now);
     assert.deepEqual([(await verdicts(client)).length, mock.callCount()], [2, 1]);
     assert.ok(mock.calls[0].arguments[1].startsWith(`${rule} returned ${result}`));
   });

@@ -122,7 +122,7 @@ test("a complete pull's receipt matches its items, wherever another instance com
       await world.push([add(1)], 'w');
       const reader = world.reader();
       if (isLoaded) await reader.sync();
-      const other = world.instance({ db: world.db });
+      const other = world.instanceOn(world.db);
       let calls = 0;
       hasRaced = false;
       world.intercept = async (_operation, _input, run) => {

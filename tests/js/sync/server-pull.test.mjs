@@ -132,7 +132,7 @@ for (const isRestored of [false, true]) {
     };
     assert.equal(await reader.step(), 'busy');
     const db = isRestored ? backup : world.db;
-    world.server = world.instance({ db });
+    world.server = world.instanceOn(db);
     await reader.sync();
     assert.deepEqual([reader.resets, reader.items], [isRestored ? 2 : 1, (await db.scan({ TableName: 'Tasks' })).Items]);
   });

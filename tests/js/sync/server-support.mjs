@@ -63,6 +63,9 @@ export async function setUp(t, { connect = (db) => db, ...options } = {}) {
     db,
     calls: [],
     count: (operation) => world.calls.filter((call) => call.operation === operation).length,
+    /** A server on the database itself would start to follow its tables, which reloads the replicas once. */
+    instanceOn: (other) =>
+      world.instance({ db: Object.fromEntries(Object.keys(observed).map((name) => [name, (input) => other[name](input)])) }),
     instance: (more) => createSyncServer({ db: observed, template, authorize: () => 'write', ...options, ...more }),
     items: async (TableName = 'Tasks') => (await db.scan({ TableName })).Items,
     async send(body, server = world.server) {

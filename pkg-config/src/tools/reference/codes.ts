@@ -11,7 +11,8 @@ export interface Explanation {
 
 export const STORAGE_REASONS: Record<StorageErrorReason, Explanation> = {
   busy: {
-    meaning: 'Another process, tab or worker has the database open, or another disposable server has its [lease](docs/preview/disposable-server.md#one-server-at-a-time).',
+    meaning:
+      'Another process, tab or worker has the database open, or another disposable server has its [lease](docs/preview/disposable-server.md#one-server-at-a-time).',
     remedy:
       'Close the one that the message names, retry, or share a directory with [followers](docs/guide/server.md#share-a-directory-between-processes).',
   },
