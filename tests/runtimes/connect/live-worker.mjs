@@ -51,11 +51,18 @@ export class Board extends SnowglobeObject {
   }
 }
 
+/** They are served on another port. */
+function allowingTestPages(request) {
+  const headers = new Headers(request.headers);
+  if (/^http:\/\/(localhost|127\.0\.0\.1):\d+$/.test(headers.get('Origin') ?? '')) headers.delete('Origin');
+  return new Request(request, { headers });
+}
+
 export default {
   async fetch(request, env) {
     const [, name, method] = new URL(request.url).pathname.split('/');
     const board = env.BOARD.getByName(name);
-    if (method === 'live') return board.fetch(request);
+    if (method === 'live') return board.fetch(allowingTestPages(request));
     if (method === 'snowglobe') return new Response(await board.snowglobe(await request.bytes()));
     return Response.json((await board[method]().catch(() => {})) ?? null);
   },
