@@ -6,11 +6,27 @@ import { test } from 'node:test';
 import { scaled } from '../../support/scale.mjs';
 import { ID_TABLE } from '../../support/storage.mjs';
 import { host } from '../model/host.mjs';
+import { installPatches, switches } from '../model/patches.mjs';
 import { load } from '../support/compiled.mjs';
 import { preload } from '../support/preload.mjs';
 import { generator } from '../support/random.mjs';
 import { ObjectStore } from './hosts/object-store.mjs';
 import { chainedAdapter } from './hosts/services.mjs';
+
+const canary = (file, find, replace) => ({ file: `database/shared-log/${file}.js`, find, replace });
+const skipped = (file, condition) => canary(file, condition, '(!CANARY && $&)');
+
+/** The rules of long uploads, in the format of model/patches.mjs. */
+const CANARIES = {
+  'the upload ticket': skipped('long-uploads', 'ms <= WAIT_MAX_MS'),
+  'the wait for a ticket': canary('turns', 'this.uploads.observe(tickets);', 'if (!CANARY) $&'),
+  'the limit of that wait': canary('long-uploads', 'WAIT_MAX_MS - this.waitedMs', '(CANARY ? 3 : 1) * $&'),
+  'the deletion of a ticket': canary('long-uploads', 'this.storage.delete(key)', '(CANARY ? Promise.resolve() : $&)'),
+  'the early failure': skipped('backend', 'lostUploads.isStarved'),
+  'the patience beside a rare writer': canary('long-uploads', 'return areOthersBusy', 'return (CANARY || areOthersBusy)'),
+  'the expiry of a lost turn': skipped('queued-turns', 'elapsedMs() - this.#beganAt > TURN_MS'),
+};
+assert.deepEqual([...installPatches(CANARIES)], []);
 
 host.installImmediates();
 const entry = await load('entries/node.js');
@@ -28,7 +44,20 @@ async function timed(call) {
   return host.elapsed - start;
 }
 
-function simulate(name, run) {
+/** It must also fail without each of the `rules`. */
+function simulate(name, run, rules = []) {
+  test(name, async () => {
+    await play(run);
+    for (const rule of rules) {
+      assert.ok(rule in CANARIES, rule);
+      switches.canary = rule;
+      const failed = play(run).finally(() => (switches.canary = undefined));
+      await assert.rejects(failed, { name: /^(AssertionError|ThrottlingException)$/ }, `it passes without ${rule}`);
+    }
+  });
+}
+
+function play(run) {
   const store = new ObjectStore(generator(Number(process.env.FIRST_SEED ?? 1)));
   store.travelMs = (call, connection, leg) => connection.delayOf?.(call, leg) ?? connection.tripMs / 2;
   store.faultOf = (call, connection) => connection.calls.push(call.method) && connection.fateOf?.(call);
@@ -55,7 +84,7 @@ function simulate(name, run) {
     const { Item } = await all[0].doc.get({ Key: { id: 0 }, ConsistentRead: true });
     assert.equal(Item.n, sum(all.map(({ waitsMs }) => waitsMs.length)), 'each write is applied once');
   }
-  test(name, () => host.until(checked().finally(() => Promise.all(all.map(({ db }) => db.close())))));
+  return host.until(checked().finally(() => Promise.all(all.map(({ db }) => db.close()))));
 }
 
 async function writeFor(ms, writers, pauseMs = 0) {
@@ -280,20 +309,22 @@ for (const [name, { bitsPerSecond, ...size }] of Object.entries(UPLOADS)) {
     );
     for (const [count, pauseMs] of loads) {
       const title = `${name} commit beside ${count} writing every ${pauseMs} ms, ${hasQueue ? 'in' : 'without'} the queue`;
-      simulate(title, async ({ store, open, instances }) => {
+      const run = async ({ store, open, instances }) => {
         const [busy, slow] = [await instances(count, { hasQueue }), await open({ bitsPerSecond, hasQueue })];
         // The second upload follows contention, so it begins in a turn.
         await beside(busy, pauseMs, () => upload(slow, size).then(() => upload(slow, size, 100)));
         atMost(waitsOf(busy).at(-1), 2_350);
         const { Item } = await busy[0].doc.get({ Key: { id: 99 + size.count }, ConsistentRead: true });
         assert.deepEqual([Item.data.length, uploadTickets(store)], [size.bytes, []]);
-      });
+      };
+      const hasCanaries = size.count === 1 && !hasQueue && pauseMs === 200;
+      simulate(title, run, hasCanaries ? ['the upload ticket', 'the wait for a ticket'] : []);
     }
   }
 }
 
 for (const hasQueue of [true, false]) {
-  simulate(`a slower upload fails soon, and commits in halves, ${hasQueue ? 'in' : 'without'} the queue`, async ({ open }) => {
+  const run = async ({ open }) => {
     const [busy, slow] = [await open({ hasQueue }), await open({ hasQueue, bitsPerSecond: 1e6 })];
     // It leaves a checkpoint to upload beside the halves.
     await upload(slow, { count: 1, bytes: 380_000 }, 50);
@@ -307,30 +338,40 @@ for (const hasQueue of [true, false]) {
       for (const id of [1, 2]) await upload(slow, { count: 1, bytes: 190_000 }, id);
     });
     atMost(waitsOf([busy]).at(-1), 2_350);
-  });
+  };
+  const title = `a slower upload fails soon, and commits in halves, ${hasQueue ? 'in' : 'without'} the queue`;
+  simulate(title, run, hasQueue ? [] : ['the early failure']);
 }
 
-simulate('a slower upload keeps trying beside a rare writer, and leaves the queue after two turns', async ({ store, open }) => {
-  const [rare, slow] = [await open({ hasQueue: false }), await open({ bitsPerSecond: 250_000 })];
-  const hasTurn = [];
-  slow.connection.fateOf = ({ bytes }) =>
-    void (bytes > 100_000 && hasTurn.push(!store.locks.isFree(LOCK)) <= 5 && rare.write());
-  await upload(slow, { count: 1, bytes: 100_000 });
-  assert.deepEqual([hasTurn.length, hasTurn.slice(0, 4)], [6, [false, true, true, false]]);
-});
+simulate(
+  'a slower upload keeps trying beside a rare writer, and leaves the queue after two turns',
+  async ({ store, open }) => {
+    const [rare, slow] = [await open({ hasQueue: false }), await open({ bitsPerSecond: 250_000 })];
+    const hasTurn = [];
+    slow.connection.fateOf = ({ bytes }) =>
+      void (bytes > 100_000 && hasTurn.push(!store.locks.isFree(LOCK)) <= 5 && rare.write());
+    await upload(slow, { count: 1, bytes: 100_000 });
+    assert.deepEqual([hasTurn.length, hasTurn.slice(0, 4)], [6, [false, true, true, false]]);
+  },
+  ['the patience beside a rare writer', 'the expiry of a lost turn'],
+);
 
-simulate('the upload ticket of a crashed instance delays one write, by about two seconds', async ({ store, open }) => {
-  const [busy, slow] = [await open(), await open({ bitsPerSecond: megabits(4) })];
-  slow.db.on('storage', () => {});
-  slow.connection.fateOf = () => (uploadTickets(store).length > 0 ? 'lost' : undefined);
-  await beside([busy], 200, async () => {
-    await assert.rejects(upload(slow, { count: 1, bytes: 390_000 }));
-    await host.sleep(4_000);
-  });
-  slow.connection.fateOf = undefined;
-  const [second, longest] = waitsOf([busy]).slice(-2);
-  assert.ok(longest > 2_000);
-  atMost(longest, 2_350);
-  atMost(second, 1_100);
-  assert.deepEqual(uploadTickets(store), []);
-});
+simulate(
+  'the upload ticket of a crashed instance delays one write, by about two seconds',
+  async ({ store, open }) => {
+    const [busy, slow] = [await open(), await open({ bitsPerSecond: megabits(4) })];
+    slow.db.on('storage', () => {});
+    slow.connection.fateOf = () => (uploadTickets(store).length > 0 ? 'lost' : undefined);
+    await beside([busy], 200, async () => {
+      await assert.rejects(upload(slow, { count: 1, bytes: 390_000 }));
+      await host.sleep(4_000);
+    });
+    slow.connection.fateOf = undefined;
+    const [second, longest] = waitsOf([busy]).slice(-2);
+    assert.ok(longest > 2_000);
+    atMost(longest, 2_350);
+    atMost(second, 1_100);
+    assert.deepEqual(uploadTickets(store), []);
+  },
+  ['the limit of that wait', 'the deletion of a ticket'],
+);
