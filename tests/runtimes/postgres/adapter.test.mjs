@@ -511,7 +511,7 @@ describe('on a server', { skip: missingPostgres, timeout: 300_000 }, () => {
         await roundTrip(storage);
         await (await open(t, storage)).kv.set('key', 1);
         assert.deepEqual(await server.sql(`SELECT DISTINCT commit FROM ${schema}.seen`), [{ commit: expected }]);
-        assert.notDeepEqual(await server.sql(`SELECT FROM ${schema}.seen WHERE wait = '5s'`), []);
+        assert.notDeepEqual(await server.sql(`SELECT FROM ${schema}.seen WHERE wait = '1s'`), []);
         const shown = await client[client.query ? 'query' : 'unsafe']('SHOW synchronous_commit');
         assert.equal((shown.rows ?? shown)[0].synchronous_commit, given);
       }

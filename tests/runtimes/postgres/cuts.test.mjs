@@ -18,6 +18,14 @@ const isEntry = ({ texts }) => texts[0]?.startsWith('BEGIN');
 const isCommit = ({ texts }) => texts.at(-1) === 'COMMIT';
 const isLoneCommit = ({ texts }) => texts.length === 1 && texts[0].startsWith('WITH created');
 
+const ALONE = { isAlone: true };
+const UNCOMMITTED = `FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND wait_event = 'ClientRead'`;
+const HOLDERS = `FROM pg_stat_activity JOIN pg_locks USING (pid) WHERE locktype = 'advisory' AND granted`;
+
+class ClientWithoutBatches extends pg.Client {
+  static Query = undefined;
+}
+
 describe('a client on the wire', { skip: missingPostgres, timeout: isFullScale ? 3_600_000 : 600_000 }, () => {
   let server;
   let schemas = 0;
@@ -118,6 +126,23 @@ describe('a client on the wire', { skip: missingPostgres, timeout: isFullScale ?
         await check();
       });
 
+      test(`${title}: the others end a client that stalls with its slot or its turn`, async (t) => {
+        const { cut, check, increment, other } = await pair(t, driver, isPooled);
+        for (const [isRequest, offsetOf, options] of [
+          [isLoneCommit, (request) => request.after('E', 0), ALONE],
+          [isCommit, (request) => request.after('E', 0)],
+          [isCommit, (request) => request.after('B', 1)],
+          [isEntry, (request) => request.after('E', 5)],
+        ]) {
+          const { close, done } = await cut((request) => (isRequest(request) ? offsetOf(request) : undefined), options);
+          do await increment(other).then(() => sleep(50));
+          while ((await server.sql(`SELECT ${HOLDERS}`)).length > 0);
+          close();
+          await done;
+        }
+        await check();
+      });
+
       test(`${title}: a turn takes two requests, a lone write one, and no text or log has any data`, async (t) => {
         const [name, key, value] = ['name', 'key', 'value'].map((kind) => `private-${kind}-`.repeat(3));
         const { schema, proxy, own, other, increment } = await pair(t, driver, isPooled, { name });
@@ -161,27 +186,63 @@ describe('a client on the wire', { skip: missingPostgres, timeout: isFullScale ?
     });
   }
 
-  test('a client that stalls between its slot and its commit fails the others with a remedy, which works', async (t) => {
-    t.mock.method(console, 'warn', () => {});
-    t.mock.method(console, 'error', () => {});
-    const { cut, check, increment, own, other } = await pair(t, 'pg', false, { options: { lock_timeout: 100 } });
+  test('a writer without the queue ends a client that stalls before its commit', async (t) => {
+    const { cut, check, increment, other, own } = await pair(t, 'pg', false, { options: { Client: ClientWithoutBatches } });
     await increment(own);
-    const stall = (request) => (isLoneCommit(request) ? request.after('E', 0) : undefined);
-    const { close, done } = await cut(stall, { isAlone: true });
-    const writer = `FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND wait_event = 'ClientRead'`;
-    await until(`SELECT ${writer}`);
-    await assert.rejects(increment(other), { message: /cut off while it committed.*pg_terminate_backend/ });
-    await server.sql(`SELECT pg_terminate_backend(pid, 60000) ${writer}`);
+    const { close, done } = await cut((request) => (isLoneCommit(request) ? request.after('E', 0) : undefined), ALONE);
+    await until(`SELECT ${UNCOMMITTED}`);
     await increment(other);
     close();
     await done;
     await check();
   });
 
+  test('a client that stalls in its upload loses its turn, but only after five seconds', async (t) => {
+    const { cut, check, increment, other } = await pair(t, 'pg', false);
+    const log = server.watchLog();
+    let [stall, holder] = [];
+    // On a busy machine, a turn can expire before its upload begins.
+    while (holder === undefined) {
+      stall?.close();
+      await stall?.done;
+      stall = await cut((request) => (isCommit(request) ? request.after('B', 0) - 20 : undefined));
+      await sleep(200);
+      [holder] = await server.sql(`SELECT pid, state_change ${HOLDERS} AND state = 'active' AND wait_event = 'ClientRead'`);
+    }
+    while ((await server.sql(`SELECT ${HOLDERS} AND pid = ${holder.pid}`)).length > 0)
+      await increment(other).then(() => sleep(100));
+    const [, endedAt] = new RegExp(`(\\S+ \\S+ \\S+) \\[${holder.pid}\\] FATAL`).exec(log());
+    assert.ok(new Date(endedAt) - holder.state_change > 4_000);
+    stall.close();
+    await stall.done;
+    await check();
+  });
+
+  test("a writer ends none of the application's sessions, and its error names a remedy that works", async (t) => {
+    t.mock.method(console, 'warn', () => {});
+    t.mock.method(console, 'error', () => {});
+    const { check, increment, other, proxy, schema } = await pair(t, 'pg', false, { options: { lock_timeout: 100 } });
+    const [idle, stalled] = [server.url(), proxy.url].map((url) => new pg.Client(url).on('error', () => {}));
+    for (const client of [idle, stalled]) await client.connect();
+    t.after(() => Promise.all([idle.end(), stalled.end()]));
+    await idle.query(`BEGIN; SELECT FROM ${schema}.storage FOR UPDATE`);
+    const reached = proxy.cut((request) => request.after('E', 0));
+    const inserted = stalled.query(`INSERT INTO ${schema}.storage VALUES ($1, '')`, ['own']);
+    await until(`SELECT ${UNCOMMITTED} AND state = 'active'`);
+    await assert.rejects(increment(other), { message: /another transaction holds a lock.*pg_terminate_backend/ });
+    (await reached).resume();
+    await Promise.all([inserted, idle.query('SELECT')]);
+    await server.sql(`SELECT pg_terminate_backend(pid, 60000) ${UNCOMMITTED}`);
+    await increment(other);
+    await check();
+  });
+
   test('from PostgreSQL 17, the server ends a turn that stalls before its commit', async (t) => {
     const [{ version }] = await server.sql(`SELECT current_setting('server_version_num')::int AS version`);
     if (version < 170_000) return t.skip('not applicable: the server has no transaction_timeout');
-    const { cut, check, increment, other } = await pair(t, 'pg', false);
+    // This writer's wait does not time out, so it ends no session.
+    const options = { Client: ClientWithoutBatches, lock_timeout: 3_600_000 };
+    const { cut, check, increment, other } = await pair(t, 'pg', false, { options });
     const { close, done } = await cut((request) => (isCommit(request) ? request.after('E', 0) : undefined));
     await increment(other);
     close();

@@ -52,3 +52,11 @@ export function columnOf(result: unknown): string[] | undefined {
   const rows = Object(result).rows ?? result;
   return Array.isArray(rows) ? Array.from(rows, (row) => Object.values<string>(row)[0]!) : undefined;
 }
+
+/** The SQLSTATE, or '' if no response has caused the error. Bun has it in `errno`. System codes such as EPIPE start with E. */
+export function sqlState(error: unknown): string {
+  const { code, errno } = Object(error);
+  return [code, errno].find((state) => typeof state === 'string' && /^[^E]\w{4}$/.test(state)) ?? '';
+}
+
+export const isLockTimeout = (error: unknown): boolean => sqlState(error) === '55P03';

@@ -3,6 +3,7 @@
 
 import { crc32 } from '../../base/checksum.js';
 import type { QueueLimits } from '../../database/storage/chained-store.js';
+import { isLockTimeout } from './postgres-driver.js';
 import { type Connection, hasOneConnection, type Pool, reserve } from './postgres-pool.js';
 import type { LocalSettings } from './postgres-settings.js';
 import type { Statement } from './postgres-statement.js';
@@ -11,6 +12,12 @@ import type { Statement } from './postgres-statement.js';
 const lockKey = (name: string): number => crc32(new TextEncoder().encode(name)) >>> 1;
 /** All databases share the seats, as they share a pooler's connections. */
 const SEAT_KEY = lockKey('snowglobe seats');
+
+/** The arguments of the lock of the database that has this prefix. */
+export const turnLock =
+  (table: string, prefix: string): Statement =>
+  (bind) =>
+    `${lockKey(table)}, ${bind(lockKey(prefix))}::int`;
 
 interface Turn {
   /** Set while it has the lock. */
@@ -32,14 +39,9 @@ export class PostgresQueue {
     return this.#turn?.connection !== undefined;
   }
 
-  /** The arguments of the lock of the database that has this prefix. */
-  #lock(prefix: string): Statement {
-    return (bind) => `${lockKey(this.table)}, ${bind(lockKey(prefix))}::int`;
-  }
-
   /** A condition that fails during the turn of another writer. */
   isFree(prefix: string): Statement {
-    return (bind) => `pg_try_advisory_xact_lock(${this.#lock(prefix)(bind)})`;
+    return (bind) => `pg_try_advisory_xact_lock(${turnLock(this.table, prefix)(bind)})`;
   }
 
   /** Waits for a turn, and executes `read` in it. Returns undefined if the queue is full, or after {@link leave}. */
@@ -56,7 +58,7 @@ export class PostgresQueue {
       () => 'SAVEPOINT queued',
       (bind) => `SELECT CASE WHEN ${this.isFree(prefix)(bind)} THEN 'free'
   WHEN EXISTS (SELECT FROM generate_series(1, ${seats}) seat WHERE pg_try_advisory_xact_lock(${SEAT_KEY}, seat))
-  THEN 'waited' || pg_advisory_xact_lock(${this.#lock(prefix)(bind)})::text ELSE 'full' END WHERE ${this.settings.limitTransaction}`,
+  THEN 'waited' || pg_advisory_xact_lock(${turnLock(this.table, prefix)(bind)})::text ELSE 'full' END WHERE ${this.settings.limitTransaction}`,
       () => 'RELEASE queued',
       read,
     ];
@@ -87,7 +89,11 @@ export class PostgresQueue {
     return turn?.connection?.query(statement).catch(() => void (turn === this.#turn && this.leave()));
   }
 
-  /** Ends the turn with a write. If it returns undefined, the write has to be sent to the pool, although it may be committed. */
+  /**
+   * Ends the turn with a write. If it returns undefined, the write has to be sent to the pool, although it may be committed.
+   *
+   * @throws a lock timeout, which the pool would only repeat
+   */
   async commit(statement: Statement): Promise<string[] | undefined> {
     const connection = this.#turn?.connection;
     this.#turn = undefined;
@@ -96,8 +102,10 @@ export class PostgresQueue {
       const rows = await connection?.batch([statement, () => 'COMMIT']);
       connection?.release();
       return rows;
-    } catch {
-      return void connection?.rollBack();
+    } catch (error) {
+      connection?.rollBack();
+      if (isLockTimeout(error)) throw error;
+      return undefined;
     }
   }
 

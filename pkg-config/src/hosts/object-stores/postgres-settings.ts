@@ -2,9 +2,9 @@
 // value as it is.
 
 /** A slot waits for the transaction that has inserted the same key, whose client may be cut off before its commit. */
-const LOCK_WAIT_MS = 5_000;
+const LOCK_WAIT_MS = 1_000;
 /** Longer than the wait for a turn, the turn and a long upload together. */
-const TRANSACTION_MS = 5_000;
+export const TRANSACTION_MS = 5_000;
 
 export class LocalSettings {
   /** An administrator may have revoked `set_config()`. A statement then fails even if it would not call it. */
@@ -19,7 +19,7 @@ export class LocalSettings {
     return this.#replace('lock_timeout', '0', LOCK_WAIT_MS);
   }
 
-  /** No other timeout ends a session that is cut off within a batch. It needs PostgreSQL 17. */
+  /** From PostgreSQL 17, the server ends a session that is cut off within a batch, even if no other writer may. */
   get limitTransaction(): string {
     return this.#replace('transaction_timeout', '0', TRANSACTION_MS);
   }
