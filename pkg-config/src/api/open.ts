@@ -27,6 +27,8 @@ export interface OpenDatabase {
   readonly shared?: SharedBackend;
   /** Set where the database may have other instances. */
   readonly mutex?: MutexFactory;
+  /** Set if its mutexes are Web Locks, which the clients of a port can take too. */
+  readonly mutexScope?: string | undefined;
   /** Set where other threads may upgrade or delete the database. */
   readonly versionChange?: VersionChangeSignal;
   /** Whether another tab or instance has taken over during an upgrade. */

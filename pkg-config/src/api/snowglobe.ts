@@ -479,6 +479,7 @@ export class Snowglobe {
       hasFailover: false,
       setFrozen: this.opened.setFrozen,
       restartable: this.opened.restartable,
+      mutexScope: this.opened.mutexScope,
       isClosing: () => this.closing !== undefined,
       onEnd: () => this.servers.delete(server),
     });

@@ -49,15 +49,32 @@ test('the owner dies at any moment after a tab has subscribed: no change is miss
   }
 });
 
-test('an exclusive handler runs in one tab at a time, and another repeats the batch of a tab that dies', async () => {
-  for (let seed = 0; seed < 8; seed += 1) {
+/** Opens the database in a worker of the tab, and connects to that. */
+async function connectToWorker(tab, options) {
+  const { browser } = tab;
+  const ends = [tab, Object.assign(browser.tab(`worker of ${tab.name}`), { isWorker: true })].map((owner, at) => {
+    const port = Object.assign(new EventTarget(), { owner });
+    port.postMessage = (message) => {
+      const [peer, data] = [ends[1 - at], structuredClone(message)];
+      browser.later(peer, peer.owner, () => peer.dispatchEvent(Object.assign(new Event('message'), { data })));
+    };
+    return port;
+  });
+  ends[1].owner.run(() => Snowglobe.serve(Snowglobe.open(options), ends[1]));
+  return Snowglobe.connect(ends[0]);
+}
+
+test('a named handler runs in one tab at a time, also through workers, and another repeats the batch of a tab that dies', async () => {
+  for (let seed = 0; seed < 12; seed += 1) {
     const browser = browserOf(seed);
     const [pages, calls, fatal] = [[], [], seed % 4];
     const run = (page, work) => browser.until(page.tab.run(work));
     let dying;
     for (const name of ['a', 'b', 'c', 'writer']) {
       const page = { tab: browser.tab(name) };
-      page.db = await run(page, () => Snowglobe.open({ name: 'shop', storage: 'indexeddb', template: TABLE }));
+      const options = { name: 'shop', storage: 'indexeddb', template: TABLE };
+      const hasWorker = seed >= 8 && name !== 'c';
+      page.db = await run(page, () => (hasWorker ? connectToWorker(page.tab, options) : Snowglobe.open(options)));
       pages.push(page);
     }
     const writer = pages.pop();

@@ -40,15 +40,16 @@ export type KinesisHandler = (changes: KinesisChange[]) => void | Promise<void>;
  *
  * For that, an instance holds a lock while there are records:
  *
- * - Tabs use a Web Lock. If its holder crashes, another continues immediately. If it freezes in the handler, the others wait.
+ * - Tabs of one origin use a Web Lock, also if they connect to a worker. If its holder crashes, another continues immediately. If it
+ *   freezes in the handler, the others wait.
  * - Followers use a lock in the owner. After a crash, another continues immediately, or after the failover. If the holder freezes,
  *   another can take over within about seven seconds. So a handler that blocks its thread for that long overlaps with its
  *   successor's call, on the same records.
  * - A shared store uses a lease. After a crash or a freeze, another instance continues when the lease expires. A frozen call can
  *   later overlap with its successor's.
  *
- * A single owner needs no lock. There is none without Web Locks, or on a database from `Snowglobe.connect()`: each subscriber then
- * receives every record, and `exclusive: true` is an error.
+ * A single owner needs no lock. There is none without Web Locks, or through `Snowglobe.connect()` to a database that is not in
+ * IndexedDB or OPFS: each subscriber then receives every record, and `exclusive: true` is an error.
  */
 export interface DeliverySettings<Item> {
   /**

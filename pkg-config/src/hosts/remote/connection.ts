@@ -5,8 +5,10 @@ import { clearHostTimeout, hostTimeout } from '../../base/host-timers.js';
 import type { ProgressHandler } from '../../database/options/options.js';
 import type { StorageEvents } from '../../database/owner/storage-events.js';
 import { VersionChangeSignal } from '../../database/owner/version-change.js';
+import type { MutexFactory } from '../../database/streams/mutex.js';
 import { RemoteBackend } from './client.js';
 import { relayFreeze } from './freeze-relay.js';
+import { tabMutex } from './mutex.js';
 import { decodeOpeningError } from './opening-error.js';
 import { PresenceWatch } from './presence-watch.js';
 import { isOwnerMessage, type OwnerMessage, PROTOCOL, type SharedOptions, type StoredIdentity } from './protocol.js';
@@ -29,7 +31,8 @@ export interface Connection {
   readonly versionChange: VersionChangeSignal;
   /** The owner's options. */
   readonly options: SharedOptions;
-  mutex(): never;
+  readonly mutex: MutexFactory;
+  readonly mutexScope: string | undefined;
   close(): Promise<void>;
 }
 
@@ -75,6 +78,7 @@ export async function connect(
   const versionChange = new VersionChangeSignal();
   let shared: SharedOptions = {};
   let owner: number | undefined;
+  let mutexScope: string | undefined;
   let timer: ReturnType<typeof hostTimeout> | undefined;
   let endRelay: (() => void) | undefined;
   let stored: StoredIdentity | undefined;
@@ -115,7 +119,7 @@ export async function connect(
       fail(`The database is served by another release of Snowglobe: protocol version ${message.protocol}, not ${PROTOCOL}`);
     } else if (message.kind === 'welcome') {
       clearHostTimeout(timer);
-      ({ owner, options: shared, stored } = message);
+      ({ owner, options: shared, stored, mutexScope } = message);
       expected = undefined;
       if (message.needsFreeze && 'terminate' in port)
         endRelay ??= relayFreeze(() => backend.transport?.send({ kind: 'freeze' }), sayHello);
@@ -175,8 +179,9 @@ export async function connect(
     endRelay?.();
     return backend.close();
   };
-  const mutex = (): never => {
-    throw new Error('An exclusive subscription is not supported through a port');
+  const mutex: MutexFactory = (name) => {
+    if (mutexScope !== undefined) return tabMutex(name, mutexScope);
+    throw new Error('An exclusive subscription through a port needs a database in IndexedDB or OPFS');
   };
-  return { backend, events: backend.events, versionChange, options: shared, mutex, close };
+  return { backend, events: backend.events, versionChange, options: shared, mutex, mutexScope, close };
 }

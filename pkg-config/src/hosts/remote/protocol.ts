@@ -109,6 +109,8 @@ export interface Welcome {
   readonly needsFreeze?: true;
   /** Set on a port if the database is in WebKit's IndexedDB, so that a new worker can continue with it. */
   readonly stored?: StoredIdentity | undefined;
+  /** Set on a port if the database's tabs exclude each other's subscriptions by Web Locks: see mutex.ts. */
+  readonly mutexScope?: string;
   /** Protocol 2 reads this before it checks the version. */
   readonly news: object;
 }

@@ -66,6 +66,7 @@ export interface ServerOptions {
   /** If set, the worker's page reports when it is frozen. */
   readonly setFrozen?: ((isFrozen: boolean) => void) | undefined;
   readonly restartable?: Restartable | undefined;
+  readonly mutexScope?: string | undefined;
   onEnd(): void;
 }
 
@@ -117,7 +118,7 @@ export class DatabaseServer {
   welcome(): void {
     const { backend, events, views } = this.#served;
     if (!this.#isOpen) return;
-    const { owner, options, setFrozen, restartable, retries } = this.#options;
+    const { owner, options, setFrozen, restartable, retries, mutexScope } = this.#options;
     const stored = restartable?.identity;
     // A full storage still commits deletes, so its state may have no error.
     const full = events.latest.reason === 'full' ? events.latest.error : undefined;
@@ -134,7 +135,8 @@ export class DatabaseServer {
       writers: retries?.writers,
     };
     const handshake = { owner, link: this.#link, protocol: PROTOCOL, hasPresence: this.#presence !== undefined, news: {} };
-    this.#transport.send({ kind: 'welcome', ...handshake, options, status, stored, ...(setFrozen && { needsFreeze: true }) });
+    const optional = { ...(setFrozen && { needsFreeze: true as const }), ...(mutexScope && { mutexScope }) };
+    this.#transport.send({ kind: 'welcome', ...handshake, options, status, stored, ...optional });
     void this.#presence?.hold().then((lock) => this.#transport.send({ kind: 'presence', owner, lock }));
     // A client that is connected already ignores a repeated welcome.
     this.#faults = this.#status === undefined || areSameFaults(this.#faults, faults) ? faults : undefined;

@@ -4,11 +4,11 @@ import type { StorageAdapter } from '../../../database/storage/adapter.js';
 import type { Ownership } from '../../../database/storage/ownership.js';
 import type { MutexFactory } from '../../../database/streams/mutex.js';
 import type { FailoverBackend } from '../../remote/failover.js';
+import { tabMutex } from '../../remote/mutex.js';
 import type { Port } from '../../remote/transport.js';
 import { type HeldLock, holdLock, hostLocks, type LockManagerLike } from '../../remote/web-lock.js';
 import { IndexedDbStorage } from '../indexeddb.js';
 import { emptiedError, storeName } from '../indexeddb-connection.js';
-import { tabMutex } from './mutex.js';
 import { optionMismatch } from './options.js';
 
 export interface Channel extends Port {
@@ -37,6 +37,8 @@ export interface Site {
   /** The channel between a client and the leader, or else that of all tabs. */
   channel(client?: number): Channel;
   readonly mutex: MutexFactory;
+  /** Set if its mutexes are Web Locks. */
+  readonly mutexScope?: string;
   readonly mismatch: typeof optionMismatch;
   emptiedError(database: string): StorageError;
   /** Queues for the leader's lock. With `mustExist`, a missing database is not created. */
@@ -57,7 +59,8 @@ export const browserSite = (name: string): Omit<Site, 'lock' | 'open' | 'isDelet
   name,
   locks: hostLocks(),
   channel: (client) => new BroadcastChannel(client === undefined ? name : `${name}:${client}`),
-  mutex: (mutex) => tabMutex(`${mutex}/${name}`),
+  mutex: (mutex) => tabMutex(mutex, name),
+  mutexScope: name,
   mismatch: optionMismatch,
   emptiedError,
 });

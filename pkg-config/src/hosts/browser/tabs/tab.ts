@@ -103,6 +103,7 @@ export class Tab {
   /** Whether another tab has taken over while this one was upgrading the database. */
   isUpgradeInterrupted = false;
   readonly mutex = (name: string) => this.#site.mutex(name);
+  readonly mutexScope: string | undefined;
   readonly setFrozen: ((isFrozen: boolean) => void) | undefined;
   /** The data key of an encrypted database, as the last leader has stored it. */
   wrappedKey: Uint8Array | undefined;
@@ -190,6 +191,7 @@ export class Tab {
     this.#schema = schemaOf(settings);
     this.#name = site.name;
     this.#site = site;
+    this.mutexScope = site.mutexScope;
     this.#locks = site.locks;
     this.#isRelaxed = settings.durability === 'relaxed';
     this.setFrozen = site.exclusive && ((isFrozen) => void (isFrozen ? this.#freeze() : this.#thaw()));

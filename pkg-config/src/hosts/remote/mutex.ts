@@ -1,9 +1,10 @@
 // Excludes other tabs by a Web Lock. It is held only while it has users, so an idle tab that is frozen blocks no other.
 
-import type { Mutex } from '../../../database/streams/mutex.js';
-import { type HeldLock, holdLock, hostLocks } from '../../remote/web-lock.js';
+import type { Mutex } from '../../database/streams/mutex.js';
+import { type HeldLock, holdLock, hostLocks } from './web-lock.js';
 
-export function tabMutex(name: string): Mutex {
+/** `scope` identifies the database. */
+export function tabMutex(name: string, scope: string): Mutex {
   const locks = hostLocks();
   if (locks === undefined) throw new Error('An exclusive subscription needs Web Locks, which require a secure context');
   let users = 0;
@@ -11,7 +12,7 @@ export function tabMutex(name: string): Mutex {
   return {
     tenure: 0,
     async acquire() {
-      if (users++ === 0) lock = holdLock(locks, name);
+      if (users++ === 0) lock = holdLock(locks, `${name}/${scope}`);
       await lock;
       return true;
     },
