@@ -57,6 +57,16 @@ for (const isProtected of [false, true]) {
   );
 }
 
+test('a database that was never written is archived without close()', async () => {
+  const play = async (site) => {
+    const first = await site.server().start(false, { template: undefined });
+    await host.sleep(11_000);
+    first.crash();
+    await assertStarts(site.server(), [], 0).finally(() => site.end());
+  };
+  await host.until(play(new Site()));
+});
+
 simulate('an idle holder lists once in ten seconds, and writes nothing', async (_, old) => {
   await host.sleep(200_000);
   old.calls.length = 0;

@@ -1,6 +1,7 @@
 // `archive.restoreIfEmpty`. tests/runtimes/disposable-server.test.mjs runs the command on an S3 server.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { beforeEach, mock, test } from 'node:test';
@@ -268,6 +269,14 @@ test('an empty or destroyed archive creates nothing, and a database without item
   await assertRejected('shop', /it was deleted/);
   await createInArchive(Snowglobe, first);
   assert.deepEqual(await using(first, tables), []);
+});
+
+test('a program that only opens a database, and ends, creates its archive', async () => {
+  const options = optionsOf(newDirectory());
+  const first = { storage: newDirectory(), archive: { storage: options.archive.storage, intervalMs: 3_600_000 } };
+  const program = `import { Snowglobe } from 'snowglobe'; await Snowglobe.open(${JSON.stringify(first)})`;
+  execFileSync(process.execPath, ['--input-type=module', '--eval', program], { cwd: import.meta.dirname });
+  assert.deepEqual((await using(options, (db) => db.listTables())).TableNames, []);
 });
 
 test('the directory of a first start without writes continues with the option', async () => {

@@ -85,9 +85,14 @@ export class Backlog {
     return this.state.restartFrom === undefined ? this.state.progress!.group : -1;
   }
 
-  /** A database that has never been written needs no archive. */
+  /** Whether the archive has every commit. */
   get isEmpty(): boolean {
     return this.shipped >= this.stored || (this.stored === 0 && this.root !== undefined);
+  }
+
+  /** `restoreIfEmpty` needs an archive, even of a database that was never written. */
+  get isCreationPending(): boolean {
+    return this.state.isAdmitted === true && this.state.progress === undefined;
   }
 
   /** The approximate length of the unshipped journal. */

@@ -30,7 +30,7 @@ export class LastUpload implements ExitWatcher {
   }
 
   onIdle(): void {
-    if (!this.#isRunning && this.#remainingMs > 0 && this.#isBehind) void this.#attempt();
+    if (!this.#isRunning && this.#remainingMs > 0 && (this.#isBehind || this.backlog.isCreationPending)) void this.#attempt();
   }
 
   onExit(): void {

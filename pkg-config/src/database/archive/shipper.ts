@@ -140,7 +140,7 @@ export class Shipper implements LogObserver {
       // The time of the first unshipped commit is not stored, but it has followed the last upload.
       const since = continues && backlog.shipped >= 0 ? Math.min(state.since!, state.uploadedAt!) : 0;
       this.#dueAt = this.#waker.now() + this.#options.intervalMs - Math.max(Date.now() - since, 0);
-    }
+    } else if (backlog.isCreationPending) this.#setDue(this.#options.intervalMs);
     const isSetBack = this.settings.clock === 'real' && lastDate > Date.now() + OVERLAP_MS;
     if (isSetBack && readingAfter(state, backlog.stored) === undefined) this.noteClockStep(lastDate, Date.now());
     const { failure } = state;
@@ -509,9 +509,7 @@ export class Shipper implements LogObserver {
   }
 
   async #drain(): Promise<void> {
-    const { isAdmitted, progress } = this.backlog.state;
-    // `restoreIfEmpty` needs an archive, even of a database that was never written.
-    if (!this.backlog.isEmpty || this.#sent > 0 || (isAdmitted && !progress)) await this.#ship(this.backlog.stored);
+    if (!this.backlog.isEmpty || this.#sent > 0 || this.backlog.isCreationPending) await this.#ship(this.backlog.stored);
     if (this.#options.restoreIfEmpty) {
       await this.#checks.job.running?.catch(() => {});
       // Later servers may have started meanwhile, and the next one must not overlook these uploads.
