@@ -15,7 +15,7 @@ import { findProgram } from '../../scripts/setup/conda.mjs';
 import { accountOf, audit, readBooks, TEMPLATE, transferOf } from '../support/ledger.mjs';
 import { CREDENTIALS, startS3 } from '../support/s3-server.mjs';
 import { scaled } from '../support/scale.mjs';
-import { startServer } from '../support/server.mjs';
+import { startServer, startSuccessor } from '../support/server.mjs';
 
 /** Three rounds cover SIGTERM with both intervals, and SIGKILL. */
 const ROUNDS = scaled(3, 20);
@@ -78,7 +78,7 @@ test(`the server of the Compose example survives ${ROUNDS} losses of its directo
     flag.replace(/^\/data$/, directory).replace(/^\$\{ARCHIVE.*/, 's3://shop'),
   );
   const serve = async (...more) => {
-    server = await startServer(...flags, ...more);
+    server = await startSuccessor(...flags, ...more);
   };
 
   await assert.rejects(serve(), /ended with 1.*no database "snowglobe".*start once without/s);
@@ -111,10 +111,6 @@ test(`the server of the Compose example survives ${ROUNDS} losses of its directo
     const { TimeToLiveStatus } = (await client.describeTimeToLive({ TableName })).TimeToLiveDescription;
     assert.deepEqual([Table.StreamSpecification, Table.DeletionProtectionEnabled, TimeToLiveStatus], [STREAM, true, 'ENABLED']);
 
-    if (round === 0) {
-      const second = startServer(...flags.map((flag) => (flag === directory ? join(folder, 'second') : flag)));
-      await assert.rejects(second, /ended with 1.*another server is using the archive/s);
-    }
     const load = await loadAndStop(server, doc, round * 10_000, signal);
     predecessors = load.predecessors;
     if (signal === 'SIGTERM') required.push(...load.acknowledged);

@@ -12,8 +12,13 @@ const LISTENING = /^listening on (http:\/\/\S+)$/;
  * Starts `snowglobe serve` on a port that is free and resolves once it accepts requests: its output says so, nothing is guessed.
  * @returns {Promise<{endpoint: string, process: import('node:child_process').ChildProcess, stop(signal?: NodeJS.Signals): Promise<{code: number | null, signal: string | null}>}>}
  */
-export async function startServer(...given) {
-  const child = spawn(process.execPath, [...tuningFlags, cli, 'serve', '--port', '0', ...given], {
+export const startServer = (...given) => launch([], given);
+
+/** The same, but it does not wait 30 seconds for the lease of a server that is dead or stopped. */
+export const startSuccessor = (...given) => launch(['--import', import.meta.resolve('./quick-polls.mjs')], given);
+
+async function launch(nodeFlags, given) {
+  const child = spawn(process.execPath, [...tuningFlags, ...nodeFlags, cli, 'serve', '--port', '0', ...given], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let complaints = '';
