@@ -68,7 +68,7 @@ export class Instance {
   /** Does what the constructor of `SnowglobeObject` does. */
   async start() {
     const { object, ctx } = this;
-    const { ObjectHost, watchRemovals, engineModule } = object.build;
+    const { AlarmApi, ObjectHost, watchRemovals, engineModule } = object.build;
     watchRemovals(ctx.storage);
     if (object.checkpointLimits) Object.assign(pausesOf(ctx.storage).limits, object.checkpointLimits);
     this.members = { options: {}, stream: {}, ...object.application(this) };
@@ -78,7 +78,10 @@ export class Instance {
     const timer = setTimer(() => this.exceed('blockedMs'), object.limits.blockedMs, this);
     try {
       this.module = await engineModule();
-      this.host = await ObjectHost.start(ctx, { ...this.members, initialised });
+      // A class with `alarm` uses Cloudflare's own API.
+      this.alarms = this.members.alarm && new AlarmApi(ctx.storage);
+      if (this.alarms) await this.alarms.start(true, this.members.spread !== undefined);
+      this.host = await ObjectHost.start(ctx, { ...this.members, alarm: this.alarms?.shared, initialised });
     } finally {
       clearTimer(timer);
       this.#blockedUntil = Number.POSITIVE_INFINITY;

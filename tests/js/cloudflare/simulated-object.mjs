@@ -172,7 +172,9 @@ export class SimulatedObject {
       if (instance.state.alarm !== alarm) return;
       instance.firing = alarm;
       try {
-        await host.alarm.run(alarm.retries > 0, () => instance.members.onAlarm?.());
+        const info = { isRetry: alarm.retries > 0, retryCount: alarm.retries, scheduledTime: alarm.time };
+        if (instance.alarms) await instance.alarms.run(info, () => instance.members.alarm(instance), false);
+        else await host.alarm.run(info.isRetry, () => instance.members.onAlarm?.());
         if (instance.state.alarm === alarm) instance.state.alarm = undefined;
       } catch {
         this.#retry(alarm);

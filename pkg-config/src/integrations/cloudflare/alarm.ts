@@ -116,6 +116,11 @@ export class SharedAlarm {
     mark().catch(() => {});
   }
 
+  /** A run sets the database's next alarm only at its end. If a reset comes first, the host repeats the run, which must not be adopted. */
+  #markRun(): void {
+    if (this.#work.nextTime() !== NEVER) this.#mark();
+  }
+
   /**
    * Ensures that the alarm fires by `time`, or up to `slackMs` later if it is set already. The host commits it no later than the writes
    * that follow. During a run there is nothing to do: the host repeats a run that does not end.
@@ -245,7 +250,8 @@ export class SharedAlarm {
     if (this.#work.nextTime() === undefined) await this.refresh();
     const next = Math.min(this.#applicationTime, this.#continuationTime, this.#work.nextTime() ?? this.#scheduled);
     this.#isInDoubt = true;
-    if (!this.isRunning) await this.#set(next);
+    if (this.isRunning) this.#markRun();
+    else await this.#set(next);
   }
 
   /** Clears both shares. The caller deletes all stored values. */
@@ -329,6 +335,8 @@ export class SharedAlarm {
     } finally {
       this.#firing = undefined;
     }
-    if (this.#application === alarm) await this.#store(next);
+    if (this.#application !== alarm) return;
+    await this.#store(next);
+    if (next === undefined) this.#markRun();
   }
 }
