@@ -7,8 +7,14 @@ import { connect } from 'snowglobe/connect';
 import { defineTable } from 'snowglobe/schema';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import { readJson } from '../../released/values.mjs';
+import { MemoryBucket } from '../../support/memory-bucket.mjs';
 import { CrashingStorage } from '../../support/storage.mjs';
-import { drainSync, openClient, partition, startSite, TASKS, TableName, task } from './support.mjs';
+import { sharedDirectory } from '../followers/support.mjs';
+import { Store } from '../shared/store.mjs';
+import { load } from '../support/compiled.mjs';
+import { drainSync, offline, openClient, partition, startSite, TASKS, TableName, task } from './support.mjs';
+
+const { SingleFlight } = await load('integrations/sync/server/single-flight.js');
 
 const DAY_MS = 86_400_000;
 /** It declares no stream. */
@@ -111,7 +117,9 @@ for (const [what, change] of Object.entries({
   },
 })) {
   test(`replicas reload a table that ${what}, once`, async (t) => {
-    const { site, client } = await loaded(t);
+    // A stream's label is a time, and a Worker's clock stands still.
+    const now = Date.now();
+    const { site, client } = await loaded(t, open({ clock: () => now }));
     await change(site);
     assert.deepEqual(await syncWith(client, site), [['b'], 'reloaded']);
     await site.put('c');
@@ -160,6 +168,100 @@ test('a connection cannot follow a table, and warns if nothing else does', async
   await site.put('a');
   await drainSync(db);
   assert.deepEqual([await syncWith(client, site), warn.mock.callCount()], [[['a'], 'continued'], 1]);
+});
+
+test('a database from Snowglobe.connect(), which has no locks, follows its tables', async (t) => {
+  const [db, { port1, port2 }] = [await open(), new MessageChannel()];
+  db.serve(port1);
+  const { site, client } = await loaded(t, Snowglobe.connect(port2));
+  t.after(() => db.close().finally(() => port1.close()));
+  await remove(site, 'a');
+  assert.deepEqual(await syncWith(client, site), [['b'], 'continued']);
+});
+
+test('the servers of followers continue through a failover', async (t) => {
+  const directory = sharedDirectory(t);
+  const start = () => siteOn(t, directory.open({ template: [PLAIN, syncTable] }));
+  const { site: owner, client } = await loaded(t, directory.open({ template: [PLAIN, syncTable] }));
+  const followers = [await start(), await start()];
+  await remove(followers[0], 'a');
+  assert.deepEqual(await syncWith(client, followers[1]), [['b'], 'continued']);
+  // The owner leaves a backlog.
+  owner.db.streams.close();
+  await Promise.all([owner.put('c').then(() => owner.db.close()), followers[0].put('d')]);
+  for (const site of followers) assert.deepEqual(await syncWith(client, site), [['b', 'c', 'd'], 'continued']);
+  await Promise.all(followers.map((site) => site.close()));
+});
+
+test('an archive that is unreachable delays nothing', async (t) => {
+  for (const level of ['error', 'warn']) t.mock.method(console, level, () => {});
+  const bucket = new MemoryBucket();
+  const options = { name: 'tasks', storage: { directory: sharedDirectory(t).directory }, archive: { storage: bucket } };
+  const { site, client } = await loaded(t, open(options));
+  await site.close();
+  const outages = ['get', 'list', 'put', 'create'].map((name) => t.mock.method(bucket, name, offline));
+  const restarted = await siteOn(t, open(options));
+  await remove(restarted, 'a');
+  assert.deepEqual(await syncWith(client, restarted), [['b'], 'continued']);
+  for (const { mock } of outages) mock.restore();
+  await restarted.close();
+});
+
+test('a server that starts in an outage of a shared store follows its tables afterwards', async (t) => {
+  for (const level of ['error', 'warn']) t.mock.method(console, level, () => {});
+  const store = new Store();
+  const { site, client } = await loaded(t, open({ storage: store.adapter() }));
+  await site.close();
+  const storage = store.adapter();
+  const db = await open({ storage });
+  await remove({ doc: db.documentClient() }, 'a');
+  storage.before = offline;
+  const restarted = await siteOn(t, db);
+  await assert.rejects(syncWith(client, restarted), { name: 'ServiceUnavailable' });
+  storage.before = undefined;
+  await syncWith(client, restarted);
+  assert.deepEqual(await syncWith(client, restarted), [['b'], 'continued']);
+});
+
+test('after a restore, only the first instance of a shared store makes replicas reload', async (t) => {
+  const { site, client } = await loaded(t);
+  const store = new Store();
+  const first = await siteOn(t, Snowglobe.restore(await site.db.snapshot(), { storage: store.adapter() }));
+  assert.deepEqual(await syncWith(client, first), [['a', 'b'], 'reloaded']);
+  // The host ends an instance without closing its database.
+  const second = await siteOn(t, open({ storage: new Store(new Map(store.values)).adapter() }));
+  assert.deepEqual(await syncWith(client, second), [['a', 'b'], 'continued']);
+});
+
+test('one transaction makes a hundred partitions reload', async (t) => {
+  const site = await siteOn(t, open());
+  const lists = Array.from({ length: 150 }, (_, at) => `${at}`);
+  const partitions = lists.map(partition);
+  const clients = [0, 75].map((at) => openClient(t, site, { partitions: partitions.slice(at, at + 75), isLoaded: true }));
+  const [first, second] = await Promise.all(clients);
+  const { mock } = t.mock.method(site.db, 'transactWriteItems');
+  await site.server.onGap({ TableName });
+  assert.equal(mock.callCount(), 2);
+  for (const client of [first, second]) await client.sync.now();
+  const log = [first, second].flatMap(({ network }) => network.log.map(({ response }) => response));
+  assert.equal(log.join().match(/"isReset":true/g).length, lists.length);
+});
+
+test('a pull takes over the setup of a request that was cancelled, and waits only once for a backlog', async (t) => {
+  const never = t.mock.fn(() => new Promise(() => {}));
+  const [setup, backlog] = [new SingleFlight(1), new SingleFlight(1)];
+  let isDone = false;
+  void setup.ensure(() => isDone, never);
+  await setup.ensure(
+    () => isDone,
+    async () => (isDone = true),
+  );
+  assert.deepEqual([isDone, never.mock.callCount()], [true, 1]);
+
+  while (backlog.current === undefined || backlog.current.expiry > performance.now()) await backlog.attempt(never);
+  const { mock } = t.mock.method(backlog.current.done, 'finally');
+  await backlog.attempt(never);
+  assert.deepEqual([mock.callCount(), never.mock.callCount()], [0, 2]);
 });
 
 test('the stream record of tests/released/sync-stream.json keeps the cursors valid', async (t) => {

@@ -37,8 +37,10 @@ export function tasksOf(db) {
 
 /** Waits until the sync server of `db` has logged the direct writes. Its subscriptions are not part of the API. */
 export async function drainSync(db) {
-  for (const { opened } of db[Symbol.for('snowglobe.syncSubscriptions')]?.values() ?? [])
-    await (await opened?.catch(() => {}))?.drained();
+  for (const shared of db[Symbol.for('snowglobe.syncSubscriptions')]?.values() ?? []) {
+    await shared.opening.current?.done.catch(() => {});
+    await shared.subscription?.drained();
+  }
 }
 
 /** Only the operations, as the AWS SDK's client has them. A server does not follow its tables. */

@@ -5,6 +5,7 @@ import { expect, isRecord, rejectUnknown } from '../../base/checks.js';
 import { DynamoDBServiceException, ResourceNotFoundException } from '../../base/errors.js';
 import type { RequestEventHandler } from '../../base/request-event.js';
 import { RESTORE_POINT_OPTIONS, type RestorePointOptions, restorePointOf } from '../../base/restore-point.js';
+import { SHARD_MAP } from '../../base/shard-map-probe.js';
 import { type AbortSignalLike, type Caller, jsonCaller } from '../../database/client/caller.js';
 import type { DocumentClientOptions } from '../../database/client/client-options.js';
 import { DocumentClient } from '../../database/client/document-client.js';
@@ -108,6 +109,11 @@ export class ObjectConnection {
   documentClient(options?: DocumentClientOptions): DocumentClient;
   documentClient(options?: DocumentClientOptions): object {
     return new DocumentClient(this.#channel, { region: async () => REGION, requestHandler: this.requestHandler() }, options);
+  }
+
+  /** @internal */
+  get [SHARD_MAP](): object | undefined {
+    return this.#router.map;
   }
 
   /** Returns a request handler for an AWS SDK v3 client. The binding is its credential, so its requests need no signature. */

@@ -95,7 +95,7 @@ export class ObjectSync {
       return (host.instance().db as Record<StoreOperation, (input: never) => PromiseLike<unknown>>)[name](input);
     };
     const db = {
-      describeTable: forward('describeTable'),
+      listStreams: forward('listStreams'),
       query: forward('query'),
       scan: forward('scan'),
       transactGetItems: forward('transactGetItems'),

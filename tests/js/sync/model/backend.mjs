@@ -36,7 +36,7 @@ function costOf(name, { TableName, Limit, TransactItems }) {
 /** The rest of a connection to a Snowglobe database, whose streams are new after each restore. */
 const connectionAfter = (restores) => ({
   documentClient() {},
-  describeTable: async () => ({ Table: { StreamSpecification: { StreamEnabled: true }, LatestStreamLabel: `${restores}` } }),
+  listStreams: async () => ({ Streams: [{ StreamLabel: `${restores}` }] }),
 });
 
 function recordOf({ key }) {

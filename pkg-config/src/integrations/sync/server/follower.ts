@@ -1,9 +1,11 @@
 // Keeps the logs in step with the tables of a Snowglobe database. See "Following the tables" in docs/internals/sync.md.
-import { deadlineTimer } from '../../../base/host-timers.js';
+import { elapsedMs } from '../../../base/host-timers.js';
+import { SHARD_MAP } from '../../../base/shard-map-probe.js';
 import { streamRecordKey } from '../../../base/sync-table.js';
 import type { StreamEvent } from '../../../base/types/streams.js';
 import { isConflict, retryConflicts } from './errors.js';
 import type { Log } from './log.js';
+import { SingleFlight } from './single-flight.js';
 import type { Tables } from './tables.js';
 import { logStream } from './trusted.js';
 
@@ -12,8 +14,15 @@ export const KEYS_ONLY = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } as
 /** The database stores it with the position. */
 const SYNC_SUBSCRIPTION = 'snowglobe:sync';
 
-/** How long a pull waits for the direct writes before it. Later ones arrive in the next round. */
+/** How long pulls wait for a backlog of direct writes. The rest arrives in a later round. */
 const CATCH_UP_MS = 100;
+/** After this, a pull repeats the setup that another one has begun. It is below the timeout of a replica's request. */
+const SETUP_MS = 15_000;
+/** How often an isolate asks the root of a spread database for a table's stream. Other shards may serve all the rest of a pull. */
+const SPREAD_CHECK_MS = 10_000;
+
+/** By the map of a spread database and by table, when the next check is due. A Worker creates a server for each request. */
+const spreadChecks = new WeakMap<object, Map<string, number>>();
 
 /** A symbol of the registry, because a program can have several copies of this module. */
 const SUBSCRIPTIONS = Symbol.for('snowglobe.syncSubscriptions');
@@ -27,8 +36,9 @@ interface StreamSubscription {
 interface Shared {
   /** The server that has last served a pull, so that its locks order the commits, and it sends the hints. */
   follower: Follower;
-  opened?: Promise<StreamSubscription> | undefined;
-  drained?: Promise<void> | undefined;
+  subscription?: StreamSubscription;
+  readonly opening: SingleFlight;
+  readonly draining: SingleFlight;
 }
 
 /** A connection has only the operations. */
@@ -41,12 +51,13 @@ export interface FollowedDatabase {
   readonly settings?: { readonly spread?: unknown; readonly syncedTables?: readonly string[] };
   /** Only a lazy handle has it. */
   readonly ready?: unknown;
+  readonly [SHARD_MAP]?: object | undefined;
   [SUBSCRIPTIONS]?: Map<string, Shared>;
 }
 
 export class Follower {
-  /** By table, the check of the stream that it was last seen with. */
-  readonly #checks = new Map<string, { readonly label: string; readonly done: Promise<void> }>();
+  /** By table, the label that its logs are known to follow. */
+  readonly #checks = new Map<string, { label?: string; readonly flight: SingleFlight }>();
 
   constructor(
     private readonly db: FollowedDatabase,
@@ -63,26 +74,30 @@ export class Follower {
   }
 
   async #start(table: string): Promise<void> {
-    await this.#subscription(table);
+    await this.#ensureSubscription(table);
     // A disposable server must not close cleanly with the logs of a table that its upgrade has replaced.
     if ((await this.#recordedLabel(table)) !== undefined) await this.#check(table, await this.#ensureStream(table));
   }
 
   /** Precedes each pull of the table. */
   async prepare(table: string): Promise<void> {
-    if (!this.#subscribes(table)) {
-      const label = await this.log.store.streamLabel(table);
-      if (label !== undefined) return this.#check(table, label);
-      return this.warn(`Replicas miss direct writes to ${table}, which has no stream: list it in the object's syncOptions()`);
-    }
+    if (!this.#subscribes(table)) return this.#checkUnsubscribed(table);
     const shared = this.#shared(table);
     shared.follower = this;
-    const subscription = await this.#subscription(table);
+    await this.#ensureSubscription(table);
     await this.#check(table, await this.#ensureStream(table));
-    const end = () => void delete shared.drained;
-    shared.drained ??= subscription.drained().then(end, end);
-    const { drained } = shared;
-    await new Promise<void>((resolve) => void drained.then(deadlineTimer(resolve, CATCH_UP_MS)).then(resolve));
+    await shared.draining.attempt(() => shared.subscription!.drained());
+  }
+
+  async #checkUnsubscribed(table: string): Promise<void> {
+    const map = this.db[SHARD_MAP];
+    const dueTimes = map && (spreadChecks.get(map) ?? spreadChecks.set(map, new Map()).get(map));
+    if (elapsedMs() < (dueTimes?.get(table) ?? 0)) return;
+    const label = await this.log.store.newestStreamLabel(table);
+    if (label === undefined)
+      this.warn(`Replicas miss direct writes to ${table}, which has no stream: list it in the object's syncOptions()`);
+    else await this.#check(table, label);
+    dueTimes?.set(table, elapsedMs() + SPREAD_CHECK_MS);
   }
 
   /** An object follows the tables of its `syncOptions()` itself, and a spread database has no other way. */
@@ -102,42 +117,39 @@ export class Follower {
 
   #shared(table: string): Shared {
     const all = this.db[SUBSCRIPTIONS] ?? Object.defineProperty(this.db, SUBSCRIPTIONS, { value: new Map() })[SUBSCRIPTIONS]!;
-    if (!all.has(table)) all.set(table, { follower: this });
+    if (!all.has(table))
+      all.set(table, { follower: this, opening: new SingleFlight(SETUP_MS), draining: new SingleFlight(CATCH_UP_MS) });
     return all.get(table)!;
   }
 
-  /** Replaces one that has ended, or has failed to open. */
-  async #subscription(table: string): Promise<StreamSubscription> {
+  /** Replaces one that has ended. */
+  #ensureSubscription(table: string): Promise<void> {
     const shared = this.#shared(table);
-    const { opened } = shared;
-    const subscription = opened && (await opened.catch(() => undefined));
-    if (subscription?.isClosed === false) return subscription;
-    if (shared.opened === opened) shared.opened = this.#subscribe(table, shared);
-    return shared.opened!;
-  }
-
-  async #subscribe(table: string, shared: Shared): Promise<StreamSubscription> {
-    const streams = this.db.streams!;
-    await this.#ensureStream(table);
-    // A snapshot or a fork keeps the stream without the position, and the records that its logs lack may have expired.
-    if (!(await streams.listSubscriptions(table)).includes(SYNC_SUBSCRIPTION)) await this.log.invalidate(table);
-    const logDirectWrites = (event: StreamEvent) => logStream(shared.follower.log, shared.follower.tables, event);
-    return streams.subscribe(table, logDirectWrites, {
-      name: SYNC_SUBSCRIPTION,
-      exclusive: true,
-      startingPosition: 'TRIM_HORIZON',
-      batchSize: 1_000,
-      onGap: () => shared.follower.log.invalidate(table),
+    const isOpen = () => shared.subscription?.isClosed === false;
+    return shared.opening.ensure(isOpen, async () => {
+      const streams = this.db.streams!;
+      const label = await this.#ensureStream(table);
+      // A snapshot or a fork keeps the stream without the position, and the records that its logs lack may have expired.
+      const hasPosition = (await streams.listSubscriptions(table)).includes(SYNC_SUBSCRIPTION);
+      if (!hasPosition && (await this.#recordedLabel(table)) === label) await this.log.invalidate(table);
+      if (isOpen()) return;
+      const logDirectWrites = (event: StreamEvent) => logStream(shared.follower.log, shared.follower.tables, event);
+      shared.subscription = streams.subscribe(table, logDirectWrites, {
+        name: SYNC_SUBSCRIPTION,
+        startingPosition: 'TRIM_HORIZON',
+        batchSize: 1_000,
+        onGap: () => shared.follower.log.invalidate(table),
+      });
     });
   }
 
   #check(table: string, label: string): Promise<void> {
-    const last = this.#checks.get(table);
-    if (last?.label === label) return last.done;
-    const done = this.#adopt(table, label);
-    this.#checks.set(table, { label, done });
-    done.catch(() => this.#checks.delete(table));
-    return done;
+    const check = this.#checks.get(table) ?? this.#checks.set(table, { flight: new SingleFlight(SETUP_MS) }).get(table)!;
+    const adopt = async (): Promise<void> => {
+      await this.#adopt(table, label);
+      check.label = label;
+    };
+    return check.flight.ensure(() => check.label === label, adopt);
   }
 
   async #recordedLabel(table: string): Promise<unknown> {

@@ -2,7 +2,7 @@
 import { randomId } from '../keys.js';
 import type { Action } from '../protocol.js';
 import { toWire } from '../values.js';
-import { isConditionFailure, isConflict, reasonsOf, retryConflicts, retryThrottled } from './errors.js';
+import { isConditionFailure, isConflict, isThrottling, reasonsOf, retryConflicts, retryThrottled } from './errors.js';
 import { Locks } from './locks.js';
 import {
   type Entry,
@@ -16,7 +16,7 @@ import {
   scanHeads,
   slotKey,
 } from './records.js';
-import { type Store, shrinking } from './store.js';
+import { type Store, shrinking, TRANSACTION_ITEMS_MAX } from './store.js';
 import { distinct, type ItemKey, type Partition } from './tables.js';
 import { tiesOf } from './ties.js';
 
@@ -159,10 +159,20 @@ export class Log {
 
   /** Gives the head of each of a table's logs a token to which no cursor leads. */
   async invalidate(table: string): Promise<void> {
+    const renewals: Action[] = [];
     for await (const { pk, sk } of this.store.scan(scanHeads(table))) {
-      const renew = () => this.#write([], [renewToken({ pk: pk!, sk: sk! }, randomId())]);
-      await retryThrottled(() => retryConflicts(async () => (await renew()) || undefined));
+      renewals.push(renewToken({ pk: pk!, sk: sk! }, randomId()));
+      if (renewals.length === TRANSACTION_ITEMS_MAX) await this.#renew(renewals.splice(0));
     }
+    await this.#renew(renewals);
+  }
+
+  /** Pulls wait for it, and a Worker's subrequests are limited. So it tries one transaction, which a busy table may never admit. */
+  async #renew(renewals: readonly Action[]): Promise<void> {
+    const orFalse = (error: unknown) => (isThrottling(error) ? false : Promise.reject(error));
+    if (renewals.length > 1 && (await this.#write([], renewals).catch(orFalse))) return;
+    for (const renewal of renewals)
+      await retryThrottled(() => retryConflicts(async () => (await this.#write([], [renewal])) || undefined));
   }
 
   async #write(actions: readonly Action[], puts: readonly Action[], requestToken?: string): Promise<boolean> {

@@ -2,6 +2,7 @@
 import { base64 } from '../../../base/bytes.js';
 import { decodeBase64 } from '../../../base/codec/base64-json.js';
 import type { DescribeTableOutput, GetItemInput, QueryInput, QueryOutput, UpdateTableInput } from '../../../base/types/api.js';
+import type { ListStreamsOutput } from '../../../base/types/streams.js';
 import { actionParts } from '../keys.js';
 import type { Action, WireItem, WireValue } from '../protocol.js';
 import { mapAction, mapValues } from '../values.js';
@@ -50,8 +51,8 @@ function binaryConverter(convert: (binary: string | Uint8Array) => unknown): (it
 const withBytes = binaryConverter((text) => decodeBase64(text as string));
 export const withBase64 = binaryConverter((binary) => (typeof binary === 'string' ? binary : base64(binary)));
 
-/** Only a Snowglobe database gets the last two. */
-export type StoreOperation = keyof SyncServerOptions['db'] | 'describeTable' | 'updateTable';
+/** Only a Snowglobe database gets the last three. */
+export type StoreOperation = keyof SyncServerOptions['db'] | 'describeTable' | 'updateTable' | 'listStreams';
 
 export class Store {
   constructor(private readonly db: Partial<Record<StoreOperation, (input: never) => PromiseLike<unknown>>>) {}
@@ -128,6 +129,16 @@ export class Store {
   async streamLabel(TableName: string): Promise<string | undefined> {
     const { Table } = (await this.#call('describeTable', { TableName }, [{ TableName }])) as DescribeTableOutput;
     return Table!.StreamSpecification?.StreamEnabled ? Table!.LatestStreamLabel : undefined;
+  }
+
+  /** The stream may be disabled. Unlike DescribeTable, this does not call every shard of a spread database. */
+  async newestStreamLabel(TableName: string): Promise<string | undefined> {
+    let page: ListStreamsOutput | undefined;
+    do {
+      const input = { TableName, ExclusiveStartStreamArn: page?.LastEvaluatedStreamArn };
+      page = (await this.#call('listStreams', input, [input])) as ListStreamsOutput;
+    } while (page.LastEvaluatedStreamArn);
+    return page.Streams?.at(-1)?.StreamLabel;
   }
 
   async updateTable(input: UpdateTableInput): Promise<void> {
