@@ -10,6 +10,7 @@ import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
 import { Snowglobe } from 'snowglobe';
 import { useItem, useQuery } from 'snowglobe/react';
+import { startSite } from '../js/sync/support.mjs';
 import { launchLightChromium } from '../support/chromium.mjs';
 import { packageRoot } from '../support/package.mjs';
 import { servePages } from '../support/page-server.mjs';
@@ -174,6 +175,31 @@ describe('React', () => {
     });
     await page.waitForFunction(() => other.textContent !== '');
     assert.equal(await page.evaluate(() => other.textContent), '1');
+  });
+
+  test("a replica's item is loading until it is known, also offline", async (t) => {
+    const [site, page] = [await startSite(t), await openPage(t)];
+    await site.put('saved');
+    await page.exposeFunction('send', (text) => site.server.handle(text, { id: 'ada' }));
+    const shows = (texts) => page.waitForFunction((texts) => items.map((one) => one.textContent).join() === texts, texts);
+    await page.evaluate(async (template) => {
+      const { openReplica } = await import('/dist/sync-browser.js');
+      const transport = { send: (text) => (globalThis.isOnline ? send(text) : Promise.reject(new Error('offline'))) };
+      globalThis.replica = await openReplica({ storage: 'memory', template, user: 'ada', transport, auto: false });
+      const client = replica.documentClient();
+      globalThis.items = ['saved', 'absent', 'own'].map((id) =>
+        mount(() => {
+          const { Item, loading, error } = useItem(client, { TableName: 'Tasks', Key: { list: 'home', id } });
+          return error?.name ?? Item?.id ?? (loading ? 'loading' : 'none');
+        }, true),
+      );
+      await replica.sync.subscribe({ TableName: 'Tasks', Key: { list: 'home' } });
+      await replica.sync.now().catch(() => {});
+      await client.put({ TableName: 'Tasks', Item: { list: 'home', id: 'own' } });
+    }, site.template);
+    await shows('loading,loading,own');
+    await page.evaluate(() => Object.assign(globalThis, { isOnline: true }).replica.sync.now());
+    await shows('saved,none,own');
   });
 
   async function openPage(t) {
