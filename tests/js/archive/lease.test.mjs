@@ -9,7 +9,10 @@ import { load } from '../support/compiled.mjs';
 import { passLeaseOn, Site, Snowglobe, timed } from './lease-support.mjs';
 
 const BUSY = { reason: 'busy', message: /another server is using the archive.*Stop it/ };
-const OUTDATED = { reason: 'taken', message: /is outdated.*empty directory.*archive choose --incarnation/ };
+const OUTDATED = {
+  reason: 'taken',
+  message: /is outdated.*never uploaded.*empty directory.*archive choose --incarnation \S+ --archive/,
+};
 const DISPLACED = /another server has taken over/;
 
 for (const level of ['log', 'warn']) mock.method(console, level, () => {});

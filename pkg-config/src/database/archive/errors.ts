@@ -62,5 +62,5 @@ export const ambiguousSource = (message: string): Error => clientError('Validati
 export const leftoverNotice = (source: string, leftovers: readonly { readonly incarnation: string }[]): string =>
   `the archive of "${source}" keeps the ancestors of a deleted database, because another directory may still need them: ` +
   `${leftovers.map(({ incarnation }) => incarnation).join(', ')}. ` +
-  "After a rehearsal, one of them is production's only archive. To continue from one, run 'snowglobe archive choose --incarnation ID'. " +
+  "After a rehearsal, one of them is production's only archive. To continue from one, run 'snowglobe archive choose --incarnation ID --archive URL'. " +
   "To erase one for good, run 'snowglobe archive remove --incarnation ID'";

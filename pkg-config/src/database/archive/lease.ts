@@ -106,10 +106,10 @@ export class Lease {
     if (own?.isComplete === false) return;
     const live = (await withoutSuperseded(all)).filter(({ ending, hasItems }) => ending === undefined && hasItems);
     if (live.every((other) => own !== undefined && contains(own, other))) return;
-    const choice = ` To continue from this directory without them, run 'snowglobe archive choose --incarnation ${incarnation}'`;
+    const choice = ` To continue from this directory instead, run 'snowglobe archive choose --incarnation ${incarnation} --archive URL'`;
     throw archiveTaken(
       `this directory's copy of the database "${this.source}" is outdated: its archive has writes of another server. ` +
-        `Start with an empty directory to restore them.${own === undefined ? '' : choice}`,
+        `Move it aside, because it may have writes that it never uploaded, and start with an empty directory to restore the others.${own === undefined ? '' : choice}`,
     );
   }
 

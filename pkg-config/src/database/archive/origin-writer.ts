@@ -19,7 +19,7 @@ const dayOf = (incarnation: string): number => Math.floor(createdAt(incarnation)
 
 const lateCutOver = ({ source, incarnation }: ArchiveId, grown: string): string =>
   `the restored database "${source}" lacks what the incarnation ${grown} has uploaded since the restore, so both stay live. ` +
-  `To keep the restored one, stop the other, and run 'snowglobe archive choose --incarnation ${incarnation}'`;
+  `To keep the restored one, stop the other, and run 'snowglobe archive choose --incarnation ${incarnation} --archive URL'`;
 
 export class OriginWriter {
   /** Uploads and checks both record. */
