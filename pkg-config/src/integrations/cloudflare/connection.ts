@@ -111,8 +111,7 @@ export class ObjectConnection {
     return new DocumentClient(this.#channel, { region: async () => REGION, requestHandler: this.requestHandler() }, options);
   }
 
-  /** @internal */
-  get [SHARD_MAP](): object | undefined {
+  private get [SHARD_MAP](): object | undefined {
     return this.#router.map;
   }
 
