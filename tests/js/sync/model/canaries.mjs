@@ -1,6 +1,8 @@
 // Each canary removes one rule, and the oracle of a given guarantee must notice. tests/js/model/patches.mjs describes the format.
 
 const PROGRESS = 'progress';
+/** A canary has these features only if it names them. Several rules need the outbox of 0.8.0, with updates of unknown items. */
+const OPT_IN = ['newDevices', 'followedStreams'];
 
 const canary = (guarantee, file, find, replace, features) => ({
   failsWith: guarantee === PROGRESS ? guarantee : `guarantee ${guarantee}`,
@@ -8,6 +10,7 @@ const canary = (guarantee, file, find, replace, features) => ({
   find,
   replace,
   with: features?.split(','),
+  without: OPT_IN.filter((feature) => !features?.includes(feature)),
 });
 
 export const CANARIES = {
@@ -238,8 +241,8 @@ export const CANARIES = {
   'a new stream makes replicas reload': canary(
     2,
     'server/follower',
-    '(await this.#recordedLabel(table)) === label',
-    'CANARY || $&',
+    'if ((await this.#recordedLabel(table)) === label)',
+    'if (CANARY) return; $&',
     'followedStreams,restores,directWrites',
   ),
   'a refused push is halved': canary(PROGRESS, 'replica/pusher', 'sent.length === 1', 'CANARY || $&', 'bodyLimit'),

@@ -12,8 +12,6 @@ import { fillQuota, interruptInstallation, interruptLoad, STEPS } from './steps.
 import { Writes } from './writes.mjs';
 
 const STEP_COUNT = 26;
-/** The canaries have recorded lower seeds, and fresh seeds are higher. */
-const HIGH_SEED = 200;
 /** Longer than a failover, and than the backoff after a storage outage. */
 const SETTLE_MS = 40_000;
 
@@ -89,8 +87,8 @@ export class World {
       ...Object.fromEntries(drawn),
       partitionFaults: seed % 3 === 2,
       orderedLoads: seed % 4 === 1,
-      newDevices: seed >= HIGH_SEED && seed % 8 !== 7,
-      followedStreams: seed >= HIGH_SEED && seed % 2 === 0,
+      newDevices: seed % 8 !== 7,
+      followedStreams: seed % 2 === 0,
       ...Deployment.periodicFeatures?.(seed),
       ...forced,
     };

@@ -73,8 +73,7 @@ class Device {
 }
 
 export default class Adapter {
-  static seeds = scaled([1, 7, 13, 14, 18, 20, 21, 23, 25, 29, 30, 42, 47, 53, 133], 64);
-  static regressionSeeds = [200, 201, 202, 203, 204, 205];
+  static seeds = scaled([0, 1, 4, 5, 7, 8, 10, 13, 14, 17, 18, 20, 21, 23, 25, 27, 29, 30, 42, 47, 53], 64);
   static features = { relaxed: 0.2, clones: 0.3 };
   static periodicFeatures = (seed) => seed % 32 === 23 && { quotas: true, revocations: false, subscriptionChanges: false };
   /** What those seeds must reach, by the names given to `world.count()`. */

@@ -7,8 +7,7 @@ import { host } from '../../../model/host.mjs';
 install();
 
 export default class Tabs {
-  static seeds = scaled([0, 5, 7, 12, 15, 17], 18);
-  static regressionSeeds = [200, 201, 202];
+  static seeds = scaled([0, 5, 7, 12, 15, 17, 29, 53], 18);
   static features = { tabs: 1, freezes: 0.5, crashes: 0.9 };
   static coverage = [
     'openTab',
