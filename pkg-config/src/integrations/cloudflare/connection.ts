@@ -93,6 +93,7 @@ export class ObjectConnection {
     this.#trustsFetch = trustsFetch;
     this.#name = name;
     this.#router = router;
+    Object.defineProperty(this, SHARD_MAP, { value: () => router.map });
     this.#channel = new ObjectChannel(router, onRequest);
   }
 
@@ -109,10 +110,6 @@ export class ObjectConnection {
   documentClient(options?: DocumentClientOptions): DocumentClient;
   documentClient(options?: DocumentClientOptions): object {
     return new DocumentClient(this.#channel, { region: async () => REGION, requestHandler: this.requestHandler() }, options);
-  }
-
-  private get [SHARD_MAP](): object | undefined {
-    return this.#router.map;
   }
 
   /** Returns a request handler for an AWS SDK v3 client. The binding is its credential, so its requests need no signature. */

@@ -51,7 +51,7 @@ export interface FollowedDatabase {
   readonly settings?: { readonly spread?: unknown; readonly syncedTables?: readonly string[] };
   /** Only a lazy handle has it. */
   readonly ready?: unknown;
-  readonly [SHARD_MAP]?: object | undefined;
+  [SHARD_MAP]?(): object | undefined;
   [SUBSCRIPTIONS]?: Map<string, Shared>;
 }
 
@@ -90,7 +90,7 @@ export class Follower {
   }
 
   async #checkUnsubscribed(table: string): Promise<void> {
-    const map = this.db[SHARD_MAP];
+    const map = this.db[SHARD_MAP]?.();
     const dueTimes = map && (spreadChecks.get(map) ?? spreadChecks.set(map, new Map()).get(map));
     if (elapsedMs() < (dueTimes?.get(table) ?? 0)) return;
     const label = await this.log.store.newestStreamLabel(table);
