@@ -388,6 +388,15 @@ fn an_interrupted_encryption_does_not_keep_the_released_reserve() {
     );
 }
 
+#[test]
+fn an_encryption_replaces_the_ttl_index_after_the_clock_was_set_back() {
+    let scenario = Scenario {
+        steps: "1-11,24".parse().unwrap(),
+        ..scenario(21_002_351)
+    };
+    assert_eq!(run(&scenario).err(), None);
+}
+
 fn check_steps(seed: u64, steps: &str) {
     let steps = steps.parse().unwrap();
     assert_eq!(run(&Scenario { steps, ..plain(seed) }).err(), None, "seed {seed}");

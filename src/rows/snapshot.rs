@@ -70,7 +70,7 @@ impl TableSnapshot {
         self.partitions.iter().map(|partition| &partition.rows)
     }
 
-    pub(super) fn partitions_mut(&mut self) -> impl Iterator<Item = &mut Rows> {
+    pub(crate) fn partitions_mut(&mut self) -> impl Iterator<Item = &mut Rows> {
         self.partitions.iter_mut().map(|partition| &mut partition.rows)
     }
 

@@ -185,6 +185,16 @@ impl ExpiryQueue {
         }
         self.floor = self.first(now);
         self.rows = self.rows.rebased(&own, base);
+        // The old index would otherwise stay stored, with its deleted or unencrypted keys.
+        self.conversion.take_if(|conversion| {
+            let mut changed = 0;
+            for rows in conversion.entries.partitions_mut() {
+                *rows = rows.rebased(&own, base);
+                changed += rows.overlay_len();
+            }
+            // While TTL is paused, no sweep completes it.
+            changed > SET_BACK_ROWS_MAX && conversion.rows_left <= SET_BACK_ROWS_MAX
+        });
     }
 
     /// The rows to delete now.
