@@ -3,7 +3,7 @@ import { isPageBuild } from '../../base/edition.js';
 import { jsonCaller } from '../client/caller.js';
 import type { Backend } from '../engine/backend.js';
 import { tablesWithHeldTtl } from '../engine/restore-state.js';
-import { changedPauses, handlePolicy, ownHandle, schemaState } from '../engine/schema-version.js';
+import { changedPauses, handlePolicy, otherHandles, ownHandle, schemaState } from '../engine/schema-version.js';
 import type { Session } from '../engine/session.js';
 import { markTemplateTtl, setTemplateTtl } from '../engine/template-ttl.js';
 import type { DeclaredTtl } from '../options/options.js';
@@ -34,31 +34,31 @@ export async function enableTtl(backend: Backend, TableName: string, AttributeNa
   return send().finally(stop);
 }
 
-const watchedSessions = new WeakSet<Session>();
+/** Ends the listener of {@link adoptRestoredTtl}. */
+const adoptions = new WeakMap<Session, () => void>();
 
 /** After a restore, the application enables its template's TTL by hand. That counts as the template's, so removing it there pauses it. */
-function adoptRestoredTtl(session: Session): void {
+export function adoptRestoredTtl(session: Session): void {
+  adoptions.get(session)?.();
   let held = session.use((engine) => {
     const tables = tablesWithHeldTtl(engine);
-    if (tables.length === 0) return [];
-    const { declaredTtl = [], version } = ownHandle(engine);
-    if (!handlePolicy(schemaState(engine), { version }).mayChangeTables) return [];
-    return declaredTtl.filter(({ table, attribute }) => attribute !== '' && tables.includes(table));
+    const handles = tables.length > 0 ? [ownHandle(engine), ...(otherHandles.get(engine) ?? [])] : [];
+    return handles
+      .filter((handle) => handlePolicy(schemaState(engine), handle).mayChangeTables)
+      .flatMap(({ declaredTtl = [] }) => declaredTtl)
+      .filter(({ table, attribute }) => attribute !== '' && tables.includes(table));
   });
-  if (held.length === 0 || watchedSessions.has(session)) return;
-  watchedSessions.add(session);
+  if (held.length === 0) return;
   const stop = session.onChange(() => {
-    if (!session.isOpen) return;
-    const enabled = held.filter(({ table }) => session.engine.ttlChangeableAt(table));
+    const enabled = session.isOpen ? held.filter(({ table }) => session.engine.ttlChangeableAt(table)) : [];
     if (enabled.length === 0) return;
     held = held.filter((own) => !enabled.includes(own));
+    if (held.length === 0) stop();
     markTemplateTtl(session.engine, (setting) =>
       enabled.some(({ table, attribute }) => table === setting.table && attribute === setting.attribute),
     );
-    if (held.length > 0) return;
-    stop();
-    watchedSessions.delete(session);
   }, false);
+  adoptions.set(session, stop);
 }
 
 /** Stores which tables the open templates pause, if that has changed. */
