@@ -58,9 +58,11 @@ async function canaryOf(file, ...patch) {
   return bundle({ entryPoints: [here(`../workerd/${file}`)], plugins: [{ name: 'canary', setup }] });
 }
 
-/** A turn expires after half a second. */
-const assertHangs = async (response) =>
-  assert.equal(await Promise.race([response, sleep(1_500, 'no response')]), 'no response');
+/** A turn expires after half a second. workerd may notice the hang first, and cancel the request. */
+async function assertHangs(response) {
+  const answer = response.catch((error) => (/code had hung/.test(error.message) ? 'no response' : Promise.reject(error)));
+  assert.equal(await Promise.race([answer, sleep(1_500, 'no response')]), 'no response');
+}
 
 describe('workerd', () => {
   let workerd;
