@@ -16,7 +16,7 @@ const ROOT = '/data';
 const NEEDS_SPACE = ['write', 'writeFile', 'mkdir'];
 
 export default class Directory extends Deployment {
-  static seeds = scaled([0, 2, 3, 4, 7], 12);
+  static seeds = scaled([0, 2, 3, 4, 7, 8], 12);
   static upgradeSeeds = [0, 6];
   static scenarioCoverage = [...Deployment.scenarioCoverage, 'torn writes', 'failed flushes', 'rejected copies'];
   static capabilities = capabilitiesOf('directory');
