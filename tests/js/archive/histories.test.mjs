@@ -98,7 +98,9 @@ describe('a restored database', () => {
       await source.close();
       const next = await site.open('next');
       await site.write(next);
-      const [, ...advice] = /both stay live.*'snowglobe archive (choose) (\S+) (\S+) --archive URL'/.exec(site.logged.join('\n'));
+      const [, ...advice] = /both stay live.*'snowglobe archive (choose) (\S+) (\S+) --archive URL'/.exec(
+        site.logged.join('\n'),
+      );
       assert.deepEqual([await codes(next), await site.states()], [['archiveConflict'], ['live critical', 'live critical']]);
       await assert.rejects(site.count(), /several histories/);
       await site.cli(...advice);
