@@ -60,7 +60,11 @@ export default class Page extends SimulatedDeployment {
       await this.#server?.db.close();
       const db = await this.Snowglobe.open({ storage: this.#serverStorage, template: [...TEMPLATE, syncTable] });
       const sync = createSyncServer({ ...SYNC_OPTIONS, db });
-      const subscriptions = [{ drained: () => drainSync(db) }, ...this.subscribe(db)];
+      // The server of 0.8.0, which `gradual` compares, does not follow its tables itself.
+      const following = db[Symbol.for('snowglobe.syncSubscriptions')]
+        ? { drained: () => drainSync(db) }
+        : db.streams.subscribe('Tasks', (event) => sync.onStream(event), { name: 'sync', onGap: sync.onGap });
+      const subscriptions = [following, ...this.subscribe(db)];
       this.#server = { db, sync, subscriptions };
     });
   }
