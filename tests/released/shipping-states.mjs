@@ -1,5 +1,6 @@
 // Encrypted databases whose key `archive` has the fields that shipping.json lacks, with their buckets.
-// `node tests/released/shipping-states.mjs NAME` wrote each NAME.json on the build of 16f3d10e, or of 0.5.0 for `days`. They are never written again.
+// `node tests/released/shipping-states.mjs NAME` wrote each NAME.json on the build of 16f3d10e, of 0.5.0 for `days`, or of its own commit for `commit`.
+// They are never written again.
 
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
@@ -28,6 +29,12 @@ const SCENARIOS = {
   async 'shipping-days'(site) {
     await write(await site.reopen({ encryptionKey, days: 365 }));
     await site.db.flushArchive();
+  },
+
+  /** The field `committing`, with two items. A root has committed a batch after them. */
+  async 'shipping-commit'(site) {
+    await write(site);
+    await site.commitInDoubt({ isStored: true });
   },
 
   /** The field `damage`, with two items. */

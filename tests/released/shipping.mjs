@@ -24,7 +24,7 @@ export async function fallBehind(site) {
 
 /** Closes the database, and stores its directory and its bucket. */
 export async function writeSite(file, site) {
-  await site.db.close();
+  if (site.process.isAlive) await site.db.close();
   const folder = await site.mount();
   const values = [...site.store.values].map(([key, value]) => [`bucket:${key}`, value]);
   for (const key of await folder.list('')) values.push([`primary:${key}`, await folder.get(key)]);

@@ -46,3 +46,9 @@ test('a stored retention period applies before any upload', async (t) => {
   const { site, restored } = await open(t, 'shipping-days', 2);
   assert.deepEqual([site.shipper.days, await restored()], [365, 2]);
 });
+
+test('a root whose commit was announced starts a chain without a gap', async (t) => {
+  const { site, timeOf, restored } = await open(t, 'shipping-commit', 2);
+  await site.db.flushArchive();
+  assert.deepEqual([site.shipper.status().gap, site.logged, await restored(timeOf(2) + 1_000)], [undefined, [], 2]);
+});

@@ -60,6 +60,21 @@ export class Site {
     await this.db.session.persistence.abandon(new Error('crashed'));
   }
 
+  /** Crashes in the write of a root that commits a batch. */
+  async commitInDoubt({ isStored }) {
+    const { folder, db } = this;
+    const [put, crashed] = [folder.put.bind(folder), Promise.withResolvers()];
+    folder.put = async (key, value) => {
+      if (!key.includes('/manifest')) return put(key, value);
+      if (isStored) await put(key, value);
+      crashed.resolve(this.crash());
+      throw new Error('crashed');
+    };
+    this.now += 2_000;
+    db.session.persistence.storeAll().catch(() => {});
+    await crashed.promise;
+  }
+
   get shipper() {
     return this.db.session.persistence.shipper;
   }

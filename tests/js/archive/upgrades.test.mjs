@@ -6,7 +6,7 @@ import { create, FAILURE, multiply, RELEASES, TableName, visit, wholeVersion } f
 import { directoryOf } from '../database/adapters.mjs';
 import { Store } from '../shared/store.mjs';
 import { encryptionKey } from '../support/layouts.mjs';
-import { down, Snowglobe } from './shipping-support.mjs';
+import { down, Site, Snowglobe } from './shipping-support.mjs';
 
 async function siteOf(t, keys) {
   const [store, logged, clock] = [new Store(), [], { now: Date.UTC(2031, 0, 1) }];
@@ -91,4 +91,31 @@ test('a step cannot delete an archived backup, because a failure could not undo 
   await assert.rejects(open('new', { upgrade }), /deletion of a backup in the archive cannot run inside upgrade/);
   assert.equal(await open('old', {}, backups), 1);
   assert.equal(await open('new', { upgrade, atomicUpgrade: false }, backups), 0);
+});
+
+for (const isStored of [true, false]) {
+  test(`a crash ${isStored ? 'after' : 'before'} the root that commits leaves no gap`, async (t) => {
+    const site = await new Site(t).open();
+    await site.write();
+    await site.db.flushArchive();
+    const { at } = await site.write();
+    await site.commitInDoubt({ isStored });
+    await (await site.open()).write();
+    await checkHealthy(site.db);
+    assert.deepEqual([await site.restored({ at: at + 1_000 }), await site.restored(), site.logged], [2, 3, []]);
+  });
+}
+
+test('a root that was never stored does not hide the gap of another with its number', async (t) => {
+  const site = await new Site(t).open();
+  await site.write();
+  await site.db.flushArchive();
+  await site.commitInDoubt({ isStored: false });
+  await site.open({ archive: undefined });
+  const { at } = await site.write();
+  site.now += 10_000;
+  await site.db.compact();
+  await site.reopen();
+  await site.db.flushArchive();
+  await assert.rejects(site.restored({ at: at + 1_000 }), { name: 'InvalidRestoreTimeException' });
 });

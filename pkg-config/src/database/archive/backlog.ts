@@ -6,6 +6,7 @@ import { DatabaseClosedError } from '../../base/errors.js';
 import { Queue } from '../../base/queue.js';
 import type { ActionOf, Batches, Retained } from '../engine/stored-format.js';
 import type { Opened } from '../owner/fencing.js';
+import { checksumOf } from './checksum.js';
 import { LOG_BYTES, type Primary } from './primary.js';
 import { initialState, type PendingBase, type ShippingState, writeState } from './shipping-state.js';
 import type { ArchiveId, Progress } from './types.js';
@@ -60,6 +61,8 @@ export class Backlog {
       this.root = checkpoint
         ? { generation: checkpoint.generation, group: checkpoint.group, root: [...checkpoint.root!] }
         : primary.emptyBase;
+      const isCommitted = checkpoint && this.state.committing === checksumOf(checkpoint.root!);
+      if (isCommitted && checkpoint.group > (this.state.progress?.group ?? 0)) this.#addChain(this.root);
     }
     this.#update();
   }
@@ -107,6 +110,12 @@ export class Backlog {
     if (this.isEmpty) this.state.firstTime = this.primary.now;
   }
 
+  /** The journal will lack the root's batch. Without this record, the next owner would take that for a gap after a crash. */
+  beforeCommit(root: Uint8Array): Promise<void> {
+    this.state.committing = checksumOf(root);
+    return this.save();
+  }
+
   onBatches({ last, value }: Batches): void {
     this.state.since ??= Date.now();
     this.stored = Math.max(this.stored, last);
@@ -119,13 +128,17 @@ export class Backlog {
     this.stored = Math.max(this.stored, batch);
     state.heldBytes = this.bytes;
     this.#journalBytes = 0;
-    if (commits) {
-      state.since ??= Date.now();
-      state.chains = [...state.chains.slice(0, CHAINS_MAX - 1), this.root];
-      state.extra = undefined;
-    }
+    if (commits) this.#addChain(this.root);
     this.#update();
     if (commits || state.failure !== undefined || this.bytes > 2 * LOG_BYTES) void this.save();
+  }
+
+  #addChain(root: PendingBase): void {
+    const { state } = this;
+    state.since ??= Date.now();
+    state.chains = [...state.chains.slice(0, CHAINS_MAX - 1), root];
+    state.extra = undefined;
+    state.committing = undefined;
   }
 
   heldFrom({ batch }: Retained): number {

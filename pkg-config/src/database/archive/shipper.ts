@@ -387,6 +387,11 @@ export class Shipper implements LogObserver {
     this.#setDue(this.#options.intervalMs);
   }
 
+  beforeCommit({ batch, value }: ActionOf<'commitRoot'>): Promise<void> {
+    this.beforeWrite(batch);
+    return this.backlog.beforeCommit(value);
+  }
+
   noteClockStep(from: number, to: number): void {
     const group = this.#sent || this.backlog.stored;
     addReading(this.backlog.state, { group, from: Math.floor(from), to: Math.floor(to) });

@@ -67,6 +67,8 @@ export interface ShippingState {
   restartFrom: number | undefined;
   /** The bases that start chains, in order. */
   chains: PendingBase[];
+  /** The checksum of a root that commits a batch, from before its write until {@link chains} has it. */
+  committing?: number | undefined;
   /** A base that only shortens restores. */
   extra?: PendingBase | undefined;
   /** The last uploaded base, and the weight of the logs since then. */

@@ -3,8 +3,10 @@ import type { ActionOf, Batches, DatabaseEvent, Retained } from '../engine/store
 
 /** Follows the commits of a single owner, for the archive. None of these methods may throw. */
 export interface LogObserver extends Shipping {
-  /** Called before a batch, or a root that commits one, is written. */
+  /** Called before a batch is written. */
   beforeWrite(batch: number): void;
+  /** Awaited before a root that commits a batch is written. */
+  beforeCommit(root: ActionOf<'commitRoot'>): Promise<void>;
   onBatches(stored: Batches): void;
   onRoot(stored: ActionOf<'commitRoot'>): void;
   /** Called before each garbage collection, which keeps the journal values that begin with the returned batch or later. */

@@ -165,7 +165,7 @@ export class OwnerLog implements CommitLog {
   async commitRoot(root: ActionOf<'commitRoot'>): Promise<void> {
     const { generation, batch, value } = root;
     if (this.#hasFailedRelease) await this.#retryRelease();
-    if (!isCore && root.commits) this.observer?.beforeWrite(batch);
+    if (!isCore && root.commits && this.observer) await this.observer.beforeCommit(root);
     const key = manifestKey(this.format.manifestPrefix(this.database), generation);
     // Without a lock, an earlier attempt may still arrive, and another process may then open it.
     const mayArriveLate = this.fencing.isNeeded && this.#roots.has(key);
