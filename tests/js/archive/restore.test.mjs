@@ -200,6 +200,17 @@ test("from a day after the restore, status() reports a template's TTL that is st
   });
 });
 
+for (const isFollower of [false, true]) {
+  test(`a table that a template without TTL has recreated gets TTL from a later one (as a follower: ${isFollower})`, async () => {
+    const storage = { ...newDirectory(), followers: isFollower };
+    const { TimeToLiveSpecification: _, ...template } = ORDERS;
+    await restored({ archive: small.archive }, { storage }, (db) => db.deleteTable({ TableName }));
+    const recreate = () => withDatabase({ storage, template }, ttlStatus);
+    assert.equal(await (isFollower ? withDatabase({ storage }, recreate) : recreate()), 'DISABLED');
+    assert.equal(await withDatabase({ storage, template: ORDERS }, ttlStatus), 'ENABLED');
+  });
+}
+
 test('a new table with the name of a restored one gets its TTL after an upgrade', async () => {
   const storage = newDirectory();
   await restored({ archive: small.archive }, { storage });

@@ -37,9 +37,9 @@ export interface UpgradeTarget extends Target {
   readonly waitsFor?: (table: TableDescription) => boolean;
   /** Whether an index that the template lacks may still be backfilling afterwards. */
   readonly ignoresOtherIndexes?: boolean;
-  /** Existing tables whose TTL stays off, because it would delete restored items. */
+  /** Existing tables whose TTL stays off, because it would delete restored items. It may be unknown if the template has no TTL. */
   readonly restored?: readonly string[] | undefined;
-  /** Removes a deleted table from the stored list of those. */
+  /** Removes a deleted table from the stored list of those, if it is there. */
   readonly forgetRestored?: (table: string) => Promise<unknown>;
   /** From when a table's TTL can be changed again, in epoch milliseconds. Undefined if the engine is in another thread. */
   readonly ttlChangeableAt?: (table: string) => number | undefined;
@@ -108,7 +108,7 @@ async function upgradeTable(target: UpgradeTarget, wanted: TableDefinition, poli
   const allowed = existing && target.restored?.includes(TableName) ? { ...wanted, expiry: undefined } : wanted;
   if (existing === undefined) {
     // The new table may get its TTL only from the application after `upgrade`, which would take it for the restored one.
-    if (!isPageBuild && target.restored?.includes(TableName)) await target.forgetRestored?.(TableName);
+    if (!isPageBuild && (target.restored?.includes(TableName) ?? true)) await target.forgetRestored?.(TableName);
     existing = { ...wanted, expiry: undefined, recovery: undefined };
     await createTable(target, existing);
   }
