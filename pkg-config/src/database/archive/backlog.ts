@@ -1,6 +1,7 @@
 // Tracks what the archive lacks, and keeps it from garbage collection.
 //
-// The hold covers both the state in memory and the stored one. So the state is stored in the background, and a failure to do so loses nothing.
+// The hold covers both the state in memory and the stored one. So a failure to store the state loses nothing, and only a root that commits
+// a batch waits for it.
 
 import { DatabaseClosedError } from '../../base/errors.js';
 import { Queue } from '../../base/queue.js';
