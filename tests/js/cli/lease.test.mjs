@@ -68,6 +68,8 @@ test('export reads the writes that an outdated directory has never uploaded', OP
     startServer(...flags('old')).then((server) => servers.push(server)),
     /is outdated.*Move it aside/,
   );
-  const items = execFileSync(process.execPath, [cli, 'export', '--table', TableName, '--data', join(folder, 'old')], { encoding: 'utf8' });
+  const items = execFileSync(process.execPath, [cli, 'export', '--table', TableName, '--data', join(folder, 'old')], {
+    encoding: 'utf8',
+  });
   assert.deepEqual(JSON.parse(items), { id: 1 });
 });
