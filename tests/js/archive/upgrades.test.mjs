@@ -119,3 +119,26 @@ test('a root that was never stored does not hide the gap of another with its num
   await site.db.flushArchive();
   await assert.rejects(site.restored({ at: at + 1_000 }), { name: 'InvalidRestoreTimeException' });
 });
+
+for (const count of [8, 9]) {
+  test(`${count} upgrades during an outage leave ${count > 8 ? 'a reported' : 'no'} gap`, async (t) => {
+    const site = await new Site(t).open({ version: 1 });
+    await site.write();
+    await site.db.flushArchive();
+    site.bucket.before = down;
+    const points = [];
+    for (let version = 2; version <= count + 1; version += 1) {
+      await site.reopen({ version, upgrade: (db) => db.documentClient().put({ TableName: 'Things', Item: { id: -version } }) });
+      const { at } = await site.write();
+      points.push({ at });
+      site.now += 10_000;
+    }
+    site.bucket.before = undefined;
+    await site.db.flushArchive();
+    const codes = (await site.db.status()).problems.map(({ code }) => code);
+    assert.deepEqual(
+      [codes, await site.restored(points[6]), await site.restored()],
+      [count > 8 ? ['archiveGap'] : [], 15, 1 + 2 * count],
+    );
+  });
+}

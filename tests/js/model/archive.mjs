@@ -12,6 +12,8 @@ import { traffic } from './steps.mjs';
 const RECOVERY_MS = 200_000;
 const AHEAD_MS = 3_600_000;
 const RETENTION_MS = 34 * 86_400_000;
+/** From docs/reference/limits.md. */
+const WAITING_UPGRADES_MAX = 8;
 
 const isLasting = (item) => item.expires === undefined;
 
@@ -30,6 +32,7 @@ export class ArchiveModel {
   /** Earlier contents: `{ ms, tables }`. */
   #points = [];
   #mayHaveGaps;
+  #archivedUpgrades = 0;
 
   steps = {
     bucketOutage: { weight: 8, run: () => this.#beginOutage() },
@@ -161,6 +164,9 @@ export class ArchiveModel {
     for (const end = host.elapsed + RECOVERY_MS; isBehind(status()); await host.sleep(1_000)) {
       world.check(host.elapsed < end, `the archive does not catch up: ${JSON.stringify(status())}`);
     }
+    const upgrades = world.upgrades?.completions ?? 0;
+    this.#mayHaveGaps ||= upgrades - this.#archivedUpgrades > WAITING_UPGRADES_MAX;
+    this.#archivedUpgrades = upgrades;
     const mayHaveGaps = this.#mayHaveGaps || (world.keys[0] && !world.isAlwaysEncrypted);
     world.check(mayHaveGaps || status().gap === undefined, 'the archive has a gap');
     const earlier = this.#points.slice(0, -1).filter(({ ms }) => host.occurrences(ms) === 1 && ms > host.now - RETENTION_MS);

@@ -41,6 +41,8 @@ export class Upgrades {
   #completed = 0;
   #requested = 1;
   #hasFailed = false;
+  /** The calls of `upgrade` that have returned. Each may have committed a base. */
+  completions = 0;
   /** By the function `upgrade` of an opening that has called it: `{ hasSegments, hasOutage, endFault }`. */
   #attempts = new WeakMap();
 
@@ -68,6 +70,7 @@ export class Upgrades {
           .put({ TableName, Item: { id, version, text: incompressibleString(bytes, `${version} ${id}`) } });
       }
       this.#completed = Math.max(this.#completed, version);
+      this.completions += 1;
     };
     return { template: TEMPLATE, version, upgrade };
   }
