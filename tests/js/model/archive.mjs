@@ -13,7 +13,7 @@ const RECOVERY_MS = 200_000;
 const AHEAD_MS = 3_600_000;
 const RETENTION_MS = 34 * 86_400_000;
 /** From docs/reference/limits.md. */
-const WAITING_UPGRADES_MAX = 8;
+const WAITING_BASES_MAX = 8;
 
 const isLasting = (item) => item.expires === undefined;
 
@@ -32,7 +32,7 @@ export class ArchiveModel {
   /** Earlier contents: `{ ms, tables }`. */
   #points = [];
   #mayHaveGaps;
-  #archivedUpgrades = 0;
+  #archivedBases = 0;
 
   steps = {
     bucketOutage: { weight: 8, run: () => this.#beginOutage() },
@@ -164,9 +164,9 @@ export class ArchiveModel {
     for (const end = host.elapsed + RECOVERY_MS; isBehind(status()); await host.sleep(1_000)) {
       world.check(host.elapsed < end, `the archive does not catch up: ${JSON.stringify(status())}`);
     }
-    const upgrades = world.upgrades?.completions ?? 0;
-    this.#mayHaveGaps ||= upgrades - this.#archivedUpgrades > WAITING_UPGRADES_MAX;
-    this.#archivedUpgrades = upgrades;
+    const bases = 1 + (world.upgrades?.completions ?? 0);
+    this.#mayHaveGaps ||= bases - this.#archivedBases > WAITING_BASES_MAX;
+    this.#archivedBases = bases;
     const mayHaveGaps = this.#mayHaveGaps || (world.keys[0] && !world.isAlwaysEncrypted);
     world.check(mayHaveGaps || status().gap === undefined, 'the archive has a gap');
     const earlier = this.#points.slice(0, -1).filter(({ ms }) => host.occurrences(ms) === 1 && ms > host.now - RETENTION_MS);
