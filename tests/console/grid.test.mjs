@@ -299,13 +299,14 @@ test('the grid follows writes without metered reads, and the cursor stays on its
 
 test('after a refresh, paging continues at the end of the refreshed range', async (t) => {
   const item = (n) => ({ PK: 'p', SK: String(n).padStart(3, '0') });
-  const page = await withTable(t, 'Paged', numbers(1, 300).map(item), { ...SINGLE_TABLE, query: '?group=off' });
-  await said(page, /250 of 299 scanned/);
+  const page = await withTable(t, 'Paged', numbers(1, 600).map(item), { ...SINGLE_TABLE, query: '?group=off' });
+  await said(page, /250 of 599 scanned/);
   await documents.put({ TableName: 'Paged', Item: item(0) });
   await rows(page).getByText('000').waitFor();
   await grid(page).press('End');
-  await said(page, /300 items/);
-  assert.equal(await found(page), 300);
+  // The second page has 500 items, with or without a refresh before it.
+  await said(page, /600 items/);
+  assert.equal(await found(page), 600);
 });
 
 test('a single-table design is grouped by the partition key of the table or the index', async (t) => {

@@ -148,7 +148,7 @@ export class Answer {
     const isPinned = (item: Item) => this.#pinned.has(id(item));
     const beyond = range.next === undefined ? [] : before.filter((item) => isPinned(item) && !inRange.has(id(item)));
     this.#learn(rows.filter((item) => item !== old.get(id(item))));
-    const pages = range.next && pagesOf(this.#question, this.#region, range.next);
+    const pages = range.next && pagesOf(this.#question, this.#region, range.next, range.items.length);
     reading.replace(
       [...beyond, ...rows.filter(isPinned), ...rows.filter((item) => !isPinned(item))],
       range.items.length + beyond.length,

@@ -24,16 +24,20 @@ export interface Page {
 export const FIRST_LIMIT = 250;
 const PAGED = new Set(['Query', 'Scan', 'ExecuteStatement']);
 
-/** Reads a question to its end, from its beginning or from the page that `start` names. */
+/**
+ * Reads a question to its end, from its beginning or from the page that `start` names. `scanned` is the number of items before that page: the
+ * pages then have the same sizes as if they had been read from the beginning.
+ */
 export async function* pagesOf(
   question: Question,
   region: Backend | undefined,
   start?: Document,
+  scanned = 0,
 ): AsyncGenerator<Page, undefined> {
   const { operation, request, isWrite, pick } = question;
   const isPaged = PAGED.has(operation) && !isWrite;
   let next = start;
-  for (let limit = FIRST_LIMIT; ; limit *= 2) {
+  for (let limit = scanned + FIRST_LIMIT; ; limit *= 2) {
     const input = isPaged ? { ...request, Limit: limit, ...next } : request;
     const output = await (isWrite ? change : call)(operation, input, region);
     const items = itemsOf(output);
