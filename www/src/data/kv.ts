@@ -1,6 +1,5 @@
 // The items of a key-value store: what a person's edit becomes, and how an item is shown. See "Key-value items" in docs/reference/formats.md.
-import { base64 } from '../../../pkg-config/src/base/bytes.js';
-import { decodeBase64 } from '../../../pkg-config/src/base/codec/base64-json.js';
+import { base64, decodeBase64 } from '../../../pkg-config/src/base/bytes.js';
 import {
   entryOf,
   expiryAttributes,

@@ -1,11 +1,6 @@
 // DynamoDB JSON as text has binary values in base64, and the database's methods have them as bytes.
 
-export function decodeBase64(text: string): Uint8Array {
-  const characters = atob(text);
-  const bytes = new Uint8Array(characters.length);
-  for (let at = 0; at < bytes.length; at += 1) bytes[at] = characters.charCodeAt(at);
-  return bytes;
-}
+import { base64, decodeBase64 } from '../bytes.js';
 
 /** A reviver for `JSON.parse`. */
 export function fromBase64(name: string, value: unknown): unknown {
@@ -16,5 +11,5 @@ export function fromBase64(name: string, value: unknown): unknown {
 
 /** A replacer for `JSON.stringify`. */
 export function toBase64(_: string, value: unknown): unknown {
-  return value instanceof Uint8Array ? btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join('')) : value;
+  return value instanceof Uint8Array ? base64(value) : value;
 }

@@ -2,6 +2,7 @@
 // biome-ignore-all lint/style/noRestrictedGlobals: this client runs without a database.
 
 import { backoffMs } from '../../base/backoff.js';
+import { decodeBase64 } from '../../base/bytes.js';
 import { outsideKvContext } from '../../base/kv-context.js';
 import type { Attributes } from '../../base/types/document.js';
 import { untrackedTimeout } from '../../base/zones.js';
@@ -17,8 +18,6 @@ const RETRY_MS = { first: 250, max: 30_000 };
 /** After so much silence the client sends a ping, and after as much again it reconnects. */
 const SILENCE_MS = 20_000;
 
-const bytes = (text: string): Uint8Array => Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
-
 /** As the document client converts it: to a bigint where a number is not exact. */
 function number(text: string): number | bigint {
   const value = Number(text);
@@ -29,8 +28,8 @@ function number(text: string): number | bigint {
 
 function native({ S, N, B, BOOL, SS, NS, BS, L, M }: JsonValue): unknown {
   if (N !== undefined) return number(N);
-  if (B !== undefined) return bytes(B);
-  const members: readonly unknown[] | undefined = SS ?? NS?.map(number) ?? BS?.map(bytes);
+  if (B !== undefined) return decodeBase64(B);
+  const members: readonly unknown[] | undefined = SS ?? NS?.map(number) ?? BS?.map(decodeBase64);
   return S ?? BOOL ?? L?.map(native) ?? (M && nativeItem(M)) ?? (members && new Set(members)) ?? null;
 }
 

@@ -1,7 +1,7 @@
 // Every 4th, 16th and 64th slot has copies of the groups since the previous such slot, so that a reader needs few storage calls for a long
 // log. Copies are optional: a reader gets the groups that they lack from their own slots.
 
-import { base64 } from '../../base/bytes.js';
+import { base64, decodeBase64 } from '../../base/bytes.js';
 
 const SPANS = [64, 16, 4];
 /** The log has room for only a few longer groups. */
@@ -38,8 +38,5 @@ export function copiesFor(number: number, groups: readonly Group[], bytes: numbe
 }
 
 export function groupOf([slot, writer, attempt, encoded]: Copy): Group {
-  const text = atob(encoded);
-  const payload = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at += 1) payload[at] = text.charCodeAt(at);
-  return { slot, writer, attempt, payload };
+  return { slot, writer, attempt, payload: decodeBase64(encoded) };
 }

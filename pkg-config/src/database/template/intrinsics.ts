@@ -1,4 +1,5 @@
 // The functions of CloudFormation templates: `Ref`, `Fn::Sub` and the like, as far as one template can answer them.
+import { base64 } from '../../base/bytes.js';
 import { isRecord } from '../../base/checks.js';
 import { type Document, isTrue, section } from './definition.js';
 import { type Budget, DEPTH_MAX, tooDeep } from './limits.js';
@@ -158,7 +159,7 @@ export class Resolver {
       case 'Fn::ToJsonString':
         return JSON.stringify(argument);
       case 'Fn::Base64':
-        return btoa(Array.from(new TextEncoder().encode(String(argument)), (byte) => String.fromCharCode(byte)).join(''));
+        return base64(new TextEncoder().encode(String(argument)));
       default:
         throw new Error(`The template uses ${name} in a table, which only AWS can resolve`);
     }

@@ -1,6 +1,8 @@
 // ExportTableToPointInTime: compresses the engine's lines, and writes the data files and manifests in AWS's layout.
+
 import { md5 } from '@noble/hashes/legacy.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
+import { base64 } from '../../base/bytes.js';
 import { gzip } from '../../base/formats/compression.js';
 import type { ExportDescription } from '../../base/types/api.js';
 import type { ExportSource } from '../engine/backup-jobs.js';
@@ -88,8 +90,6 @@ function free(use: UseEngine, lines: ExportLines): void {
     use(() => lines.free());
   } catch {}
 }
-
-const base64 = (bytes: Uint8Array): string => btoa(String.fromCharCode(...bytes));
 
 /** Writes a manifest and its checksum file. */
 async function putManifest(bucket: Bucket, key: string, bytes: Uint8Array): Promise<void> {

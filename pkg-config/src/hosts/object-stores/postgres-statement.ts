@@ -1,7 +1,6 @@
 // The values of a statement. They are always parameters, because servers and tracers log its text.
 
-import { base64 } from '../../base/bytes.js';
-import { decodeBase64 } from '../../base/codec/base64-json.js';
+import { base64, decodeBase64 } from '../../base/bytes.js';
 
 export type Parameter = string | number | Uint8Array;
 

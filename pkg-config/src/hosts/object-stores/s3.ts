@@ -238,7 +238,7 @@ export class S3Storage implements StorageAdapter {
     const headers = {
       'content-type': 'application/xml',
       'x-amz-sdk-checksum-algorithm': 'CRC32',
-      'x-amz-checksum-crc32': btoa(String.fromCharCode(...[24, 16, 8, 0].map((shift) => (sum >>> shift) & 0xff))),
+      'x-amz-checksum-crc32': base64(Uint8Array.of(sum >>> 24, sum >>> 16, sum >>> 8, sum)),
     };
     const text = new TextDecoder().decode((await this.#send('?delete=', { method: 'POST', headers, body })).body);
     return /<\/DeleteResult>|<DeleteResult[^>]*\/>/.test(text) && !text.includes('<Error>');

@@ -1,4 +1,5 @@
 // Reads single members of a request, in the flat layout or in JSON, so that routing costs the same for any size of item.
+import { decodeBase64 } from '../../base/bytes.js';
 import { isRecord } from '../../base/checks.js';
 import {
   COLLECTION_HEADER_BYTES,
@@ -121,7 +122,7 @@ export class JsonView implements RequestView {
     const { S, N, B } = this.#value;
     if (typeof S === 'string') return encoder.encode(S);
     if (typeof N === 'string') return numberBytes(N);
-    return typeof B === 'string' ? Uint8Array.from(atob(B), (character) => character.charCodeAt(0)) : undefined;
+    return typeof B === 'string' ? decodeBase64(B) : undefined;
   }
 }
 

@@ -1,6 +1,5 @@
 // JSON with tags for the types that it lacks. The format is permanent: see docs/reference/formats.md.
-import { base64 } from '../../base/bytes.js';
-import { decodeBase64 } from '../../base/codec/base64-json.js';
+import { base64, decodeBase64 } from '../../base/bytes.js';
 
 export const VALUE_BYTES_MAX = 400_000;
 const DEPTH_MAX = 200;

@@ -1,6 +1,5 @@
 // Converts between plain values and those of messages, like a document client with default options. It needs no engine.
-import { base64 } from '../../base/bytes.js';
-import { decodeBase64 } from '../../base/codec/base64-json.js';
+import { base64, decodeBase64 } from '../../base/bytes.js';
 import { binaryBytes } from '../../base/codec/binary.js';
 import { NumberValue, wrappedNumber } from '../../base/codec/number-value.js';
 import { significand } from '../../base/formats/numbers.js';

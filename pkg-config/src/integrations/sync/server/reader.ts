@@ -1,7 +1,6 @@
 // Reads untrusted messages. A defect in a write's actions rejects that write, and any other defect fails the request.
-import { bodyBytesMax, joined } from '../../../base/bytes.js';
+import { bodyBytesMax, decodeBase64, joined } from '../../../base/bytes.js';
 import { isRecord } from '../../../base/checks.js';
-import { decodeBase64 } from '../../../base/codec/base64-json.js';
 import {
   type Action,
   byteLength,

@@ -1,6 +1,5 @@
 // The DynamoDB operations that the server uses. Binary values are bytes in the API, and base64 everywhere else.
-import { base64 } from '../../../base/bytes.js';
-import { decodeBase64 } from '../../../base/codec/base64-json.js';
+import { base64, decodeBase64 } from '../../../base/bytes.js';
 import type { DescribeTableOutput, GetItemInput, QueryInput, QueryOutput, UpdateTableInput } from '../../../base/types/api.js';
 import type { ListStreamsOutput } from '../../../base/types/streams.js';
 import { actionParts } from '../keys.js';
