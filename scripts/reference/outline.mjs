@@ -9,7 +9,7 @@ export const PAGES = [
     file: 'api/kv.md',
     title: 'Key-value API',
     sources: /\/kv\b/,
-    first: ['openKv', 'Kv', 'TransactionalKv', 'KvTransaction', 'CountingKvTransaction'],
+    first: ['openKv', 'Kv', 'KvTransaction'],
   },
   {
     file: 'api/changes.md',
@@ -92,7 +92,6 @@ export const INSTANCES = {
   Snowglobe: 'db',
   DocumentClient: 'doc',
   Kv: 'kv',
-  TransactionalKv: 'kv',
   Streams: 'db.streams',
   Cluster: 'db.cluster',
   Faults: 'db.faults',

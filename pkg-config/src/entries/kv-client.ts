@@ -1,11 +1,11 @@
 // `snowglobe/kv/client`: a key-value store on the caller's database, without the engine.
 import { borrow, DatabaseClosedError, openStore } from '../integrations/kv/kv.js';
-import type { ClientSource, KvOptions, TransactionalKv } from '../integrations/kv/types.js';
+import type { ClientSource, Kv, KvOptions } from '../integrations/kv/types.js';
 
 export { betterAuthStorage, KvConflictError, keyvStore, kvTable, unstorageDriver } from '../integrations/kv/kv.js';
-export type { CountingKvTransaction, Kv, KvEntry, KvTransaction, TransactionalKv } from '../integrations/kv/types.js';
+export type { Kv, KvEntry, KvTransaction } from '../integrations/kv/types.js';
 
 /** Returns a key-value store on a database that has the table `kvTable`. Opening errors reject its calls. */
-export function openKv(source: ClientSource, options?: KvOptions): TransactionalKv {
+export function openKv(source: ClientSource, options?: KvOptions): Kv {
   return openStore(source, options, borrow, DatabaseClosedError);
 }

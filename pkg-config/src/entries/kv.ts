@@ -2,9 +2,9 @@
 import { DatabaseClosedError, type OpenOptions, Snowglobe } from 'snowglobe';
 import type { ObjectNamespace } from '../integrations/cloudflare/object-ids.js';
 import { openOnHost } from '../integrations/kv/kv.js';
-import type { ClientSource, KvOptions, TransactionalKv } from '../integrations/kv/types.js';
+import type { ClientSource, Kv, KvOptions } from '../integrations/kv/types.js';
 
-export type { CountingKvTransaction, Kv, KvEntry, KvTransaction, TransactionalKv } from './kv-client.js';
+export type { Kv, KvEntry, KvTransaction } from './kv-client.js';
 export { betterAuthStorage, KvConflictError, keyvStore, kvTable, unstorageDriver } from './kv-client.js';
 
 // Only development servers have bindings here, so other programs do not load their client.
@@ -25,9 +25,6 @@ const connect = async (binding: ObjectNamespace, name: string) =>
  * In a page, the store uses `snowglobe/core`. Without a `name`, it shares the database `snowglobe` with `Snowglobe.open()`, and while
  * the store owns that database, it has only core's features.
  */
-export function openKv(
-  source?: Omit<OpenOptions, 'template'> | ObjectNamespace | ClientSource,
-  options?: KvOptions,
-): TransactionalKv {
+export function openKv(source?: Omit<OpenOptions, 'template'> | ObjectNamespace | ClientSource, options?: KvOptions): Kv {
   return openOnHost(source, options, { Snowglobe, connect }, DatabaseClosedError);
 }

@@ -20,15 +20,7 @@ import {
   TransactionCanceledException,
 } from 'snowglobe';
 import { connect, type Port as WorkerPort } from 'snowglobe/connect';
-import {
-  type CountingKvTransaction,
-  type Kv,
-  type KvEntry,
-  type KvTransaction,
-  keyvStore,
-  kvTable,
-  openKv,
-} from 'snowglobe/kv';
+import { type Kv, type KvEntry, type KvTransaction, keyvStore, kvTable, openKv } from 'snowglobe/kv';
 import { createSyncServer, syncTable } from 'snowglobe/sync/server';
 import {
   type RehearsalPlan,
@@ -251,18 +243,15 @@ export async function keyValue(): Promise<KvEntry<Date> | undefined> {
   return openKv(db.documentClient()).entry<Date>('a');
 }
 
-/** An implementation of `KvTransaction` needs no `increment()`. */
-export function keyValueCounter({ get, entry, set, delete: remove }: CountingKvTransaction): Promise<number> {
-  const helper = (tx: KvTransaction) => tx.delete('a');
-  helper({ get, entry, set, delete: remove });
+export function keyValueCounter(): Promise<number> {
+  const helper = (tx: KvTransaction) => tx.increment('a');
   void openKv().transaction(helper);
   return openKv().transaction((tx) => tx.increment('a', { by: 2, ttlMs: 1 }));
 }
 
-/** An implementation of `Kv` needs no `transaction()`. */
-export function keyValueTransaction(own: Omit<ReturnType<typeof openKv>, 'transaction'>): Promise<number> {
-  keyvStore(own satisfies Kv);
-  return openKv().transaction(async (tx) => {
+export function keyValueTransaction(kv: Kv): Promise<number> {
+  keyvStore(kv);
+  return kv.transaction(async (tx) => {
     // @ts-expect-error: every read is a condition already.
     tx.set('a', 1, { ifVersion: null });
     return (await tx.get<number>('a')) ?? 0;

@@ -41,7 +41,7 @@ async function hashedKey(prefix: string, stored: string): Promise<string> {
 }
 
 /** The keys of one driver. Libraries build them from visitors' input, so one that cannot be stored is absent. */
-function keySpace(kv: Kv, options: DriverOptions | undefined, defaultPrefix: string) {
+function keySpace(kv: Pick<Kv, 'get' | 'set' | 'delete'>, options: DriverOptions | undefined, defaultPrefix: string) {
   expect(SCAN_ITEMS in Object(kv), 'kv', 'the result of openKv()');
   const { prefix = defaultPrefix } = checked(options, 'prefix');
   checkPrefix(prefix);
@@ -77,7 +77,7 @@ function keySpace(kv: Kv, options: DriverOptions | undefined, defaultPrefix: str
  * Returns a driver for `createStorage({ driver })` of unstorage. `ttl` is in seconds. The default prefix is `unstorage:`. A key that
  * the store rejects, such as a long URL, is absent, and only setting it throws.
  */
-export function unstorageDriver(kv: Kv, options?: DriverOptions) {
+export function unstorageDriver(kv: Pick<Kv, 'get' | 'set' | 'delete'>, options?: DriverOptions) {
   const { items, original, has, get, set, remove, clear } = keySpace(kv, options, 'unstorage:');
   const getItem = async (key: string) => (await get<string>(key)) ?? null;
   const setItem = (key: string, value: unknown, options?: { ttl?: number }) => set(key, value, options?.ttl, 1_000);
@@ -105,7 +105,7 @@ export function unstorageDriver(kv: Kv, options?: DriverOptions) {
  * Keyv 5 iterates only the adapters that it knows, so it has no `iterator()` here. Give each of its instances its own `keyvStore()`.
  * With `useKeyPrefix: false`, also pass `namespace: undefined`, or `clear()` misses the keys.
  */
-export function keyvStore(kv: Kv, options?: DriverOptions) {
+export function keyvStore(kv: Pick<Kv, 'get' | 'set' | 'delete'>, options?: DriverOptions) {
   const { items, original, has, get, set, remove, clear } = keySpace(kv, options, 'keyv:');
   const baseOf = (namespace?: string) => (namespace ? `${namespace}:` : '');
   const store = {
@@ -134,7 +134,7 @@ export function keyvStore(kv: Kv, options?: DriverOptions) {
  * Rate limits are atomic with `rateLimit: { storage: 'secondary-storage' }`. **Without Better Auth's `database` option, users and
  * accounts are lost at a restart:** see docs/reference/key-value.md#with-unstorage-keyv-or-better-auth.
  */
-export function betterAuthStorage(kv: Kv, options?: DriverOptions) {
+export function betterAuthStorage(kv: Pick<Kv, 'get' | 'set' | 'delete' | 'take' | 'increment'>, options?: DriverOptions) {
   const { prefix, stored } = keySpace(kv, options, 'auth:');
   const hashing = callQueues();
   /** Rate limits also write under a visitor's path, so a key that cannot be stored is hashed. */

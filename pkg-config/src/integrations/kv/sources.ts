@@ -7,7 +7,7 @@ import { expect } from './expect.js';
 import { openStore } from './store.js';
 import { kvTable } from './table.js';
 import { isPlainObject, typeName } from './tagged-json.js';
-import type { KvOptions, TransactionalKv } from './types.js';
+import type { Kv, KvOptions } from './types.js';
 import { wrongBinding } from './wrong-binding.js';
 
 /** The parts of the package that an entry loads. */
@@ -48,12 +48,7 @@ function closedWarning(name: string, newVersion: number | null): string {
 }
 
 /** An upgrade or a deletion ends live queries silently. If the store opened the database, only its watchers can tell the caller. */
-export function openOnHost(
-  source: unknown,
-  options: KvOptions | undefined,
-  host: Host,
-  ClosedError: new () => Error,
-): TransactionalKv {
+export function openOnHost(source: unknown, options: KvOptions | undefined, host: Host, ClosedError: new () => Error): Kv {
   let owned: Owned | undefined;
   const watchers = new Set<unknown>();
   const opener = hostOpener(host, (db) => {

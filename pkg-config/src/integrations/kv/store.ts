@@ -12,7 +12,7 @@ import { retryLocks } from './retry-locks.js';
 import { kvTable } from './table.js';
 import { type TableClient, tableClient } from './table-client.js';
 import { transaction } from './transaction.js';
-import type { ConditionOptions, ExpiryOptions, KvOptions, ListOptions, TransactionalKv } from './types.js';
+import type { ConditionOptions, ExpiryOptions, Kv, KvOptions, ListOptions } from './types.js';
 import { update } from './update.js';
 
 /** The least `Limit` after the first page, so that a short list passes expired items in few requests. */
@@ -22,7 +22,7 @@ const PAGE_ITEMS_MAX = 1_000_000;
 
 /** The method by which drivers list items without decoding them. */
 export const SCAN_ITEMS = Symbol.for('snowglobe.kv');
-export type Store = TransactionalKv & { [SCAN_ITEMS](prefix: string): AsyncIterable<Item> };
+export type Store = Kv & { [SCAN_ITEMS](prefix: string): AsyncIterable<Item> };
 
 const expectFunction = (name: string, value: unknown) => expect(typeof value === 'function', name, 'a function');
 
@@ -69,7 +69,7 @@ export function openStore(
   open: Opener,
   ClosedError: new () => Error,
   database?: Address,
-): TransactionalKv {
+): Kv {
   const { table = kvTable.TableName } = checked(options, 'table');
   const client = tableClient(table, () => open(source, table), ClosedError);
   const lock = retryLocks();

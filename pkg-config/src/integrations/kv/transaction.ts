@@ -22,7 +22,7 @@ import { read } from './requests.js';
 import type { RetryLock } from './retry-locks.js';
 import type { TableClient } from './table-client.js';
 import { type ReadTracker, TrackedRead } from './tracked-read.js';
-import type { CountingKvTransaction } from './types.js';
+import type { KvTransaction } from './types.js';
 
 const KEYS_MAX = 100;
 /** Where a commit locks its items, as on AWS, retries that share a turn cancel each other. After this many cancellations, one runs alone. */
@@ -60,7 +60,7 @@ const versionIn = (item: Item | undefined) => (item ? versionOf(item.version) : 
 const keysOf = (accesses: Access[]) => accesses.map(({ Key }) => Key.sk);
 const checkUse = (isMisused?: boolean) => expect(!isMisused, 'tx', 'used before its function ends: await each read');
 
-async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: CountingKvTransaction) => Result) {
+async function run<Result>(client: TableClient, attempt: Attempt, fn: (tx: KvTransaction) => Result) {
   const { accesses, snapshot } = attempt;
   const sums: Promise<number>[] = [];
   const tracker: ReadTracker = {
@@ -170,7 +170,7 @@ async function snapshotOf(client: TableClient, reads: Access[]): Promise<Snapsho
 export async function transaction<Result>(
   client: TableClient,
   lock: RetryLock,
-  fn: (tx: CountingKvTransaction) => Result | PromiseLike<Result>,
+  fn: (tx: KvTransaction) => Result | PromiseLike<Result>,
   isInUpdate: boolean,
 ) {
   // Those of the latest attempt, which prepare the next one.

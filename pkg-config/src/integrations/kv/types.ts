@@ -111,64 +111,6 @@ export interface Kv {
     fn: (value: Value | undefined) => Value | PromiseLike<Value>,
     options?: ExpiryOptions,
   ): Promise<Value>;
-  /** Iterates in the UTF-8 order of the keys. The prefix must include a group, as `'users/'` does. It is not a snapshot. */
-  list<Value = unknown>(prefix: string, options?: ListOptions): AsyncIterableIterator<KvEntry<Value>>;
-  /**
-   * Iterates over the keys with a prefix (default: all), in no particular order. Unless the prefix includes a group, it reads the
-   * whole table. Like `list()`, it reads page by page, and is not a snapshot.
-   */
-  scan<Value = unknown>(prefix?: string): AsyncIterableIterator<KvEntry<Value>>;
-  /**
-   * Calls `handler` with the current value and after changes, until the returned function is called. An error ends the watcher, and is
-   * passed to `onError` or reported as uncaught. The value of an absent key is `undefined`.
-   *
-   * It uses a live query, so it can skip values that are quickly replaced. AWS, a Durable Object binding and Cloudflare's `connect()`
-   * have no live queries, so there it ends with an error. If a database that the store opened is upgraded or deleted elsewhere,
-   * `onError` gets `DatabaseClosedError`.
-   *
-   * With followers, a watcher keeps its process alive, so close the store when a `node:cluster` worker disconnects.
-   */
-  watch<Value = unknown>(
-    key: string,
-    handler: (value: Value | undefined) => void,
-    onError?: (error: Error) => void,
-  ): () => void;
-  /** Stops the watchers, waits for earlier calls, and closes the database if the store opened it. */
-  close(): Promise<void>;
-}
-
-/**
- * The reads and writes of a {@link TransactionalKv.transaction}. Each stored key is read once, and a read sees the transaction's own
- * writes, with their future versions. Values are copied in both directions.
- *
- * Besides the errors of {@link Kv}, the 101st distinct key is a `RangeError`. `ifVersion`, and any call after the transaction's function
- * has ended, are a `TypeError`. If such a late call precedes the commit, the transaction rejects too.
- *
- * A transaction that writes also rejects with that `TypeError`, and stores nothing, if other code still waits for one of its reads when
- * the function returns, or if it has spread a read, calculated with it or converted it to a string. That includes a read that is still
- * pending after `Promise.race()`, or after a rejected `Promise.all()`. A read that nothing uses is no error.
- */
-export interface KvTransaction extends Pick<Kv, 'get' | 'entry'> {
-  /** Replaces the value and its expiry at the commit. `ttlMs` counts from this call. The last write to a key wins. */
-  set(key: string, value: unknown, options?: ExpiryOptions): void;
-  /** Deletes the key at the commit. */
-  delete(key: string): void;
-}
-
-/** The argument of a transaction's function: a {@link KvTransaction} that can also increment counters. */
-export interface CountingKvTransaction extends KvTransaction {
-  /**
-   * Adds to a counter at the commit, and returns the sum. It has the options of {@link Kv.increment}, and keeps the expiry as that does.
-   * It reads its key, so another write to that key is a conflict. It takes effect in call order among the transaction's calls.
-   *
-   * It needs no `await` unless you use the sum, to which the rules of a read apply. If the stored value is not a safe integer, or the
-   * counter would overflow, the transaction rejects, even if its function catches the error. Invalid arguments throw, as in `set()`.
-   */
-  increment(key: string, options?: ExpiryOptions & { by?: number | undefined }): Promise<number>;
-}
-
-/** The result of `openKv()`: a {@link Kv} that can also change several keys atomically. */
-export interface TransactionalKv extends Kv {
   /**
    * Runs `fn`, stores all its writes or none, and returns its result. Transactions are serializable, including their reads of absent
    * keys. Inside `fn`, the store's own reads and writes reject with a `TypeError`, except `list()` and `scan()`. Some hosts detect them only
@@ -200,7 +142,57 @@ export interface TransactionalKv extends Kv {
    * @throws KvConflictError after 50 attempts; TransactionCanceledException if the commit is throttled; the database's error if the items
    * exceed 4 MB
    */
-  transaction<Result>(fn: (tx: CountingKvTransaction) => Result | PromiseLike<Result>): Promise<Result>;
+  transaction<Result>(fn: (tx: KvTransaction) => Result | PromiseLike<Result>): Promise<Result>;
+  /** Iterates in the UTF-8 order of the keys. The prefix must include a group, as `'users/'` does. It is not a snapshot. */
+  list<Value = unknown>(prefix: string, options?: ListOptions): AsyncIterableIterator<KvEntry<Value>>;
+  /**
+   * Iterates over the keys with a prefix (default: all), in no particular order. Unless the prefix includes a group, it reads the
+   * whole table. Like `list()`, it reads page by page, and is not a snapshot.
+   */
+  scan<Value = unknown>(prefix?: string): AsyncIterableIterator<KvEntry<Value>>;
+  /**
+   * Calls `handler` with the current value and after changes, until the returned function is called. An error ends the watcher, and is
+   * passed to `onError` or reported as uncaught. The value of an absent key is `undefined`.
+   *
+   * It uses a live query, so it can skip values that are quickly replaced. AWS, a Durable Object binding and Cloudflare's `connect()`
+   * have no live queries, so there it ends with an error. If a database that the store opened is upgraded or deleted elsewhere,
+   * `onError` gets `DatabaseClosedError`.
+   *
+   * With followers, a watcher keeps its process alive, so close the store when a `node:cluster` worker disconnects.
+   */
+  watch<Value = unknown>(
+    key: string,
+    handler: (value: Value | undefined) => void,
+    onError?: (error: Error) => void,
+  ): () => void;
+  /** Stops the watchers, waits for earlier calls, and closes the database if the store opened it. */
+  close(): Promise<void>;
+}
+
+/**
+ * The reads and writes of a {@link Kv.transaction}. Each stored key is read once, and a read sees the transaction's own
+ * writes, with their future versions. Values are copied in both directions.
+ *
+ * Besides the errors of {@link Kv}, the 101st distinct key is a `RangeError`. `ifVersion`, and any call after the transaction's function
+ * has ended, are a `TypeError`. If such a late call precedes the commit, the transaction rejects too.
+ *
+ * A transaction that writes also rejects with that `TypeError`, and stores nothing, if other code still waits for one of its reads when
+ * the function returns, or if it has spread a read, calculated with it or converted it to a string. That includes a read that is still
+ * pending after `Promise.race()`, or after a rejected `Promise.all()`. A read that nothing uses is no error.
+ */
+export interface KvTransaction extends Pick<Kv, 'get' | 'entry'> {
+  /** Replaces the value and its expiry at the commit. `ttlMs` counts from this call. The last write to a key wins. */
+  set(key: string, value: unknown, options?: ExpiryOptions): void;
+  /** Deletes the key at the commit. */
+  delete(key: string): void;
+  /**
+   * Adds to a counter at the commit, and returns the sum. It has the options of {@link Kv.increment}, and keeps the expiry as that does.
+   * It reads its key, so another write to that key is a conflict. It takes effect in call order among the transaction's calls.
+   *
+   * It needs no `await` unless you use the sum, to which the rules of a read apply. If the stored value is not a safe integer, or the
+   * counter would overflow, the transaction rejects, even if its function catches the error. Invalid arguments throw, as in `set()`.
+   */
+  increment(key: string, options?: ExpiryOptions & { by?: number | undefined }): Promise<number>;
 }
 
 /** The second argument of `openKv()`. */
