@@ -56,7 +56,7 @@ export const SUBJECTS = {
 /** Each subject gets a new directory in `plan.folder`. */
 export const openSubject = async (id, plan) => SUBJECTS[id]({ ...plan, directory: mkdtempSync(join(plan.folder, `${id}-`)) });
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const subject = await openSubject(process.argv[2], JSON.parse(process.argv[3]));
   const began = performance.now();
   for (let n = 0; n < FIRST_PUTS; n += 1) {

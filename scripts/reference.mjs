@@ -1,7 +1,6 @@
 // npm run docs:reference [-- --check] [--no-build]: writes the generated pages of docs/reference, or checks that they are current.
 // @ts-check
 
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build, buildKind } from './build.mjs';
 import { inRoot } from './lib/paths.mjs';
@@ -25,7 +24,7 @@ export async function generateReference({ check = false } = {}) {
   (check ? checkPages : writePages)(inRoot('docs', 'reference'), pages);
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   await main(async () => {
     const { values } = parseArgs({ options: { check: { type: 'boolean' }, 'no-build': { type: 'boolean' } } });
     // The declarations and help texts are the same in every build profile.

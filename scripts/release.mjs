@@ -5,7 +5,6 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { build, buildKind } from './build.mjs';
 import { inRoot, pkg } from './lib/paths.mjs';
 import { run } from './lib/run.mjs';
@@ -63,7 +62,7 @@ async function pack(version) {
   writeFileSync(join(assets, 'SHA256SUMS'), sums.join(''));
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   await main(async () => {
     const version = /^v(\d+\.\d+\.\d+)$/.exec(process.argv[2] ?? '')?.[1];
     if (version === undefined) throw new StepFailed('A tag is required.', 'run `npm run release -- vX.Y.Z`.');

@@ -5,7 +5,6 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { cache, inRoot } from './lib/paths.mjs';
 import { ask, run } from './lib/run.mjs';
@@ -94,7 +93,7 @@ export async function ensureTestToolchain() {
   return { ...env, CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUNNER: await ensureProgram('test-runner') };
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   await main(async () => {
     const { values } = parseArgs({ options: { tests: { type: 'boolean', default: false } } });
     const env = values.tests ? await ensureTestToolchain() : await ensureToolchain();

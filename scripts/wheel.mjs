@@ -2,7 +2,6 @@
 
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { build, buildKind } from './build.mjs';
 import { inRoot, pkg } from './lib/paths.mjs';
 import { run } from './lib/run.mjs';
@@ -43,7 +42,7 @@ export async function buildWheel() {
   return wheel;
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   await main(async () => {
     await build(buildKind({}));
     say(`The wheel is ${await buildWheel()}`);

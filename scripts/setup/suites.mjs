@@ -1,6 +1,5 @@
 // What each test suite needs besides the package. Run as a script, it installs that for the named suites or for all, so that CI can do so beside the compilers.
 
-import { fileURLToPath } from 'node:url';
 import { main } from '../lib/terminal.mjs';
 import { availableBrowsers } from './browser.mjs';
 import { ensureLibraries, ensurePackaging, ensureRuntimes, ensureStacks } from './npm.mjs';
@@ -24,7 +23,7 @@ export async function prepareSuites(...names) {
   return env;
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(NEEDS);
   await main(async () => void (await prepareSuites(...names)));
 }

@@ -66,7 +66,7 @@ async function work(doc, round, worker) {
   }
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const [directory, round] = process.argv.slice(2);
   const isLone = round % 4 === 1;
   if (isLone) slowDownClock();

@@ -120,7 +120,7 @@ export async function killRounds(rounds) {
   }
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const rounds = Number(process.argv[2] ?? 1000);
   console.log(`${rounds} processes killed; ${await killRounds(rounds)} items, all as answered`);
 }

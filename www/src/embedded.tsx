@@ -15,7 +15,7 @@ function addStyles(css: string): void {
   sheet.replaceSync(css);
   document.adoptedStyleSheets = [sheet];
   for (const [family, base64] of Object.entries({ Next: sans, Mono: mono })) {
-    const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+    const bytes = Uint8Array.fromBase64(base64);
     document.fonts.add(new FontFace(`Atkinson Hyperlegible ${family} Variable`, bytes, { weight: '200 800' }));
   }
 }

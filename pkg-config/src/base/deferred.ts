@@ -7,14 +7,9 @@ export interface Deferred {
 }
 
 export function deferred(): Deferred {
-  let resolve!: () => void;
-  let reject!: (error: unknown) => void;
-  const promise = new Promise<void>((resolveIt, rejectIt) => {
-    resolve = resolveIt;
-    reject = rejectIt;
-  });
-  promise.catch(() => {});
-  return { promise, resolve, reject };
+  const result = Promise.withResolvers<void>();
+  result.promise.catch(() => {});
+  return result;
 }
 
 export function failed(error: unknown): Promise<void> {

@@ -89,7 +89,7 @@ export class EndpointBackend implements Backend {
     const { accessKeyId, secretAccessKey } = this.#keys ?? {};
     if (accessKeyId === undefined) return NO_CHALLENGE;
     const bytes = new TextEncoder().encode(`${accessKeyId}:${secretAccessKey}`);
-    return { ...NO_CHALLENGE, authorization: `Basic ${btoa(String.fromCharCode(...bytes))}` };
+    return { ...NO_CHALLENGE, authorization: `Basic ${bytes.toBase64()}` };
   }
 
   async autoscale(options: AutoscaleOptions): Promise<Autoscaling> {

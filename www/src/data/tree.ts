@@ -60,7 +60,7 @@ export function converted(value: AttributeValue, type: Type): AttributeValue {
       return { N: text.trim() };
     case 'B':
       return {
-        B: typeOfValue(value) === 'S' ? btoa(String.fromCharCode(...new TextEncoder().encode(text.slice(0, 50_000)))) : '',
+        B: typeOfValue(value) === 'S' ? new TextEncoder().encode(text.slice(0, 50_000)).toBase64() : '',
       };
     case 'BOOL':
       return { BOOL: text === 'true' };

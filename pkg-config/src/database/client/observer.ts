@@ -45,11 +45,11 @@ export function observerOf(
     const operation = name ?? (request as HttpMessage).headers['x-amz-target']?.split('.')[1] ?? '';
     const table = tableOf(name === undefined ? jsonOf(request as HttpMessage) : request);
     let units: number | undefined;
-    let finish: (error: string | undefined) => void;
+    const { promise: finished, resolve: finish } = Promise.withResolvers<string | undefined>();
     // Through a promise of this call, the handler runs outside the engine, and in the caller's asynchronous context, where its trace is.
-    void new Promise<string | undefined>((resolve) => {
-      finish = resolve;
-    }).then((error) => reportRequest(handler, { operation, table, shard, error, units, duration: elapsedMs() - startedAt }));
+    void finished.then((error) =>
+      reportRequest(handler, { operation, table, shard, error, units, duration: elapsedMs() - startedAt }),
+    );
     const succeed = (result: Result): Result => {
       finish(reader.isRejection?.(result) ? httpError(result as never) : undefined);
       return result;

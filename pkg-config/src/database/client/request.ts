@@ -114,6 +114,7 @@ export interface Deferred<Output> {
   reject(error: unknown): void;
 }
 
+/** The `withResolvers()` of zone.js ignores subclasses. */
 export function deferred<Output>(): Deferred<Output> {
   let resolve!: (output: Output) => void;
   let reject!: (error: unknown) => void;

@@ -25,14 +25,8 @@ export function hostLocks(): LockManagerLike | undefined {
 /** Resolves when the lock is held. @throws what the browser throws, an `AbortError` among them once `signal` says so */
 export function holdLock(locks: LockManagerLike, name: string, options: LockOptions = {}): Promise<HeldLock> {
   return new Promise((resolve, reject) => {
-    let release: () => void = () => {};
-    let lose: () => void = () => {};
-    const held = new Promise<void>((resolveIt) => {
-      release = resolveIt;
-    });
-    const lost = new Promise<void>((resolveIt) => {
-      lose = resolveIt;
-    });
+    const { promise: held, resolve: release } = Promise.withResolvers<void>();
+    const { promise: lost, resolve: lose } = Promise.withResolvers<void>();
     let isGranted = false;
     locks
       .request(name, options, () => {

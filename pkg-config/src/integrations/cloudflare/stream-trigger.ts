@@ -223,11 +223,8 @@ export class StreamTrigger implements ContinuousWork {
 
   async #invoke(event: StreamEvent): Promise<HandlerAnswer> {
     this.#expectDelivery();
-    let reject!: Invocation['reject'];
-    const done = new Promise<HandlerAnswer>((resolve, rejectDone) => {
-      reject = rejectDone;
-      Promise.resolve(this.#handler(event)).then(resolve, rejectDone);
-    });
+    const { promise: done, resolve, reject } = Promise.withResolvers<HandlerAnswer>();
+    Promise.try(() => this.#handler(event)).then(resolve, reject);
     const invocation = { startedAt: Date.now(), done, reject };
     this.#invocations.add(invocation);
     return done.finally(() => this.#invocations.delete(invocation));

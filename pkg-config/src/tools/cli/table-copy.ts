@@ -54,7 +54,7 @@ export class TableCopy {
     if (patterns.length === 0) throw new UsageError(`Specify the tables to copy; ${available}`);
     const found = patterns.flatMap((name) => {
       // The asterisk is the only wildcard.
-      const text = name.replaceAll(/[\\^$.+?()[\]{}|]/g, '\\$&').replaceAll('*', '.*');
+      const text = name.split('*').map(RegExp.escape).join('.*');
       const pattern = new RegExp(`^${text}$`);
       const matching = names.filter((candidate) => pattern.test(candidate));
       if (matching.length === 0) throw new Error(`The source has no table ${name}; ${available}`);

@@ -91,7 +91,7 @@ function Keys({ keys, name }: { readonly keys: readonly Contributor[]; readonly 
 function wordsOf(value: Readonly<Record<string, unknown>>): string {
   const { B } = value;
   if (typeof B !== 'object' || B === null) return cellText(value);
-  return cellText({ B: btoa(String.fromCharCode(...(Object.values(B) as number[]))) });
+  return cellText({ B: Uint8Array.from(Object.values(B) as number[]).toBase64() });
 }
 
 function Uncounted({ table, index }: { readonly table: string; readonly index: string | undefined }) {

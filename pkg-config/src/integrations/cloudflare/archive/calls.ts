@@ -43,10 +43,7 @@ export function polled(work: (argument: string | undefined) => Promise<unknown>)
     const ticket = call?.ticket !== undefined && started.has(call.ticket) ? call.ticket : `${++calls} ${call?.argument}`;
     const outcome = started.get(ticket) ?? replyOf(work(call?.argument));
     started.delete(ticket);
-    let respond!: (reply: Reply<unknown>) => void;
-    const response = new Promise<Reply<unknown>>((resolve) => {
-      respond = resolve;
-    });
+    const { promise: response, resolve: respond } = Promise.withResolvers<Reply<unknown>>();
     waiting.add(respond);
     void outcome.then((reply) => {
       for (const resolve of 'error' in reply! ? waiting : [respond]) resolve(reply);
