@@ -41,8 +41,8 @@ export { DocumentSet, type DocumentSetType } from './base/codec/document-set.js'
 export { NumberValue, type NumberValueInput } from './base/codec/number-value.js';
 export type { MarshallOptions, UnmarshallOptions } from './base/codec/options.js';
 export * from './base/errors.js';
-export { type ModuleAddresses, provideFiles } from './base/module-files.js';
-export { type CompiledModule, type ModuleSource, provideModule, SplitModule } from './base/module-source.js';
+export { provideFiles } from './base/module-files.js';
+export { type CompiledModule, type ModuleSource, provideModule } from './base/module-source.js';
 export type { RequestEvent, RequestEventHandler } from './base/request-event.js';
 export type { RestorePointOptions, TimeOptions } from './base/restore-point.js';
 export { StorageError, type StorageErrorReason } from './base/storage-error.js';

@@ -30,9 +30,6 @@ import { isComputed, mentionedIn, operandsOf, typesOf } from './signatures.mjs';
 
 /** @typedef {ReturnType<typeof sectionOf>} Section */
 
-/** @param {Declaration} declaration */
-const isDeprecated = (declaration) => commentOf(declaration)?.getTag('@deprecated') !== undefined;
-
 /** The object literals in a type that have a documented field. @param {Type | undefined} type @returns {Declaration[]} */
 const literalsIn = (type) =>
   operandsOf(type).flatMap((part) => {
@@ -63,7 +60,7 @@ function methodHeading(owner, { kind, name, flags }) {
 function sectionOf(declaration, entries) {
   const { kind, name, type, signatures = [] } = declaration;
   const isOpenOptions = name === 'OpenOptions';
-  const all = isDeprecated(declaration) ? [] : [declaration, ...literalsIn(type)].flatMap(membersOf);
+  const all = [declaration, ...literalsIn(type)].flatMap(membersOf);
   const leading = isOpenOptions ? FIRST_OPTIONS.flatMap((option) => all.filter((member) => member.name === option)) : [];
   const members = [...new Set([...leading, ...all])];
   // The methods of small interfaces and of options are rows, like their fields.

@@ -3,8 +3,8 @@
 
 import { joined } from '../base/bytes.js';
 import type { Clock } from '../base/clock.js';
-import { isTrap } from '../base/errors.js';
 import { type Ambiguity, describeAmbiguity } from '../base/restore-point.js';
+import { isTrap } from '../base/trap.js';
 import type { Backend } from '../database/engine/backend.js';
 import { jobBreather } from '../database/engine/breathers.js';
 import type { Engine } from '../database/engine/engine.js';

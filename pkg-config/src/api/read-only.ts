@@ -1,6 +1,7 @@
 // Opens a database with the option `readOnly`.
+
 import { makeClock } from '../base/clock.js';
-import { isTrap } from '../base/errors.js';
+import { isTrap } from '../base/trap.js';
 import { isWorkerd } from '../base/workerd.js';
 import { backfilled } from '../database/engine/backfilled.js';
 import type { Engine, EngineModule } from '../database/engine/engine.js';

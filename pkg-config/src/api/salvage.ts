@@ -1,7 +1,8 @@
 // The steps of `Snowglobe.salvage()`: recovers as much of a damaged journal as possible, and copies or replaces the segments.
 
-import { DatabaseClosedError, isTrap } from '../base/errors.js';
+import { DatabaseClosedError } from '../base/errors.js';
 import { StorageError } from '../base/storage-error.js';
+import { isTrap } from '../base/trap.js';
 import { loaders } from '../database/engine/loader.js';
 import type { StoredDatabase } from '../database/owner/local-database.js';
 import { supersededError } from '../database/owner/read-only-persistence.js';

@@ -2,7 +2,8 @@
 
 import { joined } from '../base/bytes.js';
 import { binaryBytes } from '../base/codec/binary.js';
-import { isTrap, SnapshotError } from '../base/errors.js';
+import { SnapshotError } from '../base/errors.js';
+import { isTrap } from '../base/trap.js';
 import { jobBreather } from '../database/engine/breathers.js';
 import type { Engine, EngineModule, SnapshotReader } from '../database/engine/engine.js';
 import type { SchemaState } from '../database/engine/schema-policy.js';

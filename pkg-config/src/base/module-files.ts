@@ -13,19 +13,11 @@ type Address = URL | string;
  * URLs written as `new URL('...', import.meta.url)`, the literal pattern that bundlers recognise. They are functions because that expression
  * throws where there is no `import.meta`.
  */
-export interface ModuleAddresses {
+interface ModuleAddresses {
   /** The URL of the wasm file. */
   readonly whole: () => Address;
-  /** @deprecated Ignored: the module is a single file. */
-  readonly parts?: Parts;
   /** The URL of the entry point itself. */
   readonly code: () => Address;
-}
-
-interface Parts {
-  readonly primary: () => Address;
-  readonly secondary: () => Address;
-  readonly rest?: () => Address;
 }
 
 /** The module's file name, and the package's export path for it. */
@@ -35,7 +27,7 @@ const PUBLISHED = `snowglobe/${FILE}`;
 /** The directory of a CommonJS bundle. */
 declare const __dirname: string | undefined;
 
-/** Sets the default location of the wasm file. The package's entry points call it. In an application, use `provideModule()`. */
+/** Sets the default location of the wasm file, for the package's entry points. @internal */
 export function provideFiles(addresses: ModuleAddresses): void {
   const { whole, code } = addresses;
   const beside = () => new URL(FILE, code());
@@ -49,7 +41,7 @@ export function provideFiles(addresses: ModuleAddresses): void {
   });
 }
 
-/** Needs Node 20.16. Compiling also blocks, and takes longer. Importing `node:fs` would load Node's streams, which costs 2 ms. */
+/** Compiling also blocks, and takes longer. Importing `node:fs` would load Node's streams, which costs 2 ms. */
 function tryReadSync(address: () => Address): ArrayBufferView | undefined {
   try {
     return process.getBuiltinModule!('node:fs').readFileSync(address());

@@ -6,25 +6,7 @@
 export type CompiledModule = object;
 
 /** The module, its bytes, or the URL to fetch it from. */
-export type ModuleSource = CompiledModule | ArrayBuffer | ArrayBufferView | URL | string | Response | SplitModule;
-
-/**
- * A wrapper of the module's bytes.
- *
- * @deprecated The module is a single file. Return it from the function that you pass to {@link provideModule}.
- */
-export class SplitModule {
-  /**
-   * @param primary the whole module: its bytes, a response that delivers them, or another wrapper
-   * @param secondary is never called
-   * @param ahead is never called
-   */
-  constructor(
-    readonly primary: ArrayBufferView | Response | SplitModule,
-    readonly secondary: () => ArrayBufferView,
-    readonly ahead?: () => Promise<ArrayBufferView | Response>,
-  ) {}
-}
+export type ModuleSource = CompiledModule | ArrayBuffer | ArrayBufferView | URL | string | Response;
 
 let provider: (() => ModuleSource | Promise<ModuleSource>) | undefined;
 
@@ -44,8 +26,7 @@ export async function providedModule(): Promise<ModuleSource> {
   if (provider === undefined) {
     throw new Error('no wasm module was provided: import "snowglobe" by its package name, or call provideModule() first');
   }
-  let source = await provider();
-  while (source instanceof SplitModule) source = source.primary;
+  const source = await provider();
   if (typeof source === 'string' || (typeof source === 'object' && source !== null)) return source;
   throw new TypeError(
     `The function passed to provideModule() returned ${source}: expected a WebAssembly.Module, bytes or a URL`,

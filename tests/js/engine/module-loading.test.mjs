@@ -73,16 +73,6 @@ for (const entry of ['snowglobe', 'snowglobe/core']) {
   });
 }
 
-test('provideFiles() ignores parts', () => {
-  const program = `
-    import { provideFiles, Snowglobe } from 'snowglobe';
-    const missing = () => 'missing.wasm';
-    const whole = () => new URL(import.meta.resolve('snowglobe/snowglobe_wasm_bg.wasm'));
-    provideFiles({ whole, parts: { primary: missing, secondary: missing }, code: missing });
-    console.log(JSON.stringify((await Snowglobe.lazy({ storage: 'memory' }).listTables({})).TableNames));`;
-  assert.deepEqual(inNode(program), []);
-});
-
 test('the compiled sources open a database by their entry, as the package does', () => {
   const entry = new URL('../../../target/js/entries/node.js', import.meta.url);
   const program = `
@@ -98,7 +88,7 @@ const SOURCES = {
   'a compiled module': 'new WebAssembly.Module(read())',
   'bytes of another realm': "runInNewContext('new Uint8Array(bytes).buffer', { bytes: read() })",
   'a response without a content type': 'new Response(read())',
-  'a SplitModule': 'new SplitModule(new SplitModule(response(), read), read, async () => response())',
+  'a response': 'response()',
 };
 
 for (const [name, source] of Object.entries(SOURCES)) {
@@ -107,7 +97,7 @@ for (const [name, source] of Object.entries(SOURCES)) {
       import { readFileSync } from 'node:fs';
       import { fileURLToPath, pathToFileURL } from 'node:url';
       import { runInNewContext } from 'node:vm';
-      import { provideModule, Snowglobe, SplitModule } from 'snowglobe';
+      import { provideModule, Snowglobe } from 'snowglobe';
       const file = pathToFileURL(${JSON.stringify(join(packageRoot, 'dist', 'snowglobe_wasm_bg.wasm'))});
       const read = () => readFileSync(file);
       const response = () => new Response(read(), { headers: { 'content-type': 'application/wasm' } });

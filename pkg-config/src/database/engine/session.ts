@@ -8,18 +8,13 @@ import { BUFFER_BYTES_KEPT, responseWindow } from '../../base/codec/host-buffers
 import { MemoryWindow } from '../../base/codec/memory.js';
 import { failed } from '../../base/deferred.js';
 import { isCore, isPageBuild } from '../../base/edition.js';
-import {
-  DatabaseClosedError,
-  type DynamoDBServiceException,
-  EngineFailedError,
-  isTrap,
-  serviceException,
-} from '../../base/errors.js';
+import { DatabaseClosedError, type DynamoDBServiceException, EngineFailedError, serviceException } from '../../base/errors.js';
 import { type FailureCode, failureCodeOf, withFailureCode } from '../../base/failure-code.js';
 import { hostMicrotask } from '../../base/host-timers.js';
 import { StorageError } from '../../base/storage-error.js';
 import { TerminatedError } from '../../base/terminated-error.js';
 import { endPause, hasSlices } from '../../base/time-slice.js';
+import { isTrap } from '../../base/trap.js';
 import {
   Backend,
   type EncodedRequest,
@@ -99,7 +94,7 @@ function decodeRequest(bytes: Uint8Array): unknown {
   }
 }
 
-/** @deprecated Internal, and not part of the API. Use the methods of `Snowglobe`. */
+/** @internal */
 export class Session extends Backend implements EncodedResponse {
   declare rejection: Error | undefined;
   private readonly registers: number;

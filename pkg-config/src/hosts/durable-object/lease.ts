@@ -2,8 +2,8 @@
 // so it holds plain data only. It has no reference to its owner, which the garbage collector can then take.
 
 import { isCore } from '../../base/edition.js';
-import { isTrap } from '../../base/errors.js';
 import { elapsedMs } from '../../base/host-timers.js';
+import { isTrap } from '../../base/trap.js';
 import type { Engine, EngineModule } from '../../database/engine/engine.js';
 import type { DirectSource, StoredEngine } from '../../database/engine/stored-format.js';
 import type { Handover } from './kept-engine.js';

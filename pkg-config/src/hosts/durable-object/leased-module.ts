@@ -1,7 +1,7 @@
 // The wasm module as one loaded database sees it. Every engine and job that is created through it belongs to the database's lease, so the
 // registry can free them all at any time, also in the middle of a load or a checkpoint.
 
-import { isTrap } from '../../base/errors.js';
+import { isTrap } from '../../base/trap.js';
 import type { EngineModule } from '../../database/engine/engine.js';
 import type { DirectSource } from '../../database/engine/stored-format.js';
 import type { Handle, Lease } from './lease.js';
